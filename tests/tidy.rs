@@ -50,6 +50,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "driver/live/audit",
             "driver/metrics",
             "driver/outlook/asking",
+            "driver/private",
             "driver/recorder",
             "driver/serve",
             "tui/event_loop",

@@ -19,9 +19,8 @@ use crate::tui::{TuiError, TuiOptions};
 /// What the arguments and the environment say about the console. Everything that can be wrong with them is found
 /// here, before the terminal is touched.
 pub(super) fn options(args: &ConsoleArgs) -> anyhow::Result<TuiOptions> {
-    #[expect(clippy::disallowed_methods, reason = "the command line reads the environment")]
-    let var = |name: &str| std::env::var(name).ok();
-    let (files, fixed) = SettingsFiles::new(args, &var).map_err(anyhow::Error::msg)?;
+    let (files, fixed) =
+        SettingsFiles::new(args, &super::folders::environment).map_err(anyhow::Error::msg)?;
     let appearance = files.read().map_err(anyhow::Error::msg)?;
     Ok(TuiOptions {
         appearance,

@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::args::ConsoleArgs;
 use super::run::print;
-use super::{Main, console, exit, tell};
+use super::{Main, console, exit, folders, tell};
 use crate::driver::session::spawn_sandbox;
 use crate::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled, check};
 use crate::tui::widgets::text::clean;
@@ -245,10 +245,8 @@ struct Store {
 impl Store {
     /// `$XDG_STATE_HOME/schedscope/progress.json`, else below `~/.local/state`.
     fn new() -> Self {
-        let var = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-        let state = var("XDG_STATE_HOME").filter(|path| path.is_absolute());
-        let state = state.or_else(|| var("HOME").map(|home| home.join(".local/state")));
-        Self { path: state.unwrap_or_default().join("schedscope/progress.json") }
+        let path = folders::state_file("progress.json", &folders::environment);
+        Self { path: path.unwrap_or_else(|| PathBuf::from("schedscope/progress.json")) }
     }
 
     fn read(&self) -> Progress {

@@ -9,16 +9,17 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::Context as _;
 use serde_json::json;
 use tokio::runtime::Builder;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::{ConnectionArgs, LiveArgs, OutputFormat};
+use super::folders;
 use super::setup::{self, Purpose, Recording};
+use super::stop::StopSignals;
 use super::{Main, config, console, exit};
 use crate::api::Kind;
 use crate::config::{Gate, SchedulerConfig};
 use crate::driver::desk::Desk;
 use crate::driver::extender::HttpTransport;
-use crate::driver::live::audit::{Audit, default_place};
+use crate::driver::live::audit::Audit;
 use crate::driver::live::connect::{self, Connection, Target};
 use crate::driver::live::deed::quote;
 use crate::driver::live::elect::LeaseName;
@@ -83,14 +84,12 @@ fn wait_for(session: SessionThread) -> anyhow::Result<()> {
 fn print(mut session: SessionHandle, output: OutputFormat) -> anyhow::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build().context("waiting for signals")?;
     runtime.block_on(async {
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let mut terminate = signal(SignalKind::terminate())?;
+        let mut signals = StopSignals::new()?;
         let mut printed = Printed::default();
         loop {
             printed.print(&session.view(), output)?;
             tokio::select! {
-                _ = interrupt.recv() => break,
-                _ = terminate.recv() => break,
+                () = signals.next() => break,
                 is_alive = session.changed() => if !is_alive { break },
             }
         }
@@ -222,13 +221,12 @@ pub(super) fn steering(
         }
         None => None,
     };
-    let home = |name| std::env::var_os(name).map(PathBuf::from);
-    let operator = ["USER", "LOGNAME"].into_iter().find_map(std::env::var_os);
+    let operator = ["USER", "LOGNAME", "USERNAME"].into_iter().find_map(std::env::var_os);
     let operator = operator.map(|name| name.to_string_lossy().into_owned()).filter(|name| !name.is_empty());
     let operator = operator.unwrap_or_else(|| "unknown".to_owned());
     Ok(Steering {
         audit,
-        audit_place: default_place(home("XDG_STATE_HOME").as_deref(), home("HOME").as_deref()),
+        audit_place: folders::state_file("audit.jsonl", &folders::environment),
         serves_anyway,
         delays_caches: configuration.document.delay_cache_until_active,
         operator: format!("{operator}@{}", connect::host_name()),

@@ -5,6 +5,7 @@
 
 mod args;
 mod asked;
+#[cfg(unix)]
 mod attach;
 mod capacity;
 mod compare;
@@ -16,6 +17,7 @@ mod diff;
 mod explain;
 mod export;
 mod fix;
+mod folders;
 mod generate;
 mod import;
 mod input;
@@ -35,6 +37,7 @@ mod serve_api;
 mod serve_args;
 mod settings;
 mod setup;
+mod stop;
 mod tables;
 mod whatif;
 mod whatif_text;
@@ -68,6 +71,7 @@ mod exit {
     /// The lease of a scheduler that serves was lost.
     pub(super) const LEASE_LOST: u8 = 1;
     /// The instance that a console was attached to has gone.
+    #[cfg(unix)]
     pub(super) const DETACHED: u8 = 1;
     /// What was given is wrong.
     pub(super) const WRONG: u8 = 2;
@@ -97,7 +101,10 @@ fn run<W: Into<OsString> + Clone>(
         Some(Command::Sandbox(sandbox)) => sandbox::run_any(&sandbox, program)?,
         Some(Command::Live(live)) => live::run(&live, program)?,
         Some(Command::Serve(serve)) => serve::run(&serve, program)?,
+        #[cfg(unix)]
         Some(Command::Attach(attach)) => attach::run(&attach)?,
+        #[cfg(not(unix))]
+        Some(Command::Attach(_)) => anyhow::bail!("attach needs Unix sockets: use `schedscope live` here"),
         Some(Command::Run(run)) => run::run(&run, program)?,
         Some(Command::Explain(explain)) => explain::run(&explain, program)?,
         Some(Command::Fix(fix)) => fix::run(&fix, program)?,

@@ -12,7 +12,6 @@ use anyhow::{Context as _, bail};
 use kube::{Client, Config};
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
@@ -20,7 +19,8 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use super::klog::Klog;
 use super::serve_args::{ServeArgs, ServerArgs};
 use super::setup::{self, Purpose, Recording};
-use super::{Main, attach, config, exit, live};
+use super::stop::StopSignals;
+use super::{Main, config, exit, live};
 use crate::config::{FeatureGates, Gate, SchedulerConfig};
 use crate::driver::extender::HttpTransport;
 use crate::driver::live::connect::{self, Connection};
@@ -43,6 +43,7 @@ use crate::driver::session::{SessionCommand, SessionHandle};
 use crate::framework::RequestOptions;
 use crate::framework::extender::Extender;
 use crate::recording::Header;
+#[cfg(unix)]
 use crate::tui::remote;
 
 /// The kube-scheduler that is followed.
@@ -101,10 +102,11 @@ pub(super) fn run(args: &ServeArgs, program: &Main) -> anyhow::Result<u8> {
     serving.block_on(listen(&args.server, &endpoints))?;
     let (session, thread) = spawn(setup, &client, network).context("starting the session")?;
     let session = Arc::new(Mutex::new(session));
+    #[cfg(unix)]
     let _consoles = match &args.console_socket {
         None => None,
         Some(path) => {
-            let path = attach::socket(path.as_ref())?;
+            let path = super::attach::socket(path.as_ref())?;
             let _context = serving.enter();
             let host = remote::host::open(&path, Arc::clone(&session))
                 .with_context(|| format!("--console-socket: {}", path.display()))?;
@@ -354,30 +356,12 @@ enum End {
     SessionOver,
 }
 
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl Signals {
-    fn new() -> std::io::Result<Self> {
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
-    }
-
-    async fn next(&mut self) {
-        tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
-        }
-    }
-}
-
 async fn until_end(
     mut leadership: watch::Receiver<Leadership>,
     endpoints: &Endpoints,
     lease: &str,
 ) -> anyhow::Result<End> {
-    let mut signals = Signals::new().context("waiting for signals")?;
+    let mut signals = StopSignals::new().context("waiting for signals")?;
     let mut has_led = false;
     loop {
         tokio::select! {
@@ -422,7 +406,7 @@ fn finish(
     if end == End::Asked {
         tracing::info!("Requested to terminate, exiting");
         let is_over = serving.block_on(async {
-            let mut signals = Signals::new()?;
+            let mut signals = StopSignals::new()?;
             send(SessionCommand::Pause);
             let deeds = async {
                 while endpoints.has_deeds().await {

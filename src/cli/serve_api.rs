@@ -1,20 +1,20 @@
 //! `schedscope sandbox --serve-api`: the sandbox as a Kubernetes API, with the console or without.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::Write as _;
 use std::net::SocketAddr;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::SandboxArgs;
+use super::folders;
 use super::run::print;
 use super::setup::{self, Purpose, Recording};
+use super::stop::StopSignals;
 use super::{Main, console, exit, tell};
 use crate::api::manifest;
 use crate::api::objects::{Namespace, ObjectMeta, PriorityClass};
@@ -22,6 +22,7 @@ use crate::api::{Object, Str, Time};
 use crate::config::SchedulerConfig;
 use crate::driver::api_server::mirror::Mirror;
 use crate::driver::api_server::server::{Place, Server};
+use crate::driver::private;
 use crate::driver::sandbox::api::SandboxApi;
 use crate::driver::session::{SessionHandle, Speed, spawn_served};
 use crate::tui::{self, ExitReason};
@@ -167,9 +168,7 @@ fn prepare(configuration: &mut SchedulerConfig, api: &mut SandboxApi, has_schedu
 
 /// `schedscope/sandbox.kubeconfig` in the folder of XDG_STATE_HOME.
 fn state_file() -> Option<PathBuf> {
-    let set = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let folder = set("XDG_STATE_HOME").or_else(|| Some(set("HOME")?.join(".local/state")))?;
-    Some(folder.join("schedscope/sandbox.kubeconfig"))
+    folders::state_file("sandbox.kubeconfig", &folders::environment)
 }
 
 /// Writes the file anew, for its owner alone: who reads it can write into the sandbox. A file of somebody else stays.
@@ -188,7 +187,7 @@ fn write_kubeconfig(file: &Path, text: &str) -> anyhow::Result<()> {
         if is_there {
             fs::remove_file(file)?;
         }
-        let mut out = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?;
+        let mut out = private::options().create_new(true).open(file)?;
         out.write_all(text.as_bytes())
     };
     written().with_context(|| format!("--kubeconfig-out: writing {}", file.display()))
@@ -207,12 +206,10 @@ fn serve_until_signal(server: &Server, file: &Path, mut session: SessionHandle) 
     print(&format!("{}\nexport KUBECONFIG={}\n", server.url, file.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting")?;
     runtime.block_on(async {
-        let mut terminate = signal(SignalKind::terminate()).context("waiting for signals")?;
-        let mut interrupt = signal(SignalKind::interrupt()).context("waiting for signals")?;
+        let mut signals = StopSignals::new().context("waiting for signals")?;
         loop {
             tokio::select! {
-                _ = terminate.recv() => return Ok(exit::OK),
-                _ = interrupt.recv() => return Ok(exit::OK),
+                () = signals.next() => return Ok(exit::OK),
                 is_there = session.changed() => if !is_there {
                     bail!("the session has ended");
                 }

@@ -45,6 +45,7 @@ pub struct ServeArgs {
     pub record: RecordArgs,
     /// Opens a Unix socket for `schedscope attach`; without a path it is schedscope/console.sock in XDG_RUNTIME_DIR
     #[arg(long, value_name = "PATH", num_args = 0..=1)]
+    #[cfg(unix)]
     pub console_socket: Option<Option<PathBuf>>,
     /// Serves a schedulerName although somebody else holds the lease of a scheduler for it
     #[arg(long)]

@@ -8,6 +8,8 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use super::args::{ColorWhen, ConsoleArgs};
+use super::folders;
+use crate::driver::private;
 use crate::tui::keymap::load::KeymapSource;
 use crate::tui::layout::SavedLayout;
 use crate::tui::mistake;
@@ -76,7 +78,7 @@ impl SettingsFiles {
             ColorWhen::Truecolor => ColorDepth::TrueColor,
         };
         let has_mouse = !args.no_mouse && settings.mouse.unwrap_or(true);
-        let history = settings.history.unwrap_or(true).then(|| history_file(var)).flatten();
+        let history = settings.history.unwrap_or(true).then(|| folders::state_file("history", var)).flatten();
         let files = Self {
             folder,
             history,
@@ -208,12 +210,11 @@ impl SettingsSource for SettingsFiles {
         text.push('\n');
         // Of two consoles that end at once one wins; neither leaves half a file.
         let part = path.with_extension(format!("{}.part", std::process::id()));
-        let mut options = fs::OpenOptions::new();
-        options.write(true).create(true).truncate(true);
-        // What was typed is nobody else's business.
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let written = options.open(&part).and_then(|mut file| file.write_all(text.as_bytes()));
+        let written = private::options()
+            .create(true)
+            .truncate(true)
+            .open(&part)
+            .and_then(|mut file| file.write_all(text.as_bytes()));
         written.and_then(|()| fs::rename(&part, path)).map_err(wrong)
     }
 
@@ -233,21 +234,7 @@ impl SettingsSource for SettingsFiles {
 
 /// Where a person's own files lie; nothing where no home is known.
 fn folder(args: &ConsoleArgs, var: &dyn Fn(&str) -> Option<String>) -> Option<PathBuf> {
-    if let Some(folder) = &args.settings {
-        return Some(folder.clone());
-    }
-    // The XDG specification: what is not absolute is to be ignored.
-    let absolute = |name: &str| var(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let base = absolute("XDG_CONFIG_HOME").or_else(|| absolute("HOME").map(|home| home.join(".config")))?;
-    Some(base.join("schedscope"))
-}
-
-/// Where command lines are remembered: state, not settings, as the XDG specification has it.
-fn history_file(var: &dyn Fn(&str) -> Option<String>) -> Option<PathBuf> {
-    let absolute = |name: &str| var(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let base =
-        absolute("XDG_STATE_HOME").or_else(|| absolute("HOME").map(|home| home.join(".local/state")))?;
-    Some(base.join("schedscope").join("history"))
+    args.settings.clone().or_else(|| folders::config(var))
 }
 
 fn settings_file(folder: Option<&Path>) -> String {

@@ -23,6 +23,7 @@ mod permit;
 mod phases;
 pub mod playback;
 pub mod player;
+pub(crate) mod private;
 pub mod recorder;
 pub mod related;
 pub mod replay;

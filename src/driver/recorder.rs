@@ -7,7 +7,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "a recorder has a clock of its own for its flushes")]
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -307,11 +307,7 @@ impl Recorder {
 /// # Errors
 /// If it is there, or cannot be made.
 pub fn new_file(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.append(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.open(path)
+    super::private::options().append(true).create_new(true).open(path)
 }
 
 /// Takes away what was written of a recording that nobody wants. Where that cannot be done it stays, and reads as one that

@@ -32,6 +32,7 @@ pub mod mistake;
 pub mod overlays;
 pub mod panes;
 pub mod plain;
+#[cfg(unix)]
 pub mod remote;
 pub mod settings;
 pub mod shell;

@@ -107,25 +107,33 @@ mod imp {
     }
 }
 
-#[cfg(not(unix))]
+#[cfg(windows)]
 mod imp {
+    use signal_hook::consts::{SIGINT, SIGTERM};
+    use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
+
     use super::{Signal, io};
 
     /// The signals that the console answers.
-    pub struct Signals(());
+    pub struct Signals {
+        interrupt: CtrlC,
+        terminate: CtrlBreak,
+        close: CtrlClose,
+    }
 
     impl Signals {
-        /// Begins to listen.
+        /// Begins to listen. A Tokio runtime must be there.
         pub fn new() -> io::Result<Self> {
-            Ok(Self(()))
+            Ok(Self { interrupt: ctrl_c()?, terminate: ctrl_break()?, close: ctrl_close()? })
         }
 
         /// Waits for one.
         pub async fn next(&mut self) -> Signal {
-            if tokio::signal::ctrl_c().await.is_err() {
-                std::future::pending::<()>().await;
+            tokio::select! {
+                _ = self.interrupt.recv() => Signal::End(SIGINT),
+                _ = self.terminate.recv() => Signal::End(SIGTERM),
+                _ = self.close.recv() => Signal::End(SIGTERM),
             }
-            Signal::End(2)
         }
     }
 }

@@ -15,41 +15,41 @@ use crossterm::terminal::{
     BeginSynchronizedUpdate, DisableLineWrap, EnableLineWrap, EndSynchronizedUpdate, EnterAlternateScreen,
     LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use crossterm::{Command, cursor, execute, queue};
+use crossterm::{cursor, execute, queue};
 use ratatui::backend::CrosstermBackend;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::TuiError;
+use super::widgets::glyphs;
 
 /// Whether the terminal is taken over now. The panic hook has no other way to know.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
-/// Reports presses and the wheel, not moves: a mouse that is moved wakes nobody.
-struct EnableMouse;
+/// Switches the reports of the mouse on or off: presses, the wheel, and moves while a button is held (mode 1002). A mouse
+/// that is only moved wakes nobody.
+#[cfg(unix)]
+fn report_mouse(is_on: bool) -> io::Result<()> {
+    let modes = if is_on { "\x1b[?1000h\x1b[?1002h\x1b[?1006h" } else { "\x1b[?1006l\x1b[?1002l\x1b[?1000l" };
+    execute!(io::stdout(), crossterm::style::Print(modes))
+}
 
-impl Command for EnableMouse {
-    fn write_ansi(&self, f: &mut impl std::fmt::Write) -> std::fmt::Result {
-        f.write_str("\x1b[?1000h\x1b[?1006h")
-    }
-
-    #[cfg(windows)]
-    fn execute_winapi(&self) -> io::Result<()> {
-        crossterm::event::EnableMouseCapture.execute_winapi()
+/// The console of Windows is asked through its API, and reports everything or nothing.
+#[cfg(windows)]
+fn report_mouse(is_on: bool) -> io::Result<()> {
+    use crossterm::event::{DisableMouseCapture, EnableMouseCapture};
+    if is_on {
+        execute!(io::stdout(), EnableMouseCapture)
+    } else {
+        execute!(io::stdout(), DisableMouseCapture)
     }
 }
 
-struct DisableMouse;
-
-impl Command for DisableMouse {
-    fn write_ansi(&self, f: &mut impl std::fmt::Write) -> std::fmt::Result {
-        f.write_str("\x1b[?1006l\x1b[?1000l")
-    }
-
-    #[cfg(windows)]
-    fn execute_winapi(&self) -> io::Result<()> {
-        crossterm::event::DisableMouseCapture.execute_winapi()
-    }
+/// Whether the terminal draws with one small font and has no other to fall back on: the Linux console, and conhost, which
+/// unlike other terminals on Windows does not name itself.
+fn has_small_font() -> bool {
+    let is_named = || ["WT_SESSION", "TERM_PROGRAM"].iter().any(|name| std::env::var_os(name).is_some());
+    std::env::var_os("TERM").map_or_else(|| cfg!(windows) && !is_named(), |term| term == "linux")
 }
 
 /// Whether there is a terminal to draw on, judged before anything is changed.
@@ -67,6 +67,7 @@ pub fn check() -> Result<(), TuiError> {
 pub struct Terminal {
     inner: ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>,
     has_mouse: bool,
+    has_small_font: bool,
     /// What is on the screen is not what was drawn last.
     is_forgotten: bool,
 }
@@ -84,7 +85,7 @@ impl Terminal {
         let inner =
             ratatui::Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(1 << 16, io::stdout())))?;
         std::mem::forget(guard);
-        Ok(Self { inner, has_mouse, is_forgotten: false })
+        Ok(Self { inner, has_mouse, has_small_font: has_small_font(), is_forgotten: false })
     }
 
     /// Draws one frame; the terminal shows it as a whole.
@@ -95,7 +96,12 @@ impl Terminal {
             let size = self.inner.size()?;
             self.inner.resize(Rect::new(0, 0, size.width, size.height))?;
         }
-        self.inner.draw(|frame| draw(frame.buffer_mut()))?;
+        self.inner.draw(|frame| {
+            draw(frame.buffer_mut());
+            if self.has_small_font {
+                glyphs::fit_to_small_font(frame.buffer_mut());
+            }
+        })?;
         queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
@@ -107,6 +113,14 @@ impl Terminal {
         self.inner.backend_mut().write_all(bytes)?;
         queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
+        Ok(())
+    }
+
+    /// Listens to the mouse, or leaves it to the terminal, which selects text with it.
+    pub fn set_mouse(&mut self, is_on: bool) -> Result<(), TuiError> {
+        if std::mem::replace(&mut self.has_mouse, is_on) != is_on {
+            report_mouse(is_on)?;
+        }
         Ok(())
     }
 
@@ -166,9 +180,13 @@ fn enter(has_mouse: bool) -> io::Result<()> {
     let guard = RestoreOnDrop;
     enable_raw_mode()?;
     let mut stdout = io::stdout();
-    execute!(stdout, EnterAlternateScreen, DisableLineWrap, EnableBracketedPaste, cursor::Hide)?;
+    execute!(stdout, EnterAlternateScreen, DisableLineWrap, cursor::Hide)?;
+    // On Windows crossterm reads keys through the API, which knows no paste.
+    if cfg!(unix) {
+        execute!(stdout, EnableBracketedPaste)?;
+    }
     if has_mouse {
-        execute!(stdout, EnableMouse)?;
+        report_mouse(true)?;
     }
     std::mem::forget(guard);
     Ok(())
@@ -181,7 +199,8 @@ pub fn restore() {
     }
     let mut stdout = io::stdout();
     let _ = execute!(stdout, EndSynchronizedUpdate);
-    let _ = execute!(stdout, DisableMouse, DisableBracketedPaste, EnableLineWrap, ResetColor);
+    let _ = report_mouse(false);
+    let _ = execute!(stdout, DisableBracketedPaste, EnableLineWrap, ResetColor);
     let _ = execute!(stdout, LeaveAlternateScreen, cursor::Show);
     let _ = disable_raw_mode();
 }

@@ -1,17 +1,21 @@
-//! What a frame costs on a large cluster: 5,000 nodes and 100,000 pods, every node filtered and scored.
+//! What a frame costs on a large cluster: 5,000 nodes and 100,000 pods, every node filtered and scored by 25 plugins.
 //!
 //!     cargo bench --bench frame [-- TEXT]
 //!
 //! Each line is a scene (those whose names contain TEXT): a key or a newer view, then a frame. Told are the time until
 //! the frame stands in its buffer, and apart from that the time and the bytes that it takes to bring a terminal from
-//! the frame before to this one. Without `--bench`, as when tests are run, the cluster is small and each scene short.
+//! the frame before to this one; and the most memory that the screen has held, views that it kept alive included.
+//! Without `--bench`, as when tests are run, the cluster is small and each scene short.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
 #![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
 
+mod large;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use peak_alloc::PeakAlloc;
 use ratatui::backend::{Backend, CrosstermBackend};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -22,99 +26,86 @@ use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::driver::sandbox::api::SandboxApi;
 use schedscope::driver::sandbox::simulator::Simulator;
 use schedscope::driver::session::{RunState, SessionView, Speed};
-use schedscope::framework::runtime::Framework;
+use schedscope::framework::runtime::{Framework, PluginDefinition};
+use schedscope::framework::{
+    CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, ScorePlugin, Status,
+};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::scheduler::SchedulerOptions;
+use schedscope::scheduler::view::View;
 use schedscope::tui::keymap::{Key, load as keymap};
 use schedscope::tui::shell::{Look, Shell};
 use schedscope::tui::theme::{ColorDepth, Theme};
 
+use large::{Scale, manifest, percentile};
+
+#[global_allocator]
+static HEAP: PeakAlloc = PeakAlloc;
+
+/// So many attempts are made; scenes go round and round through their views.
+const N_VIEWS: usize = 12;
 const START: Time = Time::from_secs(1_767_225_600);
 /// What a frame may take at the 99th percentile.
 const TARGET: Duration = Duration::from_millis(4);
 
-/// How large everything is.
-#[derive(Clone, Copy)]
-struct Scale {
-    n_nodes: usize,
-    n_running: usize,
-    n_gated: usize,
-    n_pending: usize,
-    n_views: usize,
-    n_frames: usize,
+/// With the seven Score plugins of the default profile that have something to say of these pods they are 25.
+const MORE_PLUGINS: [&str; 18] = [
+    "Age",
+    "Bandwidth",
+    "Carbon",
+    "Cost",
+    "Disk",
+    "Energy",
+    "Firmware",
+    "Heat",
+    "Kernel",
+    "Latency",
+    "Licence",
+    "Load",
+    "Noise",
+    "Numa",
+    "Power",
+    "Rack",
+    "Spot",
+    "Tenant",
+];
+
+/// A plugin that turns one node in 500 down and gives the others points by their names: no two rows fold.
+#[derive(Debug)]
+struct Arbitrary(&'static str);
+
+impl Arbitrary {
+    fn number(&self, node: &NodeInfo) -> u32 {
+        crc32fast::hash(format!("{}{}", node.name(), self.0).as_bytes())
+    }
 }
 
-const LARGE: Scale = Scale {
-    n_nodes: 5_000,
-    n_running: 60_000,
-    n_gated: 20_000,
-    n_pending: 20_000,
-    n_views: 10,
-    n_frames: 400,
-};
-const SMALL: Scale =
-    Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_views: 4, n_frames: 4 };
+impl Plugin for Arbitrary {
+    fn name(&self) -> &'static str {
+        self.0
+    }
+    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
+        Some(self)
+    }
+    fn as_score(&self) -> Option<&dyn ScorePlugin> {
+        Some(self)
+    }
+}
 
-/// Nodes of four kinds in ten zones, pods on all of them, pods that are held by a gate, and pods that wait: most fit,
-/// every fourth fits nowhere.
-fn manifest(scale: Scale) -> String {
-    use std::fmt::Write;
-    let mut text = String::new();
-    for i in 0..scale.n_nodes {
-        let cpu = [16, 32, 64, 8][i % 4];
-        let taint = if i % 7 == 0 {
-            ", \"spec\": {\"taints\": [{\"key\": \"dedicated\", \"value\": \"batch\", \"effect\": \"NoSchedule\"}]}"
+impl FilterPlugin for Arbitrary {
+    fn filter(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, node: &NodeInfo) -> Status {
+        if self.number(node).is_multiple_of(500) {
+            Status::unresolvable("node(s) had bad luck")
         } else {
-            ""
-        };
-        writeln!(
-            text,
-            "{{\"apiVersion\": \"v1\", \"kind\": \"Node\", \"metadata\": {{\"name\": \"node-{i:05}\", \"labels\": \
-             {{\"kubernetes.io/hostname\": \"node-{i:05}\", \"topology.kubernetes.io/zone\": \"zone-{}\", \
-             \"disk\": \"{}\"}}}}{taint}, \"status\": {{\"allocatable\": {{\"cpu\": \"{cpu}\", \"memory\": \
-             \"64Gi\", \"pods\": \"110\"}}}}}}\n---",
-            i % 10,
-            if i % 3 == 0 { "ssd" } else { "hdd" },
-        )
-        .unwrap();
+            Status::SUCCESS
+        }
     }
-    let mut pod = |name: String, app: usize, spec: String| {
-        writeln!(
-            text,
-            "{{\"apiVersion\": \"v1\", \"kind\": \"Pod\", \"metadata\": {{\"name\": \"{name}\", \"labels\": \
-             {{\"app\": \"app-{app}\"}}}}, \"spec\": {{{spec}}}}}\n---",
-        )
-        .unwrap();
-    };
-    let container = |cpu: usize| {
-        format!(
-            "\"containers\": [{{\"name\": \"c\", \"image\": \"registry.example.com/app:1\", \"resources\": \
-             {{\"requests\": {{\"cpu\": \"{cpu}m\", \"memory\": \"128Mi\"}}}}}}]"
-        )
-    };
-    for i in 0..scale.n_running {
-        let node = i % scale.n_nodes;
-        pod(
-            format!("running-{i:06}"),
-            i % 200,
-            format!("\"nodeName\": \"node-{node:05}\", {}", container(100 + i % 5 * 50)),
-        );
+}
+
+impl ScorePlugin for Arbitrary {
+    fn score(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, node: &NodeInfo) -> Result<i64, Status> {
+        Ok(i64::from(self.number(node) % 101))
     }
-    for i in 0..scale.n_gated {
-        let gate = "\"schedulingGates\": [{\"name\": \"example.com/quota\"}]";
-        pod(format!("gated-{i:06}"), i % 200, format!("{gate}, {}", container(100)));
-    }
-    let spread = "\"topologySpreadConstraints\": [{\"maxSkew\": 2, \"topologyKey\": \"topology.kubernetes.io/zone\", \
-                  \"whenUnsatisfiable\": \"ScheduleAnyway\", \"labelSelector\": {\"matchLabels\": {\"app\": \
-                  \"app-1\"}}}]";
-    let prefers = "\"affinity\": {\"nodeAffinity\": {\"preferredDuringSchedulingIgnoredDuringExecution\": \
-                   [{\"weight\": 10, \"preference\": {\"matchExpressions\": [{\"key\": \"disk\", \"operator\": \
-                   \"In\", \"values\": [\"ssd\"]}]}}]}}";
-    for i in 0..scale.n_pending {
-        let cpu = if i % 4 == 3 { 128_000 } else { 500 };
-        pod(format!("pending-{i:06}"), 1, format!("{spread}, {prefers}, {}", container(cpu)));
-    }
-    text
 }
 
 fn session(simulator: &Simulator) -> Arc<SessionView> {
@@ -137,31 +128,47 @@ fn session(simulator: &Simulator) -> Arc<SessionView> {
     })
 }
 
-/// The views of attempts that follow each other; the first is of a pod that fits and is scored.
+/// The views of attempts that follow each other; the first is of a pod that fits and is scored, the last of a
+/// preemption.
 fn views(scale: Scale) -> Vec<Arc<SessionView>> {
     let sources = [Source { name: "large".to_owned(), text: manifest(scale) }];
     let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
     let gates = FeatureGates::default();
-    let registry = in_tree_registry();
+    let mut registry = in_tree_registry();
+    for name in MORE_PLUGINS {
+        registry.add(PluginDefinition::new(name, move |_, _| Ok(Arbitrary(name)))).unwrap();
+    }
+    let enabled = MORE_PLUGINS.map(|name| format!("{{name: {name}}}")).join(", ");
+    let config = format!(
+        "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
+         profiles: [{{plugins: {{multiPoint: {{enabled: [{enabled}]}}}}}}]"
+    );
     let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
-    let profiles = SchedulerConfig::with_defaults(options).profiles;
+    let profiles = SchedulerConfig::load(&config, options).unwrap().profiles;
     let profiles: Vec<Framework> =
         profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
     let options = SchedulerOptions { percentage_of_nodes_to_score: 100, ..SchedulerOptions::default() };
     let mut simulator = Simulator::new(profiles, options, api, START).unwrap();
-    (0..scale.n_views)
+    let mut views: Vec<_> = (0..N_VIEWS)
         .map(|_| {
             simulator.step_cycle();
             session(&simulator)
         })
-        .collect()
+        .collect();
+    let trace = |view: &SessionView| view.scheduler.cycle.clone().unwrap();
+    assert!(trace(&views[0]).post_filter.as_ref().unwrap().nominated_node.is_some());
+    views.rotate_left(1);
+    assert_eq!(trace(&views[0]).score.as_ref().unwrap().scores.plugins.len(), 25);
+    views
 }
 
-/// What the process takes, in bytes, where the system tells.
-fn resident() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    line.and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok()).unwrap_or(0) << 10
+/// A view that nobody else holds, as those of a session are: the screen pays for letting it go, or for keeping it.
+fn own_copy(view: &SessionView) -> Arc<SessionView> {
+    let cycle = view.scheduler.cycle.as_deref().cloned().map(Arc::new);
+    Arc::new(SessionView {
+        scheduler: Arc::new(View { cycle, ..View::clone(&view.scheduler) }),
+        ..view.clone()
+    })
 }
 
 /// What was measured of one scene.
@@ -170,11 +177,6 @@ struct Measured {
     frame: Vec<Duration>,
     terminal: Vec<Duration>,
     bytes: Vec<usize>,
-}
-
-fn percentile<T: Copy + Ord>(values: &mut [T], percent: usize) -> T {
-    values.sort_unstable();
-    values[(values.len() * percent).div_ceil(100).saturating_sub(1)]
 }
 
 /// A console with the frame before and the one that is drawn.
@@ -196,8 +198,8 @@ impl Stage {
     }
 
     fn keys(&mut self, keys: &str) {
-        for key in keys.split_whitespace() {
-            self.shell.on_key(Key::parse(key).unwrap());
+        for word in keys.split_whitespace() {
+            self.frame(|shell| press(shell, word), &mut Measured::default());
         }
     }
 
@@ -217,6 +219,14 @@ impl Stage {
     }
 }
 
+/// Presses a key; what stands behind `=` is typed, with `_` for a blank.
+fn press(shell: &mut Shell, word: &str) {
+    match word.strip_prefix('=') {
+        Some(text) => shell.on_paste(&text.replace('_', " ")),
+        None => shell.on_key(Key::parse(word).unwrap()),
+    };
+}
+
 /// A scene: keys that lead to it, and what happens before each frame.
 struct Scene {
     name: String,
@@ -228,41 +238,51 @@ enum Each {
     /// Nothing: the frame is drawn again.
     Nothing,
     /// These keys, one for each frame.
-    Keys(&'static [&'static str]),
+    Keys(&'static str),
     /// A newer view.
     View,
+    /// A newer view and one of these keys, by turns.
+    ViewsAndKeys(&'static str),
 }
 
 fn scenes() -> Vec<Scene> {
-    const DOWN: Each = Each::Keys(&["j", "j", "pgdn", "j", "k"]);
+    const DOWN: Each = Each::Keys("j j pgdn j k");
     let scene = |name: &str, keys, each| Scene { name: name.to_owned(), keys, each };
     let mut scenes = vec![
         scene("queues, still", "", Each::Nothing),
-        scene("queues, newer views", "", Each::View),
         scene("queues, filtered, moving", "/ 9 enter", DOWN),
-        scene(
-            "queues, typing a filter",
-            "/",
-            Each::Keys(&["p", "e", "n", "backspace", "backspace", "backspace"]),
-        ),
+        scene("queues, filtered, newer views", "/ 9 enter", Each::View),
+        scene("queues, typing a filter", "/", Each::Keys("p e n backspace backspace backspace")),
+        scene("queues, far down, newer views", "J k", Each::View),
         scene("matrix, still", "3", Each::Nothing),
-        scene("matrix, newer views", "3", Each::View),
+        scene("matrix, zoomed, newer views", "3 z", Each::View),
         scene("matrix, all rows, moving", "3 }", DOWN),
-        scene("matrix, filtered, moving", "3 / z o n e : z o n e - 3 enter", DOWN),
-        scene("matrix, columns", "3", Each::Keys(&["right", "right", "left"])),
-        scene("matrix, sorting", "3", Each::Keys(&["S", "O", "I"])),
-        scene("matrix verdicts, moving", "3 m m m }", DOWN),
-        scene("matrix verdicts, newer views", "3 m m m", Each::View),
-        scene("nodes, newer views", "5", Each::View),
-        scene("nodes, filtered, moving", "5 / 7 enter", DOWN),
+        scene("matrix, filtered, moving", "3 / =zone:zone-3 enter", DOWN),
+        scene("matrix, filtered, newer views", "3 / =zone:zone-3 enter", Each::View),
         scene(
-            "nodes, typing a filter",
-            "5 /",
-            Each::Keys(&["z", "o", "n", "backspace", "backspace", "backspace"]),
+            "matrix, typing a filter",
+            "3 / =label:disk=",
+            Each::Keys("s s d backspace backspace backspace"),
         ),
+        scene("matrix, columns", "3", Each::Keys("right right left")),
+        scene("matrix, sorting", "3", Each::Keys("S S S S O I")),
+        scene("matrix, by zone, newer views", "3 S S S", Each::View),
+        scene("matrix verdicts, moving", "3 M }", DOWN),
+        scene("matrix verdicts, sorting", "3 M }", Each::Keys("S S S S O I")),
+        scene("matrix verdicts, newer views", "3 M", Each::ViewsAndKeys("M")),
+        scene("nodes, filtered, moving", "5 / 7 enter", DOWN),
+        scene("nodes, typing a filter", "5 /", Each::Keys("z o n backspace backspace backspace")),
         scene("nodes packed, newer views", "5 m m", Each::View),
         scene("details of a cell, still", "3 enter", Each::Nothing),
         scene("details of a node, newer views", "5 j j enter", Each::View),
+        scene("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", Each::View),
+        scene("details of a pod, newer views", ": =open_pod_running-004999 enter", Each::View),
+        scene("details of spread, newer views", "j enter m", Each::View),
+        scene("finder, opening", "", Each::Keys("ctrl-p esc")),
+        scene("finder, typing", "ctrl-p", Each::Keys("r u n 4 9 backspace backspace ctrl-u")),
+        scene("command, completing a pod", ": =why_", Each::Keys("r 4 9 backspace backspace backspace")),
+        scene("help, moving", "?", DOWN),
+        scene("every pane by turns", "", Each::ViewsAndKeys("tab")),
     ];
     let panes = [
         ("queues", "1"),
@@ -274,6 +294,7 @@ fn scenes() -> Vec<Scene> {
         ("timeline", "8"),
     ];
     scenes.extend(panes.map(|(pane, key)| scene(&format!("{pane}, moving"), key, DOWN)));
+    scenes.extend(panes.map(|(pane, key)| scene(&format!("{pane}, newer views"), key, Each::View)));
     scenes
 }
 
@@ -283,28 +304,29 @@ fn measure(scene: &Scene, views: &[Arc<SessionView>], size: (u16, u16), n_frames
     stage.keys(scene.keys);
     stage.frame(|_| {}, &mut Measured::default());
     let mut measured = Measured::default();
+    let nth = |keys: &'static str, i: usize| keys.split(' ').cycle().nth(i).unwrap();
+    let newer = |i: usize| own_copy(&views[(i + 1) % views.len()]);
     for i in 0..n_frames {
-        match scene.each {
-            Each::Nothing => stage.frame(|_| {}, &mut measured),
-            Each::Keys(keys) => {
-                let key = Key::parse(keys[i % keys.len()]).unwrap();
-                stage.frame(|shell| drop(shell.on_key(key)), &mut measured);
-            }
-            Each::View => {
-                let view = Arc::clone(&views[(i + 1) % views.len()]);
-                stage.frame(|shell| shell.on_view(view), &mut measured);
-            }
-        }
+        let (view, key) = match scene.each {
+            Each::Nothing => (None, None),
+            Each::Keys(keys) => (None, Some(nth(keys, i))),
+            Each::View => (Some(newer(i)), None),
+            Each::ViewsAndKeys(_) if i % 2 == 0 => (Some(newer(i / 2)), None),
+            Each::ViewsAndKeys(keys) => (None, Some(nth(keys, i / 2))),
+        };
+        let deed = |shell: &mut Shell| match (view, key) {
+            (Some(view), _) => shell.on_view(view),
+            (None, Some(key)) => press(shell, key),
+            (None, None) => {}
+        };
+        stage.frame(deed, &mut measured);
     }
     measured
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let scale = if arguments.iter().any(|argument| argument == "--bench") { LARGE } else { SMALL };
-    let wanted = arguments.iter().find(|argument| !argument.starts_with('-'));
+    let (scale, wanted) = large::wanted();
     let views = views(scale);
-    let before = resident();
     println!(
         "{} nodes, {} pods; all times in microseconds, the target is {} at the 99th percentile",
         scale.n_nodes,
@@ -312,18 +334,20 @@ fn main() {
         TARGET.as_micros()
     );
     println!(
-        "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}",
-        "scene", "size", "p50", "p99", "most", "term p99", "B p50", "B most"
+        "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}  {:>5}",
+        "scene", "size", "p50", "p99", "most", "term p99", "B p50", "B most", "MB"
     );
     let mut n_slow = 0;
-    for scene in scenes().iter().filter(|scene| wanted.is_none_or(|wanted| scene.name.contains(wanted))) {
+    for scene in scenes().iter().filter(|scene| scene.name.contains(&wanted)) {
         for size in [(120, 36), (200, 60)] {
+            HEAP.reset_peak_usage();
+            let before = HEAP.current_usage();
             let Measured { mut frame, mut terminal, mut bytes } =
                 measure(scene, &views, size, scale.n_frames);
             let p99 = percentile(&mut frame, 99);
             n_slow += usize::from(p99 > TARGET);
             println!(
-                "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}{}",
+                "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}  {:>5}{}",
                 scene.name,
                 format!("{}x{}", size.0, size.1),
                 percentile(&mut frame, 50).as_micros(),
@@ -332,10 +356,10 @@ fn main() {
                 percentile(&mut terminal, 99).as_micros(),
                 percentile(&mut bytes, 50),
                 percentile(&mut bytes, 100),
+                (HEAP.peak_usage() - before).div_ceil(1_000_000),
                 if p99 > TARGET { "  slow" } else { "" },
             );
         }
     }
     println!("{n_slow} scenes above the target");
-    println!("the screens took {} KiB beyond the views", resident().saturating_sub(before) >> 10);
 }

@@ -4,19 +4,16 @@
 //! messages, never credentials: those are not known where lines are made. `docs/live.md` describes
 //! the fields.
 
-use std::fs::{File, OpenOptions, Permissions};
+use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
 use crate::api::Time;
+use crate::driver::private;
 
 use super::deed::{Deed, Outcome};
-
-/// Only the owner may read and write it.
-const MODE: u32 = 0o600;
 
 /// Under what every line is written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,11 +44,9 @@ impl Audit {
         if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
             std::fs::create_dir_all(folder)?;
         }
-        let file = OpenOptions::new().create(true).append(true).mode(MODE).open(path)?;
-        let metadata = file.metadata()?;
-        if metadata.is_file() && metadata.permissions().mode() & 0o777 != MODE {
-            file.set_permissions(Permissions::from_mode(MODE))?;
-        }
+        let file = private::options().create(true).append(true).open(path)?;
+        #[cfg(unix)]
+        private::restrict(&file)?;
         Ok(Self { path: path.to_owned(), file, failure: None })
     }
 
@@ -125,20 +120,12 @@ fn begin(heading: &Heading, now: Time, verb: &str) -> Value {
     })
 }
 
-/// Where the audit file is if nobody says: `$XDG_STATE_HOME/schedscope/audit.jsonl`, or the same under
-/// `~/.local/state`. Absent where neither is known.
-pub fn default_place(state_home: Option<&Path>, home: Option<&Path>) -> Option<PathBuf> {
-    let state = state_home
-        // The rule of the XDG base directories: what is not absolute is ignored.
-        .filter(|path| path.is_absolute())
-        .map(Path::to_owned)
-        .or_else(|| home.filter(|home| home.is_absolute()).map(|home| home.join(".local/state")))?;
-    Some(state.join("schedscope/audit.jsonl"))
-}
-
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
+    use std::fs::Permissions;
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
     use crate::api::{NamespacedName, ObjectStore, Uid};
     use crate::scheduler::effect::EffectKind;
@@ -176,16 +163,5 @@ mod tests {
         assert_eq!(lines[0]["undo"], "kubectl -n shop delete pod a");
         assert_eq!((&lines[1]["outcome"], &lines[1]["error"]), (&json!("failed"), &json!("gone")));
         assert_eq!(lines[2]["verb"], "disarm");
-    }
-
-    #[test]
-    fn the_place_is_the_one_of_the_xdg_rules() {
-        let (state, home) = (Path::new("/state"), Path::new("/home/ann"));
-        let of = |state, home| default_place(state, home).map(|path| path.display().to_string());
-        assert_eq!(of(Some(state), Some(home)).as_deref(), Some("/state/schedscope/audit.jsonl"));
-        let relative = Some(Path::new("state"));
-        let below_home = Some("/home/ann/.local/state/schedscope/audit.jsonl");
-        assert_eq!(of(relative, Some(home)).as_deref(), below_home);
-        assert_eq!(of(None, None), None);
     }
 }

@@ -6,7 +6,6 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -125,8 +124,8 @@ fn made_in(dir: &Path) -> Result<[PathBuf; 2], CertError> {
     if !(cert_file.exists() && key_file.exists()) {
         let (cert, key) = make_pair()?;
         fs::create_dir_all(dir).map_err(|error| file_error(dir, &error))?;
-        write(&cert_file, &cert, 0o644)?;
-        write(&key_file, &key, 0o600)?;
+        write(&cert_file, &cert, fs::OpenOptions::new())?;
+        write(&key_file, &key, crate::driver::private::options())?;
     }
     Ok([cert_file, key_file])
 }
@@ -162,12 +161,11 @@ fn usable((certs, key): Pair) -> Result<CertifiedKey, CertError> {
     CertifiedKey::from_der(certs, key, &provider()).map_err(|error| CertError::Unusable(error.to_string()))
 }
 
-fn write(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
-    let written = fs::OpenOptions::new()
+fn write(path: &Path, text: &str, mut options: fs::OpenOptions) -> Result<(), CertError> {
+    let written = options
         .create(true)
         .truncate(true)
         .write(true)
-        .mode(mode)
         .open(path)
         .and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| file_error(path, &error))

@@ -3,6 +3,7 @@
 //! Every sign has a meaning and every meaning has a sign in both sets, so that colour is never needed to read
 //! the screen.
 
+use ratatui::buffer::Buffer;
 use ratatui::symbols::border;
 
 use crate::framework::Code;
@@ -166,6 +167,37 @@ impl Glyphs {
             Code::Skip => self.skip,
             Code::Pending => self.pending,
         }
+    }
+}
+
+/// Replaces the signs that the fonts of text consoles lack by such of code page 437, which all of them have. Else yes, no
+/// and never would be the same empty box there.
+pub fn fit_to_small_font(buf: &mut Buffer) {
+    for cell in buf.content.iter_mut().filter(|cell| cell.symbol().len() > 1) {
+        let sign = match cell.symbol() {
+            "✓" => ASCII.success,
+            "✗" | "×" => ASCII.failure,
+            "⊘" => ASCII.unresolvable,
+            "◔" => ASCII.wait,
+            "⊖" => ASCII.gate,
+            "…" => ASCII.ellipsis,
+            "★" | "●" | "◆" => ASCII.winner,
+            "▸" | "▶" | "❯" => "►",
+            "▾" => "▼",
+            "‹" => "«",
+            "›" => "»",
+            "‖" | "┃" => "║",
+            "━" | "╸" => "■",
+            "╭" => "┌",
+            "╮" => "┐",
+            "╰" => "└",
+            "╯" => "┘",
+            "▁" | "▂" => "░",
+            "▃" | "▄" | "▅" => "▒",
+            "▆" | "▇" => "▓",
+            _ => continue,
+        };
+        cell.set_symbol(sign);
     }
 }
 

@@ -1,0 +1,69 @@
+//! How long a key takes to the screen of a real pseudo-terminal while the scheduler runs as fast as it can, on 5,000
+//! nodes and 100,000 pods.
+//!
+//!     cargo bench --bench keys [-- TEXT]
+//!
+//! A key is timed from its write until a terminal emulator shows a whole frame with what the key does. Keys come at all
+//! distances from the frame before, the shortest included.
+
+#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
+#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark may end at once")]
+
+mod large;
+#[expect(dead_code, reason = "tests ask more of a terminal")]
+#[path = "../support/pty.rs"]
+mod pty;
+
+use std::time::{Duration, Instant};
+
+use large::{manifest, percentile};
+use pty::Stage;
+
+/// What a key may take at the 99th percentile.
+const TARGET: Duration = Duration::from_millis(30);
+
+/// Name, keys that lead to the scene, a key that brings a text onto the screen, that text, a key that takes it away.
+const SCENES: [(&str, &str, &str, &str, &str); 6] = [
+    ("help", "1", "?", "help · queues", "q"),
+    ("sorting the matrix", "3SS", "I", "reversed", "I"),
+    ("the packing picture", "5", "M", "packing", "m"),
+    ("filtering the queues", "1/gated-01", "7", "/gated-017", "\x7f"),
+    ("the finder", "1", "\x10", "go to", "\x03"),
+    ("pausing and running", "1", " ", "paused", " "),
+];
+
+fn main() {
+    let (scale, wanted) = large::wanted();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("cluster.yaml");
+    std::fs::write(&path, manifest(scale)).unwrap();
+    println!("all times in microseconds, the target is {} at the 99th percentile", TARGET.as_micros());
+    println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "scene", "p50", "p99", "most", "attempts/s");
+    for (name, way, on, text, off) in SCENES.into_iter().filter(|(name, ..)| name.contains(&wanted)) {
+        let mut terminal = Stage::new(&["sandbox", "-f", &path.display().to_string()]).size(200, 60).start();
+        terminal.wait_console();
+        // Verdicts and scores each have their order: that of verdicts is set here, where the first attempt has failed.
+        terminal.send(":speed max\rn").wait_text("cycle 1 ");
+        terminal.send("3SSn").wait_text("cycle 2 ");
+        terminal.send("r").wait_text("running");
+        terminal.send(way);
+        let began = Instant::now();
+        let mut took = Vec::new();
+        for (key, pause) in [on, off].into_iter().cycle().zip((0..23).cycle()).take(scale.n_frames) {
+            std::thread::sleep(Duration::from_millis(pause));
+            let started = Instant::now();
+            match took.len() % 2 {
+                0 => terminal.send(key).wait_text(text),
+                _ => terminal.send(key).wait_gone(text),
+            };
+            took.push(started.elapsed());
+        }
+        let screen = terminal.text();
+        let n_attempts: f64 =
+            screen.split("cycle ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
+        let [p50, p99, most] = [50, 99, 100].map(|percent| percentile(&mut took, percent).as_micros());
+        let rate = n_attempts / began.elapsed().as_secs_f64();
+        let remark = if p99 > TARGET.as_micros() { "  slow" } else { "" };
+        println!("{name:<24} {p50:>7} {p99:>7} {most:>7}  {rate:>10.0}{remark}");
+    }
+}

@@ -1,0 +1,92 @@
+//! The cluster on which the console is measured: 5,000 nodes and 100,000 pods.
+
+/// How large everything is.
+#[derive(Clone, Copy)]
+pub struct Scale {
+    pub n_nodes: usize,
+    pub n_running: usize,
+    pub n_gated: usize,
+    pub n_pending: usize,
+    pub n_frames: usize,
+}
+
+const LARGE: Scale =
+    Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 400 };
+const SMALL: Scale = Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_frames: 4 };
+
+/// What the command line asks for: the large cluster under `--bench`, else a small one, as when tests are run; and a
+/// part of the names of the scenes.
+pub fn wanted() -> (Scale, String) {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let scale = if arguments.iter().any(|argument| argument == "--bench") { LARGE } else { SMALL };
+    (scale, arguments.into_iter().find(|argument| !argument.starts_with('-')).unwrap_or_default())
+}
+
+/// The value that so many per cent of them do not exceed.
+pub fn percentile<T: Copy + Ord>(values: &mut [T], percent: usize) -> T {
+    values.sort_unstable();
+    values[(values.len() * percent).div_ceil(100).saturating_sub(1)]
+}
+
+/// Nodes of four kinds in ten zones, pods on all of them, pods that are held by a gate, and pods that wait: most fit,
+/// every fourth fits nowhere, and the first, which is more important than all others, has to preempt.
+pub fn manifest(scale: Scale) -> String {
+    use std::fmt::Write;
+    let mut text = String::new();
+    for i in 0..scale.n_nodes {
+        let cpu = [16, 32, 64, 8][i % 4];
+        let taint = if i % 7 == 0 {
+            ", \"spec\": {\"taints\": [{\"key\": \"dedicated\", \"value\": \"batch\", \"effect\": \"NoSchedule\"}]}"
+        } else {
+            ""
+        };
+        writeln!(
+            text,
+            "{{\"apiVersion\": \"v1\", \"kind\": \"Node\", \"metadata\": {{\"name\": \"node-{i:05}\", \"labels\": \
+             {{\"kubernetes.io/hostname\": \"node-{i:05}\", \"topology.kubernetes.io/zone\": \"zone-{}\", \
+             \"disk\": \"{}\"}}}}{taint}, \"status\": {{\"allocatable\": {{\"cpu\": \"{cpu}\", \"memory\": \
+             \"64Gi\", \"pods\": \"110\"}}}}}}\n---",
+            i % 10,
+            if i % 3 == 0 { "ssd" } else { "hdd" },
+        )
+        .unwrap();
+    }
+    let mut pod = |name: String, app: usize, spec: String| {
+        writeln!(
+            text,
+            "{{\"apiVersion\": \"v1\", \"kind\": \"Pod\", \"metadata\": {{\"name\": \"{name}\", \"labels\": \
+             {{\"app\": \"app-{app}\"}}}}, \"spec\": {{{spec}}}}}\n---",
+        )
+        .unwrap();
+    };
+    let container = |cpu: usize| {
+        format!(
+            "\"containers\": [{{\"name\": \"c\", \"image\": \"registry.example.com/app:1\", \"resources\": \
+             {{\"requests\": {{\"cpu\": \"{cpu}m\", \"memory\": \"128Mi\"}}}}}}]"
+        )
+    };
+    for i in 0..scale.n_running {
+        let node = i % scale.n_nodes;
+        pod(
+            format!("running-{i:06}"),
+            i % 200,
+            format!("\"nodeName\": \"node-{node:05}\", {}", container(100 + i % 5 * 50)),
+        );
+    }
+    for i in 0..scale.n_gated {
+        let gate = "\"schedulingGates\": [{\"name\": \"example.com/quota\"}]";
+        pod(format!("gated-{i:06}"), i % 200, format!("{gate}, {}", container(100)));
+    }
+    let spread = "\"topologySpreadConstraints\": [{\"maxSkew\": 2, \"topologyKey\": \"topology.kubernetes.io/zone\", \
+                  \"whenUnsatisfiable\": \"ScheduleAnyway\", \"labelSelector\": {\"matchLabels\": {\"app\": \
+                  \"app-1\"}}}]";
+    let prefers = "\"affinity\": {\"nodeAffinity\": {\"preferredDuringSchedulingIgnoredDuringExecution\": \
+                   [{\"weight\": 10, \"preference\": {\"matchExpressions\": [{\"key\": \"disk\", \"operator\": \
+                   \"In\", \"values\": [\"ssd\"]}]}}]}}";
+    for i in 0..scale.n_pending {
+        let cpu = if i % 4 == 3 { 128_000 } else { 500 };
+        pod(format!("pending-{i:06}"), 1, format!("{spread}, {prefers}, {}", container(cpu)));
+    }
+    pod("urgent".to_owned(), 2, format!("\"priority\": 1000, {}", container(63_500)));
+    text
+}
