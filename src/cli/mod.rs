@@ -95,7 +95,8 @@ fn run<W: Into<OsString> + Clone>(
         Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
     let code = match cli.command {
         None => {
-            sandbox::run(&args::InputArgs::default(), &args::RecordArgs::default(), &cli.console, program)?
+            let input = args::InputArgs { seed: args::InputArgs::SEED, ..args::InputArgs::default() };
+            sandbox::run(&input, &args::RecordArgs::default(), &cli.console, program)?
         }
         Some(Command::Sandbox(sandbox)) if sandbox.api.is_wanted() => serve_api::run(&sandbox, program)?,
         Some(Command::Sandbox(sandbox)) => sandbox::run_any(&sandbox, program)?,

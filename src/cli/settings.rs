@@ -61,7 +61,7 @@ impl SettingsFiles {
                 let known = ["auto", "never", "16", "256", "truecolor"];
                 format!(
                     "{}: color: {name:?} is none of {}",
-                    settings_file(folder.as_deref()),
+                    place_of("color", folder.as_deref()),
                     known.join(", ")
                 )
             })?,
@@ -139,7 +139,7 @@ impl SettingsSource for SettingsFiles {
         let (name, said_by) = match (&self.theme, &settings.theme) {
             (Some(name), _) => (name.as_str(), "--theme".to_owned()),
             (None, Some(name)) => {
-                (name.as_str(), format!("{}: theme", settings_file(self.folder.as_deref())))
+                (name.as_str(), format!("{}: theme", place_of("theme", self.folder.as_deref())))
             }
             (None, None) => ("dark", String::new()),
         };
@@ -159,7 +159,7 @@ impl SettingsSource for SettingsFiles {
         };
         let preset = settings
             .preset()
-            .map_err(|why| format!("{}: keys: {why}", settings_file(self.folder.as_deref())))?;
+            .map_err(|why| format!("{}: keys: {why}", place_of("keys", self.folder.as_deref())))?;
         let mut keymap_source = KeymapSource { preset: preset.as_str().to_owned(), files: Vec::new() };
         if let Some(path) = self.folder.as_ref().map(|folder| folder.join("keys.toml"))
             && let Some(text) = read_if_there(&path)?
@@ -181,7 +181,7 @@ impl SettingsSource for SettingsFiles {
         };
         let layout = settings
             .layout(own_layout)
-            .map_err(|why| format!("{}: layout: {why}", settings_file(self.folder.as_deref())))?;
+            .map_err(|why| format!("{}: layout: {why}", place_of("layout", self.folder.as_deref())))?;
         Ok(Appearance {
             layout,
             own_layout,
@@ -235,6 +235,16 @@ impl SettingsSource for SettingsFiles {
 /// Where a person's own files lie; nothing where no home is known.
 fn folder(args: &ConsoleArgs, var: &dyn Fn(&str) -> Option<String>) -> Option<PathBuf> {
     args.settings.clone().or_else(|| folders::config(var))
+}
+
+/// `settings.toml` with the line of a setting whose value is wrong.
+fn place_of(key: &str, folder: Option<&Path>) -> String {
+    let file = settings_file(folder);
+    let text = read_if_there(Path::new(&file)).ok().flatten();
+    match text.and_then(|text| Settings::line_of(key, &text)) {
+        Some(line) => format!("{file}:{line}"),
+        None => file,
+    }
 }
 
 fn settings_file(folder: Option<&Path>) -> String {

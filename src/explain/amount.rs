@@ -81,6 +81,15 @@ pub(crate) fn comparable(resource: &str, amounts: &[i64]) -> Vec<String> {
     if is_ambiguous { amounts.iter().map(|amount| exact(resource, *amount)).collect() } else { rounded }
 }
 
+/// Amounts of one resource that a reader may calculate with: none is rounded.
+pub(crate) fn for_arithmetic(resource: &str, amounts: &[i64]) -> Vec<String> {
+    if resource == names::CPU {
+        comparable(resource, amounts)
+    } else {
+        amounts.iter().map(|amount| exact(resource, *amount)).collect()
+    }
+}
+
 /// How much of `whole` is `part`, in whole per cent, rounded down; absent if there is nothing to compare with.
 pub fn percent(part: i64, whole: i64) -> Option<i64> {
     if whole <= 0 {

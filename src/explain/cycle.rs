@@ -15,6 +15,9 @@ const N_VICTIMS_NAMED: usize = 3;
 pub fn verdict_so_far(trace: &CycleTrace) -> String {
     match &trace.outcome {
         CycleOutcome::InProgress => so_far(trace),
+        CycleOutcome::Tried { node } if trace.pod_info.pod.pod_group_name().is_none() => {
+            format!("fits on {node}")
+        }
         CycleOutcome::Tried { node } => format!("fits on {node}, if enough of its group do"),
         CycleOutcome::Waiting { node } => {
             let holders: Vec<&str> = trace

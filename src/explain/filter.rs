@@ -213,17 +213,17 @@ pub(super) fn demands(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
     demands
 }
 
-/// What a node has too little of for a pod, each with how many hundredths of all that it has that is.
+/// What a node has too little of for a pod, each with how many millionths of all that it has that is.
 pub(super) fn missing(pod: &PodInfo, node: &NodeInfo) -> Vec<(String, i64)> {
     let demands = demands(pod, node);
     let short = demands.iter().filter(|demand| !demand.fits());
     short
         .map(|demand| {
             let lacks = demand.requested.saturating_sub(demand.free());
-            let percent = percent(lacks, demand.allocatable).unwrap_or(i64::MAX);
+            let share = percent(lacks.saturating_mul(10_000), demand.allocatable).unwrap_or(i64::MAX);
             let place =
                 if demand.requested > demand.allocatable { ", more than the whole node has" } else { "" };
-            (format!("{} {} too little{place}", demand.resource, exact(&demand.resource, lacks)), percent)
+            (format!("{} {} too little{place}", demand.resource, exact(&demand.resource, lacks)), share)
         })
         .collect()
 }

@@ -334,6 +334,18 @@ entries! {
             "Scheduling, Preemption and Eviction / Taints and Tolerations";
         "cordon": "To set spec.unschedulable of a node, so that no new pods come to it. Pods that are there stay.",
             "Architecture / Nodes (Manual Node administration)";
+        "nodeSelector": "Labels that a node must have, all of them, for the pod to come there. The plugin NodeAffinity checks \
+            them together with the pod's required node affinity.",
+            "Scheduling, Preemption and Eviction / Assigning Pods to Nodes";
+        "podAntiAffinity": "Pods that this one must not, or would rather not, share a topology domain with. A required term \
+            also keeps such pods away from this one once it runs.",
+            "Scheduling, Preemption and Eviction / Assigning Pods to Nodes";
+        "hostPort": "A port of the node itself that a container listens on. Two pods with the same port, protocol and \
+            address cannot share a node.",
+            "Reference / Scheduling / Scheduler Configuration (NodePorts)";
+        "CycleState": "What plugins note for themselves during one attempt, such as counts from PreFilter for Filter. It \
+            is thrown away when the attempt ends.",
+            "KEP-624 (Scheduling Framework)";
         "maxSkew": "By how many matching pods one topology domain may have more than the one with the fewest. With \
             ScheduleAnyway it is a preference.",
             "Scheduling, Preemption and Eviction / Pod Topology Spread Constraints";

@@ -45,12 +45,12 @@ pub use filter::requests;
 pub use gang::{Gang, GangMember, MemberPlace, gang, gang_headline};
 pub use group::{group_so_far, member_verdict, placement_verdict};
 pub use node::{NodeSummary, ResourceUse, main_uses, node, resource_uses};
-pub use node_refusals::{NodeRefusals, PluginNow, node_refusals, plugin_now};
+pub use node_refusals::{NodeRefusals, PluginNow, first_with_hope, node_refusals, plugin_now};
 pub use objects::{Named, ObjectStory, kind_word, object_story};
 pub use packing::{Packing, Room, Usage, packing, stranded};
 pub use reading::{
-    OneChange, PluginSays, RefusalCount, nodes_by_refusals, one_change_away, pair, pair_headline,
-    pair_points, reading_headline, refusal_counts,
+    OneChange, PluginSays, RefusalCount, nearest_node, nodes_by_refusals, one_change_away, pair,
+    pair_headline, pair_points, reading_headline, refusal_counts, why_refused,
 };
 pub use rules::{Rule, rules};
 pub use score::no_scores;

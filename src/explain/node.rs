@@ -125,7 +125,7 @@ fn refusals(info: &NodeInfo) -> Vec<String> {
         lines.push(String::from("Full: refuses every pod (too many pods)."));
     } else {
         let places = counted(usize::try_from(places).unwrap_or(usize::MAX), "more pod");
-        lines.push(format!("Takes {places}, each with at most {}.", listed(&room, 6)));
+        lines.push(format!("Room for {places}, which together may ask for {}.", listed(&room, 6)));
     }
     if !info.used_ports().is_empty() {
         let ports: Vec<String> =

@@ -8,6 +8,7 @@ use crate::scheduler::pod_log::{NodeVerdicts, VerdictClass};
 use crate::scheduler::view::{QueueRow, View};
 use crate::scheduler::{HintResult, QueueMove};
 
+use super::names;
 use super::wakers::by_resource;
 
 /// How many pending pods are looked at.
@@ -27,33 +28,45 @@ pub struct NodeRefusals {
 }
 
 fn pending(view: &View) -> impl Iterator<Item = &QueueRow> {
-    view.unschedulable_pods.iter().chain(&view.backoff_q).chain(&view.active_q)
+    // Pods that were tried have something to tell, so they are not the ones that are left out.
+    let all = || view.unschedulable_pods.iter().chain(&view.backoff_q).chain(&view.active_q);
+    all().filter(|row| row.attempts > 0).chain(all().filter(|row| row.attempts == 0))
 }
 
 fn last_verdicts<'v>(view: &'v View, row: &QueueRow) -> Option<&'v NodeVerdicts> {
     view.pod_logs.get(&row.pod.key())?.attempts.back()?.verdicts.as_ref()
 }
 
+/// Tells what the last attempt of a pod said of the node.
+fn last_verdict_on<'v>(view: &'v View, node: &str) -> impl FnMut(&QueueRow) -> Option<&'v VerdictClass> {
+    // Attempts mostly share their list of nodes: the node is looked for once in each.
+    let mut place: Option<(&Arc<[Str]>, Option<usize>)> = None;
+    move |row| {
+        let verdicts = last_verdicts(view, row)?;
+        place.take_if(|(nodes, _)| !Arc::ptr_eq(nodes, &verdicts.nodes));
+        let find = || (&verdicts.nodes, verdicts.nodes.iter().position(|name| **name == *node));
+        verdicts.at(place.get_or_insert_with(find).1?)
+    }
+}
+
+/// The first of these pods that the node has not refused for its name, labels, taints or cordon, which no eviction changes.
+pub fn first_with_hope<'r>(view: &View, node: &str, pods: Vec<&'r QueueRow>) -> Option<&'r QueueRow> {
+    const FINAL: [&str; 4] =
+        [names::NODE_NAME, names::NODE_AFFINITY, names::TAINT_TOLERATION, names::NODE_UNSCHEDULABLE];
+    let mut verdict = last_verdict_on(view, node);
+    pods.into_iter().find(|row| match verdict(row) {
+        Some(VerdictClass::Rejected { plugin, .. }) => !FINAL.contains(&&**plugin),
+        other => other != Some(&VerdictClass::Excluded),
+    })
+}
+
 /// Whom the node has refused in the last attempts of the pods that are pending.
 pub fn node_refusals(view: &View, node: &str) -> NodeRefusals {
     let mut found = NodeRefusals::default();
     let mut by_reason: BTreeMap<(Str, Str), Vec<NamespacedName>> = BTreeMap::new();
-    // Attempts mostly share their list of nodes: the node is looked for once in each.
-    let mut place: Option<(Arc<[Str]>, Option<usize>)> = None;
+    let mut verdict = last_verdict_on(view, node);
     for row in pending(view).take(N_PODS) {
-        let Some(verdicts) = last_verdicts(view, row) else {
-            found.n_unknown += 1;
-            continue;
-        };
-        let at = match &place {
-            Some((nodes, at)) if Arc::ptr_eq(nodes, &verdicts.nodes) => *at,
-            _ => {
-                let at = verdicts.nodes.iter().position(|name| **name == *node);
-                place = Some((Arc::clone(&verdicts.nodes), at));
-                at
-            }
-        };
-        match at.and_then(|at| verdicts.at(at)) {
+        match verdict(row) {
             Some(VerdictClass::Feasible) => found.n_fit += 1,
             Some(VerdictClass::Rejected { plugin, reason }) => {
                 by_reason.entry((plugin.clone(), reason.clone())).or_default().push(row.pod.key());

@@ -21,7 +21,7 @@ pub type Usage = ResourceUse;
 /// How many pods of one size still fit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Room {
-    /// The size, such as `500m 1Gi`.
+    /// The size, such as `500m cpu, 1Gi`.
     pub size: String,
     /// How many fit.
     pub n: i64,
@@ -70,7 +70,7 @@ pub fn stranded(node: &NodeInfo) -> (i64, i64) {
     (if no_memory || no_places { cpu } else { 0 }, if no_cpu || no_places { memory } else { 0 })
 }
 
-/// Sums the cluster up. `wanted` is the request of a pod whose room is told besides.
+/// Sums the cluster up; cordoned nodes have no room. `wanted` is the request of a pod whose room is told besides.
 pub fn packing(view: &View, wanted: Option<&Resource>) -> Packing {
     let wanted = wanted.map(|wanted| (wanted.milli_cpu, wanted.memory)).filter(|wanted| *wanted != (0, 0));
     let sizes = wanted.into_iter().chain(SIZES.into_iter().filter(|size| Some(*size) != wanted));
@@ -87,6 +87,9 @@ pub fn packing(view: &View, wanted: Option<&Resource>) -> Packing {
                 }
                 None => packing.usage.push(used),
             }
+        }
+        if node.node().is_some_and(|node| node.spec.unschedulable) {
+            continue;
         }
         let free = free(node);
         all_free = (
@@ -107,7 +110,7 @@ pub fn packing(view: &View, wanted: Option<&Resource>) -> Packing {
         }
     }
     let room = fitting.into_iter().map(|((cpu, memory), n, n_nodes)| Room {
-        size: format!("{} {}", short(resources::CPU, cpu), short(resources::MEMORY, memory)),
+        size: format!("{} cpu, {}", short(resources::CPU, cpu), short(resources::MEMORY, memory)),
         n,
         n_nodes,
         is_wanted: wanted == Some((cpu, memory)),

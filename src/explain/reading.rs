@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::api::Str;
+use crate::api::objects::TaintEffect;
 use crate::framework::Code;
-use crate::scheduler::reading::{PairScores, PodReading, Refusal};
+use crate::scheduler::reading::{NodeReading, PairScores, PodReading, Refusal};
 
 use super::cell::{CellExplanation, of_answer, skip_reason};
+use super::selectors::tolerates;
 use super::{counted, filter, listed, names};
 
 /// A node that one change away fits: exactly one plugin refuses it.
@@ -19,7 +21,7 @@ pub struct OneChange {
     pub plugin: &'static str,
     /// What it says, and by how much resources fall short.
     pub what: String,
-    /// By how many hundredths of what the node has the scarcest resource falls short; 0 where that is not it.
+    /// By how many millionths of what the node has the scarcest resource falls short; 0 where that is not it.
     shortage: i64,
 }
 
@@ -41,14 +43,43 @@ pub fn one_change_away(reading: &PodReading) -> Vec<OneChange> {
     let mut found: Vec<OneChange> = reading
         .nodes
         .iter()
-        .filter_map(|node| match node.refusals.as_slice() {
-            [only] => Some(one_change(reading, &node.node, only)),
-            _ => None,
-        })
+        .filter_map(|node| Some(one_change(reading, &node.node, only_obstacle(reading, node)?)))
         .collect();
     let order = |change: &OneChange| (change.shortage, change.plugin);
     found.sort_by(|a, b| order(a).cmp(&order(b)).then_with(|| (&a.what, &a.node).cmp(&(&b.what, &b.node))));
     found
+}
+
+/// The one refusal whose end would let the pod onto a node. A cordon comes with a taint, and goes with it.
+fn only_obstacle<'r>(reading: &PodReading, node: &'r NodeReading) -> Option<&'r Refusal> {
+    match node.refusals.as_slice() {
+        [only] => Some(only),
+        [cordon, taint]
+            if [cordon.plugin, taint.plugin] == [names::NODE_UNSCHEDULABLE, names::TAINT_TOLERATION] =>
+        {
+            let tolerations = &reading.trace.pod_info.pod.spec.tolerations;
+            let mut taints = reading.trace.snapshot.get(&node.node)?.node()?.spec.taints.iter();
+            let has_no_other = taints.all(|taint| {
+                &*taint.key == "node.kubernetes.io/unschedulable"
+                    || taint.effect == TaintEffect::PreferNoSchedule
+                    || tolerations.iter().any(|toleration| tolerates(toleration, taint))
+            });
+            has_no_other.then_some(cordon)
+        }
+        _ => None,
+    }
+}
+
+/// The first of the nodes that the fewest plugins refuse.
+pub fn nearest_node(reading: &PodReading) -> Option<&NodeReading> {
+    reading.nodes.iter().min_by_key(|node| node.refusals.len())
+}
+
+/// Why a plugin refuses a node, with the label, taint, port or number that it is about; absent if it does not.
+pub fn why_refused(reading: &PodReading, node: &str, plugin: &str) -> Option<String> {
+    let refusals = &reading.nodes.iter().find(|other| *other.node == *node)?.refusals;
+    let refusal = refusals.iter().find(|refusal| refusal.plugin == plugin)?;
+    Some(of_answer(&reading.trace, reading.trace.snapshot.get(node)?, plugin, Some(&refusal.status)).sentence)
 }
 
 fn one_change(reading: &PodReading, node: &Str, refusal: &Refusal) -> OneChange {
@@ -67,7 +98,7 @@ fn one_change(reading: &PodReading, node: &Str, refusal: &Refusal) -> OneChange 
     if refusal.is_for_nominated {
         what.push_str(" (beside the pods that are nominated to it)");
     }
-    let shortage = missing.iter().map(|(_, percent)| *percent).max().unwrap_or_default();
+    let shortage = missing.iter().map(|(_, share)| *share).max().unwrap_or_default();
     OneChange { node: node.clone(), plugin, what, shortage }
 }
 
@@ -78,7 +109,7 @@ pub fn refusal_counts(reading: &PodReading) -> Vec<RefusalCount> {
         for refusal in &node.refusals {
             let (n, n_alone, reasons) = counts.entry(refusal.plugin).or_default();
             *n += 1;
-            *n_alone += usize::from(node.refusals.len() == 1);
+            *n_alone += usize::from(only_obstacle(reading, node) == Some(refusal));
             *reasons.entry(refusal.status.message()).or_default() += 1;
         }
     }
@@ -105,7 +136,7 @@ pub fn nodes_by_refusals(reading: &PodReading) -> Vec<(usize, usize)> {
 /// The reading of all nodes in a sentence.
 pub fn reading_headline(reading: &PodReading) -> String {
     let n = reading.nodes.len();
-    let n_alone = reading.nodes.iter().filter(|node| node.refusals.len() == 1).count();
+    let n_alone = reading.nodes.iter().filter(|node| only_obstacle(reading, node).is_some()).count();
     let away = match n_alone {
         0 => String::from("none is one change away"),
         1 => String::from("1 is one change away"),
@@ -164,6 +195,9 @@ pub fn pair_headline(reading: &PodReading) -> String {
     match plugins.as_slice() {
         [] => format!("No plugin refuses {}: the pod fits.", node.node),
         [only] => format!("{only} alone refuses {}: one change away.", node.node),
+        _ if only_obstacle(reading, node).is_some() => {
+            format!("Its cordon alone keeps the pod off {}: one change away.", node.node)
+        }
         several => format!(
             "{} plugins refuse {}: {}. All of that would have to change.",
             several.len(),

@@ -13,7 +13,7 @@ use crate::framework::{Asked, Code, MAX_NODE_SCORE, NodeInfo, PodInfo};
 use crate::plugins::dynamic_resources::explain_points;
 use crate::scheduler::trace::{CycleTrace, ScoreTrace};
 
-use super::amount::{bytes_short, comparable};
+use super::amount::{bytes_short, for_arithmetic};
 use super::cell::{CellExplanation, asked};
 use super::selectors::{describe_term, first_mismatch, tolerates};
 use super::{counted, names, placement, volumes};
@@ -245,7 +245,7 @@ fn least_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
     let value =
         |share: &Share| scaled(share.allocatable.saturating_sub(share.with_pod).max(0), share.allocatable);
     mean_of_shares("least allocated", shares(pod, node, true), lines, value, |share| {
-        let shown = comparable(share.resource, &[share.allocatable, share.with_pod]);
+        let shown = for_arithmetic(share.resource, &[share.allocatable, share.with_pod]);
         let [there, used] = shown.as_slice() else { return String::new() };
         format!("{}: ({there} - {used}) x 100 / {there}", share.resource)
     })
@@ -254,7 +254,8 @@ fn least_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
 fn most_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &mut Lines) -> i64 {
     let value = |share: &Share| scaled(share.with_pod.min(share.allocatable), share.allocatable);
     mean_of_shares("most allocated", shares(pod, node, true), lines, value, |share| {
-        let shown = comparable(share.resource, &[share.allocatable, share.with_pod.min(share.allocatable)]);
+        let shown =
+            for_arithmetic(share.resource, &[share.allocatable, share.with_pod.min(share.allocatable)]);
         let [there, used] = shown.as_slice() else { return String::new() };
         format!("{}: {used} x 100 / {there}", share.resource)
     })

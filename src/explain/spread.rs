@@ -8,10 +8,18 @@ use std::sync::Arc;
 
 use crate::api::node_selector::RequiredNodeAffinity;
 use crate::api::objects::{Labels, Node, Pod, PodAffinityTerm, TaintEffect, TopologySpreadConstraint};
-use crate::api::{Selector, Str};
+use crate::api::{NamespacedName, Selector, Str};
 use crate::framework::{AffinityTerm, NodeInfo, PodInfo};
 
 use super::selectors::tolerates;
+
+/// How many matching pods are named.
+const N_EXAMPLES: usize = 6;
+
+/// Counts pods, and notes the names of the first few of all.
+fn count<'p>(pods: impl Iterator<Item = &'p Arc<PodInfo>>, examples: &mut Vec<NamespacedName>) -> usize {
+    pods.inspect(|info| examples.extend((examples.len() < N_EXAMPLES).then(|| info.pod.key()))).count()
+}
 
 /// A domain: the nodes with one value of a label.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +53,8 @@ pub struct SpreadView {
     pub minimum: i64,
     /// `minDomains`, if there are too few.
     pub too_few_domains: Option<i32>,
+    /// The first few of the pods that count.
+    pub examples: Vec<NamespacedName>,
     /// The domains by name.
     pub domains: Vec<DomainRow>,
     /// Nodes that have no such label, or that do not count by the policies of the constraint.
@@ -62,6 +72,8 @@ pub struct AffinityView {
     pub about: String,
     /// The domains that have such pods, each with how many.
     pub domains: Vec<(Str, usize)>,
+    /// The first few of those pods.
+    pub examples: Vec<NamespacedName>,
     /// Whether namespaces are chosen by their labels, which are not known here.
     pub is_partly_known: bool,
 }
@@ -131,6 +143,7 @@ fn spread(
         .filter(|other| other.is_hard() == constraint.is_hard())
         .map(|other| other.of.topology_key.as_str())
         .collect();
+    let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, (usize, i64)> = BTreeMap::new();
     let mut n_left_out = 0;
     for info in nodes {
@@ -147,7 +160,7 @@ fn spread(
                 && (!constraint.selector.is_empty() || !constraint.own.is_empty())
                 && constraint.matches(&other.metadata.labels)
         };
-        let n_pods = info.pods().iter().filter(|other| is_counted(&other.pod)).count();
+        let n_pods = count(info.pods().iter().filter(|other| is_counted(&other.pod)), &mut examples);
         let (n_nodes, pods) = domains.entry(value.clone()).or_default();
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
@@ -179,6 +192,7 @@ fn spread(
         too_few_domains: is_too_few.then_some(min_domains),
         domains,
         n_left_out,
+        examples,
     }
 }
 
@@ -210,6 +224,7 @@ fn own_term(
     parsed: &AffinityTerm,
 ) -> AffinityView {
     let nothing = Labels::new();
+    let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, usize> = BTreeMap::new();
     for info in nodes {
         let Some(value) = info.node().and_then(|node| node.metadata.labels.get(parsed.topology_key())) else {
@@ -219,7 +234,7 @@ fn own_term(
             let metadata = &other.pod.metadata;
             parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
         };
-        let n = info.pods().iter().filter(matches).count();
+        let n = count(info.pods().iter().filter(matches), &mut examples);
         if n > 0 {
             *domains.entry(value.clone()).or_default() += n;
         }
@@ -232,6 +247,7 @@ fn own_term(
         key: parsed.topology_key().clone(),
         about: if about.is_empty() { String::from("any pod") } else { about },
         domains: domains.into_iter().collect(),
+        examples,
         is_partly_known: term.namespace_selector.is_some(),
     }
 }
@@ -260,6 +276,7 @@ fn kept_away(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityView> {
             key,
             about: super::listed(&who.into_iter().collect::<Vec<_>>(), 3),
             domains: domains.into_iter().collect(),
+            examples: Vec::new(),
             is_partly_known: false,
         })
         .collect()

@@ -185,7 +185,7 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodStory {
     let waited = human_duration(view.now.saturating_since(row.since));
     if position == 1 {
         return PodStory {
-            headline: format!("First in activeQ, for {waited}: {}.", first_in_queue(view)),
+            headline: format!("First in activeQ, queued for {waited}: {}.", first_in_queue(view)),
             next: String::from("The next attempt is its own."),
         };
     }
@@ -198,7 +198,7 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodStory {
         (higher, same) => format!("{higher} of higher priority and {same} that came earlier"),
     };
     PodStory {
-        headline: format!("Number {position} in activeQ, for {waited}."),
+        headline: format!("Number {position} in activeQ, queued for {waited}."),
         next: format!("Tried after {because}."),
     }
 }
@@ -227,6 +227,10 @@ fn unschedulable(view: &View, row: &QueueRow) -> PodStory {
             listed(plugins, 4),
             row.attempts
         ),
+    };
+    let headline = match &row.nominated_node {
+        Some(node) => format!("Nominated to {node}: it waits until room is made there. {headline}"),
+        None => headline,
     };
     let flush = row.flush_at.map(|at| human_duration(at.saturating_since(view.now)));
     let mut wakers: Vec<String> = wakers(view, row).into_iter().filter_map(|waker| waker.words).collect();
@@ -305,6 +309,8 @@ pub fn first_in_queue(view: &View) -> String {
     let earlier = second.since.saturating_since(first.since);
     if earlier.is_zero() {
         format!("same priority {a}, same time")
+    } else if earlier.as_millis() == 0 {
+        format!("same priority {a}, came first")
     } else {
         format!("same priority {a}, came {} earlier", human_duration(earlier))
     }

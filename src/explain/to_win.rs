@@ -148,8 +148,10 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<ToWin> {
         .filter_map(|scores| {
             let pair = (*scores.normalized.get(best)?, *scores.normalized.get(own)?);
             let points = pair.0.saturating_sub(pair.1).saturating_mul(scores.weight);
+            // A plugin that gives no node anything has nothing to score for this pod.
+            let can_give = scores.weight > 0 && scores.normalized.iter().any(|score| *score > 0);
             // One point more than a tie.
-            let steps = if scores.weight > 0 { Some(distance / scores.weight + 1) } else { None };
+            let steps = if can_give { Some(distance / scores.weight + 1) } else { None };
             let needed = steps.map(|steps| pair.1.saturating_add(steps));
             Some(Gap {
                 plugin: scores.plugin,

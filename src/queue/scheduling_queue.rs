@@ -214,6 +214,14 @@ impl SchedulingQueue {
         self.active.in_flight_events().len()
     }
 
+    /// The events that are kept for pods in flight, the oldest first, each with its object.
+    pub fn in_flight_events(&self) -> impl DoubleEndedIterator<Item = (ClusterEvent, Option<&Object>)> {
+        self.active
+            .in_flight_events()
+            .iter()
+            .map(|kept| (kept.event, kept.new.as_ref().or(kept.old.as_ref())))
+    }
+
     /// Whether [`SchedulingQueue::pop`] has a pod to look at.
     pub fn can_pop(&self) -> bool {
         !self.active.pods().is_empty() || self.options.pop_from_backoff_q && !self.backoff.pods().is_empty()

@@ -179,6 +179,8 @@ impl Scheduler {
             self.add_assigned_pod_to_cache(pod);
         } else if self.is_responsible_for(&pod) {
             self.add_pod_to_scheduling_queue(pod);
+        } else {
+            self.journal.note_foreign(pod);
         }
     }
 
@@ -189,14 +191,19 @@ impl Scheduler {
             self.add_assigned_pod_to_cache(new);
             if self.is_responsible_for(old) {
                 self.remove_from_queue_and_nominator(old);
+            } else {
+                self.journal.forget_foreign(old);
             }
         } else if self.is_responsible_for(old) {
             self.update_pod_in_scheduling_queue(old, &new);
+        } else {
+            self.journal.note_foreign(new);
         }
     }
 
     fn delete_pod(&mut self, pod: &Arc<Pod>) {
         self.journal.pods.forget(&pod.key());
+        self.journal.forget_foreign(pod);
         if pod.is_assigned() {
             self.delete_assigned_pod_from_cache(pod);
         } else if self.is_responsible_for(pod) {

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::api::{NamespacedName, Str, Time};
-use crate::framework::meter::Meter;
+use crate::api::{NamespacedName, Object, Str, Time};
+use crate::framework::meter::{Meter, Metering};
 use crate::framework::runtime::WeightedPlugin;
-use crate::framework::{Framework, NodeInfo, Plugin};
+use crate::framework::{ClusterEvent, Framework, NodeInfo, Plugin};
 
 use super::Scheduler;
 
@@ -35,6 +35,8 @@ pub struct Internals {
     pub in_flight: Vec<NamespacedName>,
     /// How many events are kept for them.
     pub n_in_flight_events: usize,
+    /// The newest of those, the newest first, each with the name of its object.
+    pub in_flight_events: Vec<(ClusterEvent, Option<NamespacedName>)>,
     /// The profiles with their plugins.
     pub profiles: Vec<ProfileView>,
     /// Deeds whose outcome is not known.
@@ -86,6 +88,15 @@ impl Scheduler {
         }
     }
 
+    /// Lets nobody measure this one: what is tried out in a copy is no work of the scheduler.
+    pub(super) fn stop_measuring(&mut self) {
+        if self.is_measured() {
+            for profile in Arc::make_mut(&mut self.world.profiles).values_mut() {
+                profile.framework.metering = Metering::default();
+            }
+        }
+    }
+
     /// Whether somebody measures.
     pub fn is_measured(&self) -> bool {
         self.world.metering().is_there()
@@ -120,6 +131,13 @@ impl Scheduler {
             nominated: self.nominations().map(|(node, pod)| (pod.key(), node.clone())).collect(),
             in_flight: self.in_flight_pods().iter().map(|pod| pod.key()).collect(),
             n_in_flight_events: self.n_in_flight_events(),
+            in_flight_events: self
+                .queue
+                .in_flight_events()
+                .rev()
+                .take(N_NAMED)
+                .map(|(event, object)| (event, object.map(Object::key)))
+                .collect(),
             profiles: self.profiles().map(profile_view).collect(),
             n_pending_effects: self.pending_effects.len(),
         }

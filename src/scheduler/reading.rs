@@ -102,10 +102,10 @@ impl Scheduler {
         has_post_filter: bool,
         goes_on: &mut dyn FnMut(usize, usize) -> bool,
     ) -> Option<PodReading> {
-        let profiles = Arc::clone(&self.world.profiles);
-        let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
         let assigned_to = (!pod.spec.node_name.is_empty()).then(|| pod.spec.node_name.clone());
         let (mut copy, pod) = self.without(pod);
+        let profiles = Arc::clone(&copy.world.profiles);
+        let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
         let trace = copy.try_out(&pod, has_post_filter)?;
         copy.cache.update_snapshot(&mut copy.world.snapshot);
         let handle = copy.world.handle(framework);
@@ -145,6 +145,7 @@ impl Scheduler {
     /// A copy in which the pod is on no node, and the pod as it is there.
     fn without(&self, pod: &Arc<Pod>) -> (Self, Arc<Pod>) {
         let mut copy = self.clone();
+        copy.stop_measuring();
         let pod = match copy.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {
             Ok(there) => {
                 // A pod that the cache does not have stays where it is not.

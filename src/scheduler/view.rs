@@ -208,6 +208,8 @@ pub struct View {
     pub backoff_q: Vec<QueueRow>,
     /// unschedulablePods by name.
     pub unschedulable_pods: Vec<QueueRow>,
+    /// Pods without a node whose `schedulerName` no profile has: they are in no queue.
+    pub foreign_pods: Arc<BTreeMap<NamespacedName, Arc<Pod>>>,
     /// Waiting pods.
     pub waiting: Vec<WaitingRow>,
     /// Binding cycles.

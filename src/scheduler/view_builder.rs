@@ -80,6 +80,7 @@ impl Scheduler {
             nodes,
             cycle: self.current_trace(),
             group: self.group_trace(),
+            foreign_pods: Arc::clone(&self.journal.foreign_pods),
             history: Arc::clone(&self.journal.history),
             events: Arc::clone(&self.journal.events),
             pod_logs: Arc::clone(&self.journal.pods.logs),

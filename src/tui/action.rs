@@ -240,6 +240,8 @@ actions! {
     AnswerBinds "answer-binds" [Global] "On a live cluster: answer the binds that wait";
     JumpBack "jump-back" [Global] "Go back to where you were: pane and selected thing";
     JumpForward "jump-forward" [Global] "Go forward again after going back";
+    ToggleBookmark "toggle-bookmark" [Global] "Mark the selected thing to come back to, or take its mark away";
+    NextBookmark "next-bookmark" [Global] "Go to the next marked thing; the finder lists them first";
     OpenFinder "open-finder" [Global] "Go to a pod, a node, a plugin, an action or a word by a part of its name";
     NextLayout "next-layout" [Global] "Change to the next layout: operate, teach, debug";
     Wider "wider" [Global] "Make the focused pane wider";
@@ -247,7 +249,8 @@ actions! {
     Taller "taller" [Global] "Make the focused pane taller";
     Shorter "shorter" [Global] "Make the focused pane less tall";
     EvenOut "even-out" [Global] palette true "Give every pane its default size again";
-    Zoom "zoom" [Global] hint 13 "zoom" "Give the focused pane the whole screen, or give it back";
+    Zoom "zoom" [Global] hint 13 "zoom" "Zoom: give the focused pane the whole screen, or give it back";
+    Split "split" [Global] "Split the screen between the focused pane and the one gone to next, or end that";
     StartFilter "start-filter" [Global] hint 5 "find" "Find in the focused pane";
     OpenPalette "open-palette" [Global] hint 6 "command" "Type a command";
     OpenHelp "open-help" [Global] hint 1 "help" "Show the keys of the focused pane";
@@ -299,6 +302,15 @@ actions! {
 }
 
 impl Action {
+    /// Whether it is done by the focused pane alone.
+    pub fn is_of_a_pane(self) -> bool {
+        use Context::{Cycle, Details, List, Log, Matrix, Nodes};
+        self.info()
+            .contexts
+            .iter()
+            .any(|context| matches!(context, List | Cycle | Matrix | Nodes | Details | Log))
+    }
+
     /// The action's line in the table.
     pub fn info(self) -> &'static ActionInfo {
         // The table is made in the order of the variants.

@@ -5,6 +5,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
+use ratatui::widgets::{Clear, Widget as _};
 
 use crate::api::Duration;
 use crate::api::time::human_duration;
@@ -33,6 +34,8 @@ pub struct ChromeCx<'a> {
     pub glyphs: &'a Glyphs,
     /// What a person may do here who is one of several.
     pub standing: Option<Standing>,
+    /// Whether something is waited for that will change the screen.
+    pub is_behind: bool,
 }
 
 /// What a person may do who looks at a session with others.
@@ -149,6 +152,9 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     if let Some(segment) = recorder(cx) {
         segments.push(segment);
     }
+    if cx.is_behind {
+        segments.push(Segment { rank: 1, line: Line::styled("updating", style(Role::Warning)) });
+    }
     if let Some((ahead, what)) = &view.next_timeout {
         let what = text::truncate(&text::clean(what), 36, cx.glyphs).into_owned();
         let line = Line::from(vec![
@@ -235,6 +241,9 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         labeled(2, "pending", &pending.to_string(), cx),
         labeled(8, "nodes", &counts.nodes.to_string(), cx),
     ];
+    if let n @ 1.. = cx.view.scheduler.foreign_pods.len() {
+        segments.insert(3, labeled(6, "for other schedulers", &n.to_string(), cx));
+    }
     if counts.preempted > 0 {
         segments.push(labeled(9, "evicted", &counts.preempted.to_string(), cx));
     }
@@ -377,7 +386,17 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
     if let Some((line, role)) = notice {
         let width = u16::try_from(notice_width).unwrap_or(0);
         let x = area.right().saturating_sub(width + 1);
-        text::put(buf, x, area.y, width, &line, style(role), cx.glyphs);
+        // What to do about an error stands at its end, so it takes lines above rather than being cut.
+        let is_whole = footer.work.is_none() && role != Role::Info && text::width(&line) > notice_width;
+        let lines = if is_whole { text::wrap(&line, notice_width) } else { vec![line] };
+        let lines = &lines[..lines.len().min(usize::from(area.bottom() / 2))];
+        for (line, y) in lines.iter().rev().zip((0..=area.y).rev()) {
+            if y < area.y {
+                Clear.render(Rect { y, ..area }, buf);
+                buf.set_style(Rect { y, ..area }, style(Role::Screen).patch(style(Role::Footer)));
+            }
+            text::put(buf, x, y, width, line, style(role), cx.glyphs);
+        }
     }
 }
 

@@ -3,12 +3,14 @@
 //! One table gives the parser, the palette's list and its completions. Parsing does nothing: it answers with a
 //! [`Deed`], and the shell does it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use crate::api::objects::Pod;
 use crate::api::time::parse_human_duration;
 use crate::api::{Kind, NamespacedName, Str};
 use crate::driver::session::{Advance, BackTo, Edit, SessionCommand, SessionView, Speed};
-use crate::explain::glossary;
+use crate::scheduler::trace::Phase;
 
 use super::action::Action;
 use super::known_commands as known;
@@ -18,6 +20,7 @@ use super::theme::library::Themes;
 
 mod advice;
 mod branches;
+mod complete;
 mod debug;
 mod edits;
 mod lesson;
@@ -25,12 +28,15 @@ mod live;
 mod moving;
 mod open;
 mod permit;
+mod set;
 mod what_if;
 mod why;
 mod world;
 
+pub use complete::{Candidate, can_mean, complete, is_command, rank};
 pub use lesson::LessonDeed;
 pub use moving::LayoutDeed;
+pub use set::Setting;
 
 /// What a command line asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +67,8 @@ pub enum Deed {
     ConfigFile(String),
     /// Changes the theme.
     Theme(String),
+    /// Changes a setting until the console ends.
+    Set(Setting),
     /// Changes the layout, or keeps it.
     Layout(LayoutDeed),
     /// Does something with a lesson.
@@ -103,12 +111,27 @@ enum Word {
     Waiting,
     Plugin,
     Workload,
+    Condition,
+    File,
+    Weight,
+    Marker,
+    Change,
+    Setting,
 }
 
 impl Word {
     /// Whether what is offered shows a form that a person fills in.
     const fn is_form(self) -> bool {
-        matches!(self, Self::Taint | Self::Label | Self::PodSetting | Self::NodeSetting | Self::Workload)
+        matches!(
+            self,
+            Self::Taint
+                | Self::Label
+                | Self::PodSetting
+                | Self::NodeSetting
+                | Self::Workload
+                | Self::Condition
+                | Self::Change
+        )
     }
 }
 
@@ -160,7 +183,13 @@ pub const COMMANDS: &[CommandInfo] = &[
         &[Word::Branch],
         branches::branch,
     ),
-    command("goto", "DURATION|N%|MARKER", "Go to a time after the start, or to a marker", &[], known::goto),
+    command(
+        "goto",
+        "DURATION|N%|MARKER",
+        "Go to a time after the start, or to a marker",
+        &[Word::Marker],
+        known::goto,
+    ),
     command(
         "next",
         "marker|failure|preemption|pod [NS/NAME]",
@@ -215,11 +244,23 @@ pub const COMMANDS: &[CommandInfo] = &[
         "whatif",
         "drain [NODE] | scale KIND/NAME N | config FILE | ...",
         "Show what would be if the cluster changed, beside what is",
-        &[],
+        &[Word::Change],
         what_if::what_if,
     ),
-    command("weight", "PLUGIN N", "Give a Score plugin another weight", &[], branches::weight),
-    command("config", "FILE", "Start the scheduler again under another configuration", &[], branches::config),
+    command(
+        "weight",
+        "PLUGIN N",
+        "Give a Score plugin another weight",
+        &[Word::Plugin, Word::Weight],
+        branches::weight,
+    ),
+    command(
+        "config",
+        "FILE",
+        "Start the scheduler again under another configuration",
+        &[Word::File],
+        branches::config,
+    ),
     command("outcome", "", "Go on until a pod is bound or rejected", &[], |_, _| {
         session(SessionCommand::RunToOutcome)
     }),
@@ -241,7 +282,7 @@ pub const COMMANDS: &[CommandInfo] = &[
         edits::add_pod,
     ),
     command("add-node", "NAME cpu=.. memory=.. zone=..", "Add a node", &[], edits::add_node),
-    command("apply", "FILE", "Add the objects of a manifest", &[], edits::apply),
+    command("apply", "FILE", "Add the objects of a manifest", &[Word::File], edits::apply),
     command(
         "delete",
         "[pod NS/NAME | node NAME | KIND NS/NAME]",
@@ -362,6 +403,13 @@ pub const COMMANDS: &[CommandInfo] = &[
         &[Word::Term],
         moving::explain,
     ),
+    command(
+        "set",
+        "SETTING VALUE",
+        "Change ascii, mouse, reduced-motion or keys for now",
+        &[Word::Setting; 2],
+        set::set,
+    ),
     command("answer", "[ANSWER]", "In a lesson: answer the question, or go on", &[], lesson::answer),
     command(
         "lesson",
@@ -375,7 +423,8 @@ pub const COMMANDS: &[CommandInfo] = &[
 ];
 
 /// Short names.
-const ALIASES: [(&str, &str); 9] = [
+const ALIASES: [(&str, &str); 10] = [
+    ("phase", "step"),
     ("q", "quit"),
     ("q!", "quit"),
     ("exit", "quit"),
@@ -409,18 +458,6 @@ pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<Deed, String> {
     }
 }
 
-/// What can be typed next: whole lines with a word about each.
-pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
-    let line = line.trim_start();
-    match line.split_once(char::is_whitespace) {
-        None => complete_name(line),
-        Some((name, rest)) => {
-            let Some(info) = COMMANDS.iter().find(|info| info.name == name) else { return Vec::new() };
-            complete_argument(info, rest.trim_start(), cx)
-        }
-    }
-}
-
 /// What the command or the action of that name does; empty if there is none.
 pub(super) fn description_of(name: &str) -> &'static str {
     let command = COMMANDS.iter().find(|info| info.name == name).map(|info| info.description);
@@ -428,188 +465,33 @@ pub(super) fn description_of(name: &str) -> &'static str {
     command.or_else(action).unwrap_or_default()
 }
 
-/// A line that can be typed next.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Candidate {
-    /// The line.
-    pub line: String,
-    /// The arguments that it still needs, or may have.
-    pub arguments: &'static str,
-    /// What it does.
-    pub description: String,
-    /// The action that it is, so that its key can be shown.
-    pub action: Option<Action>,
-    /// Whether it is complete.
-    pub is_complete: bool,
-}
-
-fn complete_name(typed: &str) -> Vec<Candidate> {
-    let commands = COMMANDS.iter().map(|info| Candidate {
-        line: info.name.to_owned(),
-        arguments: info.arguments,
-        description: info.description.to_owned(),
-        action: same_action(info.name),
-        is_complete: !info.needs_arguments(),
-    });
-    let actions = Action::TABLE
-        .iter()
-        .filter(|info| {
-            works_from_the_palette(info.action) && COMMANDS.iter().all(|other| other.name != info.name)
-        })
-        .map(|info| Candidate {
-            line: info.name.to_owned(),
-            arguments: "",
-            description: info.description.to_owned(),
-            action: Some(info.action),
-            is_complete: true,
-        });
-    let alias = ALIASES.iter().find(|(alias, _)| *alias == typed).map(|(_, full)| *full);
-    let mut ranked: Vec<(u32, Candidate)> = commands
-        .chain(actions)
-        .filter_map(|candidate| {
-            let rank =
-                if alias == Some(candidate.line.as_str()) { Some(0) } else { rank(&candidate.line, typed) };
-            Some((rank?, candidate))
-        })
-        .collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
-    ranked.into_iter().map(|(_, candidate)| candidate).collect()
-}
-
-/// The action whose key does what a command without arguments does.
-fn same_action(command: &str) -> Option<Action> {
-    match command {
-        "step" => Some(Action::StepPhase),
-        "cycle" => Some(Action::StepCycle),
-        "outcome" => Some(Action::RunToOutcome),
-        "advance" => Some(Action::AdvanceToTimeout),
-        "help" => Some(Action::OpenHelp),
-        name => Action::parse(name),
-    }
-}
-
-/// Whether an action does something when nothing is typed and no overlay is open.
-fn works_from_the_palette(action: Action) -> bool {
-    use super::action::Context;
-    let inside = [Context::Overlay, Context::Confirm, Context::TextInput];
-    !matches!(action, Action::OpenPalette | Action::OpenFinder)
-        && action.info().contexts.iter().any(|context| !inside.contains(context))
-}
-
-fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
-    let (done, typed) = match rest.rfind(char::is_whitespace) {
-        Some(at) => (rest[..at].trim_end(), &rest[at + 1..]),
-        None => ("", rest),
-    };
-    let n_done = done.split_whitespace().count();
-    let kind = match (info.name, n_done, done) {
-        ("delete" | "changed", 1, "pod") => Some(Word::Pod),
-        ("delete" | "changed", 1, "node") => Some(Word::Node),
-        ("delete" | "changed", 1.., _) => None,
-        ("add-pod", 1.., _) => Some(Word::PodSetting),
-        ("add-node", 1.., _) => Some(Word::NodeSetting),
-        _ => info.words.get(n_done).copied(),
-    };
-    let Some(kind) = kind else { return Vec::new() };
-    let prefix = if done.is_empty() { info.name.to_owned() } else { format!("{} {done}", info.name) };
-    let mut ranked: Vec<(u32, String)> = words(info.name, kind, cx)
-        .into_iter()
-        // A setting is given once.
-        .filter(|word| !word.ends_with('=') || !done.split_whitespace().any(|given| given.starts_with(word)))
-        .filter_map(|word| Some((rank(&word, typed)?, word)))
-        .take(2_000)
-        .collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
-    let is_last =
-        n_done + 1 >= info.words.len().max(if matches!(info.name, "delete" | "changed") { 2 } else { 1 });
-    ranked
-        .into_iter()
-        .map(|(_, word)| Candidate {
-            line: format!("{prefix} {word}"),
-            arguments: "",
-            description: String::new(),
-            action: None,
-            is_complete: is_last && !kind.is_form(),
-        })
-        .collect()
-}
-
-fn words(command: &str, kind: Word, cx: &CommandCx<'_>) -> Vec<String> {
-    let plain = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-    match kind {
-        Word::Kind => {
-            let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
-            let others = others
-                .filter(|_| matches!(command, "delete" | "open"))
-                .map(|kind| kind.as_str().to_lowercase());
-            ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
-        }
-        Word::Duration => plain(&["1s", "10s", "1m", "5m", "1h"]),
-        Word::Branch => (0..cx.view.moment.n_branches).map(|branch| branch.to_string()).collect(),
-        Word::Label => plain(&["key=value", "key-"]),
-        Word::PodSetting => {
-            plain(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
-        }
-        Word::NodeSetting => plain(&["cpu=", "memory=", "zone=", "pods="]),
-        Word::Wanted => plain(&["marker", "failure", "preemption", "pod"]),
-        Word::Layout => plain(&["operate", "teach", "debug", "own", "save"]),
-        Word::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.word.to_owned()).collect(),
-        Word::Back => plain(&["phase", "cycle", "start"]),
-        Word::Theme => cx.themes.names().map(str::to_owned).collect(),
-        Word::Speed => plain(&["1", "2", "10", "60", "600", "max"]),
-        Word::Taint => plain(&["key=value:NoSchedule", "key=value:PreferNoSchedule", "key=value:NoExecute"]),
-        Word::Node => cx.view.scheduler.nodes.iter().map(|node| node.name().to_string()).collect(),
-        Word::Plugin => why::plugins(cx),
-        Word::Workload => world::names(cx),
-        Word::Waiting => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
-        Word::Pod => pods(cx.view).map(|pod| pod.to_string()).collect(),
-    }
-}
-
 /// Every pod that the view names.
-pub(super) fn pods(view: &SessionView) -> impl Iterator<Item = NamespacedName> + '_ {
+pub(super) fn pods(view: &SessionView) -> impl Iterator<Item = &Arc<Pod>> {
     let view = &view.scheduler;
     let queued = view.active_q.iter().chain(&view.backoff_q).chain(&view.unschedulable_pods);
+    // From Assume on a pod is among those of its node.
+    let tried = view.cycle.iter().filter(|cycle| !cycle.outcome.is_final() && cycle.phase < Phase::Assume);
     queued
-        .map(|row| row.pod.key())
-        .chain(view.waiting.iter().map(|row| row.pod.key()))
-        .chain(view.nodes.iter().flat_map(|node| node.pods().iter().map(|pod| pod.pod.key())))
+        .map(|row| &row.pod)
+        .chain(tried.map(|cycle| &cycle.pod_info.pod))
+        .chain(view.foreign_pods.values())
+        .chain(view.nodes.iter().flat_map(|node| node.pods().iter().map(|pod| &pod.pod)))
+}
+
+/// `NAMESPACE/NAME`, in one allocation: it is made of every pod.
+pub(super) fn full_name(pod: &Pod) -> String {
+    [&pod.metadata.namespace, "/", &pod.metadata.name].concat()
 }
 
 /// A name of the form `pod-N` that no pod of the view has.
 pub fn free_pod_name(view: &SessionView) -> String {
     let highest = pods(view)
-        .filter_map(|pod| pod.name.strip_prefix("pod-").and_then(|digits| digits.parse::<u32>().ok()))
+        .filter_map(|pod| {
+            pod.metadata.name.strip_prefix("pod-").and_then(|digits| digits.parse::<u32>().ok())
+        })
         .max()
         .unwrap_or(0);
     format!("pod-{}", highest.saturating_add(1))
-}
-
-/// The rank of a name that has the typed letters, but others between them.
-const LETTERS_IN_ORDER: u32 = 3;
-
-/// How well `typed` matches a name; lower is better, `None` is not at all. A prefix is best, then a part, then
-/// the letters in order.
-pub fn rank(name: &str, typed: &str) -> Option<u32> {
-    if typed.is_empty() {
-        return Some(1);
-    }
-    let (name, typed) = (name.to_lowercase(), typed.to_lowercase());
-    if name == typed {
-        return Some(0);
-    }
-    if let Some(at) = name.find(&typed) {
-        return Some(if at == 0 { 1 } else { 2 });
-    }
-    let mut rest = name.chars();
-    typed.chars().all(|c| rest.any(|other| other == c)).then_some(LETTERS_IN_ORDER)
-}
-
-/// Whether a name that was typed up to here and sent off can be meant for a candidate that nobody moved to. One that only
-/// has its letters in the same order may do something else than was wanted.
-pub fn can_mean(candidate: &Candidate, typed: &str) -> bool {
-    let is_alias = ALIASES.iter().any(|(alias, full)| *alias == typed && *full == candidate.line);
-    is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < LETTERS_IN_ORDER)
 }
 
 const fn command(
@@ -697,7 +579,7 @@ fn find_pod(text: &str, cx: &CommandCx<'_>) -> NamespacedName {
     if text.contains('/') {
         return pod_name(text);
     }
-    let mut found = pods(cx.view).filter(|pod| *pod.name == *text);
+    let mut found = pods(cx.view).filter(|pod| *pod.metadata.name == *text).map(|pod| pod.key());
     match (found.next(), found.next()) {
         (Some(pod), None) => pod,
         _ => pod_name(text),

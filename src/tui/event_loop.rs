@@ -1,7 +1,7 @@
 //! The loop: waits for signals, the terminal, the session and the log, and draws when something changed.
 //!
-//! Everything that is ready is taken before a frame is drawn; at most one frame is drawn in 16 ms; nothing is
-//! drawn and nothing is written while nothing changes. Clock, files and the clipboard are touched here and
+//! Everything that is ready is taken before a frame is drawn; at most one frame is drawn in 16 ms, but for the
+//! answer to a key; nothing is drawn and nothing is written while nothing changes. Clock, files and the clipboard are touched here and
 //! nowhere else in the console.
 
 #![expect(clippy::disallowed_methods, reason = "the loop owns its clock")]
@@ -28,11 +28,16 @@ use super::terminal::Terminal;
 use super::{ExitReason, TuiError};
 
 mod watch;
+pub(super) mod workers;
 
 use watch::SettingsWatch;
+use workers::Workers;
 
 /// The least time between two frames.
 const FRAME: Duration = Duration::from_millis(16);
+/// The same for so long after a key: what it has asked for is shown as soon as it is there.
+const QUICK_FRAME: Duration = Duration::from_millis(3);
+const QUICK_FOR: Duration = Duration::from_millis(50);
 /// How large a file to apply may be.
 const MAX_FILE_BYTES: u64 = 256 << 20;
 
@@ -53,6 +58,7 @@ pub async fn run(
     let signals = Signals::new()?;
     let terminal = Terminal::take_over(has_mouse)?;
     let mut shell = shell;
+    shell.hand_out_jobs();
     if let Some(settings) = &settings {
         shell.set_history(settings.history());
     }
@@ -66,6 +72,8 @@ pub async fn run(
         started: Instant::now(),
         settings,
         watch,
+        workers: Workers::default(),
+        quick_until: Instant::now(),
         is_session_alive: true,
         is_dirty: true,
         end: None,
@@ -84,6 +92,8 @@ struct Console {
     started: Instant,
     settings: Option<Arc<dyn SettingsSource>>,
     watch: SettingsWatch,
+    workers: Workers,
+    quick_until: Instant,
     is_session_alive: bool,
     is_dirty: bool,
     end: Option<ExitReason>,
@@ -94,6 +104,7 @@ enum Woken {
     Signal(Signal),
     Terminal(Option<std::io::Result<Event>>),
     View(bool),
+    Prepared,
     Log,
     Settings,
     Deadline,
@@ -101,14 +112,19 @@ enum Woken {
 
 impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
-        let mut next_frame = self.started;
+        let mut last_frame = self.started;
         loop {
             self.shell.set_now(self.started.elapsed());
+            let next_frame = last_frame + if last_frame < self.quick_until { QUICK_FRAME } else { FRAME };
             if self.is_dirty && Instant::now() >= next_frame {
+                last_frame = Instant::now();
+                let is_unanswered =
+                    self.is_session_alive && self.shell.view().known.n_answered < self.session.n_sent();
+                self.shell.set_behind(is_unanswered || self.workers.are_late());
                 self.terminal.draw(|buf| self.shell.draw(buf))?;
                 self.is_dirty = false;
-                next_frame = Instant::now() + FRAME;
             }
+            self.workers.start(self.shell.take_jobs());
             let deadline = if self.is_dirty {
                 Some(next_frame)
             } else {
@@ -139,6 +155,7 @@ impl Console {
             signal = self.signals.next() => Woken::Signal(signal),
             event = next_event(events) => Woken::Terminal(event),
             is_alive = session.changed(), if self.is_session_alive => Woken::View(is_alive),
+            () = self.workers.changed() => Woken::Prepared,
             () = self.log.arrived() => Woken::Log,
             () = self.watch.changed() => Woken::Settings,
             () = until(deadline) => Woken::Deadline,
@@ -194,7 +211,7 @@ impl Console {
             }
             Woken::Log => self.is_dirty |= self.log.drain_into(self.shell.log_mut()),
             Woken::Settings => self.watch.note(Instant::now()),
-            Woken::Deadline => self.is_dirty = true,
+            Woken::Prepared | Woken::Deadline => self.is_dirty = true,
         }
         Ok(())
     }
@@ -241,6 +258,7 @@ impl Console {
             Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
         };
         self.is_dirty = true;
+        self.quick_until = Instant::now() + QUICK_FOR;
         for effect in effects {
             self.carry_out(effect)?;
         }
@@ -261,8 +279,10 @@ impl Console {
             Effect::Copy(text) => self.terminal.copy(&text)?,
             Effect::SaveLayout(text) => {
                 let (level, sentence) = save_layout(self.settings.as_deref(), &text);
+                self.watch.pass_over(Instant::now());
                 self.shell.notify(level, sentence);
             }
+            Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             Effect::Redraw => self.terminal.forget(),
             Effect::Suspend => self.suspend()?,
             Effect::Quit => self.end = Some(ExitReason::Quit),

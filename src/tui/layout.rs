@@ -80,6 +80,8 @@ pub struct Arrangement {
     pub focus: PaneId,
     /// Whether it has the whole screen.
     pub is_zoomed: bool,
+    /// The two panes between which a person has split the screen: the first stays, the second is whichever is gone to.
+    pub halves: Option<[PaneId; 2]>,
     /// Which of [`SHARED`] had the focus last: it is shown where there is room for one of them.
     pub shared: PaneId,
     /// Which pane other than the queues had the focus last: it stands beside them where there are two columns.
@@ -101,6 +103,7 @@ impl Arrangement {
         splits: Splits::NONE,
         focus: PaneId::Queues,
         is_zoomed: false,
+        halves: None,
         shared: PaneId::Matrix,
         beside: PaneId::Cycle,
         taught: PaneId::Matrix,
@@ -112,6 +115,11 @@ impl Arrangement {
     /// Gives a pane the focus, and with it a place.
     pub fn focus_on(&mut self, id: PaneId) {
         self.focus = id;
+        if let Some([first, second]) = &mut self.halves
+            && *first != id
+        {
+            *second = id;
+        }
         if SHARED.contains(&id) {
             self.shared = id;
         }
@@ -181,7 +189,8 @@ pub fn layout(area: Rect, arrangement: &Arrangement) -> Layout {
     let status = Rect { height: 1, ..area };
     let footer = Rect { y: area.bottom() - 1, height: 1, ..area };
     let body = Rect { y: area.y + 1, height: area.height - 2, ..area };
-    let shape = if arrangement.is_zoomed { Shape::One } else { Shape::of(area, arrangement.preset) };
+    let preset = if arrangement.halves.is_some() { Preset::Teach } else { arrangement.preset };
+    let shape = if arrangement.is_zoomed { Shape::One } else { Shape::of(area, preset) };
     let has_tabs = !matches!(shape, Shape::Grid | Shape::Wide);
     let tabs = has_tabs.then_some(Rect { height: 1, ..body });
     let body = if has_tabs { Rect { y: body.y + 1, height: body.height - 1, ..body } } else { body };
@@ -208,8 +217,11 @@ pub fn layout(area: Rect, arrangement: &Arrangement) -> Layout {
             } else {
                 columns(body, [(50, &[PaneId::Cycle]), (50, &[PaneId::Matrix])], splits)
             };
-            let taught = Place { slot: PaneId::Matrix, ..Place::of(arrangement.taught, second) };
-            vec![Place::of(PaneId::Cycle, first), taught]
+            let [one, other] = arrangement.halves.unwrap_or([PaneId::Cycle, arrangement.taught]);
+            vec![
+                Place { pane: one, slot: PaneId::Cycle, area: first },
+                Place { pane: other, slot: PaneId::Matrix, area: second },
+            ]
         }
         Shape::Quarters => quarters(body, arrangement.extra, splits),
     };

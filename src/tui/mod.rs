@@ -6,7 +6,8 @@
 //!
 //! [`event_loop`] owns clock, terminal and files and hands everything to the [`shell`], which knows none of them.
 //! The shell routes keys through the [`keymap`] to [`action`]s, actions to [`overlays`] and [`panes`], and draws
-//! them where the [`layout`] says, in the styles of the [`theme`].
+//! them where the [`layout`] says, in the styles of the [`theme`]. What takes time in proportion to the cluster is
+//! [`prepared`] beside the frames.
 
 use std::io::{self, IsTerminal as _};
 use std::sync::Arc;
@@ -32,6 +33,7 @@ pub mod mistake;
 pub mod overlays;
 pub mod panes;
 pub mod plain;
+pub mod prepared;
 #[cfg(unix)]
 pub mod remote;
 pub mod settings;
@@ -127,7 +129,15 @@ pub fn run_with(
     check(options.is_plain)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let Appearance {
-        theme, themes, keymap, is_ascii, is_motion_reduced, layout, own_layout, warnings, ..
+        theme,
+        themes,
+        keymap,
+        is_ascii,
+        is_motion_reduced,
+        layout,
+        own_layout,
+        warnings,
+        keymap_source,
     } = options.appearance;
     for warning in warnings {
         tracing::warn!(target: "settings", "{warning}");
@@ -143,6 +153,7 @@ pub fn run_with(
         is_motion_reduced,
     };
     let mut shell = Shell::new(session.view(), look, keymap);
+    shell.set_keymap_source(keymap_source);
     if let Some((_, layout)) = layout {
         shell.take_layout(layout);
     }

@@ -9,33 +9,39 @@ use std::time::Duration;
 use ratatui::layout::Rect;
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines, Stdin};
 
-use crate::api::{NamespacedName, Str};
 use crate::driver::outlook::task::Answer;
 use crate::driver::session::{Edit, RunState, SessionCommand, SessionHandle, SessionView};
 use crate::driver::work::WorkView;
 use crate::explain::verdict_so_far;
 
-use super::commands::COMMANDS;
+use super::action::{Action, Context};
+use super::commands::{COMMANDS, is_command};
 use super::event_loop::read_file;
 use super::log_lines::LogRing;
+use super::panes::PaneId;
 use super::panes::log::outcome_text;
-use super::panes::{PaneId, Subject};
 use super::shell::plain::Asked;
 use super::shell::{Effect, Shell};
 use super::signals::{Signal, Signals};
 use super::suggest::nearest;
+use super::widgets::glyphs::ASCII;
 use super::widgets::text::clean;
 use super::{ExitReason, TuiError};
 
-/// How wide a pane is drawn.
-const WIDTH: u16 = 120;
+/// How wide a pane is drawn: so wide that a sentence is a line.
+const WIDTH: u16 = 800;
 /// How many lines of a pane are printed at the most.
 const HEIGHT: u16 = 500;
 /// So long the answer to a command is waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// What can be typed besides the commands of the console.
-const OWN: [(&str, &str); 4] = [
+const OWN: [(&str, &str); 6] = [
+    ("help [WORD]", "List the commands that have the word"),
+    (
+        "next-mode, next-sort, select-next, open, ...",
+        "Do in the pane shown last what its keys do on a screen",
+    ),
     ("show [PANE] [TEXT]", "Print a pane, or those of its lines that have the text"),
     ("select pod NS/NAME", "Select a pod: `show details` is about it"),
     ("select node NAME", "Select a node"),
@@ -44,11 +50,12 @@ const OWN: [(&str, &str); 4] = [
 
 /// Runs the plain mode until it ends. `is_prompting` says whether a person types.
 pub async fn run(
-    shell: Shell,
+    mut shell: Shell,
     session: SessionHandle,
     log: LogRing,
     is_prompting: bool,
 ) -> Result<ExitReason, TuiError> {
+    shell.forget_keys();
     let signals = Signals::new()?;
     let printed = Printed::new(shell.view());
     let input = BufReader::new(tokio::io::stdin()).lines();
@@ -122,6 +129,7 @@ impl Plain {
 
     async fn line(&mut self, line: &str) -> Result<Option<ExitReason>, TuiError> {
         let n_opened = self.shell.n_opened();
+        let selected = self.shell.selected().cloned();
         let effects = match self.shell.asked() {
             Some(Asked::Confirmation) => match line.to_ascii_lowercase().as_str() {
                 "y" | "yes" => self.shell.answer(true),
@@ -143,8 +151,8 @@ impl Plain {
                 let words: Vec<&str> = line.split_whitespace().collect();
                 match words.as_slice() {
                     [] => return Ok(None),
-                    ["help" | "h" | "?"] => {
-                        self.help()?;
+                    ["help" | "h" | "?", word @ ..] => {
+                        self.help(&word.join(" "))?;
                         return Ok(None);
                     }
                     ["where"] => {
@@ -155,8 +163,11 @@ impl Plain {
                         self.show(rest)?;
                         return Ok(None);
                     }
-                    ["select", rest @ ..] => {
-                        self.select(rest)?;
+                    ["select", kind @ ("pod" | "node"), name] => {
+                        self.shell.run_line(&format!("open {kind} {name}"))
+                    }
+                    ["select", ..] => {
+                        self.say("Write select pod NS/NAME, or select node NAME.")?;
                         return Ok(None);
                     }
                     _ => self.shell.run_line(line),
@@ -172,6 +183,16 @@ impl Plain {
         self.ask()?;
         if self.shell.n_opened() > n_opened {
             self.show(&[PaneId::Details.as_str()])?;
+        } else if let Some(action) =
+            Action::parse(line.trim_start_matches(':')).filter(|action| action.is_of_a_pane())
+        {
+            // On a screen one would see what it did.
+            match self.shell.selected().filter(|now| Some(*now) != selected.as_ref()) {
+                Some(now) if action.info().contexts == [Context::List] => {
+                    self.say(&clean(&now.title(&ASCII)))?
+                }
+                _ => self.show(&[])?,
+            }
         }
         Ok(None)
     }
@@ -202,7 +223,7 @@ impl Plain {
                 self.say("A layout is of panes on a screen, and these are plain lines: nothing is saved.")?;
                 return Ok(None);
             }
-            Effect::Redraw | Effect::Suspend => return Ok(None),
+            Effect::Mouse(_) | Effect::Redraw | Effect::Suspend => return Ok(None),
         };
         let wanted = self.session.n_sent() + 1;
         if !self.session.send(command) {
@@ -248,7 +269,8 @@ impl Plain {
         self.log.drain_into(self.shell.log_mut());
         let lines = self.printed.news(self.shell.view());
         for line in lines {
-            self.say(&line)?;
+            // A line feed in a name begins no line.
+            self.say(&clean(&line))?;
         }
         if let Some(notice) = self.shell.take_notice() {
             self.say(&notice)?;
@@ -262,11 +284,7 @@ impl Plain {
     /// Prints what an overlay says, and closes it if it wants to hear nothing.
     fn ask(&mut self) -> io::Result<()> {
         while let Some(asked) = self.shell.asked() {
-            let mut lines = self.shell.overlay_text(Rect::new(0, 0, WIDTH, HEIGHT));
-            if asked != Asked::Nothing {
-                // The keys at its lower end are no use here.
-                lines.pop();
-            }
+            let lines = self.shell.overlay_text(Rect::new(0, 0, WIDTH, HEIGHT));
             self.say(&lines.join("\n"))?;
             match asked {
                 Asked::Confirmation => return self.say("yes or no?"),
@@ -293,35 +311,49 @@ impl Plain {
         self.shell.focus_pane(id);
         let filter = (!filter.is_empty()).then_some(filter.as_str());
         let (lines, is_cut) = self.shell.pane_text(id, filter, Rect::new(0, 0, WIDTH, HEIGHT));
-        self.say(&lines.join("\n"))?;
+        self.say(&read_out(&lines))?;
         if is_cut {
             self.say(&format!("There is more: show {name} TEXT prints only what has the text."))?;
         }
         Ok(())
     }
 
-    fn select(&mut self, words: &[&str]) -> io::Result<()> {
-        let subject = match words {
-            ["pod", name] => {
-                let (namespace, name) = name.split_once('/').unwrap_or(("default", name));
-                Subject::Pod(NamespacedName::new(namespace, name))
-            }
-            ["node", name] => Subject::Node(Str::from(*name)),
-            _ => return self.say("Write select pod NS/NAME, or select node NAME."),
-        };
-        self.shell.select(subject);
-        self.show(&["details"])
-    }
-
-    fn help(&self) -> io::Result<()> {
+    /// Prints the commands that have a word.
+    fn help(&self, word: &str) -> io::Result<()> {
         let commands =
             COMMANDS.iter().map(|info| (format!("{} {}", info.name, info.arguments), info.description));
         let own = OWN.iter().map(|(usage, about)| ((*usage).to_owned(), *about));
-        for (usage, about) in own.chain(commands) {
-            self.say(&format!("{}: {about}.", usage.trim()))?;
-        }
-        Ok(())
+        let actions = Action::TABLE
+            .iter()
+            .filter(|info| is_command(info.action))
+            .map(|info| (info.name.to_owned(), info.description));
+        let lines =
+            own.chain(commands).chain(actions).map(|(usage, about)| format!("{}: {about}.", usage.trim()));
+        let lines: Vec<String> =
+            lines.filter(|line| line.to_lowercase().contains(&word.to_lowercase())).collect();
+        self.say(&if lines.is_empty() {
+            format!("No command has {word:?}: help lists all.")
+        } else {
+            lines.join("\n")
+        })
     }
+}
+
+/// Lines of a pane without what only serves the eye: gaps between columns, empty space, rows of dots and blocks.
+fn read_out(lines: &[String]) -> String {
+    /// Deeper than YAML is indented.
+    const INDENT_MAX: usize = 24;
+    let tight = |line: &String| {
+        if !line.contains(char::is_alphanumeric) {
+            return String::new();
+        }
+        let columns: Vec<&str> =
+            line.split("  ").map(str::trim).filter(|column| !column.is_empty()).collect();
+        " ".repeat((line.len() - line.trim_start().len()).min(INDENT_MAX)) + &columns.join("  ")
+    };
+    let mut lines: Vec<String> = lines.iter().map(tight).collect();
+    lines.dedup_by(|a, b| a.is_empty() && b.is_empty());
+    lines.join("\n")
 }
 
 /// What is under way and how far it has come: once when it is seen first, and once for each quarter. `told` is what was
@@ -362,11 +394,12 @@ fn where_it_stands(view: &SessionView) -> String {
 struct Printed {
     /// The last attempt, and what was said about it.
     attempt: Option<(u64, String)>,
+    watches: Vec<String>,
 }
 
 impl Printed {
     fn new(view: &SessionView) -> Self {
-        let mut printed = Self { attempt: None };
+        let mut printed = Self { attempt: None, watches: Vec::new() };
         printed.news(view);
         printed
     }
@@ -390,6 +423,13 @@ impl Printed {
             lines.push(now.clone());
         }
         self.attempt = Some((cycle.number, now));
+        let watches = view
+            .debug
+            .watches
+            .iter()
+            .map(|watch| format!("Watch {}, {}: {}.", watch.number, watch.what, watch.value));
+        let told = std::mem::replace(&mut self.watches, watches.collect());
+        lines.extend(self.watches.iter().filter(|line| !told.contains(line)).cloned());
         lines
     }
 }

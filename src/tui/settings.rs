@@ -10,8 +10,8 @@ use serde::Deserialize;
 use super::keymap::Keymap;
 use super::keymap::load::{KeymapSource, Preset, built_in};
 use super::layout::{Preset as LayoutPreset, SavedLayout};
-use super::mistake::Mistake;
-use super::suggest::nearest;
+use super::mistake::{Mistake, position};
+use super::suggest::nearest_or_all;
 use super::theme::library::Themes;
 use super::theme::{ColorDepth, Theme};
 
@@ -49,6 +49,12 @@ impl Settings {
         })
     }
 
+    /// In which line of a settings file a key stands, from 1.
+    pub fn line_of(key: &str, text: &str) -> Option<usize> {
+        let table = toml::de::DeTable::parse(text).ok()?;
+        Some(position(text, &table.get_ref().get(key)?.span()).0)
+    }
+
     /// The preset that it names.
     ///
     /// # Errors
@@ -57,7 +63,7 @@ impl Settings {
         let Some(name) = &self.keys else { return Ok(Preset::Default) };
         let known = Preset::ALL.map(Preset::as_str);
         Preset::parse(name)
-            .ok_or_else(|| format!("there is no keymap preset {name:?}{}", nearest(name, known)))
+            .ok_or_else(|| format!("there is no keymap preset {name:?}{}", nearest_or_all(name, known)))
     }
 
     /// The layout that it names; `own` is the saved one.
@@ -69,10 +75,14 @@ impl Settings {
         let known = LayoutPreset::ALL.map(LayoutPreset::as_str).into_iter().chain(["own"]);
         let layout = match (name.as_str(), own) {
             ("own", Some(own)) => own,
-            ("own", None) => return Err("no layout was saved yet: write :layout save".to_owned()),
+            ("own", None) => {
+                return Err(
+                    "no layout was saved yet: take this line away until :layout save has kept one".to_owned()
+                );
+            }
             (name, _) => {
                 let preset = LayoutPreset::parse(name)
-                    .ok_or_else(|| format!("there is no layout {name:?}{}", nearest(name, known)))?;
+                    .ok_or_else(|| format!("there is no layout {name:?}{}", nearest_or_all(name, known)))?;
                 SavedLayout { preset, ..SavedLayout::default() }
             }
         };

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ratatui::buffer::Buffer;
+use futures::channel::oneshot::Receiver;
 use ratatui::layout::{Position, Rect};
 
 use crate::driver::session::{Edit, NoticeLevel, SessionCommand, SessionView};
@@ -17,6 +17,7 @@ use super::action::{Action, Context};
 use super::changes::Changes;
 use super::chrome::Standing;
 use super::commands::{self, CommandCx, Deed};
+use super::keymap::load::KeymapSource;
 use super::keymap::{Key, Keymap, Lookup};
 use super::layout::{Arrangement, Place, SavedLayout};
 use super::log_lines::LogLines;
@@ -27,6 +28,7 @@ use super::overlays::what_if::WhatIfOverlay;
 use super::overlays::workloads::WorkloadsOverlay;
 use super::overlays::{Overlay, OverlayCx, OverlayOutcome, which_key};
 use super::panes::{self, Cx, Outcome, Pane, PaneId, Request, Subject};
+use super::prepared::Jobs;
 use super::theme::library::Themes;
 use super::theme::{ColorDepth, Theme};
 use super::widgets::glyphs::Glyphs;
@@ -34,6 +36,7 @@ use super::widgets::glyphs::Glyphs;
 mod advice;
 mod appearance;
 mod draw;
+mod jobs;
 mod known;
 mod lesson;
 mod live;
@@ -46,6 +49,8 @@ use moving::{Dragged, Jumps};
 
 /// How long a notice stays.
 const NOTICE_TIME: Duration = Duration::from_secs(8);
+/// How long it stays although keys are pressed.
+const NOTICE_READ: Duration = Duration::from_secs(2);
 /// How many command lines are remembered.
 const HISTORY: usize = 100;
 /// How many rows a turn of the wheel moves.
@@ -64,6 +69,8 @@ pub enum Effect {
     Copy(String),
     /// Keep this text as a person's own layout.
     SaveLayout(String),
+    /// Listen to the mouse, or leave it to the terminal.
+    Mouse(bool),
     /// Forget what is on the terminal and draw everything.
     Redraw,
     /// Go to the shell that the console was started from.
@@ -132,21 +139,37 @@ impl Look {
 struct World {
     view: Arc<SessionView>,
     changes: Changes,
+    /// What the last step changed, while that is found out.
+    coming_changes: Option<Receiver<Changes>>,
     log: LogLines,
     now: Duration,
     /// The panes that are on the screen.
     shown: Vec<PaneId>,
+    /// Absent unless somebody takes jobs.
+    jobs: Option<Jobs>,
+    /// Whether something is waited for that will change the screen.
+    is_behind: bool,
+}
+
+impl World {
+    /// Where jobs go, if they are worth it.
+    fn jobs(&self) -> Option<&Jobs> {
+        self.jobs.as_ref().filter(|_| Jobs::are_needed_for(&self.view.scheduler))
+    }
 }
 
 /// Where the focus is, and what belongs to that.
 struct Focus {
     arrangement: Arrangement,
     jumps: Jumps,
+    /// Things to come back to, in the order in which they were marked.
+    marks: Vec<Subject>,
     filters: [Option<String>; PaneId::COUNT],
 }
 
 struct Keys {
     keymap: Keymap,
+    source: KeymapSource,
     pending: Vec<Key>,
     since: Duration,
 }
@@ -205,12 +228,31 @@ impl Shell {
     ) -> Self {
         let arrangement = Arrangement::START;
         let log = LogLines { now: view.scheduler.now, ..LogLines::default() };
-        let world = World { view, changes: Changes::default(), log, now: Duration::ZERO, shown: Vec::new() };
+        let world = World {
+            view,
+            changes: Changes::default(),
+            log,
+            now: Duration::ZERO,
+            shown: Vec::new(),
+            coming_changes: None,
+            jobs: None,
+            is_behind: false,
+        };
         let mut shell = Self {
             panes,
-            focus: Focus { arrangement, jumps: Jumps::default(), filters: Default::default() },
+            focus: Focus {
+                arrangement,
+                jumps: Jumps::default(),
+                marks: Vec::new(),
+                filters: Default::default(),
+            },
             overlays: Vec::new(),
-            keys: Keys { keymap, pending: Vec::new(), since: Duration::ZERO },
+            keys: Keys {
+                keymap,
+                source: KeymapSource::default(),
+                pending: Vec::new(),
+                since: Duration::ZERO,
+            },
             selected: None,
             world,
             look,
@@ -252,7 +294,7 @@ impl Shell {
         let new = Arc::clone(&self.world.view);
         self.world.log.now = new.scheduler.now;
         if !self.look.is_motion_reduced && !Arc::ptr_eq(&old.scheduler, &new.scheduler) {
-            self.world.changes = Changes::between(&old, &new, self.world.now);
+            self.find_changes(&old);
         }
         let compared = |view: &SessionView| view.comparison.as_ref().map(|(number, _)| *number);
         if compared(&new) > compared(&old) {
@@ -276,6 +318,12 @@ impl Shell {
             self.overlays.push(Box::new(Message::new("the session has ended".to_owned(), body)));
         }
         self.follow_selection();
+        if new.debug.stopped != old.debug.stopped {
+            self.show_hit();
+        }
+        if let Some(jobs) = self.world.jobs() {
+            jobs.discard(old);
+        }
     }
 
     /// Whether that is the view it has.
@@ -305,6 +353,8 @@ impl Shell {
 
     /// Takes a key.
     pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
+        // Who goes on has read it, and gets the hints back.
+        self.notice.take_if(|notice| notice.until + NOTICE_READ <= self.world.now + NOTICE_TIME);
         self.keys.pending.push(key);
         self.keys.since = self.world.now;
         let contexts = self.contexts();
@@ -389,17 +439,6 @@ impl Shell {
         effects
     }
 
-    /// Draws everything. `buf` is the whole screen.
-    pub fn draw(&mut self, buf: &mut Buffer) {
-        let before = self.selected.clone();
-        self.draw_once(buf);
-        // Drawing may have put a selection onto what is there now; the details follow in the same frame.
-        self.follow_selection();
-        if self.selected != before {
-            self.draw_once(buf);
-        }
-    }
-
     /// The pane that has the focus.
     pub const fn focused(&self) -> PaneId {
         self.focus.arrangement.focus
@@ -461,7 +500,11 @@ impl Shell {
             return self.after_overlay(outcome);
         }
         let outcome = self.ask_pane(self.focused(), |pane, cx| pane.handle(action, cx));
-        self.after(outcome).unwrap_or_else(|| self.perform(action))
+        self.after(outcome).unwrap_or_else(|| {
+            // A filter that was typed since the last frame has moved the selection only now.
+            self.follow_selection();
+            self.perform(action)
+        })
     }
 
     /// The work that an action calls off: who waits wants to get rid of that before what lies over the panes. An overlay
@@ -523,6 +566,8 @@ impl Shell {
             pane: self.focused(),
             pane_contexts,
             history: &self.history,
+            marks: &self.focus.marks,
+            jobs: self.world.jobs(),
         }
     }
 
@@ -620,6 +665,7 @@ impl Shell {
             Ok(Deed::ConfigFile(path)) => return vec![Effect::ConfigFile(path)],
             Ok(Deed::Open(subject)) => return self.open_details(subject),
             Ok(Deed::Theme(name)) => self.use_theme(&name),
+            Ok(Deed::Set(setting)) => return self.set(setting),
             Ok(Deed::Layout(deed)) => return self.use_layout(deed),
             Ok(Deed::Lesson(deed)) => return self.lesson(deed),
             Ok(Deed::Explain(word)) => self.explain(word),
@@ -687,6 +733,7 @@ fn pane_cx<'a>(
         selected,
         log: &world.log,
         shown: &world.shown,
+        jobs: world.jobs(),
         keymap,
     }
 }

@@ -22,13 +22,13 @@ pub enum Signal {
 mod imp {
     use std::io::Read as _;
     use std::os::unix::net::UnixStream;
-    use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
     use std::sync::mpsc;
+    use std::sync::{Arc, LazyLock};
     use std::thread;
     use std::time::Duration;
 
-    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
     use signal_hook::flag;
     use signal_hook::low_level::pipe;
     use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
@@ -39,11 +39,26 @@ mod imp {
     /// So long the loop has to answer a signal that ends it, and then the terminal to be given back.
     const PATIENCE: Duration = Duration::from_secs(1);
 
+    /// The number of the last signal that ends the program; 0 before one has come.
+    static ENDED_BY: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
+
+    /// Whether a stopped program was only continued in order to end, as by `kill %1`. It is in the background then, and
+    /// would be stopped again if it touched the terminal.
+    #[expect(clippy::disallowed_methods, reason = "the signal may be on its way to another thread")]
+    pub fn is_continued_to_end() -> bool {
+        let foreground = rustix::termios::tcgetpgrp(io::stdout());
+        if foreground.is_ok_and(|group| group != rustix::process::getpgrp()) {
+            thread::sleep(PATIENCE / 10);
+        }
+        ENDED_BY.load(Ordering::SeqCst) != 0
+    }
+
     /// The signals that the console answers.
     pub struct Signals {
         terminate: Stream,
         hangup: Stream,
         interrupt: Stream,
+        quit: Stream,
         stop: Stream,
         cont: Stream,
         resized: Stream,
@@ -58,6 +73,7 @@ mod imp {
                 terminate: signal(SignalKind::terminate())?,
                 hangup: signal(SignalKind::hangup())?,
                 interrupt: signal(SignalKind::interrupt())?,
+                quit: signal(SignalKind::quit())?,
                 stop: signal(SignalKind::from_raw(SIGTSTP))?,
                 cont: signal(SignalKind::from_raw(SIGCONT))?,
                 resized: signal(SignalKind::window_change())?,
@@ -70,6 +86,7 @@ mod imp {
                 _ = self.terminate.recv() => Signal::End(SignalKind::terminate().as_raw_value()),
                 _ = self.hangup.recv() => Signal::End(SignalKind::hangup().as_raw_value()),
                 _ = self.interrupt.recv() => Signal::End(SignalKind::interrupt().as_raw_value()),
+                _ = self.quit.recv() => Signal::End(SIGQUIT),
                 _ = self.stop.recv() => Signal::Stop,
                 _ = self.cont.recv() => Signal::Continue,
                 _ = self.resized.recv() => Signal::Resized,
@@ -80,9 +97,8 @@ mod imp {
     /// Ends the program if it is still there a moment after a signal that ends it.
     fn end_by_force() -> io::Result<()> {
         let (mut receiver, sender) = UnixStream::pair()?;
-        let last = Arc::new(AtomicUsize::new(0));
-        for (number, value) in [(SIGHUP, 1), (SIGINT, 2), (SIGTERM, 15)] {
-            flag::register_usize(number, Arc::clone(&last), value)?;
+        for (number, value) in [(SIGHUP, 1), (SIGINT, 2), (SIGQUIT, 3), (SIGTERM, 15)] {
+            flag::register_usize(number, Arc::clone(&ENDED_BY), value)?;
             pipe::register(number, sender.try_clone()?)?;
         }
         thread::Builder::new().name("signals".to_owned()).spawn(move || {
@@ -100,7 +116,7 @@ mod imp {
             if restorer.is_ok() {
                 let _ = given_back.recv_timeout(PATIENCE);
             }
-            let signal = i32::try_from(last.load(Ordering::SeqCst)).unwrap_or_default();
+            let signal = i32::try_from(ENDED_BY.load(Ordering::SeqCst)).unwrap_or_default();
             std::process::exit(128 + signal);
         })?;
         Ok(())
@@ -138,4 +154,30 @@ mod imp {
     }
 }
 
+/// Takes the end of the parent process, or of the terminal, for SIGHUP. The kernel sends that only when the leader of the
+/// session ends; the orphan of a script would keep the terminal from the shell that has come back.
+///
+/// # Errors
+/// If the system has no thread left.
+#[cfg(target_os = "linux")]
+pub fn hang_up_when_left() -> io::Result<()> {
+    use rustix::event::{PollFd, PollFlags, poll};
+    use rustix::process::{PidfdFlags, getppid, pidfd_open};
+
+    // A parent outside of the container cannot be watched, nor any before Linux 5.3.
+    let parent = getppid().and_then(|parent| pidfd_open(parent, PidfdFlags::empty()).ok());
+    let watch = move || {
+        let terminal = io::stdout();
+        let mut watched = vec![PollFd::new(&terminal, PollFlags::HUP)];
+        watched.extend(parent.iter().map(|parent| PollFd::new(parent, PollFlags::IN)));
+        let left = rustix::io::retry_on_intr(|| poll(&mut watched, None)).map_err(io::Error::from);
+        if let Err(error) = left.and_then(|_| signal_hook::low_level::raise(signal_hook::consts::SIGHUP)) {
+            tracing::warn!("the parent process is not watched: {error}");
+        }
+    };
+    std::thread::Builder::new().name("parent".to_owned()).spawn(watch).map(drop)
+}
+
 pub use imp::Signals;
+#[cfg(unix)]
+pub use imp::is_continued_to_end;

@@ -15,7 +15,7 @@ use crossterm::terminal::{
     BeginSynchronizedUpdate, DisableLineWrap, EnableLineWrap, EndSynchronizedUpdate, EnterAlternateScreen,
     LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use crossterm::{cursor, execute, queue};
+use crossterm::{Command, cursor, execute, queue};
 use ratatui::backend::CrosstermBackend;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -43,6 +43,15 @@ fn report_mouse(is_on: bool) -> io::Result<()> {
     } else {
         execute!(io::stdout(), DisableMouseCapture)
     }
+}
+
+/// Begins or ends what is shown as a whole. A console of Windows that knows no escape sequences would print this one.
+fn synchronize(out: &mut impl Write, bracket: impl Command) -> io::Result<()> {
+    #[cfg(windows)]
+    if !crossterm::ansi_support::supports_ansi() {
+        return Ok(());
+    }
+    queue!(out, bracket)
 }
 
 /// Whether the terminal draws with one small font and has no other to fall back on: the Linux console, and conhost, which
@@ -76,6 +85,8 @@ impl Terminal {
     /// Takes the terminal over. If something fails on the way, everything is given back.
     pub fn take_over(has_mouse: bool) -> Result<Self, TuiError> {
         install_panic_hook();
+        #[cfg(target_os = "linux")]
+        super::signals::hang_up_when_left()?;
         // With NO_COLOR crossterm writes colour commands without colours, which a terminal reads as "reset
         // everything". The theme without colours sends none instead.
         force_color_output(true);
@@ -90,7 +101,10 @@ impl Terminal {
 
     /// Draws one frame; the terminal shows it as a whole.
     pub fn draw(&mut self, draw: impl FnOnce(&mut Buffer)) -> Result<(), TuiError> {
-        queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
+        if !IS_TAKEN.load(Ordering::SeqCst) {
+            return Ok(());
+        }
+        synchronize(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         if std::mem::take(&mut self.is_forgotten) {
             // Not `clear`: it asks the terminal where the cursor is, and the answer would come between the keys.
             let size = self.inner.size()?;
@@ -102,16 +116,19 @@ impl Terminal {
                 glyphs::fit_to_small_font(frame.buffer_mut());
             }
         })?;
-        queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
+        synchronize(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
     }
 
     /// Shows what was drawn elsewhere for this terminal.
     pub fn show(&mut self, bytes: &[u8]) -> Result<(), TuiError> {
-        queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
+        if !IS_TAKEN.load(Ordering::SeqCst) {
+            return Ok(());
+        }
+        synchronize(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         self.inner.backend_mut().write_all(bytes)?;
-        queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
+        synchronize(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
     }
@@ -137,6 +154,10 @@ impl Terminal {
 
     /// Takes the terminal over again after it was given back, or after somebody else used it.
     pub fn take_back(&mut self) -> Result<(), TuiError> {
+        #[cfg(unix)]
+        if super::signals::is_continued_to_end() {
+            return Ok(());
+        }
         restore();
         enter(self.has_mouse)?;
         self.forget();
@@ -162,7 +183,7 @@ impl Drop for Terminal {
     fn drop(&mut self) {
         // A panic while drawing leaves the beginning of a frame in the buffer, which is written when it is dropped.
         // Without its end the terminal would show nothing more.
-        let _ = queue!(self.inner.backend_mut(), EndSynchronizedUpdate);
+        let _ = synchronize(self.inner.backend_mut(), EndSynchronizedUpdate);
         restore();
     }
 }
@@ -198,9 +219,9 @@ pub fn restore() {
         return;
     }
     let mut stdout = io::stdout();
-    let _ = execute!(stdout, EndSynchronizedUpdate);
+    let _ = synchronize(&mut stdout, EndSynchronizedUpdate);
     let _ = report_mouse(false);
-    let _ = execute!(stdout, DisableBracketedPaste, EnableLineWrap, ResetColor);
+    let _ = execute!(stdout, EnableLineWrap, ResetColor, DisableBracketedPaste);
     let _ = execute!(stdout, LeaveAlternateScreen, cursor::Show);
     let _ = disable_raw_mode();
 }

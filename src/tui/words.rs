@@ -1,10 +1,21 @@
 //! Which words of Kubernetes a selected thing is about, explained.
 
+use crate::driver::breakpoints::expr::Field;
 use crate::explain::glossary;
 use crate::explain::{self, PodPlace};
 use crate::scheduler::view::View;
 
-use super::panes::Subject;
+use super::panes::{Subject, names};
+
+/// A title and a text about a word: one of Kubernetes, the short name of a plugin, or a field of conditions.
+pub fn meaning(view: &View, word: &str) -> Option<(String, String)> {
+    let by_short_name = || glossary::entries_of(view).find(|entry| names::is_short_for(word, entry.word));
+    if let Some(entry) = glossary::entry_of(view, word).or_else(by_short_name) {
+        return Some((format!("{}: {}", entry.word, entry.kind.as_str()), entry.body()));
+    }
+    let field = Field::ALL.iter().find(|field| field.name() == word)?;
+    Some((format!("{word}: field of breakpoints and watches"), field.meaning().to_owned()))
+}
 
 /// The words of a subject, each with what it means, the most special first.
 pub fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String, String)> {

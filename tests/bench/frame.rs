@@ -4,7 +4,8 @@
 //!
 //! Each line is a scene (those whose names contain TEXT): a key or a newer view, then a frame. Told are the time until
 //! the frame stands in its buffer, and apart from that the time and the bytes that it takes to bring a terminal from
-//! the frame before to this one; and the most memory that the screen has held, views that it kept alive included.
+//! the frame before to this one; the time of all jobs together that a console has done on other threads meanwhile;
+//! and the most memory that the screen has held, views that it kept alive included.
 //! Without `--bench`, as when tests are run, the cluster is small and each scene short.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
@@ -175,6 +176,7 @@ fn own_copy(view: &SessionView) -> Arc<SessionView> {
 #[derive(Default)]
 struct Measured {
     frame: Vec<Duration>,
+    jobs: Vec<Duration>,
     terminal: Vec<Duration>,
     bytes: Vec<usize>,
 }
@@ -192,7 +194,8 @@ impl Stage {
         let theme = Theme::dark(ColorDepth::TrueColor);
         // What a step has changed is found and lit, too.
         let look = Look { is_motion_reduced: false, ..Look::new(theme, false) };
-        let shell = Shell::new(Arc::clone(view), look, keymap::built_in());
+        let mut shell = Shell::new(Arc::clone(view), look, keymap::built_in());
+        shell.hand_out_jobs();
         let area = Rect::new(0, 0, width, height);
         Self { shell, drawn: Buffer::empty(area), next: Buffer::empty(area), out: Vec::new() }
     }
@@ -203,7 +206,22 @@ impl Stage {
         }
     }
 
+    /// A frame, the jobs that it has asked for, and further frames until nothing is left to show.
     fn frame(&mut self, deed: impl FnOnce(&mut Shell), measured: &mut Measured) {
+        self.draw(deed, measured);
+        let mut beside = Duration::ZERO;
+        loop {
+            let started = Instant::now();
+            let n_made: usize = self.shell.take_jobs().into_iter().map(|job| usize::from(job())).sum();
+            beside += started.elapsed();
+            if n_made == 0 {
+                return measured.jobs.push(beside);
+            }
+            self.draw(|_| {}, measured);
+        }
+    }
+
+    fn draw(&mut self, deed: impl FnOnce(&mut Shell), measured: &mut Measured) {
         let started = Instant::now();
         deed(&mut self.shell);
         self.shell.draw(&mut self.next);
@@ -334,25 +352,26 @@ fn main() {
         TARGET.as_micros()
     );
     println!(
-        "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}  {:>5}",
-        "scene", "size", "p50", "p99", "most", "term p99", "B p50", "B most", "MB"
+        "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8}  {:>8} {:>7} {:>7}  {:>5}",
+        "scene", "size", "p50", "p99", "most", "jobs p99", "term p99", "B p50", "B most", "MB"
     );
     let mut n_slow = 0;
     for scene in scenes().iter().filter(|scene| scene.name.contains(&wanted)) {
         for size in [(120, 36), (200, 60)] {
             HEAP.reset_peak_usage();
             let before = HEAP.current_usage();
-            let Measured { mut frame, mut terminal, mut bytes } =
+            let Measured { mut frame, mut jobs, mut terminal, mut bytes } =
                 measure(scene, &views, size, scale.n_frames);
             let p99 = percentile(&mut frame, 99);
             n_slow += usize::from(p99 > TARGET);
             println!(
-                "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8} {:>7} {:>7}  {:>5}{}",
+                "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8}  {:>8} {:>7} {:>7}  {:>5}{}",
                 scene.name,
                 format!("{}x{}", size.0, size.1),
                 percentile(&mut frame, 50).as_micros(),
                 p99.as_micros(),
                 percentile(&mut frame, 100).as_micros(),
+                percentile(&mut jobs, 99).as_micros(),
                 percentile(&mut terminal, 99).as_micros(),
                 percentile(&mut bytes, 50),
                 percentile(&mut bytes, 100),

@@ -24,10 +24,10 @@ const TARGET: Duration = Duration::from_millis(30);
 
 /// Name, keys that lead to the scene, a key that brings a text onto the screen, that text, a key that takes it away.
 const SCENES: [(&str, &str, &str, &str, &str); 6] = [
-    ("help", "1", "?", "help · queues", "q"),
+    ("help", "1", "?", "help · queues", "?"),
     ("sorting the matrix", "3SS", "I", "reversed", "I"),
     ("the packing picture", "5", "M", "packing", "m"),
-    ("filtering the queues", "1/gated-01", "7", "/gated-017", "\x7f"),
+    ("filtering the queues", "1/gated-01", "7", "1000 of 2", "\x7f"),
     ("the finder", "1", "\x10", "go to", "\x03"),
     ("pausing and running", "1", " ", "paused", " "),
 ];

@@ -11,7 +11,7 @@ pub struct Scale {
 }
 
 const LARGE: Scale =
-    Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 400 };
+    Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 200 };
 const SMALL: Scale = Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_frames: 4 };
 
 /// What the command line asks for: the large cluster under `--bench`, else a small one, as when tests are run; and a

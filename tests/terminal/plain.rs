@@ -68,7 +68,7 @@ fn what_is_asked_is_told_whole() {
     let lines = ["delete node a-1", "no", "delete pod shop/nope", "whatif drain zz", "whatif drain b-2"];
     let (printed, code) = plain(&["sandbox"], &lines);
     assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("All come back only if you add\nthem again.\n"), "{printed}");
+    assert!(printed.contains("(:back) undoes it.\n"), "{printed}");
     assert!(printed.contains("there is no pod shop/nope"), "{printed}");
     assert!(printed.contains("nodes \"zz\" not found"), "{printed}");
     assert!(printed.contains("what if: drain b-2") && printed.contains("moves "), "{printed}");

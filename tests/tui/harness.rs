@@ -100,6 +100,7 @@ impl Screen {
             log: &self.log,
             shown: &self.shown,
             keymap: &self.keymap,
+            jobs: None,
         };
         (self.pane.as_mut(), cx)
     }

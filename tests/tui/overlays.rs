@@ -40,7 +40,7 @@ pub fn view() -> SessionView {
         before: Some("b-2".to_owned()),
         changed_in: 7,
     }];
-    let debug = Arc::new(DebugView { breaks, watches, stopped: None });
+    let debug = Arc::new(DebugView { breaks, watches, stopped: None, hit: None });
     let branch = |number: usize, parent: Option<usize>, change: &str| BranchView {
         number,
         parent,

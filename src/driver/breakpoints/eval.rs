@@ -14,6 +14,13 @@ pub struct Hit {
     pub values: Vec<(String, String)>,
 }
 
+impl Hit {
+    /// The value that a field had, if it is among those that are told.
+    pub fn value(&self, field: Field) -> Option<&str> {
+        self.values.iter().find(|(name, _)| name == field.name()).map(|(_, value)| value.as_str())
+    }
+}
+
 impl std::fmt::Display for Hit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.place)?;

@@ -99,6 +99,8 @@ pub struct DebugView {
     pub watches: Vec<WatchView>,
     /// Where the session has stopped last, while it stands there.
     pub stopped: Option<String>,
+    /// What was true there.
+    pub hit: Option<Hit>,
 }
 
 /// Why and where a session stops.
@@ -307,6 +309,7 @@ impl Breaks {
         Arc::new(DebugView {
             breaks: breaks.collect(),
             watches: watches.collect(),
+            hit: stopped.map(|stop| stop.hit.clone()),
             stopped: stopped.map(ToString::to_string),
         })
     }

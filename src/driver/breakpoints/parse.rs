@@ -261,7 +261,7 @@ impl<'a> Parser<'a> {
         let word = match token.what {
             Kinded::Word(word) => word,
             Kinded::Quoted(text) if side == Side::Right => return Ok(Operand::Text(text)),
-            _ => return Err(self.error(token.at, format!("{wanted} stands here"))),
+            _ => return Err(self.error(token.at, format!("{wanted} must stand here"))),
         };
         if self.peek().is_some_and(|next| next.what == Kinded::Open)
             && let Some(function) = Function::named(&word)

@@ -46,7 +46,7 @@ pub(super) fn delete(arguments: &[&str], cx: &CommandCx<'_>) -> Result<Deed, Str
         },
         ["pod" | "po" | "pods", name] => {
             let pod = find_pod(name, cx);
-            let mut there = pods(cx.view).chain(cx.view.scheduler.in_flight.iter().map(|pod| pod.key()));
+            let mut there = pods(cx.view).chain(&cx.view.scheduler.in_flight).map(|pod| pod.key());
             if !there.any(|there| there == pod) {
                 return Err(format!("there is no pod {pod}"));
             }
@@ -95,7 +95,7 @@ fn confirm_object(kind: Kind, name: &str) -> Deed {
 fn confirm_pod(pod: NamespacedName) -> Deed {
     Deed::Confirm {
         question: format!("Delete pod {pod}?"),
-        detail: "It leaves its node or its queue at once. It comes back only if you add it again.".to_owned(),
+        detail: "It leaves its node or its queue at once. Going back (:back) undoes it.".to_owned(),
         command: SessionCommand::Edit(Edit::DeletePod(pod)),
     }
 }
@@ -104,9 +104,9 @@ fn confirm_node(name: &Str, cx: &CommandCx<'_>) -> Deed {
     let n_pods =
         cx.view.scheduler.nodes.iter().find(|node| node.name() == name).map_or(0, |node| node.pods().len());
     let detail = match n_pods {
-        0 => "No pod is on it. It comes back only if you add it again.".to_owned(),
-        1 => "The pod on it goes with it. Both come back only if you add them again.".to_owned(),
-        n => format!("The {n} pods on it go with it. All come back only if you add them again."),
+        0 => "No pod is on it. Going back (:back) undoes it.".to_owned(),
+        1 => "The pod on it goes with it. Going back (:back) undoes it.".to_owned(),
+        n => format!("The {n} pods on it go with it. Going back (:back) undoes it."),
     };
     let command = SessionCommand::Edit(Edit::DeleteNode(name.clone()));
     Deed::Confirm { question: format!("Delete node {name}?"), detail, command }

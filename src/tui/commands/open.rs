@@ -1,12 +1,16 @@
 //! `:open`: the page of an object of any kind, or of a profile.
 
 use crate::api::{Kind, NamespacedName, Str};
+use crate::tui::action::Action;
 use crate::tui::panes::Subject;
 
 use super::edits::kind_named;
 use super::{CommandCx, Deed, find_pod, pod_name, usage};
 
 pub(super) fn open(arguments: &[&str], cx: &CommandCx<'_>) -> Result<Deed, String> {
+    if arguments.is_empty() {
+        return Ok(Deed::Action(Action::Open));
+    }
     let [word, name] = arguments else { return Err(usage("open")) };
     let subject = match *word {
         "pod" | "po" | "pods" => Subject::Pod(find_pod(name, cx)),

@@ -99,9 +99,13 @@ fn add_pod_knows_a_file_from_a_name() {
 #[test]
 fn every_action_that_works_in_a_pane_is_a_command() {
     assert_eq!(read("select-last", None), Ok(Deed::Action(Action::SelectLast)));
-    assert!(complete_name("").iter().all(|candidate| candidate.line != "delete-backward"));
-    for info in Action::TABLE.iter().filter(|info| works_from_the_palette(info.action)) {
-        assert!(complete_name("").iter().any(|candidate| candidate.line == info.name), "{}", info.name);
+    assert!(complete::complete_name("").iter().all(|candidate| candidate.line != "delete-backward"));
+    for info in Action::TABLE.iter().filter(|info| is_command(info.action)) {
+        assert!(
+            complete::complete_name("").iter().any(|candidate| candidate.line == info.name),
+            "{}",
+            info.name
+        );
     }
 }
 

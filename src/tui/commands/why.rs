@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{CommandCx, Deed, find_pod, nearest, usage};
 use crate::api::Str;
+use crate::explain::glossary::{entries_of, first_phase};
 use crate::scheduler::trace::Phase;
 use crate::tui::panes::Subject;
 
@@ -29,7 +30,10 @@ pub(super) fn plugin(arguments: &[&str], cx: &CommandCx<'_>) -> Result<Deed, Str
     let [name] = arguments else { return Err(usage("plugin")) };
     let known = plugins(cx);
     match known.iter().find(|known| known.eq_ignore_ascii_case(name)) {
-        Some(name) => Ok(Deed::Open(Subject::Plugin { plugin: name.as_str().into(), phase: Phase::Filter })),
+        Some(name) => Ok(Deed::Open(Subject::Plugin {
+            plugin: name.as_str().into(),
+            phase: first_phase(&cx.view.scheduler, name),
+        })),
         None => {
             let names = known.iter().map(String::as_str);
             Err(format!("no plugin {name:?} listens or filters here{}", nearest(name, names)))
@@ -45,6 +49,10 @@ pub(super) fn plugins(cx: &CommandCx<'_>) -> Vec<String> {
     let filters = filter.flat_map(|filter| &filter.plugins).map(|plugin| (*plugin).to_owned());
     let score = view.cycle.iter().filter_map(|cycle| cycle.score.as_ref());
     let scores = score.flat_map(|score| &score.scores.plugins).map(|scores| scores.plugin.to_owned());
-    let all: BTreeSet<String> = listening.chain(filters).chain(scores).collect();
+    // Plugins that only score listen to nothing, and are wanted before the first attempt, too.
+    let scoring = entries_of(view)
+        .filter(|entry| first_phase(view, entry.word) == Phase::Score)
+        .map(|entry| entry.word.to_owned());
+    let all: BTreeSet<String> = listening.chain(scoring).chain(filters).chain(scores).collect();
     all.into_iter().collect()
 }

@@ -17,6 +17,8 @@ pub(super) struct SettingsWatch {
     changes: UnboundedReceiver<()>,
     /// When the files are to be read.
     due: Option<Instant>,
+    /// Until when changes are the console's own.
+    own_until: Option<Instant>,
 }
 
 impl SettingsWatch {
@@ -44,7 +46,7 @@ impl SettingsWatch {
             }
             watcher
         });
-        (Self { _watcher: watcher, changes, due: None }, problems)
+        (Self { _watcher: watcher, changes, due: None, own_until: None }, problems)
     }
 
     /// Waits until something has changed.
@@ -57,7 +59,14 @@ impl SettingsWatch {
     /// Something has changed at that time.
     pub(super) fn note(&mut self, now: Instant) {
         while self.changes.try_recv().is_ok() {}
-        self.due = Some(now + SETTLED);
+        if self.own_until.is_none_or(|until| until < now) {
+            self.due = Some(now + SETTLED);
+        }
+    }
+
+    /// The console itself has just written a file: that is no news.
+    pub(super) fn pass_over(&mut self, now: Instant) {
+        self.own_until = Some(now + SETTLED);
     }
 
     /// When the files are to be read.

@@ -150,7 +150,11 @@ impl Key {
             | KeyCode::Media(_)
             | KeyCode::Modifier(_) => return None,
         };
-        let held = event.modifiers;
+        // Windows reports AltGr, with which many keyboards type `[`, `|` and `@`, as control and alt.
+        let is_sign = matches!(code, Code::Char(c) if !c.is_ascii_alphanumeric());
+        let is_alt_gr =
+            cfg!(windows) && is_sign && event.modifiers.contains(KeyModifiers::CONTROL | KeyModifiers::ALT);
+        let held = if is_alt_gr { KeyModifiers::NONE } else { event.modifiers };
         let key = Self {
             code,
             ctrl: held.contains(KeyModifiers::CONTROL),

@@ -4,6 +4,7 @@
 //! worse than a message. Every message points at line and column and names what was probably meant.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
@@ -86,7 +87,7 @@ impl KeymapSource {
 pub fn built_in() -> Keymap {
     // A test reads the file without errors.
     let bindings = Reader { file: "default.toml", text: DEFAULT, errors: Vec::new() }.read();
-    Keymap { bindings: bindings.into_iter().map(|(binding, _)| binding).collect() }
+    Keymap { bindings: Arc::new(bindings.into_iter().map(|(binding, _)| binding).collect()) }
 }
 
 /// A preset. A test reads each without errors.
@@ -107,15 +108,22 @@ pub fn with_overrides(mut keymap: Keymap, file: &str, text: &str) -> Result<Keym
     if !reader.errors.is_empty() {
         return Err(reader.errors);
     }
+    // A person's key for everywhere is not hidden by one of the stepper, which counts everywhere, too.
+    let is_taken =
+        |old: &Binding| bindings.iter().any(|(new, _)| new.context == Context::Global && overlaps(old, new));
+    Arc::make_mut(&mut keymap.bindings).retain(|old| old.context != Context::Stepper || !is_taken(old));
     lay_over(&mut keymap, bindings);
     Ok(keymap)
 }
 
 fn lay_over(keymap: &mut Keymap, bindings: Vec<(Binding, Range<usize>)>) {
+    let all = Arc::make_mut(&mut keymap.bindings);
     for (binding, _) in bindings {
         // What the new key makes unreachable goes with it.
-        keymap.bindings.retain(|old| old.context != binding.context || !overlaps(old, &binding));
-        keymap.bindings.push(binding);
+        all.retain(|old| old.context != binding.context || !overlaps(old, &binding));
+        // Hints name the first key of an action, which shall be the one that was asked for.
+        let first = all.iter().position(|old| old.action == binding.action);
+        all.insert(first.unwrap_or(all.len()), binding);
     }
 }
 

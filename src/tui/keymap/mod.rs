@@ -3,6 +3,8 @@
 //! A keymap is a list of bindings read from TOML (`load`): the one that is built in, and a person's own laid over
 //! it. Chords are bindings of several keys. This module knows no terminal; `key` translates its reports.
 
+use std::sync::Arc;
+
 use super::action::{Action, Context};
 
 pub mod key;
@@ -37,9 +39,9 @@ pub enum Lookup {
 }
 
 /// All bindings.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Keymap {
-    bindings: Vec<Binding>,
+    bindings: Arc<Vec<Binding>>,
 }
 
 impl Keymap {
@@ -118,7 +120,7 @@ impl Keymap {
                     .bindings
                     .iter()
                     .filter(|binding| binding.context == context && binding.action == Some(info.action))
-                    .map(|binding| format!("`{}`", chord_to_string(&binding.keys)))
+                    .map(|binding| format!("`{}`", chord_to_string(&binding.keys).replace('|', "\\|")))
                     .collect();
                 if !keys.is_empty() {
                     table.push_str(&format!("| {context} | {} | {} |\n", keys.join(" "), info.description));

@@ -1,9 +1,11 @@
-//! Going to anything by a part of its name: actions and commands, pods, nodes, plugins, layouts, themes, words.
+//! Going to anything by a part of its name: actions and commands, pods, nodes, plugins, marks, layouts, themes, settings, words.
 //!
 //! All names are gathered when it opens. What is typed is looked for as fzf does: letters in order, words in any order,
 //! `^`, `$`, `'` and `!` as there. Only the best are kept and shown, and how many there are is said; what is typed
 //! behind something else is looked for among what that found. Where very many have the letters, the first of them are
 //! put in order, which is said, too.
+
+use std::sync::{Arc, LazyLock};
 
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
@@ -11,13 +13,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::api::{NamespacedName, Str};
+use crate::api::Str;
+use crate::api::objects::Pod;
+use crate::driver::session::SessionView;
 use crate::explain::glossary::{self, WordKind, first_phase};
-use crate::scheduler::trace::Phase;
 use crate::tui::action::{Action, Context};
 use crate::tui::commands::{self, CommandCx};
 use crate::tui::layout::Preset;
 use crate::tui::panes::Subject;
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::line_editor::LineEditor;
 use crate::tui::widgets::text;
@@ -44,11 +48,9 @@ enum Target {
     /// A command line that needs more.
     Unfinished(String),
     /// A pod.
-    Pod(NamespacedName),
-    /// A node.
-    Node(Str),
-    /// A plugin, where it is called first.
-    Plugin(Str, Phase),
+    Pod(Arc<Pod>),
+    /// Another thing that has a page.
+    Page(Box<Subject>),
 }
 
 /// Something that can be gone to.
@@ -96,118 +98,132 @@ impl Item {
     }
 }
 
-/// The finder.
-pub struct Finder {
-    editor: LineEditor,
-    items: Vec<Item>,
-    /// What was looked for last, and all items that have it, in their order.
-    searched: String,
+/// All items, gathered by whoever looks at them first.
+type Items = LazyLock<Vec<Item>, Box<dyn FnOnce() -> Vec<Item> + Send>>;
+
+/// What was found.
+struct Search {
+    items: Arc<Items>,
+    /// What was looked for, and all items that have it, in their order.
+    typed: String,
     found: Vec<u32>,
     /// The best of them, the best first.
     best: Vec<u32>,
     /// Whether only the first [`N_SCORED`] of them were put in order.
     is_rough: bool,
-    chosen: usize,
-    offset: usize,
-    matcher: Matcher,
 }
 
-impl Finder {
-    /// With nothing typed.
-    pub fn new(cx: &OverlayCx<'_>) -> Self {
-        let items = items(cx);
+impl Search {
+    fn new(items: Arc<Items>, typed: String, before: Option<&Self>) -> Self {
         let n = u32::try_from(items.len()).unwrap_or(u32::MAX);
-        let mut finder = Self {
-            editor: LineEditor::default(),
-            items,
-            searched: String::new(),
-            found: (0..n).collect(),
-            best: Vec::new(),
-            is_rough: false,
-            chosen: 0,
-            offset: 0,
-            matcher: Matcher::new(Config::DEFAULT),
-        };
-        finder.best = finder.found.iter().copied().take(N_KEPT).collect();
-        finder
-    }
-
-    fn refresh(&mut self) {
-        let typed = self.editor.text().trim_start().to_owned();
-        self.chosen = 0;
-        self.offset = 0;
-        self.is_rough = false;
-        let n = u32::try_from(self.items.len()).unwrap_or(u32::MAX);
         if typed.trim().is_empty() {
-            self.found = (0..n).collect();
-            self.best = self.found.iter().copied().take(N_KEPT).collect();
-            self.searched = typed;
-            return;
+            return Self {
+                items,
+                typed,
+                found: (0..n).collect(),
+                best: (0..n).take(N_KEPT).collect(),
+                is_rough: false,
+            };
         }
         // A letter more can only lose items, unless it is one that turns the meaning round.
-        let narrows = typed.starts_with(&self.searched) && !typed.contains(SIGNS);
-        let among = if narrows { std::mem::take(&mut self.found) } else { (0..n).collect() };
+        let wider = before.filter(|before| typed.starts_with(&before.typed) && !typed.contains(SIGNS));
+        let among = wider.map_or_else(|| (0..n).collect(), |before| before.found.clone());
         let is_plain = typed.is_ascii() && !typed.contains(SIGNS);
         let among: Vec<u32> = among
             .into_iter()
             .filter(|index| {
-                let item = self.items.get(*index as usize);
+                let item = items.get(*index as usize);
                 !is_plain || item.is_some_and(|item| has_letters(&item.name, &typed))
             })
             .collect();
         // That so many have the letters means that more will be typed: until then the first are put in order.
         let n_scored = if is_plain { N_SCORED } else { usize::MAX };
-        self.is_rough = among.len() > n_scored;
+        let mut matcher = Matcher::new(Config::DEFAULT);
+        let is_rough = among.len() > n_scored;
         let pattern = Pattern::parse(&typed, CaseMatching::Ignore, Normalization::Smart);
         let mut chars = Vec::new();
-        let mut scored: Vec<(u32, u32)> = among
+        let scored: Vec<(u32, u32)> = among
             .iter()
             .take(n_scored)
             .filter_map(|index| {
                 let index = *index;
-                let item = self.items.get(index as usize)?;
-                let score = pattern.score(Utf32Str::new(&item.name, &mut chars), &mut self.matcher)?;
+                let item = items.get(index as usize)?;
+                let score = pattern.score(Utf32Str::new(&item.name, &mut chars), &mut matcher)?;
                 Some((score, index))
             })
             .collect();
-        self.found = if self.is_rough { among } else { scored.iter().map(|(_, index)| *index).collect() };
+        let found = if is_rough { among } else { scored.iter().map(|(_, index)| *index).collect() };
         let typed_word = typed.trim().to_owned();
-        self.searched = typed;
         // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before what
         // can be read about, then the shorter name, then the earlier item.
         let rank = |(score, index): &(u32, u32)| {
-            let item = self.items.get(*index as usize);
+            let item = items.get(*index as usize);
             let nearness = item.map_or(Nearness::Letters, |item| item.nearness(&typed_word));
             let is_word = item.is_some_and(|item| item.kind == WORD);
             let length = item.map_or(0, |item| item.name.len());
             (nearness, std::cmp::Reverse(*score), is_word, length, *index)
         };
-        if scored.len() > N_KEPT {
-            scored.select_nth_unstable_by_key(N_KEPT, rank);
-            scored.truncate(N_KEPT);
+        let mut ranked: Vec<_> = scored.iter().map(rank).collect();
+        if ranked.len() > N_KEPT {
+            ranked.select_nth_unstable(N_KEPT);
+            ranked.truncate(N_KEPT);
         }
-        scored.sort_unstable_by_key(rank);
-        self.best = scored.into_iter().map(|(_, index)| index).collect();
+        ranked.sort_unstable();
+        Self { best: ranked.into_iter().map(|(.., index)| index).collect(), items, typed, found, is_rough }
     }
 
-    fn item(&self) -> Option<&Item> {
-        self.items.get(*self.best.get(self.chosen)? as usize)
+    fn best(&self) -> impl Iterator<Item = &Item> {
+        self.best.iter().filter_map(|index| self.items.get(*index as usize))
+    }
+}
+
+/// The finder.
+pub struct Finder {
+    editor: LineEditor,
+    items: Arc<Items>,
+    search: Prepared<String, Search>,
+    chosen: usize,
+    offset: usize,
+}
+
+impl Finder {
+    /// With nothing typed.
+    pub fn new(cx: &OverlayCx<'_>) -> Self {
+        let (own, view) = (own_items(cx), cx.view.clone());
+        let items: Items = LazyLock::new(Box::new(move || with_cluster(own, &view)));
+        Self {
+            editor: LineEditor::default(),
+            items: Arc::new(items),
+            search: Prepared::default(),
+            chosen: 0,
+            offset: 0,
+        }
     }
 
-    fn accept(&self) -> OverlayOutcome {
-        match self.item().map(|item| item.target.clone()) {
+    fn search(&mut self, need: Need, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
+        let typed = self.editor.text().trim_start().to_owned();
+        self.search.update(&typed, cx.wanted(need), |before| {
+            let (items, typed) = (Arc::clone(&self.items), typed.clone());
+            move || Search::new(items, typed, before.as_deref())
+        })
+    }
+
+    fn move_by(&mut self, rows: isize, cx: &OverlayCx<'_>) {
+        let last = self.search(Need::Answer, cx).map_or(0, |search| search.best.len().saturating_sub(1));
+        self.chosen = self.chosen.saturating_add_signed(rows).min(last);
+    }
+
+    fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
+        match self
+            .search(Need::Answer, cx)
+            .and_then(|search| Some(search.best().nth(self.chosen)?.target.clone()))
+        {
             None => OverlayOutcome::Changed,
             Some(Target::Command(line)) => OverlayOutcome::Command(line),
             Some(Target::Unfinished(line)) => OverlayOutcome::Type(format!("{line} ")),
-            Some(Target::Pod(pod)) => OverlayOutcome::GoTo(Subject::Pod(pod)),
-            Some(Target::Node(node)) => OverlayOutcome::GoTo(Subject::Node(node)),
-            Some(Target::Plugin(plugin, phase)) => OverlayOutcome::GoTo(Subject::Plugin { plugin, phase }),
+            Some(Target::Pod(pod)) => OverlayOutcome::GoTo(Subject::Pod(pod.key())),
+            Some(Target::Page(subject)) => OverlayOutcome::GoTo(*subject),
         }
-    }
-
-    /// How many items have what is typed.
-    pub fn n_found(&self) -> usize {
-        self.found.len()
     }
 
     fn render_row(&self, row: Rect, buf: &mut Buffer, item: &Item, is_chosen: bool, cx: &OverlayCx<'_>) {
@@ -241,11 +257,13 @@ fn has_letters(name: &str, typed: &str) -> bool {
         })
 }
 
-/// Everything that can be gone to, the fewest kinds first.
-fn items(cx: &OverlayCx<'_>) -> Vec<Item> {
+fn item(kind: &'static str, name: String, description: &'static str, target: Target) -> Item {
+    Item { kind, name, description, action: None, target }
+}
+
+/// What the console has, whatever the cluster is; what a person has marked first.
+fn own_items(cx: &OverlayCx<'_>) -> Vec<Item> {
     let command_cx = CommandCx { view: cx.view, selected: cx.selected, themes: cx.themes };
-    let item =
-        |kind, name: String, description, target| Item { kind, name, description, action: None, target };
     let mut items: Vec<Item> = commands::complete("", &command_cx)
         .into_iter()
         .map(|candidate| Item {
@@ -260,6 +278,16 @@ fn items(cx: &OverlayCx<'_>) -> Vec<Item> {
             name: candidate.line,
         })
         .collect();
+    items.splice(
+        0..0,
+        cx.marks
+            .iter()
+            .map(|mark| item("mark", mark.title(cx.glyphs), "", Target::Page(Box::new(mark.clone())))),
+    );
+    items.extend(commands::Setting::all().map(|setting| {
+        let line = format!("set {setting}");
+        item("setting", line.clone(), setting.description(), Target::Command(line))
+    }));
     items.extend(Preset::ALL.map(|preset| {
         let line = format!("layout {}", preset.as_str());
         item("layout", line.clone(), preset.description(), Target::Command(line))
@@ -272,18 +300,24 @@ fn items(cx: &OverlayCx<'_>) -> Vec<Item> {
     for entry in glossary::entries_of(view) {
         if matches!(entry.kind, WordKind::Plugin | WordKind::OwnPlugin) {
             let phase = first_phase(view, entry.word);
-            let target = Target::Plugin(Str::from(entry.word), phase);
+            let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.word), phase }));
             items.push(item("plugin", entry.word.to_owned(), "What it says in this attempt", target));
         }
         let line = format!("explain {}", entry.word);
         items.push(item(WORD, line.clone(), entry.kind.as_str(), Target::Command(line)));
     }
-    items.extend(cx.view.scheduler.nodes.iter().map(|node| {
-        item("node", text::clean(node.name()).into_owned(), "", Target::Node(node.name().clone()))
+    items
+}
+
+/// Those, the nodes, and the pods.
+fn with_cluster(mut items: Vec<Item>, view: &SessionView) -> Vec<Item> {
+    items.reserve_exact(view.scheduler.nodes.len() + commands::pods(view).count());
+    items.extend(view.scheduler.nodes.iter().map(|node| {
+        item("node", node.name().to_string(), "", Target::Page(Box::new(Subject::Node(node.name().clone()))))
     }));
     items.extend(
-        commands::pods(cx.view)
-            .map(|pod| item("pod", text::clean(&pod.to_string()).into_owned(), "", Target::Pod(pod))),
+        commands::pods(view)
+            .map(|pod| item("pod", commands::full_name(pod), "", Target::Pod(Arc::clone(pod)))),
     );
     items
 }
@@ -293,18 +327,16 @@ impl Overlay for Finder {
         &[Context::TextInput, Context::List]
     }
 
-    fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let last = self.best.len().saturating_sub(1);
-        let page = usize::from(N_VISIBLE);
+    fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         match action {
-            Action::Accept => return self.accept(),
+            Action::Accept => return self.accept(cx),
             Action::Cancel => return OverlayOutcome::Close,
             Action::DeleteBackward if self.editor.is_empty() => return OverlayOutcome::Close,
-            Action::HistoryPrevious => self.chosen = self.chosen.saturating_sub(1),
-            Action::HistoryNext | Action::Complete => self.chosen = (self.chosen + 1).min(last),
-            Action::PageDown => self.chosen = (self.chosen + page).min(last),
-            Action::PageUp => self.chosen = self.chosen.saturating_sub(page),
-            action if self.editor.handle(action) => self.refresh(),
+            Action::HistoryPrevious => self.move_by(-1, cx),
+            Action::HistoryNext | Action::Complete => self.move_by(1, cx),
+            Action::PageDown => self.move_by(N_VISIBLE as isize, cx),
+            Action::PageUp => self.move_by(-(N_VISIBLE as isize), cx),
+            action if self.editor.handle(action) => self.chosen = 0,
             _ => return OverlayOutcome::Ignored,
         }
         OverlayOutcome::Changed
@@ -312,7 +344,7 @@ impl Overlay for Finder {
 
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
-        self.refresh();
+        self.chosen = 0;
         OverlayOutcome::Changed
     }
 
@@ -325,8 +357,14 @@ impl Overlay for Finder {
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
         let prompt = format!("{} ", cx.glyphs.prompt);
         let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
-        let rough = if self.is_rough { ", the best of the first 20000" } else { "" };
-        let count = format!("{} of {}{rough}", self.found.len(), self.items.len());
+        let search = self.search(Need::Any, cx);
+        let count = search.as_ref().map_or_else(
+            || String::from("gathering names"),
+            |search| {
+                let rough = if search.is_rough { ", the best of the first 20000" } else { "" };
+                format!("{} of {}{rough}", search.found.len(), search.items.len())
+            },
+        );
         let count_width = u16::try_from(text::width(&count)).unwrap_or(0);
         let has_room = line.width > count_width + 20;
         let end = if has_room { line.right() - count_width - 1 } else { line.right() };
@@ -337,13 +375,11 @@ impl Overlay for Finder {
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height);
         self.offset = self.offset.min(self.chosen).max((self.chosen + 1).saturating_sub(height));
-        let rows = self.best.iter().enumerate().skip(self.offset);
-        for ((index, item), y) in rows.zip(list.y..list.bottom()) {
-            if let Some(item) = self.items.get(*item as usize) {
-                self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.chosen, cx);
-            }
+        let Some(search) = search else { return };
+        for ((index, item), y) in search.best().enumerate().skip(self.offset).zip(list.y..list.bottom()) {
+            self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.chosen, cx);
         }
-        if self.best.is_empty() {
+        if search.best.is_empty() {
             let why = "Nothing has these letters in this order: take some away.";
             text::put(buf, line.x, list.y, line.width, why, cx.theme.style(Role::Muted), cx.glyphs);
         }

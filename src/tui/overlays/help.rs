@@ -1,17 +1,22 @@
 //! What the keys do here and now: computed from the keymap in force and the contexts of the focused pane.
 
+use std::sync::Arc;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::driver::breakpoints::expr::Field;
 use crate::explain::glossary;
+use crate::scheduler::view::View;
 use crate::tui::action::{Action, Context};
 use crate::tui::commands::COMMANDS;
 use crate::tui::keymap::Binding;
 use crate::tui::keymap::key::chord_to_string;
-use crate::tui::panes::PaneId;
+use crate::tui::panes::{PaneId, Subject, names};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
+use crate::tui::widgets::glyphs::Glyphs;
 use crate::tui::widgets::line_editor::LineEditor;
 use crate::tui::widgets::text;
 use crate::tui::words;
@@ -27,6 +32,8 @@ const N_WORDS: usize = 3;
 #[derive(Default)]
 pub struct Help {
     filter: LineEditor,
+    /// By what is looked for and by their width.
+    lines: Prepared<(String, usize), Vec<HelpLine>>,
     offset: usize,
     height: usize,
     n_lines: usize,
@@ -43,15 +50,32 @@ struct HelpLine {
 }
 
 impl Help {
-    fn lines(&self, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
+    fn lines(&mut self, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
         let wanted = self.filter.text().trim().to_lowercase();
-        let mut lines = words(&wanted, width, cx);
+        let lines = self.lines.update(&(wanted.clone(), width), cx.wanted(Need::Any), |_| {
+            let (keys, view, selected) =
+                (Self::keys(&wanted, cx), Arc::clone(&cx.view.scheduler), cx.selected.cloned());
+            move || {
+                let mut lines = words(&wanted, width, &view, selected.as_ref());
+                lines.extend((!lines.is_empty() && !keys.is_empty()).then(HelpLine::default));
+                lines.extend(keys);
+                if lines.is_empty() {
+                    let text = "No key, command or word has that: esc shows all again.".to_owned();
+                    lines.push(HelpLine { text, is_prose: true, ..HelpLine::default() });
+                }
+                lines
+            }
+        });
+        lines.unwrap_or_default()
+    }
+
+    /// Keys, signs and commands that have what is wanted.
+    fn keys(wanted: &str, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
+        let mut lines = Vec::new();
         let mut section = |title: String, entries: Vec<(String, String)>| {
             let entries: Vec<_> = entries
                 .into_iter()
-                .filter(|(keys, text)| {
-                    keys.contains(wanted.as_str()) || text.to_lowercase().contains(&wanted)
-                })
+                .filter(|(keys, text)| keys.contains(wanted) || text.to_lowercase().contains(wanted))
                 .collect();
             if entries.is_empty() {
                 return;
@@ -72,6 +96,7 @@ impl Help {
                 active.iter().copied().filter(|binding| binding.context == *context).collect();
             section(context_title(*context, cx.pane), entries(&here));
         }
+        section("signs".to_owned(), signs(cx.glyphs));
         let commands = COMMANDS
             .iter()
             .map(|info| {
@@ -89,12 +114,14 @@ impl Help {
 }
 
 /// What the words mean that the selected thing is about, or those that are looked for.
-fn words(wanted: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
+fn words(wanted: &str, width: usize, view: &View, selected: Option<&Subject>) -> Vec<HelpLine> {
     let found: Vec<(String, String)> = if wanted.is_empty() {
-        words::of_subject(&cx.view.scheduler, cx.selected).into_iter().take(N_WORDS).collect()
+        words::of_subject(view, selected).into_iter().take(N_WORDS).collect()
     } else {
-        let entries = glossary::entries_of(&cx.view.scheduler);
-        let is_like = |entry: &glossary::Entry| entry.word.to_lowercase().contains(wanted);
+        let entries = glossary::entries_of(view);
+        let is_like = |entry: &glossary::Entry| {
+            entry.word.to_lowercase().contains(wanted) || names::is_short_for(wanted, entry.word)
+        };
         entries.filter(is_like).map(|entry| (entry.word.to_owned(), entry.body())).collect()
     };
     let mut lines = Vec::new();
@@ -109,6 +136,28 @@ fn words(wanted: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
         }
     }
     lines
+}
+
+/// What the signs and the short forms on the screen mean.
+fn signs(glyphs: &Glyphs) -> Vec<(String, String)> {
+    [
+        (glyphs.success, "Success: the plugin has nothing against it"),
+        (glyphs.failure, "Unschedulable: no, but preemption may help"),
+        (glyphs.unresolvable, "UnschedulableAndUnresolvable: no eviction helps"),
+        (glyphs.skip, "Skip: the plugin has nothing to do for this pod"),
+        (glyphs.wait, "Wait: held at Permit"),
+        (glyphs.pending, "Pending: waits for something outside"),
+        (glyphs.error, "Error: tried again after a backoff"),
+        (glyphs.gate, "held before activeQ, as by a scheduling gate"),
+        (glyphs.winner, "the chosen node"),
+        (glyphs.tie, "as many points as the chosen node"),
+        (glyphs.arrow, "the node that a pod is nominated to"),
+        ("sysnode", "the priority of system-node-critical"),
+        ("past 4/9+2", "gone back to step 4 of 9, and 2 phases on"),
+        ("updating", "a command or a pane is still being worked out"),
+    ]
+    .map(|(sign, meaning)| (sign.to_owned(), meaning.to_owned()))
+    .into()
 }
 
 /// What a condition can be made of.
@@ -191,8 +240,8 @@ impl Overlay for Help {
     }
 
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
-        // The keys by which one leaves other overlays leave this one too, as long as nothing is looked for.
-        if self.filter.is_empty() && matches!(text, "?" | "q") {
+        // Not `q`, as in other overlays: the rest of `queue` would be taken for keys.
+        if self.filter.is_empty() && text == "?" {
             return OverlayOutcome::Close;
         }
         self.filter.insert(text);

@@ -45,6 +45,10 @@ impl Overlay for Message {
         OverlayOutcome::Changed
     }
 
+    fn is_message(&self, title: &str) -> bool {
+        self.title == title
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::wrap(&self.body, usize::from(width)).len();

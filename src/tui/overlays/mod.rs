@@ -12,6 +12,7 @@ use crate::driver::session::{SessionCommand, SessionView};
 use super::action::{Action, Context};
 use super::keymap::Keymap;
 use super::panes::{PaneId, Subject};
+use super::prepared::{Basis, Jobs, Need, Wanted};
 use super::theme::library::Themes;
 use super::theme::{Role, Theme};
 use super::widgets::frame;
@@ -57,6 +58,17 @@ pub struct OverlayCx<'a> {
     pub pane_contexts: &'a [Context],
     /// Command lines typed before, the newest last.
     pub history: &'a [String],
+    /// Things that a person has marked.
+    pub marks: &'a [Subject],
+    /// Where work goes that takes too long for a frame; absent if it is done on the spot.
+    pub jobs: Option<&'a Jobs>,
+}
+
+impl OverlayCx<'_> {
+    /// Something is wanted that stays as it is when newer views come, so that it does not move under the keys.
+    fn wanted(&self, need: Need) -> Wanted<'_> {
+        Wanted { need, basis: Basis::default(), jobs: self.jobs }
+    }
 }
 
 /// What came of an action or of typed text.
@@ -106,6 +118,12 @@ pub trait Overlay {
     /// Whether what it is about has ended, so that it goes by itself.
     fn is_over(&self, view: &SessionView) -> bool {
         let _ = view;
+        false
+    }
+
+    /// Whether it is a message with that title.
+    fn is_message(&self, title: &str) -> bool {
+        let _ = title;
         false
     }
 

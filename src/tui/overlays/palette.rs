@@ -6,6 +6,7 @@ use ratatui::text::{Line, Span};
 
 use crate::tui::action::{Action, Context};
 use crate::tui::commands::{Candidate, CommandCx, can_mean, complete};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::line_editor::LineEditor;
 use crate::tui::widgets::text;
@@ -18,7 +19,7 @@ const N_VISIBLE: u16 = 12;
 /// The palette.
 pub struct Palette {
     editor: LineEditor,
-    candidates: Vec<Candidate>,
+    candidates: Prepared<String, Vec<Candidate>>,
     chosen: usize,
     offset: usize,
     /// How far back in the history the line is from; 0 is what was typed.
@@ -27,35 +28,45 @@ pub struct Palette {
 
 impl Palette {
     /// With something typed, or nothing.
-    pub fn new(typed: &str, cx: &OverlayCx<'_>) -> Self {
-        let editor = LineEditor::new(typed);
-        let mut palette = Self { editor, candidates: Vec::new(), chosen: 0, offset: 0, back: 0 };
-        palette.refresh(cx);
-        palette
+    pub fn new(typed: &str) -> Self {
+        Self {
+            editor: LineEditor::new(typed),
+            candidates: Prepared::default(),
+            chosen: 0,
+            offset: 0,
+            back: 0,
+        }
     }
 
-    fn refresh(&mut self, cx: &OverlayCx<'_>) {
-        self.candidates = complete(
-            self.editor.text(),
-            &CommandCx { view: cx.view, selected: cx.selected, themes: cx.themes },
-        );
-        self.chosen = 0;
-        self.offset = 0;
+    fn sync(&mut self, need: Need, cx: &OverlayCx<'_>) {
+        let typed = self.editor.text().to_owned();
+        self.candidates.update(&typed, cx.wanted(need), |_| {
+            let (typed, view, selected, themes) =
+                (typed.clone(), cx.view.clone(), cx.selected.cloned(), cx.themes.clone());
+            move || complete(&typed, &CommandCx { view: &view, selected: selected.as_ref(), themes: &themes })
+        });
+    }
+
+    fn candidates(&self) -> &[Candidate] {
+        self.candidates.get().map_or(&[], |candidates| candidates)
     }
 
     fn candidate(&self) -> Option<&Candidate> {
-        self.candidates.get(self.chosen)
+        self.candidates().get(self.chosen)
     }
 
     /// Takes the candidate over into the line.
-    fn take_over(&mut self, cx: &OverlayCx<'_>) {
+    fn take_over(&mut self) {
         let Some(candidate) = self.candidate() else { return };
-        let blank = if candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
+        // A folder, or a setting such as `cpu=`, goes on in the same word.
+        let goes_on = candidate.line.ends_with('/')
+            || candidate.line.strip_suffix('=').is_some_and(|rest| rest.ends_with(char::is_alphabetic));
+        let blank = if goes_on || candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
         self.editor.set(format!("{}{blank}", candidate.line));
-        self.refresh(cx);
+        self.chosen = 0;
     }
 
-    fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
+    fn accept(&mut self) -> OverlayOutcome {
         let typed = self.editor.text().trim();
         if typed.is_empty() && self.chosen == 0 {
             return OverlayOutcome::Close;
@@ -68,7 +79,7 @@ impl Palette {
                 if candidate.is_complete {
                     OverlayOutcome::Command(candidate.line.clone())
                 } else {
-                    self.take_over(cx);
+                    self.take_over();
                     OverlayOutcome::Changed
                 }
             }
@@ -84,7 +95,7 @@ impl Palette {
             (_, None) => return,
         }
         self.back = back;
-        self.refresh(cx);
+        self.chosen = 0;
     }
 }
 
@@ -94,12 +105,18 @@ impl Overlay for Palette {
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let last = self.candidates.len().saturating_sub(1);
+        // Arguments that are sent off stand for themselves, so their candidates are not waited for.
+        let accepts_name =
+            action == Action::Accept && !self.editor.text().trim_start().contains(char::is_whitespace);
+        if accepts_name || matches!(action, Action::Complete | Action::HistoryNext | Action::PageDown) {
+            self.sync(Need::Answer, cx);
+        }
+        let last = self.candidates().len().saturating_sub(1);
         match action {
-            Action::Accept => return self.accept(cx),
+            Action::Accept => return self.accept(),
             Action::Cancel => return OverlayOutcome::Close,
             Action::DeleteBackward if self.editor.is_empty() => return OverlayOutcome::Close,
-            Action::Complete => self.take_over(cx),
+            Action::Complete => self.take_over(),
             Action::HistoryPrevious if self.chosen > 0 && self.back == 0 => self.chosen -= 1,
             Action::HistoryPrevious => self.recall(self.back + 1, cx),
             Action::HistoryNext if self.back > 0 => self.recall(self.back - 1, cx),
@@ -108,22 +125,23 @@ impl Overlay for Palette {
             Action::PageUp => self.chosen = self.chosen.saturating_sub(usize::from(N_VISIBLE)),
             action if self.editor.handle(action) => {
                 self.back = 0;
-                self.refresh(cx);
+                self.chosen = 0;
             }
             _ => return OverlayOutcome::Ignored,
         }
         OverlayOutcome::Changed
     }
 
-    fn insert(&mut self, text: &str, cx: &OverlayCx<'_>) -> OverlayOutcome {
+    fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
         self.back = 0;
-        self.refresh(cx);
+        self.chosen = 0;
         OverlayOutcome::Changed
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let n_rows = u16::try_from(self.candidates.len()).unwrap_or(u16::MAX).min(N_VISIBLE);
+        self.sync(Need::Any, cx);
+        let n_rows = u16::try_from(self.candidates().len()).unwrap_or(u16::MAX).min(N_VISIBLE);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         // The box keeps its size while the list grows shorter, so that nothing jumps.
         let inner = boxed(screen, (width, N_VISIBLE + 2), 30, &Line::from("command"), buf, cx);
@@ -138,11 +156,11 @@ impl Overlay for Palette {
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height.min(n_rows)).max(1);
         self.offset = self.offset.clamp((self.chosen + 1).saturating_sub(height), self.chosen);
-        let rows = self.candidates.iter().enumerate().skip(self.offset);
+        let rows = self.candidates().iter().enumerate().skip(self.offset);
         for ((index, candidate), y) in rows.zip(list.y..list.bottom()) {
             self.render_row(Rect { y, height: 1, ..list }, buf, candidate, index == self.chosen, cx);
         }
-        if self.candidates.is_empty() {
+        if self.candidates.get().is_some_and(|candidates| candidates.is_empty()) {
             let why = self.why_empty();
             text::put(buf, line.x, list.y, line.width, &why, cx.theme.style(Role::Muted), cx.glyphs);
         }
@@ -185,7 +203,11 @@ impl Palette {
         let style = |role| cx.theme.style(role);
         let keys = candidate.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
         let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
-        let name_width = if row.width < 60 { row.width.saturating_sub(keys_width + 3) } else { 38 };
+        let name_width = if row.width < 60 || candidate.description.is_empty() {
+            row.width.saturating_sub(keys_width + 3)
+        } else {
+            38
+        };
         let name = Line::from(vec![
             text::span(&candidate.line, style(Role::Name)),
             Span::raw(" "),

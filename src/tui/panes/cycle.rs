@@ -4,6 +4,7 @@
 //! comes next is marked. An attempt that is part of a pod group's cycle has that above it.
 
 mod group;
+mod tally;
 
 use std::sync::Arc;
 
@@ -14,17 +15,19 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::StatefulWidget;
 use tui_tree_widget::{Tree, TreeItem, TreeState};
 
+use self::tally::Tally;
 use super::find::Find;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names, predicted};
 use crate::api::time::human_duration;
 use crate::api::{NamespacedName, Str};
 use crate::explain;
+use crate::framework::Code;
 use crate::framework::preemption::{Candidate, PreemptionEvidence};
-use crate::framework::runtime::{PluginScores, PluginVerdict};
-use crate::framework::{Code, Status};
+use crate::framework::runtime::PluginVerdict;
 use crate::scheduler::pod_group_trace::GroupTrace;
 use crate::scheduler::trace::{CycleOutcome, CycleTrace, FilterTrace, Phase, ScoreTrace};
 use crate::tui::action::{Action, Context};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::table::selection;
 use crate::tui::widgets::{frame, text};
@@ -41,6 +44,11 @@ const POD_WIDTH_MIN: usize = 8;
 /// The least columns that a tree can be drawn in: its indentation.
 const MIN_WIDTH: u16 = 10;
 
+/// From so many skipped plugins on they share a row.
+const N_FOLDED_FROM: usize = 3;
+/// How many candidates of a preemption have a row, besides the chosen one.
+const N_CANDIDATES: usize = 30;
+
 /// What a row of the tree stands for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum RowId {
@@ -49,6 +57,10 @@ enum RowId {
     Candidate(Str),
     Victim(Str),
     Note(Phase),
+    /// The plugins that have nothing to do in a phase.
+    Skipped(Phase),
+    /// The candidates without a row.
+    MoreCandidates,
     /// A pod group's cycle.
     Group,
     Placement(usize),
@@ -61,6 +73,7 @@ enum RowId {
 #[derive(Debug)]
 pub struct CyclePane {
     find: Find,
+    tally: Prepared<(), Tally>,
     tree: TreeState<RowId>,
     /// Where the tree was last drawn.
     area: Rect,
@@ -77,7 +90,14 @@ impl Default for CyclePane {
             tree.open(vec![RowId::Phase(phase)]);
         }
         tree.open(vec![RowId::Group]);
-        Self { find: Find::default(), tree, area: Rect::default(), shown: None, unfolded: None }
+        Self {
+            find: Find::default(),
+            tally: Prepared::default(),
+            tree,
+            area: Rect::default(),
+            shown: None,
+            unfolded: None,
+        }
     }
 }
 
@@ -110,7 +130,11 @@ impl CyclePane {
             RowId::Plugin(phase, plugin) => Some(Subject::Plugin { plugin: plugin.clone(), phase: *phase }),
             RowId::Candidate(node) => Some(Subject::Node(node.clone())),
             RowId::Member(_, pod) | RowId::GroupVictim(pod) => Some(Subject::Pod(pod.clone())),
-            RowId::Group | RowId::Placement(_) | RowId::Search => None,
+            RowId::Group
+            | RowId::Placement(_)
+            | RowId::Search
+            | RowId::Skipped(_)
+            | RowId::MoreCandidates => None,
             RowId::Victim(uid) => {
                 let evidence = trace.post_filter.as_ref()?.evidence.as_ref()?;
                 let mut victims = evidence.candidates.iter().flat_map(|candidate| &candidate.victims.pods);
@@ -126,7 +150,7 @@ impl Pane for CyclePane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let Some(trace) = &cx.view.scheduler.cycle else { return Line::from("cycle") };
+        let Some(trace) = self.tally.get().map(|tally| &tally.trace) else { return Line::from("cycle") };
         let muted = cx.theme.style(Role::Muted);
         let dot = format!(" {} ", cx.glyphs.dot);
         let number = format!("cycle {}", trace.number);
@@ -192,6 +216,7 @@ impl Pane for CyclePane {
             Action::UnfoldAll => {
                 for phase in Phase::ALL {
                     tree.open(vec![RowId::Phase(phase)]);
+                    tree.open(vec![RowId::Phase(phase), RowId::Skipped(phase)]);
                 }
                 tree.open(vec![RowId::Group]);
                 let group = group_of(trace, cx).and_then(|group| group.schedule_run());
@@ -221,15 +246,22 @@ impl Pane for CyclePane {
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let area = area.intersection(buf.area);
         let Some(trace) = &cx.view.scheduler.cycle else {
+            self.tally = Prepared::default();
             frame::empty(area, buf, &nothing_yet(cx), cx);
             return;
         };
+        let tally = self.tally.update(&(), cx.wanted(Need::Any), |_| {
+            let trace = Arc::clone(trace);
+            move || Tally::of(trace)
+        });
+        let Some(tally) = tally.as_deref() else { return };
+        let trace = &tally.trace;
         if area.width < MIN_WIDTH || area.height == 0 {
             return;
         }
         let header = u16::from(area.height > 3);
         if header > 0 {
-            render_verdict(Rect { height: 1, ..area }, buf, trace, cx);
+            render_verdict(Rect { height: 1, ..area }, buf, tally, cx);
         }
         // Wherever the tree is scrolled to, it is to be seen how the group stands.
         let group = group_of(trace, cx).filter(|_| area.height > 5);
@@ -240,7 +272,7 @@ impl Pane for CyclePane {
         let (y, height) = (area.y + header, area.height - header);
         self.area = Rect { x: area.x + 1, y, width: area.width - 2, height };
         self.unfold_new_placement(trace, cx);
-        let drawer = TreeDrawer { trace, find: &self.find, width: usize::from(self.area.width), cx };
+        let drawer = TreeDrawer { trace, tally, find: &self.find, width: usize::from(self.area.width), cx };
         let items = drawer.items();
         if items.is_empty() && self.find.is_on() {
             frame::empty(
@@ -292,9 +324,13 @@ impl Pane for CyclePane {
         let path = match subject {
             Subject::Phase(phase) => vec![RowId::Phase(*phase)],
             Subject::Plugin { plugin, phase } => {
-                // PreScore has no row of its own.
-                let root = if *phase == Phase::PreScore { Phase::Score } else { *phase };
-                vec![RowId::Phase(root), RowId::Plugin(*phase, plugin.clone())]
+                let is_folded = folded_plugins(trace, *phase).contains(&&**plugin) && !self.find.is_on();
+                let fold = is_folded.then_some(RowId::Skipped(*phase));
+                [RowId::Phase(*phase)]
+                    .into_iter()
+                    .chain(fold)
+                    .chain([RowId::Plugin(*phase, plugin.clone())])
+                    .collect()
             }
             _ => return false,
         };
@@ -303,7 +339,9 @@ impl Pane for CyclePane {
             _ => false,
         };
         if is_reached {
-            self.tree.open(path[..1].to_vec());
+            for depth in 1..=path.len() {
+                self.tree.open(path[..depth].to_vec());
+            }
             self.tree.select(path);
         }
         is_reached
@@ -327,7 +365,8 @@ fn nothing_yet(cx: &Cx<'_>) -> String {
 }
 
 /// The first line: the verdict so far at the left, the next phase at the right.
-fn render_verdict(area: Rect, buf: &mut Buffer, trace: &CycleTrace, cx: &Cx<'_>) {
+fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
+    let trace = &tally.trace;
     let role = match &trace.outcome {
         CycleOutcome::Bound { .. } => Role::StatusSuccess,
         CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
@@ -349,7 +388,7 @@ fn render_verdict(area: Rect, buf: &mut Buffer, trace: &CycleTrace, cx: &Cx<'_>)
         text::put(buf, x, area.y, next_width, &next, cx.theme.style(Role::Accent), cx.glyphs);
         room -= next_width + 1;
     }
-    let verdict = predicted::of_attempt(explain::verdict_so_far(trace), trace.number, cx);
+    let verdict = predicted::of_attempt(tally.verdict.clone(), trace.number, cx);
     text::put(buf, area.x + 1, area.y, room, &verdict, cx.theme.style(role), cx.glyphs);
 }
 
@@ -406,6 +445,7 @@ fn phases(trace: &CycleTrace) -> Vec<Phase> {
 /// Builds the rows.
 struct TreeDrawer<'a> {
     trace: &'a CycleTrace,
+    tally: &'a Tally,
     find: &'a Find,
     width: usize,
     cx: &'a Cx<'a>,
@@ -425,7 +465,7 @@ impl TreeDrawer<'_> {
     }
 
     fn phase(&self, phase: Phase) -> Option<Item> {
-        let children = self.children(phase);
+        let children = self.with_skipped_folded(phase, self.children(phase));
         let is_found = self.find.matches([phase.as_str()]);
         if self.find.is_on() && !is_found && children.is_empty() {
             return None;
@@ -571,6 +611,28 @@ impl TreeDrawer<'_> {
         }
     }
 
+    /// Most plugins have nothing to do for most pods. In one row they leave the pane to those that have.
+    fn with_skipped_folded(&self, phase: Phase, rows: Vec<Item>) -> Vec<Item> {
+        let skipped = folded_plugins(self.trace, phase);
+        if skipped.is_empty() || self.find.is_on() {
+            return rows;
+        }
+        let is_skipped =
+            |row: &Item| matches!(row.identifier(), RowId::Plugin(_, plugin) if skipped.contains(&&**plugin));
+        let (folded, mut rows): (Vec<Item>, Vec<Item>) = rows.into_iter().partition(is_skipped);
+        let names = names::plugins(&skipped, self.width.saturating_sub(16));
+        let said = text::span(
+            format!("{} {} skip: {names}", self.cx.glyphs.skip, skipped.len()),
+            self.style(Role::Muted),
+        );
+        rows.extend(TreeItem::new(
+            RowId::Skipped(phase),
+            self.line(vec![said], 1, self.cx.is_phase_lit(phase)),
+            folded,
+        ));
+        rows
+    }
+
     /// How wide the column of plugin names is.
     fn name_width(&self) -> usize {
         PLUGIN_WIDTH.min(self.width.saturating_sub(6) / 2).max(8)
@@ -627,8 +689,8 @@ impl TreeDrawer<'_> {
     }
 
     fn filters(&self, filter: &FilterTrace) -> Vec<Item> {
-        let rejections = filter.rejections();
-        let count_width = rejections.iter().map(|(_, n, _)| n.to_string().len()).max().unwrap_or(1);
+        let rejections = &self.tally.rejections;
+        let count_width = rejections.iter().map(|(_, n, ..)| n.to_string().len()).max().unwrap_or(1);
         filter
             .plugins
             .iter()
@@ -636,30 +698,23 @@ impl TreeDrawer<'_> {
                 if filter.skipped.contains(plugin) {
                     return self.plugin(Phase::Filter, plugin, Code::Skip, "", "skip");
                 }
-                let Some((_, n, reason)) = rejections.iter().find(|(name, ..)| name == plugin) else {
+                let Some((_, n, reason, code)) = rejections.iter().find(|(name, ..)| name == plugin) else {
                     return self.plugin(Phase::Filter, plugin, Code::Success, "", "");
                 };
-                let code = softest_code(filter, plugin);
                 let nodes = if *n == 1 { "node " } else { "nodes" };
                 let count = format!("{n:>count_width$} {nodes}");
                 let reason = explain::short_reason(reason);
-                self.plugin(Phase::Filter, plugin, code, &count, reason)
+                self.plugin(Phase::Filter, plugin, *code, &count, reason)
             })
             .collect()
     }
 
     fn scores(&self, score: &ScoreTrace) -> Vec<Item> {
         let skipped = score.skipped.iter().copied();
-        let rows = score.scores.plugins.iter().filter_map(|scores| {
-            let (low, high) = range(scores)?;
+        let rows = score.scores.plugins.iter().zip(&self.tally.spreads).filter_map(|(scores, note)| {
             let times = format!("{}{}", self.cx.glyphs.times, scores.weight);
             let count = format!("{times:>4}");
-            let note = match leader(score, scores) {
-                _ if low == high => format!("{low} for all"),
-                Some(node) => format!("{low} to {high}, {node} ahead"),
-                None => format!("{low} to {high}"),
-            };
-            self.plugin(Phase::Score, scores.plugin, Code::Success, &count, &note)
+            self.plugin(Phase::Score, scores.plugin, Code::Success, &count, note)
         });
         let skips = skipped.filter_map(|plugin| self.plugin(Phase::Score, plugin, Code::Skip, "", "skip"));
         rows.chain(skips).collect()
@@ -669,7 +724,25 @@ impl TreeDrawer<'_> {
         let Some(post_filter) = &self.trace.post_filter else { return Vec::new() };
         let mut items = self.verdicts(Phase::PostFilter, &post_filter.verdicts);
         let Some(evidence) = &post_filter.evidence else { return items };
-        items.extend(evidence.candidates.iter().filter_map(|candidate| self.candidate(evidence, candidate)));
+        let found = evidence
+            .candidates
+            .iter()
+            .filter(|candidate| self.find.matches([&*candidate.node_name, "PostFilter"]));
+        let mut n_more = 0;
+        for (at, candidate) in found.enumerate() {
+            if at < N_CANDIDATES || evidence.selected.as_ref() == Some(&candidate.node_name) {
+                items.extend(self.candidate(evidence, candidate));
+            } else {
+                n_more += 1;
+            }
+        }
+        if n_more > 0 {
+            let said = format!("  {n_more} more candidates: {} finds one", self.cx.key(Action::StartFilter));
+            items.push(TreeItem::new_leaf(
+                RowId::MoreCandidates,
+                self.line(vec![Span::styled(said, self.style(Role::Muted))], 1, false),
+            ));
+        }
         if let Some(criterion) = evidence.criterion {
             let spans = vec![
                 Span::styled("decided by ", self.style(Role::Muted)),
@@ -734,25 +807,16 @@ fn summed(verdicts: &[PluginVerdict]) -> Option<(String, Role)> {
     })
 }
 
-/// The most hopeful code with which a plugin turned nodes down: where one may be helped by preemption, that shows.
-fn softest_code(filter: &FilterTrace, plugin: &str) -> Code {
-    let statuses = filter.verdicts.iter().filter_map(|verdict| match verdict {
-        crate::scheduler::trace::NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
-        _ => None,
-    });
-    statuses.map(Status::code).min().unwrap_or(Code::Unschedulable)
-}
-
-/// The lowest and the highest weighted score of a plugin.
-fn range(scores: &PluginScores) -> Option<(i64, i64)> {
-    let weighted = || scores.normalized.iter().map(|score| score.saturating_mul(scores.weight));
-    Some((weighted().min()?, weighted().max()?))
-}
-
-/// The node that alone has the highest score of a plugin.
-fn leader<'a>(score: &'a ScoreTrace, scores: &PluginScores) -> Option<&'a Str> {
-    let best = scores.normalized.iter().copied().max()?;
-    let mut leaders = score.nodes.iter().zip(&scores.normalized).filter(|(_, score)| **score == best);
-    let (node, _) = leaders.next()?;
-    leaders.next().is_none().then_some(node)
+/// The plugins that are skipped in a phase, if they are enough to be folded.
+fn folded_plugins(trace: &CycleTrace, phase: Phase) -> Vec<&'static str> {
+    let skipped: Vec<&str> = match (phase, &trace.pre_filter, &trace.filter) {
+        (Phase::PreFilter, Some(verdicts), _) => {
+            verdicts.iter().filter(|verdict| verdict.status.is_skip()).map(|verdict| verdict.plugin).collect()
+        }
+        (Phase::Filter, _, Some(filter)) => {
+            filter.plugins.iter().copied().filter(|plugin| filter.skipped.contains(plugin)).collect()
+        }
+        _ => Vec::new(),
+    };
+    if skipped.len() < N_FOLDED_FROM { Vec::new() } else { skipped }
 }

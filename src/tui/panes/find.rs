@@ -25,11 +25,6 @@ impl Find {
         !self.needle.is_empty()
     }
 
-    /// Whether all that it finds is found by the other, too.
-    pub fn extends(&self, other: &Self) -> bool {
-        other.is_on() && self.needle.starts_with(&other.needle)
-    }
-
     /// Whether one of the texts of a row contains it; true if nothing is looked for.
     pub fn matches<'t>(&self, texts: impl IntoIterator<Item = &'t str>) -> bool {
         !self.is_on() || texts.into_iter().any(|text| self.find(text).is_some())
@@ -108,18 +103,14 @@ pub struct Haystack {
 }
 
 impl Haystack {
-    /// The texts of `rows`; `texts` gives those of one.
+    /// The texts of `rows`; `texts` gives the pieces of that of one.
     pub fn new<'r, R: 'r, T: IntoIterator<Item = &'r str>>(
         rows: impl IntoIterator<Item = &'r R>,
         texts: impl Fn(&'r R) -> T,
     ) -> Self {
         let mut haystack = Self::default();
         for row in rows {
-            for text in texts(row) {
-                haystack.text.push_str(text);
-                // Nobody can look for it.
-                haystack.text.push('\n');
-            }
+            haystack.text.extend(texts(row));
             haystack.ends.push(haystack.text.len());
         }
         haystack
@@ -134,13 +125,9 @@ impl Haystack {
 }
 
 impl Shown {
-    /// The rows that `find` finds. `known` are rows found by less, if all that are to be found are among them.
-    pub fn of(find: &Find, haystack: &Haystack, known: Option<&Self>) -> Self {
-        let is_found = |row: &usize| haystack.contains(*row, find);
-        Self::Some(match known {
-            Some(Self::Some(known)) => known.iter().copied().filter(is_found).collect(),
-            _ => (0..haystack.ends.len()).filter(is_found).collect(),
-        })
+    /// The rows that `find` finds.
+    pub fn of(find: &Find, haystack: &Haystack) -> Self {
+        Self::Some((0..haystack.ends.len()).filter(|row| haystack.contains(*row, find)).collect())
     }
 
     /// How many.
@@ -189,34 +176,24 @@ mod tests {
         assert_eq!(find("i\u{307}x").find("aİx"), Some((1, 4)));
     }
 
-    fn shown(find: &Find, rows: &[&str], known: Option<&Shown>) -> Vec<usize> {
-        let shown = Shown::of(find, &Haystack::new(rows, |row| [*row]), known);
+    fn shown(find: &Find, rows: &[&str]) -> Vec<usize> {
+        let shown = Shown::of(find, &Haystack::new(rows, |row| [*row]));
         (0..shown.len()).filter_map(|index| shown.get(index)).collect()
-    }
-
-    #[test]
-    fn what_more_letters_find_is_looked_for_in_what_fewer_have_found() {
-        let rows = ["a-1", "b-1", "a-2", "A-12"];
-        let fewer = Shown::of(&find("a"), &Haystack::new(&rows, |row| [*row]), None);
-        assert!(find("A-1").extends(&find("a")) && !find("b").extends(&find("a")));
-        assert!(!find("a").extends(&Find::default()));
-        assert_eq!(shown(&find("a-1"), &rows, Some(&fewer)), [0, 3]);
-        assert_eq!(shown(&find("a-1"), &rows, None), [0, 3]);
     }
 
     #[test]
     fn only_found_rows_are_shown() {
         let rows = ["a-1", "b-1", "a-2"];
-        assert_eq!(shown(&find("a-"), &rows, None), [0, 2]);
-        assert_eq!(shown(&Find::default(), &rows, None), [0, 1, 2]);
+        assert_eq!(shown(&find("a-"), &rows), [0, 2]);
+        assert_eq!(shown(&Find::default(), &rows), [0, 1, 2]);
         let all = Shown::All(3);
         assert_eq!((all.len(), all.get(2), all.get(3)), (3, Some(2), None));
     }
 
     #[test]
-    fn a_row_has_several_texts_and_nothing_is_found_across_two_of_them() {
-        let haystack = Haystack::new(&[["cart", "shop"], ["opcart", "sh"]], |texts| *texts);
-        assert!(matches!(Shown::of(&find("shop"), &haystack, None), Shown::Some(rows) if rows == [0]));
-        assert!(matches!(Shown::of(&find("tsh"), &haystack, None), Shown::Some(rows) if rows.is_empty()));
+    fn a_text_is_found_across_the_pieces_of_a_row_and_not_across_rows() {
+        let haystack = Haystack::new(&[["shop/", "cart"], ["sh/", "opcart"]], |texts| *texts);
+        assert!(matches!(Shown::of(&find("shop/c"), &haystack), Shown::Some(rows) if rows == [0]));
+        assert!(matches!(Shown::of(&find("tsh"), &haystack), Shown::Some(rows) if rows.is_empty()));
     }
 }

@@ -20,6 +20,7 @@ use super::action::{Action, Context};
 use super::changes::Changes;
 use super::keymap::Keymap;
 use super::log_lines::LogLines;
+use super::prepared::{Basis, Jobs, Need, Wanted};
 use super::theme::Theme;
 use super::widgets::glyphs::Glyphs;
 
@@ -206,6 +207,30 @@ pub enum Subject {
 }
 
 impl Subject {
+    /// What it is called, such as `pod shop/web-1`. Not cleaned.
+    pub fn title(&self, glyphs: &Glyphs) -> String {
+        match self {
+            Self::Pod(pod) => format!("pod {pod}"),
+            Self::Node(node) => format!("node {node}"),
+            Self::Cell { node, plugin, kind } => {
+                let what = match kind {
+                    CellKind::Filter => "",
+                    CellKind::Score => " score",
+                };
+                format!("{node} {} {plugin}{what}", glyphs.times)
+            }
+            Self::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
+            Self::Phase(phase) => phase.to_string(),
+            Self::Attempt(number) => format!("attempt {number}"),
+            Self::Event(event) => format!("event {}", event.reason),
+            Self::Reading(pod, None) => format!("why {pod}"),
+            Self::Reading(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
+            Self::Internals => String::from("internals"),
+            Self::Object(kind, key) => format!("{} {key}", crate::explain::kind_word(*kind)),
+            Self::Profile(name) => format!("profile {name}"),
+        }
+    }
+
     /// The pod that deeds on the subject are about.
     pub fn pod(&self) -> Option<&NamespacedName> {
         match self {
@@ -305,9 +330,38 @@ pub struct Cx<'a> {
     pub shown: &'a [PaneId],
     /// The keys in force, for panes that say what to press.
     pub keymap: &'a Keymap,
+    /// Where work goes that takes too long for a frame; absent if it is done on the spot.
+    pub jobs: Option<&'a Jobs>,
 }
 
 impl Cx<'_> {
+    /// Something is wanted of the newest view.
+    pub fn wanted(&self, need: Need) -> Wanted<'_> {
+        Wanted { need, basis: Basis::of(self.view), jobs: self.jobs }
+    }
+
+    /// Work that can be done on another thread with view, look and keys as they are now. Nothing is lit, selected or
+    /// logged there.
+    pub fn job<T, F: FnOnce(&Cx<'_>) -> T + Send>(&self, work: F) -> impl FnOnce() -> T + Send + use<T, F> {
+        let (view, theme, keymap) = (self.view.clone(), self.theme.clone(), self.keymap.clone());
+        let (glyphs, focused, now) = (*self.glyphs, self.focused, self.now);
+        move || {
+            work(&Cx {
+                view: &view,
+                theme: &theme,
+                glyphs: &glyphs,
+                focused,
+                changed: &Changes::default(),
+                now,
+                selected: None,
+                log: &LogLines::default(),
+                shown: &[],
+                keymap: &keymap,
+                jobs: None,
+            })
+        }
+    }
+
     /// The key that does an action that is not a pane's own; its name where it has none.
     pub fn key(&self, action: Action) -> String {
         let key = self.keymap.key_for(action, &[Context::Stepper, Context::Global]);
@@ -359,6 +413,11 @@ pub trait Pane {
 
     /// Draws the inside. `area` may have any size, none included, and lies within `buf`.
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>);
+
+    /// What was drawn last as sentences, if it means nothing when it is read out line by line.
+    fn in_words(&self) -> Option<Vec<String>> {
+        None
+    }
 
     /// A click of the mouse at `position`, which lies in the area last drawn.
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome;

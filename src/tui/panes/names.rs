@@ -53,6 +53,11 @@ pub fn short(plugin: &str) -> &str {
     }
 }
 
+/// Whether a word is one of the shorter names of a plugin, no matter the case.
+pub fn is_short_for(word: &str, plugin: &str) -> bool {
+    [medium(plugin), short(plugin)].iter().any(|form| form.eq_ignore_ascii_case(word))
+}
+
 /// The name of a plugin in `columns` columns: as it is, or as short as it must be.
 pub fn plugin(name: &str, columns: usize) -> &str {
     [name, medium(name)].into_iter().find(|form| text::width(form) <= columns).unwrap_or_else(|| short(name))

@@ -3,14 +3,14 @@
 mod packing;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use self::packing::Picture;
+use self::packing::{Block, Picture};
 use super::find::Find;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::api::Str;
@@ -20,6 +20,7 @@ use crate::framework::NodeInfo;
 use crate::framework::resource::names as resources;
 use crate::scheduler::view::View;
 use crate::tui::action::{Action, Context};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::cursor::Cursor;
 use crate::tui::widgets::table::{Cell, Column, Row, Table, Width, cell, spans};
@@ -52,7 +53,7 @@ struct Look {
 
 #[derive(Clone, Debug)]
 enum NodeRow {
-    Zone(Zone),
+    Zone(Box<Zone>),
     /// A node by its place in the view.
     Node(usize),
 }
@@ -81,8 +82,7 @@ struct NodeFact {
     name_width: usize,
     /// What is asked for of what there is: CPU, memory, pods.
     uses: [(i64, i64); 3],
-    /// In per cent.
-    scarcity: i64,
+    block: Block,
     /// What a filter looks through, a line each: its name, its zone and the keys of its taints.
     texts: Box<str>,
 }
@@ -127,7 +127,7 @@ impl NodeFacts {
                 (used.memory, there.memory),
                 (n_pods, there.allowed_pod_number),
             ],
-            scarcity: scarcity(node),
+            block: Block::of(node),
             texts: texts(node),
         }
     }
@@ -136,6 +136,11 @@ impl NodeFacts {
 /// Rows, made once for a view.
 #[derive(Clone, Debug)]
 struct Model {
+    look: Look,
+    /// In the order of the view.
+    nodes: Vec<(Arc<NodeInfo>, Block)>,
+    /// What is told above the picture, if that is shown.
+    packing: Option<Packing>,
     rows: Vec<NodeRow>,
     name_width: usize,
     /// How many nodes the filter lets through, folded ones included.
@@ -148,12 +153,10 @@ pub struct NodesPane {
     look: Look,
     cursor: Cursor<RowKey>,
     area: Rect,
-    cache: Option<(Arc<View>, Look, Model)>,
-    facts: NodeFacts,
+    model: Prepared<Look, Model>,
+    facts: Arc<Mutex<NodeFacts>>,
     /// Where the blocks stand, where they are shown.
     picture: Picture,
-    /// What is told above them, made once for a view.
-    sums: Option<(Arc<View>, Packing)>,
 }
 
 impl NodesPane {
@@ -162,19 +165,18 @@ impl NodesPane {
         Self::default()
     }
 
-    fn sync(&mut self, cx: &Cx<'_>) {
-        let view = &cx.view.scheduler;
-        let is_current = self
-            .cache
-            .as_ref()
-            .is_some_and(|(known, look, _)| Arc::ptr_eq(known, view) && *look == self.look);
-        if !is_current {
-            self.facts.update(&view.nodes);
-            let model = Model::new(view, &self.facts, &self.look);
-            self.cache = Some((Arc::clone(view), self.look.clone(), model));
-        }
-        if let Some((view, _, model)) = &self.cache {
-            self.cursor.sync(model.rows.len(), |index| model.key(index, view));
+    fn sync(&mut self, need: Need, cx: &Cx<'_>) {
+        let model = self.model.update(&self.look, cx.wanted(need), |_| {
+            let (view, facts, look) =
+                (Arc::clone(&cx.view.scheduler), Arc::clone(&self.facts), self.look.clone());
+            move || {
+                let mut facts = facts.lock().unwrap_or_else(PoisonError::into_inner);
+                facts.update(&view.nodes);
+                Model::new(&view, &facts, look)
+            }
+        });
+        if let Some(model) = model {
+            self.cursor.sync_by(model.rows.len(), |index| model.key(index), |key| model.row_of(key));
         }
     }
 
@@ -189,15 +191,15 @@ impl NodesPane {
     }
 
     fn step_by(&mut self, step: Action, n: usize) {
-        let Some((view, _, model)) = &self.cache else { return };
+        let Some(model) = self.model.get() else { return };
         for _ in 0..n {
-            self.cursor.handle(step, |index| model.key(index, view));
+            self.cursor.handle(step, |index| model.key(index));
         }
     }
 
     /// The zone of the selected row.
     fn selected_zone(&self) -> Option<Str> {
-        let (_, _, model) = self.cache.as_ref()?;
+        let model = self.model.get()?;
         let at = self.cursor.index()?;
         model.rows.iter().take(at + 1).rev().find_map(|row| match row {
             NodeRow::Zone(zone) => Some(zone.name.clone()),
@@ -205,22 +207,21 @@ impl NodesPane {
         })
     }
 
-    fn fold(&mut self, cx: &Cx<'_>, fold: impl Fn(bool) -> bool) {
+    fn fold(&mut self, fold: impl Fn(bool) -> bool) {
         let Some(zone) = self.selected_zone() else { return };
         if fold(self.look.folded.contains(&zone)) {
             self.look.folded.insert(zone.clone());
         } else {
             self.look.folded.remove(&zone);
         }
-        self.sync(cx);
-        if let Some((view, _, model)) = self.cache.as_ref().filter(|_| self.look.folded.contains(&zone)) {
-            self.cursor.select_key(&RowKey::Zone(zone), |index| model.key(index, view));
+        if let Some(model) = self.model.get().filter(|_| self.look.folded.contains(&zone)) {
+            self.cursor.select_key(&RowKey::Zone(zone), |index| model.key(index));
         }
     }
 }
 
 impl Model {
-    fn new(view: &View, facts: &NodeFacts, look: &Look) -> Self {
+    fn new(view: &View, facts: &NodeFacts, look: Look) -> Self {
         let mut zones: Vec<Vec<usize>> = vec![Vec::new(); facts.zones.len()];
         for (index, fact) in facts.nodes.iter().enumerate() {
             let is_shown = look.find.matches([&*fact.texts]);
@@ -239,7 +240,8 @@ impl Model {
         let fact = |index: &usize| facts.nodes.get(*index);
         let sorted = |mut indexes: Vec<usize>| {
             if look.by_scarcity {
-                indexes.sort_by_key(|index| std::cmp::Reverse(fact(index).map_or(0, |fact| fact.scarcity)));
+                indexes
+                    .sort_by_key(|index| std::cmp::Reverse(fact(index).map_or(0, |fact| fact.block.percent)));
             }
             indexes
         };
@@ -251,7 +253,7 @@ impl Model {
             for (name, indexes) in zones {
                 let is_folded = look.folded.contains(name) && !look.is_picture;
                 let sums = sums(indexes.iter().filter_map(fact));
-                rows.push(NodeRow::Zone(Zone { name: name.clone(), n_nodes: indexes.len(), sums }));
+                rows.push(NodeRow::Zone(Box::new(Zone { name: name.clone(), n_nodes: indexes.len(), sums })));
                 if !is_folded {
                     rows.extend(sorted(indexes).into_iter().map(NodeRow::Node));
                 }
@@ -259,15 +261,31 @@ impl Model {
         }
         debug_assert_eq!(view.nodes.len(), facts.nodes.len());
         let name_width = facts.nodes.iter().map(|fact| fact.name_width).max().unwrap_or_default();
-        Self { rows, name_width, n_shown }
+        let wanted = view.cycle.as_ref().map(|cycle| &cycle.pod_info.resources.requests);
+        let packing = look.is_picture.then(|| explain::packing(view, wanted));
+        let nodes = facts.nodes.iter().map(|fact| (Arc::clone(&fact.node), fact.block)).collect();
+        Self { look, nodes, packing, rows, name_width, n_shown }
     }
 
-    fn key(&self, index: usize, view: &View) -> RowKey {
+    fn row_of(&self, key: &RowKey) -> Option<usize> {
+        let mut rows = self.rows.iter();
+        match key {
+            RowKey::Zone(name) => {
+                rows.position(|row| matches!(row, NodeRow::Zone(zone) if zone.name == *name))
+            }
+            RowKey::Node(name) => {
+                let at = self.nodes.binary_search_by(|(node, _)| node.name().cmp(name)).ok()?;
+                rows.position(|row| matches!(row, NodeRow::Node(node) if *node == at))
+            }
+        }
+    }
+
+    fn key(&self, index: usize) -> RowKey {
         match self.rows.get(index) {
             Some(NodeRow::Zone(zone)) => RowKey::Zone(zone.name.clone()),
-            Some(NodeRow::Node(index)) => {
-                RowKey::Node(view.nodes.get(*index).map_or_else(|| Str::from(""), |node| node.name().clone()))
-            }
+            Some(NodeRow::Node(index)) => RowKey::Node(
+                self.nodes.get(*index).map_or_else(|| Str::from(""), |(node, _)| node.name().clone()),
+            ),
             None => RowKey::Node(Str::from("")),
         }
     }
@@ -297,11 +315,6 @@ fn sums<'n>(nodes: impl Iterator<Item = &'n NodeFact>) -> [ResourceUse; 3] {
     sums
 }
 
-/// How much of the scarcest resource is asked for, in per cent.
-fn scarcity(node: &NodeInfo) -> i64 {
-    explain::resource_uses(node).iter().filter_map(ResourceUse::percent).max().unwrap_or_default()
-}
-
 impl Pane for NodesPane {
     fn id(&self) -> PaneId {
         PaneId::Nodes
@@ -309,21 +322,18 @@ impl Pane for NodesPane {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let muted = cx.theme.style(Role::Muted);
-        let nodes = &cx.view.scheduler.nodes;
-        let n_shown = match &self.cache {
-            Some((known, _, model)) if Arc::ptr_eq(known, &cx.view.scheduler) => model.n_shown,
-            _ => nodes.len(),
-        };
+        let Some(model) = self.model.get() else { return Line::from("nodes") };
+        let (nodes, n_shown) = (&model.nodes, model.n_shown);
         let count = if n_shown < nodes.len() {
             format!(" {n_shown} of {}", nodes.len())
         } else {
             format!(" {}", nodes.len())
         };
         let mut spans = vec![Span::raw("nodes"), Span::styled(count, cx.theme.style(Role::Strong))];
-        if self.look.is_picture {
+        if model.look.is_picture {
             spans.push(Span::styled(format!(" {} packing", cx.glyphs.dot), muted));
         }
-        if self.look.by_scarcity {
+        if model.look.by_scarcity {
             spans.push(Span::styled(format!(" {} scarcest first", cx.glyphs.dot), muted));
         }
         Line::from(spans)
@@ -338,7 +348,7 @@ impl Pane for NodesPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        self.sync(cx);
+        self.sync(Need::Answer, cx);
         match action {
             Action::NextMode => self.next_mode(),
             Action::PreviousMode => {
@@ -352,11 +362,11 @@ impl Pane for NodesPane {
                 self.step_by(action, self.picture.per_line());
             }
             Action::NextSort => self.look.by_scarcity = !self.look.by_scarcity,
-            Action::Fold => self.fold(cx, |_| true),
-            Action::Unfold => self.fold(cx, |_| false),
-            Action::ToggleFold => self.fold(cx, |is_folded| !is_folded),
+            Action::Fold | Action::ScrollLeft => self.fold(|_| true),
+            Action::Unfold | Action::ScrollRight => self.fold(|_| false),
+            Action::ToggleFold => self.fold(|is_folded| !is_folded),
             Action::FoldAll => {
-                let Some((_, _, model)) = &self.cache else { return Outcome::Ignored };
+                let Some(model) = self.model.get() else { return Outcome::Ignored };
                 self.look.folded.extend(model.rows.iter().filter_map(|row| match row {
                     NodeRow::Zone(zone) => Some(zone.name.clone()),
                     NodeRow::Node(_) => None,
@@ -367,24 +377,25 @@ impl Pane for NodesPane {
                 Some(RowKey::Node(node)) => {
                     return Outcome::Request(Request::OpenDetails(Subject::Node(node.clone())));
                 }
-                Some(RowKey::Zone(_)) => self.fold(cx, |is_folded| !is_folded),
+                Some(RowKey::Zone(_)) => self.fold(|is_folded| !is_folded),
                 None => return Outcome::Ignored,
             },
             _ => {
-                let Some((view, _, model)) = &self.cache else { return Outcome::Ignored };
-                if !self.cursor.handle(action, |index| model.key(index, view)) {
+                let Some(model) = self.model.get() else { return Outcome::Ignored };
+                if !self.cursor.handle(action, |index| model.key(index)) {
                     return Outcome::Ignored;
                 }
             }
         }
-        self.sync(cx);
+        self.sync(Need::Any, cx);
         Outcome::Changed
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         self.area = area.intersection(buf.area);
-        self.sync(cx);
-        let Some((view, look, model)) = &self.cache else { return };
+        self.sync(Need::Any, cx);
+        let Some(model) = self.model.get() else { return };
+        let look = &model.look;
         if model.rows.is_empty() {
             let why = if look.find.is_on() {
                 "No node matches: esc clears the filter."
@@ -397,15 +408,8 @@ impl Pane for NodesPane {
             frame::empty(self.area, buf, why, cx);
             return;
         }
-        if look.is_picture {
-            if self.sums.as_ref().is_none_or(|(known, _)| !Arc::ptr_eq(known, view)) {
-                let wanted = view.cycle.as_ref().map(|cycle| &cycle.pod_info.resources.requests);
-                self.sums = Some((Arc::clone(view), explain::packing(view, wanted)));
-            }
-            if let Some((_, sums)) = &self.sums {
-                let rows = (view.as_ref(), model, sums);
-                self.picture = packing::render(self.area, buf, rows, self.cursor.index(), cx);
-            }
+        if let Some(sums) = &model.packing {
+            self.picture = packing::render(self.area, buf, (model, sums), self.cursor.index(), cx);
             return;
         }
         let shape = Shape::of(self.area.width, model, look);
@@ -413,17 +417,17 @@ impl Pane for NodesPane {
         let drawer = NodeDrawer { shape, look, cx };
         table(&columns).render(self.area, buf, &mut self.cursor, cx, |index| match model.rows.get(index) {
             Some(NodeRow::Zone(zone)) => drawer.zone(zone),
-            Some(NodeRow::Node(index)) => match view.nodes.get(*index) {
-                Some(node) => drawer.node(node).lit(cx.is_node_lit(node.name())),
+            Some(NodeRow::Node(index)) => match model.nodes.get(*index) {
+                Some((node, _)) => drawer.node(node).lit(cx.is_node_lit(node.name())),
                 None => Row::default(),
             },
             None => Row::default(),
         });
     }
 
-    fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
-        self.sync(cx);
-        let Some((view, look, model)) = &self.cache else { return Outcome::Ignored };
+    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+        let Some(model) = self.model.get() else { return Outcome::Ignored };
+        let look = &model.look;
         let columns = Shape::of(self.area.width, model, look).columns();
         let index = if look.is_picture {
             self.picture.row_at(position)
@@ -432,9 +436,9 @@ impl Pane for NodesPane {
         };
         let Some(index) = index else { return Outcome::Ignored };
         let was_selected = self.cursor.index() == Some(index);
-        self.cursor.select(index, |index| model.key(index, view));
+        self.cursor.select(index, |index| model.key(index));
         if was_selected && matches!(self.cursor.key(), Some(RowKey::Zone(_))) {
-            self.fold(cx, |is_folded| !is_folded);
+            self.fold(|is_folded| !is_folded);
         }
         Outcome::Changed
     }
@@ -445,9 +449,9 @@ impl Pane for NodesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
-        self.sync(cx);
-        let Some((view, _, model)) = &self.cache else { return false };
-        self.cursor.select_key(&RowKey::Node(node.clone()), |index| model.key(index, view))
+        self.sync(Need::Newest, cx);
+        let Some(model) = self.model.get() else { return false };
+        self.cursor.select_key(&RowKey::Node(node.clone()), |index| model.key(index))
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
@@ -503,8 +507,8 @@ impl Shape {
         let (gauge, has_pods, has_rest) = match width {
             0..36 => (Gauge::Percent, false, false),
             36..52 => (Gauge::Bar(5), true, false),
-            52..74 => (Gauge::Bar(6), true, true),
-            74..110 => (Gauge::Amounts(6), true, true),
+            52..90 => (Gauge::Bar(6), true, true),
+            90..110 => (Gauge::Amounts(6), true, true),
             _ => (Gauge::Amounts(12), true, true),
         };
         Self {

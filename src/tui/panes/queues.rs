@@ -4,7 +4,6 @@
 
 mod row;
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
@@ -19,6 +18,7 @@ use crate::api::objects::Pod;
 use crate::explain;
 use crate::scheduler::view::{QueueRow, View};
 use crate::tui::action::{Action, Context};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::cursor::Cursor;
 use crate::tui::widgets::table::{Row, Table};
@@ -61,19 +61,8 @@ pub struct QueuesPane {
     last: Option<Arc<Pod>>,
     /// The pod that each section's window follows.
     firsts: [Option<Arc<Pod>>; N_SECTIONS],
-    /// The rows that were made last, and from what.
-    known: RefCell<Option<Known>>,
-}
-
-/// Rows are made once for a view: a filter looks at every pod.
-#[derive(Clone, Debug)]
-struct Known {
-    view: Arc<View>,
-    find: Find,
-    has_pane: bool,
-    shown: Arc<[Shown; N_SECTIONS]>,
-    /// What is looked through, once a filter was set.
-    haystacks: Option<Arc<[Haystack; N_SECTIONS]>>,
+    /// By the filter, and by whether pods on their way have a pane of their own.
+    rows: Prepared<(Find, bool), Rows>,
 }
 
 /// The heights of the sections. They change as little as they can when the data changes.
@@ -85,59 +74,43 @@ struct Layout {
 }
 
 /// The rows of each section that the filter lets through.
-struct Rows<'v> {
-    view: &'v View,
-    shown: Arc<[Shown; N_SECTIONS]>,
+struct Rows {
+    view: Arc<View>,
+    shown: [Shown; N_SECTIONS],
+    /// What is looked through, once a filter was set.
+    haystacks: Option<Arc<[Haystack; N_SECTIONS]>>,
+    /// Where the pod is that was selected when they were made: that it is gone takes a look at every other.
+    located: Option<(NamespacedName, Option<usize>)>,
 }
 
-impl<'v> Rows<'v> {
-    fn new(cx: &Cx<'v>, find: &Find, known: &RefCell<Option<Known>>) -> Self {
-        let view: &'v Arc<View> = &cx.view.scheduler;
-        // What has a pane of its own on the screen is not said twice.
-        let has_pane = cx.shown.contains(&PaneId::Waiting);
-        let before =
-            known.take().filter(|known| Arc::ptr_eq(&known.view, view) && known.has_pane == has_pane);
-        let made = match before {
-            Some(before) if before.find == *find => before,
-            before => {
-                let haystacks = before.as_ref().and_then(|before| before.haystacks.clone());
-                let haystacks =
-                    haystacks.or_else(|| find.is_on().then(|| Arc::new(Self::haystacks(view, has_pane))));
-                // While somebody types, only rows that were found by less are looked at.
-                let fewer = before.filter(|before| find.extends(&before.find)).map(|before| before.shown);
-                let shown = match &haystacks {
-                    Some(haystacks) if find.is_on() => std::array::from_fn(|section| {
-                        Shown::of(find, &haystacks[section], fewer.as_ref().map(|fewer| &fewer[section]))
-                    }),
-                    _ => {
-                        let n_in_flight = if has_pane { 0 } else { view.waiting.len() + view.binding.len() };
-                        let n_queued =
-                            [&view.active_q, &view.backoff_q, &view.unschedulable_pods].map(Vec::len);
-                        let [active, backoff, unschedulable] = n_queued;
-                        [active, backoff, unschedulable, n_in_flight].map(Shown::All)
-                    }
-                };
-                Known {
-                    view: Arc::clone(view),
-                    find: find.clone(),
-                    has_pane,
-                    shown: Arc::new(shown),
-                    haystacks,
-                }
+impl Rows {
+    fn new(view: Arc<View>, find: &Find, has_pane: bool, before: Option<&Self>) -> Self {
+        let haystacks = before
+            .filter(|before| Arc::ptr_eq(&before.view, &view))
+            .and_then(|before| before.haystacks.clone());
+        let haystacks = haystacks.or_else(|| find.is_on().then(|| Arc::new(Self::haystacks(&view))));
+        let mut shown = match &haystacks {
+            Some(haystacks) if find.is_on() => haystacks.each_ref().map(|haystack| Shown::of(find, haystack)),
+            _ => {
+                let n_in_flight = view.waiting.len() + view.binding.len();
+                [view.active_q.len(), view.backoff_q.len(), view.unschedulable_pods.len(), n_in_flight]
+                    .map(Shown::All)
             }
         };
-        let shown = Arc::clone(&made.shown);
-        known.replace(Some(made));
-        Self { view, shown }
+        // What has a pane of its own on the screen is not said twice.
+        if has_pane {
+            shown[Section::InFlight as usize] = Shown::All(0);
+        }
+        Self { view, shown, haystacks, located: None }
     }
 
-    fn haystacks(view: &View, has_pane: bool) -> [Haystack; N_SECTIONS] {
+    fn haystacks(view: &View) -> [Haystack; N_SECTIONS] {
         fn texts(row: &QueueRow) -> impl Iterator<Item = &str> {
-            let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by).map(AsRef::as_ref);
-            pod_texts(&row.pod).into_iter().chain(plugins)
+            let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
+            pod_texts(&row.pod).into_iter().chain(plugins.flat_map(|plugin| [" ", plugin]))
         }
         let waiting = view.waiting.iter().map(|row| &row.pod);
-        let in_flight = waiting.chain(view.binding.iter().map(|row| &row.pod)).filter(|_| !has_pane);
+        let in_flight = waiting.chain(view.binding.iter().map(|row| &row.pod));
         [
             Haystack::new(&view.active_q, texts),
             Haystack::new(&view.backoff_q, texts),
@@ -171,7 +144,7 @@ impl<'v> Rows<'v> {
         self.shown.iter().take(section as usize).map(Shown::len).sum()
     }
 
-    fn queue(&self, section: Section) -> &'v [QueueRow] {
+    fn queue(&self, section: Section) -> &[QueueRow] {
         match section {
             Section::Active => &self.view.active_q,
             Section::Backoff => &self.view.backoff_q,
@@ -180,7 +153,7 @@ impl<'v> Rows<'v> {
         }
     }
 
-    fn pod(&self, section: Section, local: usize) -> Option<&'v Arc<Pod>> {
+    fn pod(&self, section: Section, local: usize) -> Option<&Arc<Pod>> {
         let index = self.shown[section as usize].get(local)?;
         if section != Section::InFlight {
             return self.queue(section).get(index).map(|row| &row.pod);
@@ -221,6 +194,9 @@ impl<'v> Rows<'v> {
     fn find(&self, key: &NamespacedName, last: Option<&Arc<Pod>>) -> Option<usize> {
         const LONG_LAST: [Section; N_SECTIONS] =
             [Section::Unschedulable, Section::InFlight, Section::Backoff, Section::Active];
+        if let Some((_, at)) = self.located.as_ref().filter(|(pod, _)| pod == key) {
+            return *at;
+        }
         let at = |section, local| Some(self.start(section) + local);
         if let Some(pod) = last {
             let find = |section| at(section, self.find_object_in(section, pod)?);
@@ -252,8 +228,8 @@ fn n_sections(height: u16, cx: &Cx<'_>) -> usize {
     }
 }
 
-fn pod_texts(pod: &Pod) -> [&str; 2] {
-    [&pod.metadata.name, &pod.metadata.namespace]
+fn pod_texts(pod: &Pod) -> [&str; 3] {
+    [&pod.metadata.namespace, "/", &pod.metadata.name]
 }
 
 impl QueuesPane {
@@ -262,15 +238,26 @@ impl QueuesPane {
         Self::default()
     }
 
-    fn sync(&mut self, rows: &Rows<'_>) {
-        let last = self.last.take();
+    /// Brings rows and selection up to date.
+    fn sync(&mut self, need: Need, cx: &Cx<'_>) -> Option<Arc<Rows>> {
+        let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
+        let rows = self.rows.update(&question, cx.wanted(need), |before| {
+            let ((find, has_pane), view, last) =
+                (question.clone(), Arc::clone(&cx.view.scheduler), self.last.clone());
+            move || {
+                let rows = Rows::new(view, &find, has_pane, before.as_deref());
+                Rows { located: last.map(|pod| (pod.key(), rows.find(&pod.key(), Some(&pod)))), ..rows }
+            }
+        })?;
+        let last = self.last.take().filter(|pod| Some(&pod.key()) == self.cursor.key());
         self.cursor.sync_by(rows.total(), |index| rows.key_at(index), |key| rows.find(key, last.as_ref()));
         let at = self.cursor.index().and_then(|index| rows.locate(index));
         self.last = at.and_then(|(section, local)| rows.pod(section, local)).map(Arc::clone);
+        Some(rows)
     }
 
     /// The first row of the next section that has one, or of the one before.
-    fn go_to_section(&mut self, rows: &Rows<'_>, forward: bool) {
+    fn go_to_section(&mut self, rows: &Rows, forward: bool) {
         let at = self.cursor.index().and_then(|index| rows.locate(index));
         let Some((section, local)) = at else { return };
         let has_rows = |section: &Section| rows.len(*section) > 0;
@@ -293,8 +280,9 @@ impl Pane for QueuesPane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let view = &cx.view.scheduler;
-        let mut title = section_title(Section::Active, &Rows::new(cx, &self.find, &self.known), cx);
+        let Some(rows) = self.rows.get() else { return Line::from("activeQ") };
+        let view = &rows.view;
+        let mut title = section_title(Section::Active, rows, cx);
         if !view.active_q.is_empty() {
             let why = format!(" {} {}", cx.glyphs.dot, explain::first_in_queue(view));
             title.spans.push(text::span(why, cx.theme.style(Role::Muted)));
@@ -317,8 +305,7 @@ impl Pane for QueuesPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let rows = Rows::new(cx, &self.find, &self.known);
-        self.sync(&rows);
+        let Some(rows) = self.sync(Need::Answer, cx) else { return Outcome::Ignored };
         match action {
             Action::NextSection => self.go_to_section(&rows, true),
             Action::PreviousSection => self.go_to_section(&rows, false),
@@ -342,8 +329,7 @@ impl Pane for QueuesPane {
         if area.is_empty() {
             return;
         }
-        let rows = Rows::new(cx, &self.find, &self.known);
-        self.sync(&rows);
+        let Some(rows) = self.sync(Need::Any, cx) else { return };
         let needs = Section::ALL.map(|section| u16::try_from(rows.len(section)).unwrap_or(u16::MAX));
         let n_sections = n_sections(area.height, cx);
         self.layout = self.layout.adapted(area, n_sections, needs);
@@ -369,9 +355,8 @@ impl Pane for QueuesPane {
         }
     }
 
-    fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
-        let rows = Rows::new(cx, &self.find, &self.known);
-        self.sync(&rows);
+    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+        let Some(rows) = self.rows.get() else { return Outcome::Ignored };
         let mut y = self.layout.area.y;
         for section in Section::ALL {
             let height = self.layout.heights[section as usize];
@@ -397,8 +382,7 @@ impl Pane for QueuesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
-        let rows = Rows::new(cx, &self.find, &self.known);
-        self.sync(&rows);
+        let Some(rows) = self.sync(Need::Newest, cx) else { return false };
         let found = rows.find(pod, None);
         if let Some(index) = found {
             self.cursor.select(index, |index| rows.key_at(index));
@@ -418,7 +402,7 @@ impl QueuesPane {
         selected: Option<usize>,
         area: Rect,
         buf: &mut Buffer,
-        rows: &Rows<'_>,
+        rows: &Rows,
         cx: &Cx<'_>,
     ) {
         let n_rows = rows.len(section);
@@ -428,7 +412,8 @@ impl QueuesPane {
         }
         let window = &mut self.windows[section as usize];
         // What scrolls by itself follows an object as long as that is the same; names of very many are not compared.
-        let first = self.firsts[section as usize].take();
+        // What is not scrolled stays at its top, where the most important pod comes in.
+        let first = self.firsts[section as usize].take().filter(|_| window.offset() > 0);
         let find = |_: &NamespacedName| first.as_ref().and_then(|pod| rows.find_object_in(section, pod));
         window.sync_by(n_rows, |local| rows.key(section, local), find);
         if let Some(local) = selected {
@@ -437,7 +422,7 @@ impl QueuesPane {
         }
         self.firsts[section as usize] =
             window.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);
-        let columns = columns(section, area.width);
+        let columns = columns(section, area.width, rows.queue(section).len());
         let table = Table::new(&columns).without_header().with_selection(selected.is_some());
         let drawer = RowDrawer { find: &self.find, width: usize::from(area.width), columns: &columns, cx };
         table.render(area, buf, window, cx, |local| {
@@ -499,8 +484,8 @@ impl Layout {
     }
 }
 
-fn section_title(section: Section, rows: &Rows<'_>, cx: &Cx<'_>) -> Line<'static> {
-    let view = rows.view;
+fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
+    let view = &rows.view;
     let (name, role) = match section {
         Section::Active => ("activeQ", Role::QueueActive),
         Section::Backoff => ("backoffQ", Role::QueueBackoff),
@@ -531,7 +516,13 @@ fn section_title(section: Section, rows: &Rows<'_>, cx: &Cx<'_>) -> Line<'static
 
 fn why_empty(section: Section, is_filtered: bool, cx: &Cx<'_>) -> String {
     if is_filtered {
-        return String::from("Nothing here matches. Esc shows all again.");
+        let finder = cx.key(Action::OpenFinder);
+        return match section {
+            Section::Active => format!(
+                "Nothing here matches. Esc shows all again; {finder} finds pods that are in no queue."
+            ),
+            _ => String::from("Nothing here matches."),
+        };
     }
     String::from(match section {
         Section::Active => {

@@ -26,6 +26,7 @@ use crate::driver::live::session::LiveCommand;
 use crate::driver::session::{NoticeLevel, SessionCommand, SessionHandle};
 use crate::tui::chrome::Standing;
 use crate::tui::event_loop::mouse_deed;
+use crate::tui::event_loop::workers::Workers;
 use crate::tui::keymap::Key;
 use crate::tui::mistake;
 use crate::tui::shell::{Effect, Look, Shell};
@@ -219,7 +220,9 @@ fn shell(hello: &Hello, session: &Session) -> Result<Shell, String> {
         ..Look::new(theme, hello.is_ascii)
     };
     let view = session.lock().unwrap_or_else(PoisonError::into_inner).view();
-    Ok(Shell::new(view, look, keymap))
+    let mut shell = Shell::new(view, look, keymap);
+    shell.set_keymap_source(hello.keymap.clone());
+    Ok(shell)
 }
 
 /// What was drawn and not sent.
@@ -303,6 +306,8 @@ impl<'a> Console<'a> {
         // Views are made only while somebody looks.
         let look = SessionCommand::Live(LiveCommand::Look);
         self.session.lock().unwrap_or_else(PoisonError::into_inner).send(look);
+        self.shell.hand_out_jobs();
+        let mut workers = Workers::default();
         let mut next_frame = self.started;
         // A line that is read in part stays read when something else comes first.
         let (sender, mut events) = tokio::sync::mpsc::channel(64);
@@ -318,9 +323,11 @@ impl<'a> Console<'a> {
             if self.is_dirty && Instant::now() >= next_frame {
                 self.is_dirty = false;
                 self.shell.set_standing(self.standing());
+                self.shell.set_behind(workers.are_late());
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
                 next_frame = Instant::now() + FRAME;
             }
+            workers.start(self.shell.take_jobs());
             let bytes = self.drawn.take();
             if !bytes.is_empty() {
                 send(&mut writer, FrameKind::Draw, &bytes).await?;
@@ -341,6 +348,7 @@ impl<'a> Console<'a> {
                     Some(line) => self.on_line(&line)?,
                     None => return Ok(()),
                 },
+                () = workers.changed() => self.is_dirty = true,
                 changed = views.changed() => {
                     if changed.is_err() {
                         return send(&mut writer, FrameKind::End, b"the instance has ended").await;
@@ -403,6 +411,9 @@ impl<'a> Console<'a> {
             Effect::SaveLayout(_) => {
                 let text = "a layout is saved where the console runs, and this one runs with the instance";
                 self.say(NoticeLevel::Warning, text.to_owned());
+            }
+            Effect::Mouse(_) => {
+                self.say(NoticeLevel::Warning, "attach again, with or without --no-mouse".to_owned())
             }
             Effect::Suspend => self.is_suspending = true,
             Effect::Quit => self.is_over = true,

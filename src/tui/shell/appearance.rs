@@ -1,14 +1,43 @@
 //! Themes and keys that are changed while the console is open.
 
-use super::Shell;
+use super::{Effect, Shell};
 use crate::driver::session::NoticeLevel;
+use crate::tui::commands::Setting;
+use crate::tui::keymap::load::KeymapSource;
+use crate::tui::mistake;
 use crate::tui::overlays::message::Message;
 use crate::tui::settings::Appearance;
-use crate::tui::suggest::nearest;
+use crate::tui::suggest::nearest_or_all;
 use crate::tui::theme::ColorDepth;
 use crate::tui::widgets::glyphs::Glyphs;
 
+/// The title of what is wrong with the files.
+const MISTAKES: &str = "settings";
+
 impl Shell {
+    /// Tells what the keys were made of, so that a person's own stay when the preset is changed.
+    pub fn set_keymap_source(&mut self, source: KeymapSource) {
+        self.keys.source = source;
+    }
+
+    /// Changes a setting until the files are read again.
+    pub(super) fn set(&mut self, setting: Setting) -> Vec<Effect> {
+        self.notify(NoticeLevel::Info, format!("{setting}, for now: settings.toml keeps it"));
+        match setting {
+            Setting::Ascii(is_on) => self.look.glyphs = Glyphs::new(is_on),
+            Setting::Mouse(is_on) => return vec![Effect::Mouse(is_on)],
+            Setting::ReducedMotion(is_on) => self.look.is_motion_reduced = is_on,
+            Setting::Keys(preset) => {
+                preset.as_str().clone_into(&mut self.keys.source.preset);
+                match self.keys.source.read() {
+                    Ok(keymap) => self.keys.keymap = keymap,
+                    Err(mistakes) => self.tell_mistakes(&mistake::lines(&mistakes)),
+                }
+            }
+        }
+        Vec::new()
+    }
+
     /// Takes over what files say now. A theme that was chosen in the console stays, unless the files name another one
     /// than before.
     pub fn set_appearance(&mut self, appearance: Appearance) {
@@ -21,8 +50,10 @@ impl Shell {
             layout,
             own_layout,
             warnings,
-            ..
+            keymap_source,
         } = appearance;
+        self.overlays.retain(|overlay| !overlay.is_message(MISTAKES));
+        self.keys.source = keymap_source;
         self.look.own_layout = own_layout;
         let layout_name = layout.as_ref().map(|(name, _)| name.clone());
         if layout_name != self.look.settings_layout {
@@ -58,7 +89,8 @@ impl Shell {
     pub fn tell_mistakes(&mut self, mistakes: &str) {
         self.notify(NoticeLevel::Error, "The settings were changed and cannot be read.".to_owned());
         let body = format!("{mistakes}\n\nEverything stays as it was until they are mended.");
-        self.overlays.push(Box::new(Message::new("settings".to_owned(), body)));
+        self.overlays.retain(|overlay| !overlay.is_message(MISTAKES));
+        self.overlays.push(Box::new(Message::new(MISTAKES.to_owned(), body)));
     }
 
     /// Changes to the theme of that name.
@@ -74,7 +106,7 @@ impl Shell {
                 }
             }
             None => {
-                let hint = nearest(name, self.look.themes.names());
+                let hint = nearest_or_all(name, self.look.themes.names());
                 self.notify(NoticeLevel::Error, format!("there is no theme {name:?}{hint}"));
             }
         }

@@ -1,6 +1,6 @@
 //! How the shell draws: frames, tabs, footer, and the overlays over them.
 
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
@@ -15,12 +15,13 @@ use crate::tui::widgets::{frame, text};
 use super::{Drawn, Shell, pane_cx};
 
 impl Shell {
-    pub(super) fn draw_once(&mut self, buf: &mut Buffer) {
+    /// Draws everything. `buf` is the whole screen.
+    pub fn draw(&mut self, buf: &mut Buffer) {
+        self.take_changes();
         let screen = buf.area;
-        for cell in &mut buf.content {
-            cell.reset();
-        }
-        buf.set_style(screen, self.look.theme.style(Role::Screen));
+        let mut blank = Cell::EMPTY;
+        blank.set_style(self.look.theme.style(Role::Screen));
+        buf.content.fill(blank);
         self.drawn = Drawn::default();
         self.world.shown.clear();
         // A recording has its strip wherever there is room.
@@ -46,8 +47,12 @@ impl Shell {
                 // The strip has a place of its own.
                 let shares = |id: &PaneId| SHARED.contains(id) && !(has_strip && *id == PaneId::Timeline);
                 let is_one_of = panes.iter().filter(|(id, _)| shares(id)).count() == 1;
-                for (id, area) in &panes {
+                // Drawing the focused pane may put its selection onto what is there now; the others follow in this frame.
+                let (focused, others): (Vec<&_>, Vec<_>) =
+                    panes.iter().partition(|(id, _)| *id == self.focused());
+                for (id, area) in focused.into_iter().chain(others) {
                     self.draw_pane(*id, *area, tabs.is_none(), buf);
+                    self.follow_selection();
                     if tabs.is_none() && is_one_of && shares(id) {
                         self.draw_shared(*id, *area, buf);
                     }
@@ -185,6 +190,7 @@ impl Shell {
             theme: &self.look.theme,
             glyphs: &self.look.glyphs,
             standing: self.standing,
+            is_behind: self.world.is_behind,
         }
     }
 }

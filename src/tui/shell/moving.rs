@@ -2,15 +2,18 @@
 
 use ratatui::layout::Rect;
 
+use crate::api::Str;
+use crate::driver::breakpoints::expr::Field;
 use crate::driver::session::{NoticeLevel, RunState, SessionCommand};
 use crate::explain::glossary;
+use crate::scheduler::trace::Phase;
 use crate::tui::action::Action;
 use crate::tui::commands::LayoutDeed;
 use crate::tui::layout::{Axis, Preset, SavedLayout, Splits, border_at};
 use crate::tui::overlays::finder::Finder;
 use crate::tui::overlays::message::Message;
 use crate::tui::overlays::palette::Palette;
-use crate::tui::panes::{PaneId, Subject};
+use crate::tui::panes::{CellKind, PaneId, Subject};
 use crate::tui::suggest::nearest;
 use crate::tui::words;
 
@@ -67,6 +70,9 @@ impl Shell {
                 let next = self.focus.arrangement.preset.next();
                 return self.use_layout(LayoutDeed::Preset(next));
             }
+            Action::Split => self.split(),
+            Action::ToggleBookmark => self.toggle_bookmark(),
+            Action::NextBookmark => return self.go_to_next_bookmark(),
             Action::Wider => self.grow(Axis::Width, STEP),
             Action::Narrower => self.grow(Axis::Width, -STEP),
             Action::Taller => self.grow(Axis::Height, STEP),
@@ -89,8 +95,75 @@ impl Shell {
             return vec![Effect::Session(SessionCommand::Pause)];
         } else if self.focused() == PaneId::Details {
             return self.jump(false).unwrap_or_default();
+        } else {
+            self.focus.arrangement.halves = None;
         }
         Vec::new()
+    }
+
+    fn split(&mut self) {
+        let arrangement = &mut self.focus.arrangement;
+        let other = if arrangement.focus == PaneId::Details { PaneId::Queues } else { PaneId::Details };
+        arrangement.halves = arrangement.halves.is_none().then_some([arrangement.focus, other]);
+        arrangement.is_zoomed = false;
+    }
+
+    fn key(&self, action: Action) -> String {
+        self.keys.keymap.key_for(action, &self.pane_contexts()).unwrap_or_else(|| format!(":{action}"))
+    }
+
+    fn toggle_bookmark(&mut self) {
+        let Some(subject) = self.selected.clone() else {
+            return self.notify(
+                NoticeLevel::Warning,
+                "Nothing is selected: select what shall be marked.".to_owned(),
+            );
+        };
+        let title = subject.title(&self.look.glyphs);
+        let said = if self.focus.marks.contains(&subject) {
+            self.focus.marks.retain(|mark| *mark != subject);
+            format!("{title} is marked no more")
+        } else {
+            self.focus.marks.push(subject);
+            format!("marked {title}: {} comes back to it", self.key(Action::NextBookmark))
+        };
+        self.notify(NoticeLevel::Info, said);
+    }
+
+    fn go_to_next_bookmark(&mut self) -> Vec<Effect> {
+        let marks = &self.focus.marks;
+        let next = marks.iter().skip_while(|mark| Some(*mark) != self.selected.as_ref()).nth(1);
+        let Some(mark) = next.or(marks.first()).cloned() else {
+            let said =
+                format!("Nothing is marked: {} marks the selected thing.", self.key(Action::ToggleBookmark));
+            self.notify(NoticeLevel::Info, said);
+            return Vec::new();
+        };
+        self.go_to(mark)
+    }
+
+    /// Selects the cell, or else the plugin, at which a breakpoint has stopped; not under somebody who types or reads.
+    pub(super) fn show_hit(&mut self) {
+        let view = &self.world.view;
+        let (Some(hit), Some(trace)) = (&view.debug.hit, &view.scheduler.cycle) else { return };
+        let Some(plugin) = hit.value(Field::Plugin).map(Str::from).filter(|_| self.overlays.is_empty())
+        else {
+            return;
+        };
+        let (pane, subject) = match (hit.value(Field::Node).map(Str::from), trace.phase) {
+            (Some(node), Phase::Filter) => {
+                (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Filter })
+            }
+            (Some(node), Phase::Score) => {
+                (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Score })
+            }
+            _ if trace.outcome.is_final() => return,
+            (_, phase) => (PaneId::Cycle, Subject::Plugin { plugin, phase }),
+        };
+        if self.reveal(pane, &subject) {
+            self.go_to_pane(pane);
+            self.follow_selection();
+        }
     }
 
     /// Gives a pane the focus, so that one can come back from it.
@@ -108,6 +181,8 @@ impl Shell {
         if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
             self.remember();
             self.focus_on(PaneId::Details);
+            // What was looked for on one page would hide the next.
+            self.set_filter(None);
             self.selected = Some(subject);
         }
         question.map(|question| Effect::Session(SessionCommand::Inspect(question))).into_iter().collect()
@@ -174,9 +249,7 @@ impl Shell {
 
     /// Opens the command line with something typed.
     pub(super) fn open_palette(&mut self, typed: &str) {
-        let pane_contexts = self.pane_contexts();
-        let palette = Palette::new(typed, &self.overlay_cx(&pane_contexts));
-        self.overlays.push(Box::new(palette));
+        self.overlays.push(Box::new(Palette::new(typed)));
     }
 
     /// Takes over command lines of earlier times.
@@ -226,6 +299,7 @@ impl Shell {
             self.focus.arrangement.taught = PaneId::Matrix;
             self.focus.arrangement.extra = PaneId::Log;
         }
+        self.focus.arrangement.halves = None;
         self.focus.arrangement.preset = layout.preset;
         self.focus.arrangement.splits = layout.splits;
     }
@@ -275,8 +349,8 @@ impl Shell {
     /// Says what a word means; of the selected thing, if none is named.
     pub(super) fn explain(&mut self, word: Option<String>) {
         let (title, body) = match word {
-            Some(word) => match glossary::entry_of(&self.world.view.scheduler, &word) {
-                Some(entry) => (format!("{}: {}", entry.word, entry.kind.as_str()), entry.body()),
+            Some(word) => match words::meaning(&self.world.view.scheduler, &word) {
+                Some(meaning) => meaning,
                 None => {
                     let hint = nearest(
                         &word,

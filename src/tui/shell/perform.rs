@@ -9,6 +9,7 @@ use crate::tui::overlays::filter::Filter;
 use crate::tui::overlays::help::Help;
 use crate::tui::overlays::input::Input;
 use crate::tui::panes::{PaneId, Subject};
+use crate::tui::widgets::text::clean;
 
 use super::{Effect, Shell};
 
@@ -116,6 +117,8 @@ impl Shell {
 
     fn copy_name(&mut self) -> Vec<Effect> {
         let name = match self.selected.as_ref() {
+            Some(Subject::Plugin { plugin: name, .. } | Subject::Profile(name)) => Some(name.to_string()),
+            Some(Subject::Object(_, key)) => Some(key.to_string()),
             Some(subject) => match (subject.pod(), subject.node()) {
                 (Some(pod), _) => Some(pod.to_string()),
                 (None, node) => node.map(|node| node.to_string()),
@@ -123,9 +126,10 @@ impl Shell {
             None => None,
         };
         match name {
-            Some(name) => self.copy(name),
+            // It is pasted into a terminal next.
+            Some(name) => self.copy(clean(&name).into_owned()),
             None => {
-                self.notify(NoticeLevel::Warning, "Neither a pod nor a node is selected.".to_owned());
+                self.notify(NoticeLevel::Warning, "Nothing with a name is selected.".to_owned());
                 Vec::new()
             }
         }

@@ -5,7 +5,9 @@ use ratatui::layout::Rect;
 
 use crate::driver::session::SessionView;
 use crate::tui::action::{Action, Context};
-use crate::tui::panes::{PaneId, Subject};
+use crate::tui::keymap::Keymap;
+use crate::tui::panes::{Cx, PaneId, Subject};
+use crate::tui::widgets::text::clean;
 
 use super::{Effect, Shell, pane_cx};
 
@@ -21,6 +23,11 @@ pub enum Asked {
 }
 
 impl Shell {
+    /// Takes all keys away, so that hints name the commands that do the same.
+    pub fn forget_keys(&mut self) {
+        self.keys.keymap = Keymap::default();
+    }
+
     /// Carries out a command line, as if it had been typed after the `:`.
     pub fn run_line(&mut self, line: &str) -> Vec<Effect> {
         self.command(line)
@@ -88,6 +95,7 @@ impl Shell {
     pub fn pane_text(&mut self, id: PaneId, filter: Option<&str>, area: Rect) -> (Vec<String>, bool) {
         let mut buffer = Buffer::empty(area);
         let cx = pane_cx(&self.world, &self.look, &self.keys.keymap, self.selected.as_ref(), true);
+        let cx = Cx { jobs: None, ..cx };
         let pane = &mut self.panes[id.index()];
         pane.set_filter(filter);
         pane.render(area, &mut buffer, &cx);
@@ -96,9 +104,9 @@ impl Shell {
         pane.set_filter(self.focus.filters[id.index()].as_deref());
         let title: String = title.spans.iter().map(|span| span.content.as_ref()).collect();
         let mut lines = vec![title.trim().to_owned()];
-        let body = text_of(&buffer);
+        let body = pane.in_words().unwrap_or_else(|| text_of(&buffer));
         let is_cut = body.len() >= usize::from(area.height);
-        lines.extend(body);
+        lines.extend(body.iter().take(usize::from(area.height)).map(|line| clean(line).into_owned()));
         (lines, is_cut)
     }
 

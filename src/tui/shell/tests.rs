@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use ratatui::buffer::Buffer;
+
 use super::*;
 use crate::api::{NamespacedName, Str};
 use crate::driver::session::{Notice, RunState, Speed};

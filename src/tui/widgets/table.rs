@@ -333,6 +333,7 @@ mod tests {
             now: Duration::ZERO,
             selected: None,
             log: &LogLines::default(),
+            jobs: None,
             shown: &[],
             keymap: &built_in(),
         });

@@ -23,7 +23,7 @@ const MAX_MARKS: usize = 3;
 /// The text with every control, direction-turning and invisible character shown as an escape such as `\n`,
 /// `\x1b` or `\u{202e}`.
 pub fn clean(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| matches!(byte, 0x20..=0x7e)) {
+    if is_plain(text) {
         return Cow::Borrowed(text);
     }
     let mut out = String::with_capacity(text.len());
@@ -40,6 +40,25 @@ pub fn clean(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
+/// Whether each byte is a character of one column, as in nearly all that is drawn.
+fn is_plain(text: &str) -> bool {
+    text.bytes().all(|byte| matches!(byte, 0x20..=0x7e))
+}
+
+/// Writes a clean text that has room, and returns the column after it.
+fn write_cells(buf: &mut Buffer, x: u16, y: u16, text: &str, style: Style) -> u16 {
+    if !is_plain(text) {
+        return buf.set_stringn(x, y, text, usize::MAX, style).0;
+    }
+    let mut at = x;
+    for c in text.chars() {
+        let Some(cell) = buf.cell_mut((at, y)) else { break };
+        cell.set_char(c).set_style(style);
+        at += 1;
+    }
+    at
+}
+
 fn escape(c: char, out: &mut String) {
     match c {
         '\n' => out.push_str("\\n"),
@@ -53,12 +72,12 @@ fn escape(c: char, out: &mut String) {
 
 /// How many columns a cleaned text takes.
 pub fn width(text: &str) -> usize {
-    if text.bytes().all(|byte| matches!(byte, 0x20..=0x7e)) { text.len() } else { text.width() }
+    if is_plain(text) { text.len() } else { text.width() }
 }
 
 /// The text in at most `columns` columns; what is cut off is replaced by the ellipsis.
 pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, str> {
-    if text.width() <= columns {
+    if width(text) <= columns {
         return Cow::Borrowed(text);
     }
     if columns == 0 {
@@ -73,6 +92,9 @@ pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, s
 
 /// The longest beginning of the text that takes at most `columns` columns.
 pub fn prefix(text: &str, columns: usize) -> &str {
+    if is_plain(text) {
+        return text.get(..columns).unwrap_or(text);
+    }
     let mut used = 0;
     for (at, grapheme) in text.grapheme_indices(true) {
         used += grapheme.width();
@@ -86,7 +108,7 @@ pub fn prefix(text: &str, columns: usize) -> &str {
 /// The text cut or padded to exactly `columns` columns, at the right end of them.
 pub fn right(text: &str, columns: usize, glyphs: &Glyphs) -> String {
     let cut = truncate(text, columns, glyphs);
-    let mut out = " ".repeat(columns.saturating_sub(cut.width()));
+    let mut out = " ".repeat(columns.saturating_sub(width(&cut)));
     out.push_str(&cut);
     out
 }
@@ -168,7 +190,7 @@ pub fn put(
     }
     let text = clean(text);
     let cut = truncate(&text, usize::from(room), glyphs);
-    buf.set_stringn(x, y, &cut, usize::from(room), style).0
+    write_cells(buf, x, y, &cut, style)
 }
 
 /// Writes a line of spans, which must be clean already, cut to `max_width` columns. Returns the column after it.
@@ -181,8 +203,8 @@ pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_
     for span in &line.spans {
         let style = line.style.patch(span.style);
         let head = prefix(&span.content, rest);
-        at = buf.set_stringn(at, y, head, rest, style).0;
-        rest -= head.width().min(rest);
+        at = write_cells(buf, at, y, head, style);
+        rest -= width(head).min(rest);
         if head.len() < span.content.len() {
             return buf.set_stringn(at, y, glyphs.ellipsis, usize::from(room), style).0;
         }

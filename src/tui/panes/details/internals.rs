@@ -104,6 +104,13 @@ fn in_flight(page: &mut Page, inside: &Internals) {
         },
     );
     page.item("events kept", inside.n_in_flight_events.to_string());
+    for (event, object) in &inside.in_flight_events {
+        let object = object.as_ref().map(ToString::to_string).unwrap_or_default();
+        page.note(format!("{} {object}", event.label()), Role::Text);
+    }
+    if let n @ 1.. = inside.n_in_flight_events.saturating_sub(inside.in_flight_events.len()) {
+        page.note(format!("{n} older ones"), Role::Muted);
+    }
     page.item("deeds open", format!("{} without an outcome yet", inside.n_pending_effects));
 }
 
@@ -146,7 +153,7 @@ fn speed(page: &mut Page, cx: &Cx<'_>) {
     if let (Some(first), Some(last)) = (view.history.front(), view.history.back()) {
         let span = last.started.saturating_since(first.started);
         let n = view.history.len();
-        let per_second = (n > 1 && !span.is_zero()).then(|| {
+        let per_second = (n > 1 && span >= Duration::from_secs(1)).then(|| {
             let seconds = span.as_secs_f64();
             format!(
                 ", {:.1} a second of the scheduler's time",
@@ -165,7 +172,10 @@ fn speed(page: &mut Page, cx: &Cx<'_>) {
         return;
     };
     if let Some(rate) = latency.attempts_per_second {
-        page.item("rate", format!("{rate:.1} attempts a second of wall-clock time, over the last 256"));
+        page.item(
+            "rate",
+            format!("{rate:.1} attempts a second of wall-clock time, over the last 256 at most"),
+        );
     }
     page.heading("latency of extension points");
     if latency.points.is_empty() {
@@ -173,12 +183,12 @@ fn speed(page: &mut Page, cx: &Cx<'_>) {
     }
     for (point, histogram) in &latency.points {
         page.item(*point, took(histogram));
-        page.note(buckets(histogram), Role::Muted);
+        buckets(page, histogram);
     }
     page.heading("latency of plugins (all nodes of an attempt together where the point is measured so)");
     for ((plugin, point), histogram) in &latency.plugins {
         page.item(plugin.clone(), format!("{point} {}", took(histogram)));
-        page.note(buckets(histogram), Role::Muted);
+        buckets(page, histogram);
     }
     page.text(
         format!("Of plugins the first {SAMPLED_AT_FIRST} attempts are measured, then one in {SAMPLE_EVERY}; attempts that were made again when the session went back are among them."),
@@ -206,15 +216,13 @@ pub(super) fn took(histogram: &Histogram) -> String {
 }
 
 /// How often in each bucket that has some.
-pub(super) fn buckets(histogram: &Histogram) -> String {
-    let filled = histogram.buckets.iter().enumerate().filter(|(_, n)| **n > 0);
-    let parts: Vec<String> = filled
-        .map(|(bucket, n)| match Histogram::upper(bucket) {
-            Some(upper) => format!("<{} {n}", short(upper)),
-            None => format!("longer {n}"),
-        })
-        .collect();
-    parts.join("  ")
+pub(super) fn buckets(page: &mut Page, histogram: &Histogram) {
+    let count = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
+    for (bucket, n) in histogram.buckets.iter().enumerate().filter(|(_, n)| **n > 0) {
+        let what = Histogram::upper(bucket)
+            .map_or_else(|| "longer".to_owned(), |upper| format!("under {}", short(upper)));
+        page.count(count(*n), count(histogram.n), what, Role::Muted);
+    }
 }
 
 /// A short time: `850ns`, `12us`, `3.4ms`, `1.2s`.

@@ -3,14 +3,18 @@
 //! A name is recognized by its form, and nodes by being there: `NAMESPACE/NAME` is a pod, `#7` and `attempt 7` an
 //! attempt that is still known, and so on. That a pod is gone is said by its page.
 
+use std::ops::Range;
+
 use ratatui::text::{Line, Span};
 
 use crate::api::{Kind, NamespacedName, Str};
 use crate::explain::glossary::{first_phase, is_plugin};
+use crate::explain::place_of;
 use crate::scheduler::trace::CycleTrace;
 use crate::scheduler::view::View;
 use crate::tui::panes::{Cx, Subject};
 use crate::tui::theme::Role;
+use crate::tui::widgets::text::width;
 
 /// The longest name of an object.
 const NAME_MAX: usize = 253;
@@ -22,6 +26,8 @@ pub(super) struct Link {
     pub(super) to: Subject,
     /// The line of the page.
     pub(super) line: usize,
+    /// The columns that it takes there.
+    pub(super) columns: Range<usize>,
     /// Where the name begins and ends in the text of that line, in bytes.
     range: (usize, usize),
 }
@@ -34,6 +40,16 @@ pub(super) fn links(
     cx: &Cx<'_>,
 ) -> Vec<Link> {
     let view = &cx.view.scheduler;
+    // Who asks why a pod waits and goes on to a node still asks about that pod.
+    let asked_about = match about {
+        Subject::Reading(pod, None) => Some(pod),
+        Subject::Pod(pod) => place_of(view, pod).and_then(|place| place.queue_row()).map(|_| pod),
+        _ => None,
+    };
+    let paired = |to| match (to, asked_about) {
+        (Subject::Node(node), Some(pod)) => Subject::Reading(pod.clone(), Some(node)),
+        (to, _) => to,
+    };
     let mut links = Vec::new();
     for (at, line) in lines.iter().enumerate() {
         let text = text_of(line);
@@ -45,8 +61,14 @@ pub(super) fn links(
             let named = || names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
             let said = || kind.and_then(|kind| object(kind, word, view));
             let to = named().or_else(said).or_else(|| target(word, before, view));
-            if let Some(to) = to.filter(|to| to != about) {
-                links.push(Link { to, line: at, range: (start, start + word.len()) });
+            if let Some(to) = to.map(paired).filter(|to| to != about) {
+                let column = width(&text[..start]);
+                links.push(Link {
+                    to,
+                    line: at,
+                    columns: column..column + width(word),
+                    range: (start, start + word.len()),
+                });
             }
             before = word;
         }

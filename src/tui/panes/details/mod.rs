@@ -15,7 +15,7 @@ mod preemption;
 mod reading;
 mod rules;
 
-use std::sync::Arc;
+use std::mem::discriminant;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -24,16 +24,16 @@ use ratatui::text::{Line, Span};
 use self::links::{Link, links, marked};
 use self::page::Page;
 use super::find::Find;
-use super::{CellKind, Cx, Outcome, Pane, PaneId, Request, Subject};
-use crate::api::{Duration, Time};
-use crate::driver::inspect::Inspected;
-use crate::driver::live::view::LiveView;
+use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::driver::session::NoticeLevel;
-use crate::explain;
-use crate::scheduler::view::View;
 use crate::tui::action::{Action, Context};
-use crate::tui::theme::Role;
+use crate::tui::keymap::Keymap;
+use crate::tui::prepared::{Need, Prepared};
+use crate::tui::theme::{Role, Theme};
 use crate::tui::widgets::{frame, text};
+
+/// Lines are not broken shorter than this.
+const WIDTH_MIN: usize = 12;
 
 /// What is shown of a thing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -75,31 +75,41 @@ pub struct DetailsPane {
     shown: Option<Subject>,
     offset: usize,
     mode: Mode,
-    n_lines: usize,
-    /// The names on the page that can be gone to, and which of them is selected.
-    links: Vec<Link>,
+    /// Which of the names that can be gone to is selected.
     link: Option<usize>,
     area: Rect,
-    kept: Option<Kept>,
+    sheet: Prepared<Asked, Sheet>,
 }
 
-/// A page, made once for what it is made of: it can cost more than a frame may.
-#[derive(Debug)]
-struct Kept {
-    made_of: MadeOf,
-    answer: Option<Arc<Inspected>>,
-    view: Arc<View>,
-    live: Option<Arc<LiveView>>,
-    page: Page,
-}
-
-#[derive(Debug, PartialEq)]
-struct MadeOf {
+/// Which page is wanted, and how it shall look.
+#[derive(Clone, Debug, PartialEq)]
+struct Asked {
     subject: Subject,
     mode: Mode,
+    find: Find,
+    width: usize,
+    theme: Theme,
+    keymap: Keymap,
     is_ascii: bool,
-    /// Answers, simulated time, and the scheduler's.
-    moment: (u64, Duration, Time),
+}
+
+/// A page in lines, with the names on it that can be gone to.
+struct Sheet {
+    lines: Vec<Line<'static>>,
+    links: Vec<Link>,
+}
+
+impl Sheet {
+    fn new(Asked { subject, mode, find, width, .. }: &Asked, cx: &Cx<'_>) -> Self {
+        let page = match (mode, subject) {
+            (Mode::Yaml, _) => objects::yaml(subject, cx),
+            (Mode::Rules, Subject::Pod(key)) => rules::rules(key, cx),
+            (Mode::Page | Mode::Rules, _) => page_of(subject, cx),
+        };
+        let lines = page.lines(*width, find, cx);
+        let links = if *mode == Mode::Yaml { Vec::new() } else { links(&lines, subject, page.names(), cx) };
+        Self { lines, links }
+    }
 }
 
 impl DetailsPane {
@@ -112,41 +122,49 @@ impl DetailsPane {
         self.pinned.as_ref().or(cx.selected)
     }
 
-    /// Makes the page of a subject, unless it is there.
-    fn keep(&mut self, subject: &Subject, cx: &Cx<'_>) {
-        let made_of = MadeOf {
-            subject: subject.clone(),
-            mode: self.mode,
-            is_ascii: cx.glyphs.is_ascii,
-            moment: (cx.view.known.n_answered, cx.view.elapsed, cx.view.scheduler.now),
-        };
-        let is_same = |kept: &Kept| {
-            let answer = cx.view.known.inspected.as_ref();
-            kept.made_of == made_of
-                && Arc::ptr_eq(&kept.view, &cx.view.scheduler)
-                && kept.answer.as_ref().map(Arc::as_ptr) == answer.map(Arc::as_ptr)
-                && kept.live.as_ref().map(Arc::as_ptr) == cx.view.live.as_ref().map(Arc::as_ptr)
-        };
-        if self.kept.as_ref().is_some_and(is_same) {
-            return;
+    /// Brings the page up to date. Another subject begins at its top, and another kind of thing with its sentences.
+    fn sync(&mut self, need: Need, cx: &Cx<'_>) {
+        let subject = self.subject(cx).cloned();
+        if self.shown != subject {
+            if self.shown.is_some()
+                && self.shown.as_ref().map(discriminant) != subject.as_ref().map(discriminant)
+            {
+                self.mode = Mode::Page;
+            }
+            self.offset = 0;
+            self.link = None;
+            self.shown.clone_from(&subject);
         }
-        let page = match (self.mode, subject) {
-            (Mode::Yaml, _) => objects::yaml(subject, cx),
-            (Mode::Rules, Subject::Pod(key)) => rules::rules(key, cx),
-            (Mode::Page | Mode::Rules, _) => page_of(subject, cx),
+        let Some(subject) = subject else {
+            self.sheet = Prepared::default();
+            return;
         };
-        self.kept = Some(Kept {
-            made_of,
-            answer: cx.view.known.inspected.clone(),
-            view: Arc::clone(&cx.view.scheduler),
-            live: cx.view.live.clone(),
-            page,
+        let asked = Asked {
+            subject,
+            mode: self.mode,
+            find: self.find.clone(),
+            width: usize::from(self.area.width.saturating_sub(2)).max(WIDTH_MIN),
+            theme: cx.theme.clone(),
+            keymap: cx.keymap.clone(),
+            is_ascii: cx.glyphs.is_ascii,
+        };
+        let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
+        self.sheet.update(&asked, cx.wanted(need), |_| {
+            let asked = asked.clone();
+            cx.job(move |cx| Sheet::new(&asked, cx))
         });
+        // The selection stays on its name when the page is made anew.
+        let same = self.links().iter().enumerate().filter(|(_, link)| Some(&link.to) == chosen.as_ref());
+        self.link = self.link.and_then(|was| same.map(|(at, _)| at).min_by_key(|at| at.abs_diff(was)));
+    }
+
+    fn links(&self) -> &[Link] {
+        self.sheet.get().map_or(&[], |sheet| &sheet.links)
     }
 
     /// Where the page can be scrolled to at most.
     fn last_offset(&self) -> usize {
-        self.n_lines.saturating_sub(usize::from(self.area.height))
+        self.sheet.get().map_or(0, |sheet| sheet.lines.len()).saturating_sub(usize::from(self.area.height))
     }
 
     /// Selects the next name or the one before: from the selected one if that is visible, else from what is.
@@ -154,29 +172,30 @@ impl DetailsPane {
         let height = usize::from(self.area.height).max(1);
         let visible = self.offset..self.offset + height;
         let from =
-            self.link.filter(|at| self.links.get(*at).is_some_and(|link| visible.contains(&link.line)));
+            self.link.filter(|at| self.links().get(*at).is_some_and(|link| visible.contains(&link.line)));
         let is_below = |link: &Link| link.line >= visible.start;
         self.link = match (from, is_next) {
-            (Some(at), true) => Some((at + 1).min(self.links.len().saturating_sub(1))),
+            (Some(at), true) => Some((at + 1).min(self.links().len().saturating_sub(1))),
             (Some(at), false) => Some(at.saturating_sub(1)),
-            (None, true) => self.links.iter().position(is_below).or(self.links.len().checked_sub(1)),
+            (None, true) => self.links().iter().position(is_below).or(self.links().len().checked_sub(1)),
             (None, false) => {
-                let last = self.links.iter().rposition(|link| link.line < visible.end);
-                last.or((!self.links.is_empty()).then_some(0))
+                let last = self.links().iter().rposition(|link| link.line < visible.end);
+                last.or((!self.links().is_empty()).then_some(0))
             }
         };
-        if let Some(link) = self.link.and_then(|at| self.links.get(at)) {
+        if let Some(link) = self.link.and_then(|at| self.links().get(at)) {
             self.offset = self.offset.min(link.line).max((link.line + 1).saturating_sub(height));
         }
     }
 
     /// Goes to the selected name.
     fn follow_link(&mut self, cx: &Cx<'_>) -> Outcome {
-        if let Some(link) = self.link.and_then(|at| self.links.get(at)) {
+        if let Some(link) = self.link.and_then(|at| self.links().get(at)) {
+            let to = link.to.clone();
             self.pinned = None;
-            return Outcome::Request(Request::OpenDetails(link.to.clone()));
+            return Outcome::Request(Request::OpenDetails(to));
         }
-        let sentence = if self.links.is_empty() {
+        let sentence = if self.links().is_empty() {
             "No name here can be gone to.".to_owned()
         } else {
             let key = cx.keymap.key_for(Action::NextLink, &[Context::Details]);
@@ -196,9 +215,9 @@ impl Pane for DetailsPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("details")];
-        if let Some(subject) = self.subject(cx) {
+        if let Some(Asked { subject, .. }) = self.sheet.question() {
             spans.push(Span::styled(format!(" {dot} "), muted));
-            spans.push(text::span(subject_title(subject, cx), muted));
+            spans.push(text::span(subject.title(cx.glyphs), muted));
         }
         match self.mode {
             Mode::Page => {}
@@ -216,6 +235,8 @@ impl Pane for DetailsPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
+        let is_about_links = matches!(action, Action::NextLink | Action::PreviousLink);
+        self.sync(if is_about_links { Need::Answer } else { Need::Any }, cx);
         let page = usize::from(self.area.height).saturating_sub(1).max(1);
         let last = self.last_offset();
         self.offset = match action {
@@ -259,52 +280,39 @@ impl Pane for DetailsPane {
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         self.area = area.intersection(buf.area);
-        let subject = self.subject(cx).cloned();
-        if self.shown != subject {
-            self.offset = 0;
-            self.link = None;
-            self.shown.clone_from(&subject);
-        }
-        let Some(subject) = subject else {
-            self.links.clear();
+        self.sync(Need::Any, cx);
+        if self.shown.is_none() {
             let why = "Nothing is selected: select a pod, a node or a cell, and all about it stands here.";
             frame::empty(self.area, buf, why, cx);
-            return;
-        };
-        let width = usize::from(self.area.width.saturating_sub(2));
-        if width == 0 || self.area.height == 0 {
-            return;
         }
-        self.keep(&subject, cx);
-        let Some(Kept { page, .. }) = &self.kept else { return };
-        let lines = page.lines(width, &self.find, cx);
-        self.n_lines = lines.len();
-        self.links = if cx.focused && self.mode != Mode::Yaml {
-            links(&lines, &subject, page.names(), cx)
-        } else {
-            Vec::new()
+        let Some(sheet) = self.sheet.get().filter(|_| self.area.width > 2 && self.area.height > 0) else {
+            return;
         };
-        self.link = self.link.filter(|at| *at < self.links.len());
+        let lines = &sheet.lines;
+        self.link = self.link.filter(|_| cx.focused);
         self.offset = self.offset.min(self.last_offset());
         if lines.is_empty() {
             frame::empty(self.area, buf, "No line matches: esc clears the filter.", cx);
             return;
         }
-        let link = self.link.and_then(|at| self.links.get(at));
+        let link = self.link.and_then(|at| self.links().get(at));
         for ((at, line), y) in lines.iter().enumerate().skip(self.offset).zip(self.area.y..self.area.bottom())
         {
             let marked = link.filter(|link| link.line == at).map(|link| marked(line, link, cx));
             let line = marked.as_ref().unwrap_or(line);
             text::put_line(buf, self.area.x + 1, y, self.area.width.saturating_sub(2), line, cx.glyphs);
         }
-        frame::scrollbar(self.area, buf, self.offset, self.n_lines, cx);
+        frame::scrollbar(self.area, buf, self.offset, lines.len(), cx);
     }
 
-    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+    fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         let line = self.offset + usize::from(position.y.saturating_sub(self.area.y));
-        let on_line = self.links.iter().position(|link| link.line == line);
-        if on_line.is_some() {
-            self.link = on_line;
+        let column = usize::from(position.x.saturating_sub(self.area.x + 1));
+        let clicked =
+            self.links().iter().position(|link| link.line == line && link.columns.contains(&column));
+        // The first click selects a name, the second goes there.
+        if std::mem::replace(&mut self.link, clicked) == clicked && clicked.is_some() {
+            return self.follow_link(cx);
         }
         Outcome::Changed
     }
@@ -330,29 +338,6 @@ fn full_reading(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
             Some(subject.clone())
         }
         Subject::Plugin { .. } | Subject::Phase(_) | Subject::Attempt(_) | Subject::Event(_) => None,
-    }
-}
-
-fn subject_title(subject: &Subject, cx: &Cx<'_>) -> String {
-    match subject {
-        Subject::Pod(pod) => format!("pod {pod}"),
-        Subject::Node(node) => format!("node {node}"),
-        Subject::Cell { node, plugin, kind } => {
-            let what = match kind {
-                CellKind::Filter => "",
-                CellKind::Score => " score",
-            };
-            format!("{node} {} {plugin}{what}", cx.glyphs.times)
-        }
-        Subject::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
-        Subject::Phase(phase) => phase.to_string(),
-        Subject::Attempt(number) => format!("attempt {number}"),
-        Subject::Event(event) => format!("event {}", event.reason),
-        Subject::Reading(pod, None) => format!("why {pod}"),
-        Subject::Reading(pod, Some(node)) => format!("why {pod} {} {node}", cx.glyphs.times),
-        Subject::Internals => String::from("internals"),
-        Subject::Object(kind, key) => format!("{} {key}", explain::kind_word(*kind)),
-        Subject::Profile(name) => format!("profile {name}"),
     }
 }
 

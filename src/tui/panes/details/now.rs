@@ -1,5 +1,7 @@
 //! Whom a node or a plugin holds up now, and who could be evicted from a node.
 
+use std::cmp::Reverse;
+
 use super::internals;
 use super::page::Page;
 use crate::api::time::human_duration;
@@ -56,20 +58,23 @@ fn left_out(page: &mut Page, n: usize) {
     }
 }
 
-/// In whose favour pods could be evicted: the pod that is tried, or the most important pending one.
-fn preemptor(view: &View) -> Option<(String, i32)> {
+/// In whose favour pods could be evicted: the pod that is tried, one that is nominated to the node, or the most important
+/// pending one that the node has not refused for something that no eviction changes.
+fn preemptor(view: &View, node: &str) -> Option<(String, i32)> {
     let tried =
         view.cycle.as_ref().filter(|cycle| !cycle.outcome.is_final()).map(|cycle| &cycle.pod_info.pod);
     // activeQ stands in the order of importance, and there can be very many pods in it.
     let pending = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(view.active_q.first());
-    let pending = pending.filter(|row| row.gated_by.is_none()).map(|row| &row.pod);
-    let pod = tried.or_else(|| pending.max_by_key(|pod| pod.priority()))?;
+    let mut pending: Vec<_> = pending.filter(|row| row.gated_by.is_none()).collect();
+    pending
+        .sort_by_cached_key(|row| Reverse((row.nominated_node.as_deref() == Some(node), row.pod.priority())));
+    let pod = tried.or_else(|| explain::first_with_hope(view, node, pending).map(|row| &row.pod))?;
     Some((pod.key().to_string(), pod.priority()))
 }
 
 fn evictable(page: &mut Page, info: &NodeInfo, view: &View) {
     page.heading("who could be preempted here");
-    let Some((pod, priority)) = preemptor(view) else {
+    let Some((pod, priority)) = preemptor(view, info.name()) else {
         page.text("No pod is pending that others could make room for.", Role::Muted);
         return;
     };
@@ -149,7 +154,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     for ((_, point), histogram) in latency.plugins.iter().filter(|((name, _), _)| name == plugin) {
         is_empty = false;
         page.item(*point, internals::took(histogram));
-        page.note(internals::buckets(histogram), Role::Muted);
+        internals::buckets(page, histogram);
     }
     if is_empty {
         page.text("It has not run yet in an attempt that was measured.", Role::Muted);

@@ -12,7 +12,7 @@ use crate::tui::widgets::{bar, text};
 
 /// The narrowest and the widest column of labels.
 const LABEL_MIN: usize = 8;
-const LABEL_MAX: usize = 16;
+const LABEL_MAX: usize = 32;
 /// How far notes are set in.
 const NOTE_INDENT: usize = 4;
 /// The least width of a value beside its label; below that it goes under it.
@@ -116,13 +116,22 @@ impl Page {
         self.blocks.extend(text.lines().map(|line| Block::Code(line.to_owned())));
     }
 
-    /// The page in lines of `width` columns; with something to find, the lines that have it.
+    /// The page in lines of `width` columns; with something to find, the lines that have it under their headings,
+    /// and all under a heading that has it.
     pub(super) fn lines(&self, width: usize, find: &Find, cx: &Cx<'_>) -> Vec<Line<'static>> {
         let mut lines = Vec::new();
-        for section in self.blocks.split_inclusive(|block| matches!(block, Block::Heading(_))) {
-            let drawer = PageDrawer { width, label_width: label_width(section, width), find, cx };
+        for section in self.blocks.chunk_by(|_, next| !matches!(next, Block::Heading(_))) {
+            let heading = section
+                .first()
+                .and_then(|block| if let Block::Heading(text) = block { Some(text) } else { None });
+            let is_whole = find.matches(heading.map(String::as_str));
+            let drawer = PageDrawer { width, label_width: label_width(section, width), find, is_whole, cx };
+            let n_before = lines.len();
             for block in section {
                 drawer.draw(block, &mut lines);
+            }
+            if !is_whole && heading.is_some() && lines.len() == n_before + 1 {
+                lines.pop();
             }
         }
         lines
@@ -143,6 +152,8 @@ struct PageDrawer<'a> {
     width: usize,
     label_width: usize,
     find: &'a Find,
+    /// Whether lines are drawn that do not have what is looked for.
+    is_whole: bool,
     cx: &'a Cx<'a>,
 }
 
@@ -177,9 +188,7 @@ impl PageDrawer<'_> {
                 }
             }
             Block::Heading(heading) => {
-                if !self.find.is_on() {
-                    lines.push(Line::from(text::span(heading, self.style(Role::Heading))));
-                }
+                lines.push(Line::from(self.find.spans(heading, self.style(Role::Heading), self.cx)))
             }
             Block::Item(label, value, role) => self.item(label, value, *role, lines),
             Block::Use(used) => self.used(used, lines),
@@ -194,7 +203,7 @@ impl PageDrawer<'_> {
         spans: Vec<Span<'static>>,
         texts: impl IntoIterator<Item = &'t str>,
     ) {
-        if self.find.matches(texts) {
+        if self.is_whole || self.find.matches(texts) {
             lines.push(Line::from(spans));
         }
     }
@@ -202,7 +211,8 @@ impl PageDrawer<'_> {
     fn item(&self, label: &str, value: &str, role: Role, lines: &mut Vec<Line<'static>>) {
         let label_style = self.style(Role::Label);
         let beside = self.width.saturating_sub(self.label_width + 2);
-        if beside < VALUE_MIN {
+        // A label is often a name, which is of no use when it is cut.
+        if beside < VALUE_MIN || text::width(label) > self.label_width {
             self.push(lines, self.find.spans(label, label_style, self.cx), [label, value]);
             for line in text::wrap(value, self.width.saturating_sub(2)) {
                 let mut spans = vec![Span::raw("  ")];

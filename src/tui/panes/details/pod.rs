@@ -11,7 +11,7 @@ use crate::framework::PodInfo;
 use crate::scheduler::pod_log::{Attempt, PodLog, VerdictClass};
 use crate::scheduler::trace::CycleOutcome;
 use crate::scheduler::view::{BindingRow, QueueRow, View};
-use crate::tui::action::{Action, Context};
+use crate::tui::action::Action;
 use crate::tui::panes::Cx;
 use crate::tui::panes::log::outcome_text;
 use crate::tui::panes::predicted;
@@ -27,6 +27,15 @@ const N_MEMBERS: usize = 20;
 pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     page.title(vec![(String::from("pod "), Role::Muted), (key.to_string(), Role::Strong)]);
+    if let Some(pod) = view.foreign_pods.get(key) {
+        let name = &pod.spec.scheduler_name;
+        page.text(
+            format!("It waits for another scheduler: no profile here has its schedulerName {name:?}."),
+            Role::Warning,
+        );
+        page.item("profiles", view.listeners.keys().map(AsRef::as_ref).collect::<Vec<&str>>().join(", "));
+        return;
+    }
     let Some(place) = explain::place_of(view, key) else {
         page.text("The scheduler does not know this pod: it is gone, or it has ended.", Role::Muted);
         events(page, key, cx);
@@ -43,14 +52,13 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
             PodPlace::Waiting(_) => Role::StatusWait,
             _ => Role::Text,
         };
-        // Of a pod that waits for a change one wants to know first which.
-        if matches!(place, PodPlace::Unschedulable(_)) {
-            page.text(story.next, Role::Strong);
-            page.text(story.headline, role);
-        } else {
-            page.text(story.headline, role);
-            page.text(story.next, Role::Text);
+        page.text(story.headline, role);
+        // Why it waits comes before what would end that.
+        let last = view.pod_logs.get(key).and_then(|log| log.attempts.back());
+        if let (PodPlace::Unschedulable(_), Some(attempt)) = (place, last) {
+            histogram(page, attempt);
         }
+        page.text(story.next, Role::Text);
     }
     let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key);
     if let Some(cycle) = cycle {
@@ -68,9 +76,11 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     group(page, pod, view);
     if matches!(place, PodPlace::Unschedulable(_) | PodPlace::Backoff(_) | PodPlace::Active(..)) {
         let key = open_key(cx);
-        let fix = cx.keymap.key_for(Action::FindFix, &[Context::Details, Context::Global]);
-        let fix = fix.map(|fix| format!("; {fix} finds what would let it run")).unwrap_or_default();
-        page.text(format!("{key} asks every plugin about every node{fix}."), Role::Muted);
+        let fix = cx.key(Action::FindFix);
+        page.text(
+            format!("{key} asks every plugin about every node; {fix} finds what would let it run."),
+            Role::Muted,
+        );
     }
     let log = view.pod_logs.get(key).map(AsRef::as_ref);
     if let Some(log) = log {

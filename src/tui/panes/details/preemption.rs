@@ -33,8 +33,11 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
     }
     if !evidence.candidates.is_empty() {
         page.heading(format!("candidates {}", evidence.candidates.len()));
-        for candidate in evidence.candidates.iter().take(N_CANDIDATES) {
-            of_candidate(page, candidate, evidence.selected.as_ref() == Some(&candidate.node_name), cx);
+        let is_chosen = |candidate: &Candidate| evidence.selected.as_ref() == Some(&candidate.node_name);
+        let (chosen, others): (Vec<_>, Vec<_>) =
+            evidence.candidates.iter().partition(|candidate| is_chosen(candidate));
+        for candidate in chosen.into_iter().chain(others).take(N_CANDIDATES) {
+            of_candidate(page, candidate, is_chosen(candidate), cx);
         }
         let n_more = evidence.candidates.len().saturating_sub(N_CANDIDATES);
         if n_more > 0 {

@@ -70,6 +70,13 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
     page.title(title);
     let inspected = answer(&question, cx);
     how_old(page, inspected, cx);
+    // Of a gate or of victims that are still going no Filter plugin knows.
+    let row = explain::place_of(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
+    if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
+        && let Some(story) = explain::pod_story(&cx.view.scheduler, pod)
+    {
+        page.text(story.headline, Role::Strong);
+    }
     match inspected.map(|inspected| &inspected.found) {
         Some(Found::Reading(reading)) => {
             if let Some(node) = &reading.assigned_to {
@@ -89,6 +96,16 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
 }
 
 fn all_nodes(page: &mut Page, reading: &PodReading, cx: &Cx<'_>) {
+    for answer in
+        reading.pre_filter.iter().filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
+    {
+        let said = format!(
+            "{} turns it down at PreFilter, for every node: {}.",
+            answer.plugin,
+            answer.status.message()
+        );
+        page.text(said, Role::StatusUnresolvable);
+    }
     let role = if reading.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
     page.text(explain::reading_headline(reading), role);
     let away = explain::one_change_away(reading);
@@ -99,11 +116,22 @@ fn all_nodes(page: &mut Page, reading: &PodReading, cx: &Cx<'_>) {
         let entries =
             alike.flat_map(|alike| alike.chunks(if alike.len() > N_ALIKE { alike.len() } else { 1 }));
         for entry in entries.take(N_LISTED) {
-            one_change(page, entry, cx);
+            one_change(page, reading, entry, cx);
             n_left -= entry.len();
         }
         if n_left > 0 {
             page.text(format!("{n_left} more"), Role::Muted);
+        }
+    }
+    if let Some(nearest) =
+        explain::nearest_node(reading).filter(|_| away.is_empty() && reading.n_feasible == 0)
+    {
+        page.heading(format!("the nearest is {}", nearest.node));
+        for refusal in &nearest.refusals {
+            page.item(
+                refusal.plugin,
+                explain::why_refused(reading, &nearest.node, refusal.plugin).unwrap_or_default(),
+            );
         }
     }
     let counts = explain::refusal_counts(reading);
@@ -120,22 +148,11 @@ fn all_nodes(page: &mut Page, reading: &PodReading, cx: &Cx<'_>) {
         page.heading("nodes by how many plugins refuse them");
         for (n, nodes) in explain::nodes_by_refusals(reading) {
             let what = match n {
-                0 => String::from("none: the pod fits"),
-                1 => String::from("one: one change away"),
-                n => format!("{n} plugins"),
+                0 => String::from("by none: the pod fits"),
+                1 => String::from("by one plugin"),
+                n => format!("by {n} plugins"),
             };
             page.count(nodes, reading.nodes.len(), what, Role::Text);
-        }
-    }
-    let refused: Vec<_> = reading
-        .pre_filter
-        .iter()
-        .filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
-        .collect();
-    if !refused.is_empty() {
-        page.heading("turned down at PreFilter, for every node");
-        for answer in refused {
-            page.item(answer.plugin, answer.status.message());
         }
     }
     page.heading("what the search would come to");
@@ -148,9 +165,10 @@ fn all_nodes(page: &mut Page, reading: &PodReading, cx: &Cx<'_>) {
 }
 
 /// Nodes that one plugin refuses with the same words.
-fn one_change(page: &mut Page, alike: &[OneChange], cx: &Cx<'_>) {
+fn one_change(page: &mut Page, reading: &PodReading, alike: &[OneChange], cx: &Cx<'_>) {
     let [first, others @ ..] = alike else { return };
     page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.what), Role::Text);
+    page.note(explain::why_refused(reading, &first.node, first.plugin).unwrap_or_default(), Role::Muted);
     if !others.is_empty() {
         let names: Vec<&str> = others.iter().take(3).map(|change| &*change.node).collect();
         page.note(

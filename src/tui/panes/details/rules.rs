@@ -69,6 +69,11 @@ fn spread(page: &mut Page, view: &SpreadView) {
         page.count(usize::try_from(row.n_pods).unwrap_or_default(), of, what, role);
     }
     more(page, view.domains.len());
+    matching(
+        page,
+        &view.examples,
+        view.domains.iter().map(|row| usize::try_from(row.n_pods).unwrap_or_default()).sum(),
+    );
     let allowed: Vec<&str> =
         view.domains.iter().filter(|row| row.is_allowed).map(|row| row.name.as_ref()).collect();
     if view.is_hard {
@@ -76,7 +81,10 @@ fn spread(page: &mut Page, view: &SpreadView) {
             if allowed.is_empty() {
                 String::from("The next pod may go nowhere.")
             } else {
-                format!("The next pod may go to {}.", explain::listed(&allowed, 8))
+                format!(
+                    "The next pod may go to {}, if the other plugins let it onto a node there.",
+                    explain::listed(&allowed, 8)
+                )
             },
             Role::Strong,
         );
@@ -106,6 +114,17 @@ fn affinity(page: &mut Page, view: &AffinityView) {
         page.count(*n, of, domain.to_string(), Role::Text);
     }
     more(page, view.domains.len());
+    matching(page, &view.examples, view.domains.iter().map(|(_, n)| n).sum());
+    let domains: Vec<&str> = view.domains.iter().map(|(domain, _)| &**domain).collect();
+    let verb = match view.kind {
+        "requires" => "may only go to",
+        "prefers" => "gets points in",
+        "would rather avoid" => "loses points in",
+        _ => "may not go to",
+    };
+    if !domains.is_empty() {
+        page.text(format!("The next pod {verb} {}.", explain::listed(&domains, 8)), Role::Strong);
+    }
     if view.is_partly_known {
         page.text("Namespaces that are chosen by their labels are not counted here.", Role::Warning);
     }
@@ -115,4 +134,13 @@ fn more(page: &mut Page, n: usize) {
     if n > N_DOMAINS {
         page.text(format!("{} more domains", n - N_DOMAINS), Role::Muted);
     }
+}
+
+/// Names some of `n` pods.
+fn matching(page: &mut Page, examples: &[NamespacedName], n: usize) {
+    let mut names: Vec<String> = examples.iter().map(ToString::to_string).collect();
+    if (1..n).contains(&names.len()) {
+        names.push(format!("{} more", n - names.len()));
+    }
+    page.item("matching", names.join(", "));
 }

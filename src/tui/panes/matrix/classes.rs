@@ -25,6 +25,8 @@ pub(super) struct Classes {
     /// Of each node.
     of: Vec<usize>,
     all: Vec<Class>,
+    /// The place of the chosen node among the scored ones.
+    chosen: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +64,7 @@ impl Classes {
         let chosen = chosen(trace, score);
         // With every node in a class of its own there are as many as nodes: they are told apart without a copy.
         let mut known: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
-        let mut classes = Self::default();
+        let mut classes = Self { chosen, ..Self::default() };
         for at in 0..score.nodes.len() {
             if chosen == Some(at) {
                 let class = classes.begin(at, 0);
@@ -124,7 +126,7 @@ impl Classes {
                 format!("{rank} {plugin} {}", reasons.join(", "))
             }
             (CellKind::Score, Some(score)) => {
-                let is_chosen = chosen(trace, score) == Some(first);
+                let is_chosen = self.chosen == Some(first);
                 format!("{is_chosen} {:?}", scores(score, first).collect::<Vec<_>>())
             }
             (CellKind::Score, None) => String::new(),

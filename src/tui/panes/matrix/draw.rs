@@ -9,7 +9,6 @@ use super::Points;
 use super::facts::Facts;
 use super::model::{Look, MatrixRow, Model, RowKey, node_name, verdict_text};
 use crate::api::Str;
-use crate::explain;
 use crate::framework::{Code, MAX_NODE_SCORE};
 use crate::scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase, ScoreTrace, SelectionReason};
 use crate::tui::panes::{CellKind, Cx, names};
@@ -54,6 +53,11 @@ pub(super) struct Geometry {
 impl Geometry {
     pub(super) const fn first_column(&self) -> usize {
         self.first
+    }
+
+    /// How many plugins there are, those without a column included.
+    pub(super) const fn n_columns(&self) -> usize {
+        self.headers.len()
     }
 
     pub(super) fn order(&self) -> &[usize] {
@@ -126,31 +130,31 @@ impl Drawer<'_> {
         let start = area.x + GUTTER + name_width + 1;
         let room = area.right().saturating_sub(start);
         let (least_tail, good_tail) = match self.look.kind {
-            CellKind::Filter => (18, 26),
+            CellKind::Filter => (18, 28),
             CellKind::Score if room < 40 => (TOTAL, TOTALS),
             CellKind::Score => (TOTALS, TOTALS),
         };
         let forms: [(Shorten, u16); 3] =
-            [(|name| name, good_tail), (names::medium, good_tail.min(20)), (names::short, least_tail)];
+            [(|name| name, good_tail), (names::medium, good_tail), (names::short, least_tail)];
+        let width_of = |headers: &[String], has_skipped: bool| -> u16 {
+            let shown =
+                headers.iter().enumerate().filter(|(column, _)| has_skipped || !self.is_skipped(*column));
+            shown.map(|(_, header)| self.column_width(header) + 1).sum()
+        };
+        // Skipped plugins say nothing of the nodes: they have columns only where there is room to spare.
+        let has_skipped = width_of(&self.headers(names::medium), true) + RULE + good_tail <= room;
         let mut headers = Vec::new();
         let mut tail_width = 0;
-        let fits = |headers: &[String], tail: u16| {
-            let needed: u16 = headers.iter().map(|header| self.column_width(header) + 1).sum();
-            needed + RULE + tail <= room
-        };
         for (form, tail) in forms {
             headers = self.headers(form);
             tail_width = tail;
             let is_whole = headers.iter().all(|header| text::width(header) <= usize::from(HEADER_MAX));
-            if is_whole && fits(&headers, tail) {
+            if is_whole && width_of(&headers, has_skipped) + RULE + tail <= room {
                 break;
             }
         }
-        if !fits(&headers, tail_width) {
-            self.collapse_skipped(&mut headers);
-        }
         let widths: Vec<u16> = headers.iter().map(|header| self.column_width(header)).collect();
-        let needed: u16 = widths.iter().map(|width| width + 1).sum();
+        let needed = width_of(&headers, has_skipped);
         // Where little room is left, the columns matter more than the verdict, but less than the total.
         let for_both = match self.look.kind {
             CellKind::Filter => RULE + tail_width + 8,
@@ -159,10 +163,11 @@ impl Drawer<'_> {
         let has_tail = room >= for_both || needed + RULE + tail_width <= room;
         let for_columns = if has_tail { room - RULE - tail_width } else { room };
         let is_rearranged = self.deciding_first.unwrap_or(needed > for_columns + 1);
-        let order = match is_rearranged {
+        let mut order = match is_rearranged {
             true => self.facts.deciding(self.trace, self.look.kind).to_vec(),
             false => (0..widths.len()).collect(),
         };
+        order.retain(|column| has_skipped || !self.is_skipped(*column));
         let in_order: Vec<u16> =
             order.iter().map(|column| widths.get(*column).copied().unwrap_or_default()).collect();
         let selected = selected.and_then(|selected| order.iter().position(|column| *column == selected));
@@ -176,7 +181,7 @@ impl Drawer<'_> {
             columns.push((*column, x, *width));
             x += width + 1;
         }
-        let hides_right = first + columns.len() < headers.len();
+        let hides_right = first + columns.len() < order.len();
         let tail = has_tail.then(|| (x + 2, area.right().saturating_sub(x + 3)));
         Geometry {
             first_row: area.y + n_head,
@@ -192,22 +197,14 @@ impl Drawer<'_> {
         }
     }
 
-    /// Takes the heads from the columns of skipped plugins: they say nothing of the nodes.
-    fn collapse_skipped(&self, headers: &mut [String]) {
-        let Some(filter) = self.trace.filter.as_ref().filter(|_| self.look.kind == CellKind::Filter) else {
-            return;
-        };
-        for (header, plugin) in headers.iter_mut().zip(&filter.plugins) {
-            if filter.skipped.contains(plugin) {
-                self.cx.glyphs.skip.clone_into(header);
-            }
-        }
+    fn is_skipped(&self, column: usize) -> bool {
+        let filter = self.trace.filter.as_ref().filter(|_| self.look.kind == CellKind::Filter);
+        filter.is_some_and(|filter| {
+            filter.plugins.get(column).is_some_and(|plugin| filter.skipped.contains(plugin))
+        })
     }
 
     fn column_width(&self, header: &str) -> u16 {
-        if header == self.cx.glyphs.skip {
-            return 1;
-        }
         let least = match self.look.kind {
             CellKind::Filter => 3,
             CellKind::Score => 4,
@@ -305,7 +302,18 @@ impl Drawer<'_> {
                 CellKind::Score if width < TOTALS => "total",
                 CellKind::Score => "total behind",
             };
-            text::put(buf, x, y, width, title, heading, glyphs);
+            let end = text::put(buf, x, y, width, title, heading, glyphs);
+            if let n @ 1.. = geometry.n_columns() - geometry.order.len() {
+                text::put(
+                    buf,
+                    end,
+                    y,
+                    width - (end - x),
+                    &format!(" ({} skipped)", crate::explain::counted(n, "plugin")),
+                    muted,
+                    glyphs,
+                );
+            }
         }
     }
 
@@ -420,13 +428,10 @@ impl Drawer<'_> {
     ) {
         for (column, x, width) in &geometry.columns {
             let Some(scores) = score.scores.plugins.get(*column) else { continue };
-            let (Some(raw), Some(normalized)) = (scores.raw.get(index), scores.normalized.get(index)) else {
+            let (Some(shown), Some(normalized)) =
+                (self.points.of(scores, index), scores.normalized.get(index))
+            else {
                 continue;
-            };
-            let shown = match self.points {
-                Points::Weighted => normalized.saturating_mul(scores.weight),
-                Points::Normalized => *normalized,
-                Points::Raw => *raw,
             };
             let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE).patch(self.lit(Phase::Score));
             let value = text::right(&shown.to_string(), usize::from(*width), self.cx.glyphs);
@@ -493,6 +498,8 @@ impl Drawer<'_> {
         let muted = self.style(Role::Muted);
         let dot = format!(" {} ", self.cx.glyphs.dot);
         let mut spans = Vec::new();
+        let n_unseen = self.facts.n_unseen;
+        let unseen = (n_unseen > 0).then(|| Span::styled(format!("{dot}{n_unseen} not looked at"), muted));
         let Model { n_shown, n_nodes, .. } = self.model;
         if n_shown < n_nodes {
             spans.push(Span::styled(format!("{n_shown} of {n_nodes} shown"), self.style(Role::Match)));
@@ -506,6 +513,7 @@ impl Drawer<'_> {
                 let verb = if n_feasible == 1 { "fits" } else { "fit" };
                 let counts = format!("{n_feasible} of {} {verb}", filter.verdicts.len());
                 spans.push(Span::styled(counts, self.style(role)));
+                spans.extend(unseen);
                 for (plugin, n) in &self.facts.rejections {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
@@ -514,8 +522,8 @@ impl Drawer<'_> {
             }
             CellKind::Score => {
                 let role = if self.trace.selection.is_some() { Role::Winner } else { Role::Strong };
-                let verdict = explain::selection(self.trace).unwrap_or_else(|| explain::leader(self.trace));
-                spans.push(text::span(verdict, self.style(role)));
+                spans.push(text::span(&self.facts.choice, self.style(role)));
+                spans.extend(unseen);
                 for (plugin, margin) in &self.facts.margins {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));

@@ -1,14 +1,15 @@
 //! What an attempt comes to as a whole, counted once for an attempt and not for each frame.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
+
+use rustc_hash::FxHashMap;
 
 use super::classes::Classes;
 use super::query::points;
 use crate::api::Str;
 use crate::explain;
 use crate::framework::NodeInfo;
-use crate::scheduler::trace::{CycleTrace, ScoreTrace};
+use crate::scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 use crate::tui::panes::CellKind;
 use crate::tui::widgets::text;
 
@@ -16,6 +17,10 @@ use crate::tui::widgets::text;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     pub(super) n_feasible: usize,
+    /// Nodes that the search did not come to.
+    pub(super) n_unseen: usize,
+    /// Who was chosen and why, or who leads.
+    pub(super) choice: String,
     /// Plugins that turned nodes down and how many, the most first.
     pub(super) rejections: Vec<(&'static str, usize)>,
     /// The highest total.
@@ -24,7 +29,7 @@ pub(super) struct Facts {
     pub(super) margins: Vec<(&'static str, i64)>,
     /// For verdicts and for scores, made when they are first asked for.
     of_kind: [OfKind; 2],
-    scored: OnceLock<BTreeMap<Str, usize>>,
+    scored: OnceLock<FxHashMap<Str, usize>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -51,6 +56,13 @@ impl Facts {
             n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
             best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
             rejections,
+            n_unseen: trace
+                .filter
+                .iter()
+                .flat_map(|filter| &filter.verdicts)
+                .filter(|verdict| **verdict == NodeVerdict::NotEvaluated)
+                .count(),
+            choice: explain::selection(trace).unwrap_or_else(|| explain::leader(trace)),
             margins: explain::margins(trace),
             of_kind: [CellKind::Filter, CellKind::Score].map(|kind| OfKind {
                 width: before
@@ -60,6 +72,12 @@ impl Facts {
             }),
             ..Self::default()
         }
+    }
+
+    /// Counts now what a frame would ask for.
+    pub(super) fn count_for_drawing(&self, trace: &CycleTrace, kind: CellKind) {
+        self.name_width(trace, kind);
+        self.deciding(trace, kind);
     }
 
     pub(super) fn name_width(&self, trace: &CycleTrace, kind: CellKind) -> usize {
@@ -85,7 +103,7 @@ impl Facts {
     }
 
     /// The places of the scored nodes.
-    pub(super) fn scored(&self, trace: &CycleTrace) -> &BTreeMap<Str, usize> {
+    pub(super) fn scored(&self, trace: &CycleTrace) -> &FxHashMap<Str, usize> {
         self.scored.get_or_init(|| {
             let nodes = trace.score.iter().flat_map(|score| score.nodes.iter().enumerate());
             nodes.map(|(index, name)| (name.clone(), index)).collect()

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
+use rustc_hash::FxHashMap;
 
 use self::draw::{Drawer, Geometry};
 use self::facts::Facts;
@@ -23,8 +24,10 @@ use self::query::Query;
 use super::{CellKind, Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::api::Str;
 use crate::explain;
+use crate::framework::runtime::PluginScores;
 use crate::scheduler::trace::{CycleTrace, NodeVerdict};
 use crate::tui::action::{Action, Context};
+use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::cursor::Cursor;
 use crate::tui::widgets::{frame, text};
@@ -45,6 +48,15 @@ enum Points {
 }
 
 impl Points {
+    /// That number of the node at a place.
+    fn of(self, scores: &PluginScores, index: usize) -> Option<i64> {
+        match self {
+            Self::Weighted => Some(scores.normalized.get(index)?.saturating_mul(scores.weight)),
+            Self::Normalized => scores.normalized.get(index).copied(),
+            Self::Raw => scores.raw.get(index).copied(),
+        }
+    }
+
     const fn as_str(self) -> &'static str {
         match self {
             Self::Weighted => "weighted",
@@ -54,21 +66,28 @@ impl Points {
     }
 }
 
-/// The matrix pane.
-#[derive(Debug, Default)]
-pub struct MatrixPane {
+/// What a person has chosen of the rows.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Choices {
     query: Query,
     /// Verdicts or scores, if a person chose in this attempt; otherwise what the attempt has come to.
     chosen: Option<(u64, CellKind)>,
-    points: Points,
     verdict_order: Option<Order>,
     score_order: Option<Order>,
     is_reversed: bool,
+    /// Whether classes fold, if a person chose; otherwise they do when the nodes do not fit into `height` lines.
+    folds: Option<bool>,
+    height: u16,
+    turned: BTreeSet<String>,
+}
+
+/// The matrix pane.
+#[derive(Debug, Default)]
+pub struct MatrixPane {
+    choices: Choices,
+    points: Points,
     /// Whether the columns that decide stand first, if a person chose; otherwise they do when not all are visible.
     deciding_first: Option<bool>,
-    /// Whether classes fold, if a person chose; otherwise they do when the nodes do not fit.
-    folds: Option<bool>,
-    turned: BTreeSet<String>,
     cursor: Cursor<RowKey>,
     /// The plugin whose cell is selected, if a person chose one; otherwise the one that decided.
     column: Option<Str>,
@@ -76,7 +95,7 @@ pub struct MatrixPane {
     first_column: usize,
     area: Rect,
     drawn: Option<Geometry>,
-    cache: Option<Cache>,
+    cache: Prepared<Choices, Cache>,
 }
 
 /// What was made of an attempt, and from what: drawing the same again costs only what is visible.
@@ -86,9 +105,49 @@ struct Cache {
     look: Look,
     facts: Arc<Facts>,
     model: Model,
+    /// The row of each node that has one.
+    rows_of_nodes: FxHashMap<Str, usize>,
 }
 
 impl Cache {
+    fn new(trace: Arc<CycleTrace>, look: Look, before: Option<&Self>) -> Self {
+        let facts = match before {
+            Some(before) if Arc::ptr_eq(&before.trace, &trace) => Arc::clone(&before.facts),
+            _ => Arc::new(Facts::new(&trace, before.map(|cache| (&*cache.trace, &*cache.facts)))),
+        };
+        facts.count_for_drawing(&trace, look.kind);
+        let model = Model::new(&trace, &look, &facts);
+        let rows = model.rows.iter().enumerate().filter_map(|(at, row)| match row {
+            MatrixRow::Node(node) => Some((node_name(&trace, look.kind, *node), at)),
+            MatrixRow::Class { .. } => None,
+        });
+        Self { rows_of_nodes: rows.collect(), trace, look, facts, model }
+    }
+
+    fn row_of(&self, key: &RowKey) -> Option<usize> {
+        match key {
+            RowKey::Node(name) => self.rows_of_nodes.get(name).copied(),
+            RowKey::Class(_) => {
+                let mut rows = self.model.rows.iter().enumerate();
+                rows.position(|(at, row)| matches!(row, MatrixRow::Class { .. }) && self.key(at) == *key)
+            }
+        }
+    }
+
+    /// The plugins of the columns.
+    fn plugins(&self) -> Vec<&'static str> {
+        match self.look.kind {
+            CellKind::Filter => self.trace.filter.iter().flat_map(|filter| filter.plugins.clone()).collect(),
+            CellKind::Score => self
+                .trace
+                .score
+                .iter()
+                .flat_map(|score| &score.scores.plugins)
+                .map(|scores| scores.plugin)
+                .collect(),
+        }
+    }
+
     fn key(&self, index: usize) -> RowKey {
         self.model.key(index, &self.trace, self.look.kind, &self.facts)
     }
@@ -102,7 +161,7 @@ impl MatrixPane {
 
     /// Verdicts or scores.
     fn kind(&self, trace: &CycleTrace) -> CellKind {
-        match self.chosen {
+        match self.choices.chosen {
             Some((number, kind)) if number == trace.number => kind,
             _ if trace.score.is_some() => CellKind::Score,
             _ => CellKind::Filter,
@@ -112,57 +171,50 @@ impl MatrixPane {
     fn look(&self, trace: &CycleTrace) -> Look {
         let kind = self.kind(trace);
         let order = match kind {
-            CellKind::Filter => self.verdict_order.clone().unwrap_or(Order::Visit),
-            CellKind::Score => self.score_order.clone().unwrap_or(Order::Best),
+            CellKind::Filter => self.choices.verdict_order.clone().unwrap_or(Order::Visit),
+            CellKind::Score => self.choices.score_order.clone().unwrap_or(Order::Best),
         };
         let n_nodes = match (kind, &trace.score) {
             (CellKind::Score, Some(score)) => score.nodes.len(),
             _ => trace.nodes().len(),
         };
-        let fits = n_nodes <= usize::from(self.area.height);
+        let fits = n_nodes <= usize::from(self.choices.height);
         Look {
             kind,
             order,
-            is_reversed: self.is_reversed,
-            folds: self.folds.unwrap_or(!fits),
-            turned: self.turned.clone(),
-            query: self.query.clone(),
+            is_reversed: self.choices.is_reversed,
+            folds: self.choices.folds.unwrap_or(!fits),
+            turned: self.choices.turned.clone(),
+            query: self.choices.query.clone(),
         }
     }
 
     /// Brings rows and selection up to date; the attempt, if it has rows.
-    fn sync(&mut self, cx: &Cx<'_>) -> Option<Arc<CycleTrace>> {
-        let trace = cx.view.scheduler.cycle.as_ref()?;
+    fn sync(&mut self, need: Need, cx: &Cx<'_>) -> Option<Arc<CycleTrace>> {
+        let Some(trace) = &cx.view.scheduler.cycle else {
+            self.cache = Prepared::default();
+            return None;
+        };
         let look = self.look(trace);
-        let known = self.cache.as_ref().filter(|cache| Arc::ptr_eq(&cache.trace, trace));
-        if known.is_none_or(|cache| cache.look != look) {
-            let facts = known.map(|cache| Arc::clone(&cache.facts));
-            let before = self.cache.as_ref().map(|cache| (&*cache.trace, &*cache.facts));
-            let facts = facts.unwrap_or_else(|| Arc::new(Facts::new(trace, before)));
-            let model = Model::new(trace, &look, &facts);
-            self.cache = Some(Cache { trace: Arc::clone(trace), look, facts, model });
-        }
-        let cache = self.cache.as_ref()?;
-        self.cursor.sync(cache.model.rows.len(), |index| cache.key(index));
-        Some(Arc::clone(trace))
+        // A newer attempt may be looked at in another way by itself. That is no new question: nobody has asked it.
+        let cache = self.cache.update(&self.choices, cx.wanted(need), |before| {
+            let trace = Arc::clone(trace);
+            move || Cache::new(trace, look, before.as_deref())
+        })?;
+        // Who has not gone down the rows sees the first of them, whichever node that is now.
+        let is_on_top = self.cursor.index() == Some(0);
+        let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
+        self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
+        Some(Arc::clone(&cache.trace))
     }
 
-    fn plugins(&self, trace: &CycleTrace) -> Vec<&'static str> {
-        match self.kind(trace) {
-            CellKind::Filter => {
-                trace.filter.as_ref().map(|filter| filter.plugins.clone()).unwrap_or_default()
-            }
-            CellKind::Score => trace
-                .score
-                .as_ref()
-                .map(|score| score.scores.plugins.iter().map(|scores| scores.plugin).collect())
-                .unwrap_or_default(),
-        }
+    fn plugins(&self) -> Vec<&'static str> {
+        self.cache.get().map(|cache| cache.plugins()).unwrap_or_default()
     }
 
     /// The selected node, or the one that stands for the selected class; by its place.
     fn selected_index(&self) -> Option<usize> {
-        let cache = self.cache.as_ref()?;
+        let cache = self.cache.get()?;
         match cache.model.rows.get(self.cursor.index()?)? {
             MatrixRow::Node(index) | MatrixRow::Class { index, .. } => Some(*index),
         }
@@ -171,12 +223,12 @@ impl MatrixPane {
     /// The column of the selected cell, and whether that column was chosen or decided rather than taken for want
     /// of a better one.
     fn selected_column(&self, trace: &CycleTrace) -> Option<(usize, bool)> {
-        let plugins = self.plugins(trace);
+        let plugins = self.plugins();
         let position = |name: &str| plugins.iter().position(|plugin| *plugin == name);
         if let Some(column) = self.column.as_ref().and_then(|column| position(column)) {
             return Some((column, true));
         }
-        let decided = match self.kind(trace) {
+        let decided = match self.cache.get()?.look.kind {
             CellKind::Filter => {
                 let verdict = trace.filter.as_ref()?.verdicts.get(self.selected_index()?)?;
                 match verdict {
@@ -185,7 +237,7 @@ impl MatrixPane {
                 }
             }
             CellKind::Score => {
-                let facts = &self.cache.as_ref()?.facts;
+                let facts = &self.cache.get()?.facts;
                 facts.margins.first().and_then(|(plugin, _)| position(plugin))
             }
         };
@@ -198,11 +250,11 @@ impl MatrixPane {
     }
 
     fn move_column(&mut self, trace: &CycleTrace, forward: bool) {
-        let plugins = self.plugins(trace);
+        let plugins = self.plugins();
         let Some((at, _)) = self.selected_column(trace) else { return };
         // To the neighbour as the columns stand on the screen.
         let order: Vec<usize> = match &self.drawn {
-            Some(drawn) if drawn.order().len() == plugins.len() => drawn.order().to_vec(),
+            Some(drawn) if drawn.n_columns() == plugins.len() => drawn.order().to_vec(),
             _ => (0..plugins.len()).collect(),
         };
         let at = order.iter().position(|column| *column == at).unwrap_or_default();
@@ -214,10 +266,10 @@ impl MatrixPane {
 
     fn set_order(&mut self, trace: &CycleTrace, order: Order) {
         match self.kind(trace) {
-            CellKind::Filter => self.verdict_order = Some(order),
-            CellKind::Score => self.score_order = Some(order),
+            CellKind::Filter => self.choices.verdict_order = Some(order),
+            CellKind::Score => self.choices.score_order = Some(order),
         }
-        self.is_reversed = false;
+        self.choices.is_reversed = false;
     }
 
     /// Whether the columns that decide stand first.
@@ -240,20 +292,20 @@ impl MatrixPane {
             .unwrap_or_default();
         let to = if forward { at + 1 } else { at + MODES.len() - 1 } % MODES.len();
         let (kind, points) = MODES[to];
-        self.chosen = Some((trace.number, kind));
+        self.choices.chosen = Some((trace.number, kind));
         self.points = points;
     }
 
     /// Folds or unfolds the class of the selected row.
     fn toggle_class(&mut self) {
-        let (Some(index), Some(cache)) = (self.selected_index(), &self.cache) else { return };
+        let (Some(index), Some(cache)) = (self.selected_index(), self.cache.get()) else { return };
         let classes = cache.facts.classes(&cache.trace, cache.look.kind);
         if !classes.can_fold(index) {
             return;
         }
         let class = classes.name_of(index, &cache.trace, cache.look.kind);
-        if !self.turned.remove(&class) {
-            self.turned.insert(class.clone());
+        if !self.choices.turned.remove(&class) {
+            self.choices.turned.insert(class.clone());
         }
         if let Some(RowKey::Node(_)) = self.cursor.key() {
             // The row itself may be folded away; the line that stands for it is there either way.
@@ -262,12 +314,12 @@ impl MatrixPane {
     }
 
     fn select_key(&mut self, key: &RowKey) -> bool {
-        let Some(cache) = &self.cache else { return false };
-        self.cursor.select_key(key, |index| cache.key(index))
+        let Some(cache) = self.cache.get() else { return false };
+        cache.row_of(key).map(|row| self.cursor.select(row, |index| cache.key(index))).is_some()
     }
 
     fn is_open_class(&self) -> Option<bool> {
-        let cache = self.cache.as_ref()?;
+        let cache = self.cache.get()?;
         match cache.model.rows.get(self.cursor.index()?)? {
             MatrixRow::Class { is_open, .. } => Some(*is_open),
             MatrixRow::Node(_) => None,
@@ -275,10 +327,9 @@ impl MatrixPane {
     }
 
     fn subject(&self) -> Option<Subject> {
-        let Cache { trace, look, .. } = self.cache.as_ref()?;
+        let Cache { trace, look, .. } = &**self.cache.get()?;
         let node = node_name(trace, look.kind, self.selected_index()?);
-        let plugin =
-            self.plugins(trace).get(self.selected_column(trace)?.0).map(|plugin| Str::from(*plugin))?;
+        let plugin = self.plugins().get(self.selected_column(trace)?.0).map(|plugin| Str::from(*plugin))?;
         Some(Subject::Cell { node, plugin, kind: look.kind })
     }
 }
@@ -292,8 +343,11 @@ impl Pane for MatrixPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("matrix")];
-        if let Some(trace) = &cx.view.scheduler.cycle {
-            let look = self.look(trace);
+        if let Some(Cache { trace, look, .. }) = self.cache.get().map(Arc::as_ref) {
+            // Beside the attempt's own pane it goes without saying.
+            if !cx.shown.contains(&PaneId::Cycle) {
+                spans.push(text::span(format!(" of {}", trace.pod_key()), cx.theme.style(Role::Name)));
+            }
             let mut parts = match look.kind {
                 CellKind::Filter => {
                     let n = explain::counted(trace.nodes().len(), "node");
@@ -308,10 +362,6 @@ impl Pane for MatrixPane {
             parts.push_str(&format!(" {dot} {}", look.order.text(look.is_reversed)));
             spans.push(Span::styled(parts, muted));
         }
-        if let Some(mistake) = &self.query.mistake {
-            spans.push(Span::styled(format!(" {dot} "), muted));
-            spans.push(text::span(mistake, cx.theme.style(Role::Error)));
-        }
         Line::from(spans)
     }
 
@@ -325,7 +375,7 @@ impl Pane for MatrixPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let Some(trace) = self.sync(cx) else { return Outcome::Ignored };
+        let Some(trace) = self.sync(Need::Answer, cx) else { return Outcome::Ignored };
         match action {
             Action::ScrollLeft => self.move_column(&trace, false),
             Action::ScrollRight => self.move_column(&trace, true),
@@ -336,32 +386,32 @@ impl Pane for MatrixPane {
                     CellKind::Filter => CellKind::Score,
                     CellKind::Score => CellKind::Filter,
                 };
-                self.chosen = Some((trace.number, other));
+                self.choices.chosen = Some((trace.number, other));
             }
             Action::NextSort => {
                 let next = self.look(&trace).order.next();
                 self.set_order(&trace, next);
             }
             Action::SortByColumn => {
-                let plugins = self.plugins(&trace);
+                let plugins = self.plugins();
                 let Some(plugin) = self.selected_column(&trace).and_then(|(at, _)| plugins.get(at)) else {
                     return Outcome::Ignored;
                 };
                 let order = Order::Column(Str::from(*plugin));
                 if self.look(&trace).order == order {
-                    self.is_reversed = !self.is_reversed;
+                    self.choices.is_reversed = !self.choices.is_reversed;
                 } else {
                     self.set_order(&trace, order);
                 }
             }
-            Action::ReverseSort => self.is_reversed = !self.is_reversed,
+            Action::ReverseSort => self.choices.is_reversed = !self.choices.is_reversed,
             Action::DecidingFirst => self.deciding_first = Some(!self.puts_deciding_first()),
             Action::ToggleFold => self.toggle_class(),
             Action::Fold if self.is_open_class() != Some(false) => self.toggle_class(),
             Action::Unfold if self.is_open_class() == Some(false) => self.toggle_class(),
             Action::FoldAll | Action::UnfoldAll => {
-                self.folds = Some(action == Action::FoldAll);
-                self.turned.clear();
+                self.choices.folds = Some(action == Action::FoldAll);
+                self.choices.turned.clear();
             }
             Action::Open if self.is_open_class().is_some() => self.toggle_class(),
             Action::Open => {
@@ -371,13 +421,13 @@ impl Pane for MatrixPane {
                 };
             }
             _ => {
-                let Some(cache) = &self.cache else { return Outcome::Ignored };
+                let Some(cache) = self.cache.get() else { return Outcome::Ignored };
                 if !self.cursor.handle(action, |index| cache.key(index)) {
                     return Outcome::Ignored;
                 }
             }
         }
-        self.sync(cx);
+        self.sync(Need::Any, cx);
         Outcome::Changed
     }
 
@@ -387,10 +437,25 @@ impl Pane for MatrixPane {
         if area.is_empty() {
             return;
         }
+        let mistake = self
+            .choices
+            .query
+            .mistake
+            .iter()
+            .flat_map(|mistake| text::wrap(mistake, usize::from(area.width.saturating_sub(2))));
+        let mut area = area;
+        for line in mistake.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
+            text::put(buf, area.x + 1, area.y, area.width - 1, &line, cx.theme.style(Role::Error), cx.glyphs);
+            area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+        }
         let n_head = if area.height > 4 { 2 } else { 1 };
         self.area =
             Rect { y: area.y + n_head.min(area.height), height: area.height.saturating_sub(n_head), ..area };
-        let Some(trace) = self.sync(cx) else {
+        self.choices.height = self.area.height;
+        let Some(trace) = self.sync(Need::Any, cx) else {
+            if cx.view.scheduler.cycle.is_some() {
+                return;
+            }
             let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
             let why =
                 format!("No pod has been tried yet. Press {phase} for one phase, {cycle} for a whole cycle.");
@@ -401,7 +466,7 @@ impl Pane for MatrixPane {
         let selected_column = selected_column.map(|(column, _)| column);
         // Only a choice scrolls: with the rows' own columns the matrix would go to and fro.
         let wanted_column = selected_column.filter(|_| self.column.is_some());
-        let Some(Cache { look, facts, model, .. }) = &self.cache else { return };
+        let Some(Cache { look, facts, model, .. }) = self.cache.get().map(Arc::as_ref) else { return };
         if let Some(why) = why_empty(&trace, look, model, cx) {
             frame::empty(area, buf, &why, cx);
             return;
@@ -416,13 +481,43 @@ impl Pane for MatrixPane {
         self.drawn = Some(geometry);
     }
 
-    fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
-        let Some(trace) = self.sync(cx) else { return Outcome::Ignored };
-        let (Some(geometry), Some(cache)) = (&self.drawn, &self.cache) else {
+    fn in_words(&self) -> Option<Vec<String>> {
+        let cache = self.cache.get().filter(|cache| !cache.model.rows.is_empty())?;
+        let Cache { trace, look, facts, model, .. } = &**cache;
+        let said = |index: usize| match look.kind {
+            CellKind::Filter => Some(match trace.filter.as_ref()?.verdicts.get(index)? {
+                NodeVerdict::Rejected(status) => {
+                    format!("{} by {}: {}", status.code(), status.plugin(), status.message())
+                }
+                verdict => model::verdict_text(verdict),
+            }),
+            CellKind::Score => {
+                let scores = &trace.score.as_ref()?.scores;
+                let points = scores
+                    .plugins
+                    .iter()
+                    .filter_map(|of| Some(format!(", {} {}", of.plugin, self.points.of(of, index)?)));
+                Some(format!("total {}{}", scores.totals.get(index)?, points.collect::<String>()))
+            }
+        };
+        let rows = model.rows.iter().map(|row| match *row {
+            MatrixRow::Node(index) => {
+                format!("{}: {}", node_name(trace, look.kind, index), said(index).unwrap_or_default())
+            }
+            MatrixRow::Class { index, n, .. } => {
+                format!("{n} more like {}", node_name(trace, look.kind, index))
+            }
+        });
+        let head =
+            if look.kind == CellKind::Score { facts.choice.clone() } else { explain::verdict_so_far(trace) };
+        Some(self.choices.query.mistake.clone().into_iter().chain([head]).chain(rows).collect())
+    }
+
+    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+        let (Some(geometry), Some(cache)) = (&self.drawn, self.cache.get()) else {
             return Outcome::Ignored;
         };
-        let plugin =
-            geometry.column_at(position.x).and_then(|column| self.plugins(&trace).get(column).copied());
+        let plugin = geometry.column_at(position.x).and_then(|column| self.plugins().get(column).copied());
         let row = usize::from(position.y.saturating_sub(self.area.y)) + self.cursor.offset();
         if !self.area.contains(position) || row >= cache.model.rows.len() {
             return Outcome::Ignored;
@@ -439,7 +534,7 @@ impl Pane for MatrixPane {
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
-        self.query = Query::parse(filter.unwrap_or_default());
+        self.choices.query = Query::parse(filter.unwrap_or_default());
     }
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
@@ -451,17 +546,17 @@ impl Pane for MatrixPane {
                 CellKind::Score => trace.score.is_some(),
             };
             if is_made {
-                self.chosen = Some((trace.number, *kind));
+                self.choices.chosen = Some((trace.number, *kind));
                 self.column = Some(plugin.clone());
             }
         }
-        self.sync(cx);
+        self.sync(Need::Newest, cx);
         let key = RowKey::Node(node.clone());
         if self.select_key(&key) {
             return true;
         }
         // It may be folded away with others that fared the same.
-        let class = self.cache.as_ref().and_then(|cache| {
+        let class = self.cache.get().and_then(|cache| {
             let at = match cache.look.kind {
                 CellKind::Filter => trace.snapshot.position(node)?,
                 CellKind::Score => trace.score.as_ref()?.nodes.iter().position(|name| name == node)?,
@@ -469,14 +564,14 @@ impl Pane for MatrixPane {
             let classes = cache.facts.classes(&trace, cache.look.kind);
             classes.can_fold(at).then(|| classes.name_of(at, &trace, cache.look.kind))
         });
-        let Some(class) = class.filter(|class| !self.turned.contains(class)) else { return false };
-        self.turned.insert(class.clone());
-        self.sync(cx);
+        let Some(class) = class.filter(|class| !self.choices.turned.contains(class)) else { return false };
+        self.choices.turned.insert(class.clone());
+        self.sync(Need::Newest, cx);
         let is_there = self.select_key(&key);
         if !is_there {
             // The filter leaves it out.
-            self.turned.remove(&class);
-            self.sync(cx);
+            self.choices.turned.remove(&class);
+            self.sync(Need::Newest, cx);
         }
         is_there
     }
@@ -492,7 +587,16 @@ fn why_empty(trace: &CycleTrace, look: &Look, model: &Model, cx: &Cx<'_>) -> Opt
         return None;
     }
     let why = match look.kind {
-        _ if look.query.is_on() => return Some(String::from("No node matches.")),
+        CellKind::Score if look.query.is_on() => {
+            let key = cx
+                .keymap
+                .key_for(Action::NextSection, &[Context::List])
+                .unwrap_or_else(|| ":next-section".to_owned());
+            return Some(format!(
+                "No node matches among those that were scored: {key} shows the verdicts of all."
+            ));
+        }
+        _ if look.query.is_on() => return Some(String::from("No node matches. Esc shows all again.")),
         CellKind::Filter if trace.filter.is_none() => explain::no_filter(trace),
         CellKind::Score if trace.score.is_none() => explain::no_scores(trace),
         CellKind::Filter | CellKind::Score => return Some(String::from("There are no nodes.")),

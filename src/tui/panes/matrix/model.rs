@@ -120,21 +120,16 @@ impl Model {
                 asked.admits(Asked { name: node.name(), node: Some(node), verdict, scored })
             })
             .collect();
-        let by_name = |a: &usize, b: &usize| nodes[*a].name().cmp(nodes[*b].name());
         match &look.order {
             Order::Visit if look.is_reversed => shown.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, look, by_name),
-            Order::Zone => sort(&mut shown, look, |a, b| {
-                zone(Some(&nodes[*a])).cmp(&zone(Some(&nodes[*b]))).then_with(|| by_name(a, b))
-            }),
-            Order::Best => {
-                sort(&mut shown, look, |a, b| rank(&verdicts[*a]).cmp(&rank(&verdicts[*b])));
-            }
+            Order::Name => sort(&mut shown, look, |at| &**nodes[*at].name()),
+            Order::Zone => sort(&mut shown, look, |at| (zone(Some(&nodes[*at])), &**nodes[*at].name())),
+            Order::Best => sort(&mut shown, look, |at| rank(&verdicts[*at])),
             Order::Column(plugin) => {
                 let column = filter.plugins.iter().position(|other| **other == **plugin);
                 let key = |index: &usize| answer_of(filter, &verdicts[*index], column);
-                sort(&mut shown, look, |a, b| key(a).cmp(&key(b)));
+                sort(&mut shown, look, key);
             }
         }
         let n_shown = shown.len();
@@ -167,22 +162,17 @@ impl Model {
             })
             .collect();
         let total = |index: &usize| score.scores.totals.get(*index).copied().unwrap_or_default();
-        let by_name = |a: &usize, b: &usize| score.nodes[*a].cmp(&score.nodes[*b]);
         match &look.order {
             Order::Visit if look.is_reversed => shown.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, look, by_name),
-            Order::Zone => {
-                sort(&mut shown, look, |a, b| {
-                    zone(node(*a)).cmp(&zone(node(*b))).then_with(|| by_name(a, b))
-                });
-            }
-            Order::Best => sort(&mut shown, look, |a, b| total(b).cmp(&total(a))),
+            Order::Name => sort(&mut shown, look, |at| &*score.nodes[*at]),
+            Order::Zone => sort(&mut shown, look, |at| (zone(node(*at)), &*score.nodes[*at])),
+            Order::Best => sort(&mut shown, look, |at| Reverse(total(at))),
             Order::Column(plugin) => {
                 let column = score.scores.plugins.iter().position(|scores| *scores.plugin == **plugin);
                 let key = |index: &usize| column.and_then(|column| points(score, column, *index));
                 // Of equal points the better total stands first.
-                sort(&mut shown, look, |a, b| (key(b), total(b)).cmp(&(key(a), total(a))));
+                sort(&mut shown, look, |at| Reverse((key(at), total(at))));
             }
         }
         let n_shown = shown.len();
@@ -202,8 +192,12 @@ impl Model {
 }
 
 /// Sorts, keeping the order of equals.
-fn sort(shown: &mut [usize], look: &Look, compare: impl Fn(&usize, &usize) -> Ordering) {
-    shown.sort_by(|a, b| if look.is_reversed { compare(b, a) } else { compare(a, b) });
+fn sort<K: Ord>(shown: &mut [usize], look: &Look, key: impl Fn(&usize) -> K) {
+    if look.is_reversed {
+        shown.sort_by_cached_key(|at| Reverse(key(at)));
+    } else {
+        shown.sort_by_cached_key(key);
+    }
 }
 
 fn zone(node: Option<&NodeInfo>) -> Option<&str> {

@@ -331,8 +331,7 @@ fn reasons(status: Option<&Status>) -> impl Iterator<Item = &str> {
 
 /// Whether a plugin is meant by a name in lower case: any of its names, or a part of the whole one.
 fn is_named(plugin: &str, name: &str, exactly: bool) -> bool {
-    let forms = [plugin, names::medium(plugin), names::short(plugin)];
-    let is_one = forms.iter().any(|form| form.eq_ignore_ascii_case(name));
+    let is_one = plugin.eq_ignore_ascii_case(name) || names::is_short_for(name, plugin);
     is_one || !exactly && plugin.to_lowercase().contains(name)
 }
 

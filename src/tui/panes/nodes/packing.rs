@@ -1,9 +1,10 @@
 //! The cluster as a packing picture: each node a small block, filled by its scarcest resource; and what room is left.
 
-use std::sync::Arc;
+use std::fmt::Display;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::{Model, NodeRow};
@@ -11,7 +12,6 @@ use crate::explain::amount;
 use crate::explain::{self, Packing, ResourceUse};
 use crate::framework::NodeInfo;
 use crate::framework::resource::names as resources;
-use crate::scheduler::view::View;
 use crate::tui::panes::Cx;
 use crate::tui::theme::Role;
 use crate::tui::widgets::{bar, text};
@@ -22,6 +22,9 @@ const BLOCK: u16 = 3;
 const ROOMY: u16 = 14;
 
 const LEVELS: [&str; 9] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
+
+/// In ASCII: tenths.
+const TENTHS: [&str; 11] = ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "#"];
 
 /// Where blocks stand: lines, each with the place of its first row in the model and how many rows it has.
 #[derive(Clone, Debug, Default)]
@@ -66,13 +69,13 @@ impl Picture {
 pub(super) fn render(
     area: Rect,
     buf: &mut Buffer,
-    (view, model, sums): (&View, &Model, &Packing),
+    (model, sums): (&Model, &Packing),
     selected: Option<usize>,
     cx: &Cx<'_>,
 ) -> Picture {
     let inside = Rect { x: area.x + area.width.min(1), width: area.width.saturating_sub(2), ..area };
     let mut lines = head(sums, inside, cx);
-    lines.truncate(usize::from(area.height.saturating_sub(2)));
+    lines.truncate(usize::from(area.height * 2 / 3));
     for (line, y) in lines.iter().zip(inside.y..inside.bottom()) {
         text::put_line(buf, inside.x, y, inside.width, line, cx.glyphs);
     }
@@ -88,11 +91,24 @@ pub(super) fn render(
     let last_first = picture.lines.len().saturating_sub(height);
     picture.first_line = at.unwrap_or_default().saturating_sub(height / 2).min(last_first);
     for (line, y) in picture.lines.iter().skip(picture.first_line).zip(blocks.y..blocks.bottom()) {
-        let drawn = match *line {
-            PictureLine::Zone(row) => zone_line(model, row, selected == Some(row), cx),
-            PictureLine::Blocks(first, n) => block_line(view, model, (first, n), selected, cx),
-        };
-        text::put_line(buf, blocks.x, y, blocks.width, &drawn, cx.glyphs);
+        match *line {
+            PictureLine::Zone(row) => {
+                let line = zone_line(model, row, selected == Some(row), cx);
+                text::put_line(buf, blocks.x, y, blocks.width, &line, cx.glyphs);
+            }
+            PictureLine::Blocks(first, n) => {
+                let mut columns = blocks.x..blocks.right();
+                for row in first..first + n {
+                    let Some(NodeRow::Node(node)) = model.rows.get(row) else { continue };
+                    let Some((_, block)) = model.nodes.get(*node) else { continue };
+                    for ((sign, style), x) in
+                        block.cells(selected == Some(row), cx).into_iter().zip(&mut columns)
+                    {
+                        buf[(x, y)].set_symbol(sign).set_style(style);
+                    }
+                }
+            }
+        }
     }
     picture
 }
@@ -141,34 +157,29 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
         );
         lines.extend(wrapped(&said, area.width, style(Role::Text)));
     }
-    let n_sizes = if area.height >= ROOMY { packing.room.len() } else { 1 };
-    let rooms: Vec<String> = packing
-        .room
-        .iter()
-        .take(n_sizes)
-        .map(|room| {
-            let whose = if room.is_wanted { " (as the pod tried)" } else { "" };
-            let split = if room.n_in_one > room.n {
-                format!(" ({} if all were in one)", room.n_in_one)
-            } else {
-                String::new()
-            };
-            {
-                let nodes = explain::counted(room.n_nodes, "node");
-                format!("{}{whose}: {} on {nodes}{split}", room.size, room.n)
-            }
-        })
-        .collect();
-    if !rooms.is_empty() {
-        let said = format!("room by requests alone: {}", rooms.join("; "));
-        lines.extend(wrapped(&said, area.width, style(Role::Text)));
+    if area.height >= ROOMY {
+        let row = |size: &str, n: &dyn Display, nodes: &dyn Display, lost: &dyn Display| {
+            format!("{size:<20}{n:>7}{nodes:>9}{lost:>13}")
+        };
+        lines.push(Line::styled(
+            row("by requests alone", &"fit", &"on nodes", &"lost in gaps"),
+            style(Role::Heading),
+        ));
+        for room in packing.room.iter().take(usize::from(area.height / 5)) {
+            let whose = if room.is_wanted { "  the pod tried" } else { "" };
+            let numbers = row(&room.size, &room.n, &room.n_nodes, &room.n_in_one.saturating_sub(room.n));
+            lines.push(Line::from(vec![
+                Span::styled(numbers, style(Role::Number)),
+                Span::styled(whose, style(Role::Muted)),
+            ]));
+        }
     }
-    let legend = "a block is a node: how full its scarcest is, and which: c cpu, m memory, p pods, x other";
+    let legend = "each node by its scarcest: c cpu, m memory, p pods, x other";
     lines.extend(wrapped(legend, area.width, style(Role::Muted)));
     lines
 }
 
-fn wrapped(said: &str, width: u16, style: ratatui::style::Style) -> Vec<Line<'static>> {
+fn wrapped(said: &str, width: u16, style: Style) -> Vec<Line<'static>> {
     text::wrap(said, usize::from(width))
         .into_iter()
         .map(|line| Line::from(Span::styled(line, style)))
@@ -207,35 +218,29 @@ fn scarcest(node: &NodeInfo) -> (&'static str, Role, i64) {
     }
 }
 
-fn block_line(
-    view: &View,
-    model: &Model,
-    (first, n): (usize, usize),
-    selected: Option<usize>,
-    cx: &Cx<'_>,
-) -> Line<'static> {
-    let mut spans = Vec::new();
-    for index in first..first + n {
-        let Some(NodeRow::Node(node)) = model.rows.get(index) else { continue };
-        let Some(node) = view.nodes.get(*node).map(Arc::as_ref) else { continue };
+/// A node in the picture.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Block {
+    letter: &'static str,
+    role: Role,
+    /// How much of the scarcest resource is asked for.
+    pub(super) percent: i64,
+    is_cordoned: bool,
+}
+
+impl Block {
+    pub(super) fn of(node: &NodeInfo) -> Self {
         let (letter, role, percent) = scarcest(node);
-        let level = if cx.glyphs.is_ascii {
-            // Tenths; full is #.
-            match percent {
-                100.. => String::from("#"),
-                percent => (percent.max(0) / 10).to_string(),
-            }
-        } else {
-            let eighths = usize::try_from(percent.clamp(0, 100) * 8).unwrap_or_default().div_ceil(100);
-            LEVELS.get(eighths).copied().unwrap_or("█").to_owned()
-        };
-        let style = cx.theme.style(role);
-        let style =
-            if selected == Some(index) { style.patch(cx.theme.style(Role::Selection)) } else { style };
-        let is_cordoned = node.node().is_some_and(|node| node.spec.unschedulable);
-        let after = if is_cordoned { cx.glyphs.unresolvable } else { " " };
-        spans.push(Span::styled(format!("{level}{letter}"), style));
-        spans.push(Span::styled(after.to_owned(), cx.theme.style(Role::StatusUnresolvable)));
+        Self { letter, role, percent, is_cordoned: node.node().is_some_and(|node| node.spec.unschedulable) }
     }
-    Line::from(spans)
+
+    fn cells(self, is_selected: bool, cx: &Cx<'_>) -> [(&'static str, Style); BLOCK as usize] {
+        let percent = usize::try_from(self.percent).unwrap_or_default().min(100);
+        let level =
+            if cx.glyphs.is_ascii { TENTHS[percent / 10] } else { LEVELS[(percent * 8).div_ceil(100)] };
+        let style = cx.theme.style(self.role);
+        let style = if is_selected { style.patch(cx.theme.style(Role::Selection)) } else { style };
+        let after = if self.is_cordoned { cx.glyphs.unresolvable } else { " " };
+        [(level, style), (self.letter, style), (after, cx.theme.style(Role::StatusUnresolvable))]
+    }
 }

@@ -15,7 +15,7 @@ use crate::tui::widgets::{bar, text};
 const PRIORITY: Width = Width::Fixed(7);
 const TIME: Width = Width::Fixed(6);
 
-pub(super) fn columns(section: Section, width: u16) -> Vec<Column> {
+pub(super) fn columns(section: Section, width: u16, n_pods: usize) -> Vec<Column> {
     let pod = Column::left("pod", Width::AtLeast(8));
     let priority = Column::right("prio", PRIORITY);
     // Nothing but the blank beside the frame.
@@ -26,7 +26,8 @@ pub(super) fn columns(section: Section, width: u16) -> Vec<Column> {
     }
     match section {
         Section::Active => {
-            columns.push(Column::right("place", Width::Fixed(if width < 30 { 2 } else { 3 })));
+            let n_digits = u16::try_from(n_pods.to_string().len()).unwrap_or_default();
+            columns.push(Column::right("place", Width::Fixed(n_digits.max(if width < 30 { 2 } else { 3 }))));
             columns.push(pod);
             if width >= 32 {
                 columns.push(priority);

@@ -1,0 +1,257 @@
+//! What a command line can become: names of commands, and the words that each takes.
+
+use crate::api::Kind;
+use crate::driver::breakpoints::expr::Field;
+use crate::driver::sandbox::words::FORMS;
+use crate::explain::glossary::{self, WordKind};
+use crate::scheduler::trace::Phase;
+use crate::tui::action::{Action, Context};
+
+use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, full_name, pods, why, world};
+
+/// So many candidates are offered at the most: the best.
+const N_OFFERED: usize = 2_000;
+
+/// What can be typed next: whole lines with a word about each.
+pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
+    let line = line.trim_start();
+    match line.split_once(char::is_whitespace) {
+        None => complete_name(line),
+        Some((name, rest)) => {
+            let Some(info) = COMMANDS.iter().find(|info| info.name == name) else { return Vec::new() };
+            complete_argument(info, rest.trim_start(), cx)
+        }
+    }
+}
+
+/// A line that can be typed next.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Candidate {
+    /// The line.
+    pub line: String,
+    /// The arguments that it still needs, or may have.
+    pub arguments: &'static str,
+    /// What it does.
+    pub description: String,
+    /// The action that it is, so that its key can be shown.
+    pub action: Option<Action>,
+    /// Whether it is complete.
+    pub is_complete: bool,
+}
+
+pub(super) fn complete_name(typed: &str) -> Vec<Candidate> {
+    let commands = COMMANDS.iter().map(|info| Candidate {
+        line: info.name.to_owned(),
+        arguments: info.arguments,
+        description: info.description.to_owned(),
+        action: same_action(info.name),
+        is_complete: !info.needs_arguments(),
+    });
+    let actions = Action::TABLE.iter().filter(|info| is_command(info.action)).map(|info| Candidate {
+        line: info.name.to_owned(),
+        arguments: "",
+        description: info.description.to_owned(),
+        action: Some(info.action),
+        is_complete: true,
+    });
+    let alias = ALIASES.iter().find(|(alias, _)| *alias == typed).map(|(_, full)| *full);
+    let mut ranked: Vec<(u32, Candidate)> = commands
+        .chain(actions)
+        .filter_map(|candidate| {
+            let rank =
+                if alias == Some(candidate.line.as_str()) { Some(0) } else { rank(&candidate.line, typed) };
+            Some((rank?, candidate))
+        })
+        .collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, candidate)| candidate).collect()
+}
+
+/// The action whose key does what a command without arguments does.
+fn same_action(command: &str) -> Option<Action> {
+    match command {
+        "step" => Some(Action::StepPhase),
+        "cycle" => Some(Action::StepCycle),
+        "outcome" => Some(Action::RunToOutcome),
+        "advance" => Some(Action::AdvanceToTimeout),
+        "help" => Some(Action::OpenHelp),
+        name => Action::parse(name),
+    }
+}
+
+/// Whether an action does something when nothing is typed and no overlay is open, and no command has its name.
+pub fn is_command(action: Action) -> bool {
+    let inside = [Context::Overlay, Context::Confirm, Context::TextInput];
+    !matches!(action, Action::OpenPalette | Action::OpenFinder)
+        && COMMANDS.iter().all(|command| command.name != action.info().name)
+        && action.info().contexts.iter().any(|context| !inside.contains(context))
+}
+
+fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
+    let (done, typed) =
+        rest.rsplit_once(char::is_whitespace).map_or(("", rest), |(done, typed)| (done.trim_end(), typed));
+    let given: Vec<&str> = done.split_whitespace().collect();
+    let n_done = given.len();
+    let kind = match (info.name, n_done, done) {
+        ("delete" | "changed" | "open", 1, "pod") => Some(Word::Pod),
+        ("delete" | "changed" | "open", 1, "node") => Some(Word::Node),
+        ("delete" | "changed", 1.., _) => None,
+        ("break" | "watch" | "run-to" | "run-back-to", ..) => Some(Word::Condition),
+        ("whatif", 1, "drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up") => {
+            Some(Word::Node)
+        }
+        ("whatif", 1, "add" | "apply" | "config") => Some(Word::File),
+        ("add-pod", 1.., _) => Some(Word::PodSetting),
+        ("add-node", 1.., _) => Some(Word::NodeSetting),
+        _ => info.words.get(n_done).copied(),
+    };
+    let Some(kind) = kind else { return Vec::new() };
+    let prefix = if done.is_empty() { info.name.to_owned() } else { format!("{} {done}", info.name) };
+    let mut ranked: Vec<(u32, String)> = words(info.name, kind, &given, typed, cx)
+        .into_iter()
+        // A setting is given once.
+        .filter(|word| {
+            kind == Word::Condition
+                || !word.ends_with('=')
+                || !given.iter().any(|given| given.starts_with(word))
+        })
+        .filter_map(|word| Some((rank(&word, typed)?, word)))
+        .collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.truncate(N_OFFERED);
+    let is_last = n_done + 1
+        >= info.words.len().max(if matches!(info.name, "delete" | "changed" | "open") { 2 } else { 1 });
+    ranked
+        .into_iter()
+        .map(|(_, word)| Candidate {
+            line: format!("{prefix} {word}"),
+            arguments: "",
+            description: String::new(),
+            action: None,
+            is_complete: is_last && !kind.is_form() && !word.ends_with('/'),
+        })
+        .collect()
+}
+
+fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
+    let plain = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+    match kind {
+        Word::Kind => {
+            let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
+            let others = others
+                .filter(|_| matches!(command, "delete" | "open"))
+                .map(|kind| kind.as_str().to_lowercase());
+            ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
+        }
+        Word::Duration => plain(&["1s", "10s", "1m", "5m", "1h"]),
+        Word::Branch => (0..cx.view.moment.n_branches).map(|branch| branch.to_string()).collect(),
+        Word::Label => plain(&["key=value", "key-"]),
+        Word::PodSetting => {
+            plain(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
+        }
+        Word::NodeSetting => plain(&["cpu=", "memory=", "zone=", "pods="]),
+        Word::Wanted => plain(&["marker", "failure", "preemption", "pod"]),
+        Word::Layout => plain(&["operate", "teach", "debug", "own", "save"]),
+        Word::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.word.to_owned()).collect(),
+        Word::Back => plain(&["phase", "cycle", "start"]),
+        Word::Theme => cx.themes.names().map(str::to_owned).collect(),
+        Word::Speed => plain(&["1", "2", "10", "60", "600", "max"]),
+        Word::Taint => plain(&["key=value:NoSchedule", "key=value:PreferNoSchedule", "key=value:NoExecute"]),
+        Word::Node => cx.view.scheduler.nodes.iter().map(|node| node.name().to_string()).collect(),
+        Word::Plugin => why::plugins(cx),
+        Word::Workload => world::names(cx),
+        Word::Waiting => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
+        Word::Pod => pods(cx.view).map(|pod| full_name(pod)).collect(),
+        Word::Condition => condition_words(done, cx),
+        Word::File => paths(typed),
+        Word::Weight => plain(&["1", "2", "5", "10"]),
+        Word::Marker => cx
+            .view
+            .known
+            .timeline
+            .marks
+            .iter()
+            .filter(|mark| !mark.is_note)
+            .map(|mark| mark.text.to_string())
+            .collect(),
+        Word::Change => next_words(FORMS.iter().map(|(form, _)| (*form).to_owned()), done),
+        Word::Setting => next_words(Setting::all().map(|setting| setting.to_string()), done),
+    }
+}
+
+/// The word that follows on `done` in each of these lines that begins so.
+fn next_words(lines: impl Iterator<Item = String>, done: &[&str]) -> Vec<String> {
+    let next =
+        |line: String| Some((*line.split(' ').collect::<Vec<_>>().strip_prefix(done)?.first()?).to_owned());
+    let mut words: Vec<String> = lines.filter_map(next).collect();
+    words.dedup();
+    words
+}
+
+/// What can follow on the words of a condition: a field, a comparison, a value of that field, or what joins two.
+fn condition_words(done: &[&str], cx: &CommandCx<'_>) -> Vec<String> {
+    const COMPARISONS: [&str; 8] = ["==", "!=", "~", "!~", "<", "<=", ">", ">="];
+    let fields = || Field::ALL.iter().map(|field| field.name());
+    let words: Vec<&str> = match done {
+        [.., field, sign] if COMPARISONS.contains(sign) => match *field {
+            "plugin" => return why::plugins(cx),
+            "pod" | "victim" => return words("", Word::Pod, done, "", cx),
+            "node" | "chosen" | "last" | "nominated" => return words("", Word::Node, done, "", cx),
+            "point" => Phase::ALL.map(Phase::as_str).into(),
+            "code" => glossary::ENTRIES
+                .iter()
+                .filter(|entry| entry.kind == WordKind::Code)
+                .map(|entry| entry.word)
+                .collect(),
+            _ => Vec::new(),
+        },
+        [.., sign, _] if COMPARISONS.contains(sign) => vec!["&&", "||"],
+        [.., last] if fields().any(|field| field == *last) || last.ends_with(')') => COMPARISONS.into(),
+        _ => fields().collect(),
+    };
+    words.into_iter().map(str::to_owned).collect()
+}
+
+/// What lies in the folder of a path that is being typed; nothing if there is no such folder.
+fn paths(typed: &str) -> Vec<String> {
+    let folder = typed.trim_end_matches(|c| !std::path::is_separator(c));
+    let entries =
+        std::fs::read_dir(if folder.is_empty() { "." } else { folder }).into_iter().flatten().flatten();
+    let path = |entry: std::fs::DirEntry| {
+        format!(
+            "{folder}{}{}",
+            entry.file_name().to_string_lossy(),
+            if entry.path().is_dir() { "/" } else { "" }
+        )
+    };
+    let mut paths: Vec<String> = entries.map(path).collect();
+    paths.sort();
+    paths
+}
+
+/// The rank of a name that has the typed letters, but others between them.
+const LETTERS_IN_ORDER: u32 = 3;
+
+/// How well `typed` matches a name; lower is better, `None` is not at all. A prefix is best, then a part, then
+/// the letters in order.
+pub fn rank(name: &str, typed: &str) -> Option<u32> {
+    if typed.is_empty() {
+        return Some(1);
+    }
+    let (name, typed) = (name.to_lowercase(), typed.to_lowercase());
+    if name == typed {
+        return Some(0);
+    }
+    if let Some(at) = name.find(&typed) {
+        return Some(if at == 0 { 1 } else { 2 });
+    }
+    let mut rest = name.chars();
+    typed.chars().all(|c| rest.any(|other| other == c)).then_some(LETTERS_IN_ORDER)
+}
+
+/// Whether a name that was typed up to here and sent off can be meant for a candidate that nobody moved to. One that only
+/// has its letters in the same order may do something else than was wanted.
+pub fn can_mean(candidate: &Candidate, typed: &str) -> bool {
+    let is_alias = ALIASES.iter().any(|(alias, full)| *alias == typed && *full == candidate.line);
+    is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < LETTERS_IN_ORDER)
+}

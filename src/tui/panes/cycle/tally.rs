@@ -1,0 +1,73 @@
+//! What the tree says of all nodes of an attempt, counted once.
+
+use std::sync::Arc;
+
+use crate::api::Str;
+use crate::explain;
+use crate::framework::runtime::PluginScores;
+use crate::framework::{Code, Status};
+use crate::scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, ScoreTrace};
+
+/// An attempt with its counts.
+pub(super) struct Tally {
+    pub(super) trace: Arc<CycleTrace>,
+    /// The verdict so far, in a line.
+    pub(super) verdict: String,
+    /// Each plugin that turned nodes down: how many, its most frequent reason, its most hopeful code.
+    pub(super) rejections: Vec<(&'static str, usize, String, Code)>,
+    /// For each Score plugin how its points are spread, in words.
+    pub(super) spreads: Vec<String>,
+}
+
+impl Tally {
+    pub(super) fn of(trace: Arc<CycleTrace>) -> Self {
+        let rejections = trace.filter.iter().flat_map(|filter| {
+            filter
+                .rejections()
+                .into_iter()
+                .map(|(plugin, n, reason)| (plugin, n, reason, softest_code(filter, plugin)))
+        });
+        let spreads = trace
+            .score
+            .iter()
+            .flat_map(|score| score.scores.plugins.iter().map(|scores| spread(score, scores)));
+        Self {
+            verdict: explain::verdict_so_far(&trace),
+            rejections: rejections.collect(),
+            spreads: spreads.collect(),
+            trace,
+        }
+    }
+}
+
+fn spread(score: &ScoreTrace, scores: &PluginScores) -> String {
+    let (low, high) = range(scores).unwrap_or_default();
+    match leader(score, scores) {
+        _ if low == high => format!("{low} for all"),
+        Some(node) => format!("{low} to {high}, {node} ahead"),
+        None => format!("{low} to {high}"),
+    }
+}
+
+/// The most hopeful code with which a plugin turned nodes down: where one may be helped by preemption, that shows.
+fn softest_code(filter: &FilterTrace, plugin: &str) -> Code {
+    let statuses = filter.verdicts.iter().filter_map(|verdict| match verdict {
+        NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
+        _ => None,
+    });
+    statuses.map(Status::code).min().unwrap_or(Code::Unschedulable)
+}
+
+/// The lowest and the highest weighted score of a plugin.
+fn range(scores: &PluginScores) -> Option<(i64, i64)> {
+    let weighted = || scores.normalized.iter().map(|score| score.saturating_mul(scores.weight));
+    Some((weighted().min()?, weighted().max()?))
+}
+
+/// The node that alone has the highest score of a plugin.
+fn leader<'a>(score: &'a ScoreTrace, scores: &PluginScores) -> Option<&'a Str> {
+    let best = scores.normalized.iter().copied().max()?;
+    let mut leaders = score.nodes.iter().zip(&scores.normalized).filter(|(_, score)| **score == best);
+    let (node, _) = leaders.next()?;
+    leaders.next().is_none().then_some(node)
+}
