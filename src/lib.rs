@@ -96,6 +96,8 @@
 //!     `scheduler::scenarios`.
 //! 24. What the scheduler wants done about a pod is done in that order, however long an answer takes:
 //!     `cluster::faults::what_is_said_of_a_pod_never_overtakes_its_bind`.
+//! 25. What takes time in proportion to the cluster is made beside the frames ([`tui::prepared`]), and comes to the same
+//!     screen: `tui::prepared::it_comes_to_the_screen_that_is_made_on_the_spot`.
 
 // What is written against this library from outside can be part of it, too.
 extern crate self as schedscope;

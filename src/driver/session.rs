@@ -607,6 +607,11 @@ const fn is_counted(command: &SessionCommand) -> bool {
 /// The shortest time between two views while the session runs.
 const VIEW_INTERVAL: Duration = Duration::from_millis(33);
 
+/// While it runs the scheduler has at least so many times as long as it took to make the last view.
+const WORK_PER_VIEW: u32 = 4;
+/// A view that takes longer to make is not waited for to tell that the session runs or pauses.
+const COSTLY_VIEW: Duration = Duration::from_millis(10);
+
 fn run(
     stepper: &mut Stepper,
     commands: &Receiver<SessionCommand>,
@@ -616,6 +621,7 @@ fn run(
 ) {
     let mut last_tick = Instant::now();
     let mut last_view = Instant::now();
+    let mut view_cost = Duration::ZERO;
     let mut n_told = 0;
     let mut n_answered = 0;
     // A command that came while the scheduler ran. It is not kept waiting for more than an attempt.
@@ -652,6 +658,9 @@ fn run(
                 return;
             }
         }
+        if view_cost > COSTLY_VIEW && views.borrow().run_state != stepper.run_state() {
+            views.send_modify(|view| Arc::make_mut(view).run_state = stepper.run_state());
+        }
         let tick_start = Instant::now();
         let wall = tick_start.duration_since(last_tick);
         last_tick = tick_start;
@@ -667,11 +676,16 @@ fn run(
         // While the recording is looked through, the clock of that is what wakes a paused session.
         let is_paused = stepper.run_state() == RunState::Paused
             && (scan.is_none() || last_view.elapsed() >= SCAN_VIEW_INTERVAL);
-        let is_due = stepper.run_state() != RunState::Paused && last_view.elapsed() >= VIEW_INTERVAL;
-        if has_command || is_paused || is_due {
-            last_view = Instant::now();
+        let is_due = stepper.run_state() != RunState::Paused
+            && last_view.elapsed() >= VIEW_INTERVAL.max(view_cost * WORK_PER_VIEW);
+        // A command that waits brings a view of its own; only so long that a stream of them holds none back for ever.
+        let is_put_off = waiting.is_some() && last_view.elapsed() < view_cost * WORK_PER_VIEW * 2;
+        if (has_command || is_paused || is_due) && !is_put_off {
+            let began = Instant::now();
             stepper.update_watches();
             views.send_replace(Arc::new(session_view(stepper, source, n_answered)));
+            last_view = Instant::now();
+            view_cost = last_view - began;
         }
     }
 }

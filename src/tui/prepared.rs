@@ -147,6 +147,35 @@ impl<Q, T: Send + Sync> Prepared<Q, T> {
         Q: Clone + PartialEq,
         F: FnOnce() -> T + Send + 'static,
     {
+        self.advance(question, wanted, false, |before, _| plan(before))
+    }
+
+    /// The same where another question is answered sooner of the view of the last answer than of a newer one. `plan` is told
+    /// when it shall do that; the answer of the newest view follows.
+    pub fn update_quickly<F>(
+        &mut self,
+        question: &Q,
+        wanted: Wanted<'_>,
+        plan: impl FnOnce(Option<Arc<T>>, bool) -> F,
+    ) -> Option<Arc<T>>
+    where
+        Q: Clone + PartialEq,
+        F: FnOnce() -> T + Send + 'static,
+    {
+        self.advance(question, wanted, true, plan)
+    }
+
+    fn advance<F>(
+        &mut self,
+        question: &Q,
+        wanted: Wanted<'_>,
+        is_quick: bool,
+        plan: impl FnOnce(Option<Arc<T>>, bool) -> F,
+    ) -> Option<Arc<T>>
+    where
+        Q: Clone + PartialEq,
+        F: FnOnce() -> T + Send + 'static,
+    {
         let Wanted { mut need, basis, jobs } = wanted;
         self.jobs = jobs.cloned();
         if let Some((asked, of, mut receiver)) = self.under_way.take() {
@@ -163,12 +192,14 @@ impl<Q, T: Send + Sync> Prepared<Q, T> {
             match jobs.filter(|_| can_wait) {
                 Some(_) if self.under_way.is_some() => {}
                 Some(jobs) => {
-                    let receiver = jobs.make(plan(self.get().cloned()));
+                    let older = self.made.as_ref().filter(|_| is_quick && answered.is_none());
+                    let receiver = jobs.make(plan(self.get().cloned(), older.is_some()));
+                    let basis = older.map_or(basis, |(_, of, _)| of.clone());
                     self.under_way = Some((question.clone(), basis, receiver));
                 }
                 None => {
                     self.under_way = None;
-                    let answer = plan(self.get().cloned())();
+                    let answer = plan(self.get().cloned(), false)();
                     self.replace(Some((question.clone(), basis, Arc::new(answer))));
                 }
             }

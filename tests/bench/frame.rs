@@ -212,7 +212,8 @@ impl Stage {
         let mut beside = Duration::ZERO;
         loop {
             let started = Instant::now();
-            let n_made: usize = self.shell.take_jobs().into_iter().map(|job| usize::from(job())).sum();
+            let jobs = self.shell.take_jobs().into_iter().map(|job| usize::from(job()));
+            let n_made: usize = std::thread::spawn(|| jobs.sum()).join().unwrap();
             beside += started.elapsed();
             if n_made == 0 {
                 return measured.jobs.push(beside);

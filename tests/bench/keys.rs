@@ -27,13 +27,17 @@ const SCENES: [(&str, &str, &str, &str, &str); 6] = [
     ("help", "1", "?", "help · queues", "?"),
     ("sorting the matrix", "3SS", "I", "reversed", "I"),
     ("the packing picture", "5", "M", "packing", "m"),
-    ("filtering the queues", "1/gated-01", "7", "1000 of 2", "\x7f"),
+    ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("the finder", "1", "\x10", "go to", "\x03"),
     ("pausing and running", "1", " ", "paused", " "),
 ];
 
 fn main() {
     let (scale, wanted) = large::wanted();
+    // A small cluster would come to rest, and what is timed without optimization says nothing.
+    if cfg!(debug_assertions) {
+        return println!("run it with cargo bench");
+    }
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("cluster.yaml");
     std::fs::write(&path, manifest(scale)).unwrap();

@@ -416,12 +416,12 @@ fn a_pods_story_says_why_it_waits_and_what_would_move_it() {
     };
     told(
         "shop/search-1",
-        "First in activeQ, for 3.0s: same priority 100, came 100ms earlier.",
+        "First in activeQ, queued for 3.0s: same priority 100, came 100ms earlier.",
         "The next attempt is its own.",
     );
     told(
         "batch/train-1",
-        "Number 4 in activeQ, for 9.1s.",
+        "Number 4 in activeQ, queued for 9.1s.",
         "Tried after 2 of higher priority and 1 that came earlier.",
     );
     told(
@@ -479,14 +479,14 @@ fn a_node_names_its_scarcest_resource_and_whom_it_refuses() {
     };
     let (headline, refusals) = summary("c-1");
     assert_eq!(headline, "cpu is the scarcest: 100m free of 4000m, 97% asked for.");
-    assert_eq!(refusals, ["Takes 22 more pods, each with at most cpu 100m and memory 1Gi."]);
+    assert_eq!(refusals, ["Room for 22 more pods, which together may ask for cpu 100m and memory 1Gi."]);
     let (headline, refusals) = summary("a-3");
     assert_eq!(headline, "example.com/gpu is used up: all of 2 is asked for.");
     assert_eq!(
         refusals,
         [
             "Taint gpu=true:NoSchedule: refuses pods without a toleration.",
-            "Takes 29 more pods, each with at most cpu 6, memory 24Gi and example.com/gpu 0.",
+            "Room for 29 more pods, which together may ask for cpu 6, memory 24Gi and example.com/gpu 0.",
         ]
     );
     assert_eq!(summary("c-4").1[0], "Cordoned: refuses every pod that does not tolerate it.");

@@ -218,7 +218,7 @@ fn room_counts_pods_node_by_node_and_free_cpu_beside_full_memory_is_stranded() {
     let view = simulator.scheduler().view();
     let packing = explain::packing(&view, None);
     assert_eq!(packing.stranded, (7_000, 0));
-    let two = packing.room.iter().find(|room| room.size == "2 4Gi").unwrap();
+    let two = packing.room.iter().find(|room| room.size == "2 cpu, 4Gi").unwrap();
     assert_eq!(
         (two.n, two.n_nodes, two.n_in_one),
         (2, 2, 6),

@@ -343,7 +343,7 @@ impl Terminal {
 
     /// Waits until a number is seen after a text.
     #[track_caller]
-    fn wait_for_number(&self, prefix: &str) -> u32 {
+    pub fn wait_for_number(&self, prefix: &str) -> u32 {
         // In what was written, not on the screen, which may be too small for it.
         let number = || -> Option<u32> {
             let text = String::from_utf8_lossy(&self.bytes()).into_owned();

@@ -166,3 +166,14 @@ fn what_is_wrong_is_said_before_the_terminal_is_touched() {
         terminal.assert_restored();
     }
 }
+
+#[test]
+fn the_linux_console_gets_only_signs_of_code_page_437() {
+    let mut terminal = Stage::new(&[]).env("TERM", "linux").size(200, 60).start();
+    terminal.wait_console();
+    terminal.send("nnnn5M").wait_text("packing").wait_text("x Insufficient memory");
+    let written = String::from_utf8_lossy(&terminal.bytes()).into_owned();
+    let others: String =
+        written.chars().filter(|c| !c.is_ascii() && !"─│┌┐└┘├┤║░▒▓█■▲►▼«»·→≈".contains(*c)).collect();
+    assert_eq!(others, "");
+}

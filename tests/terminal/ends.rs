@@ -130,3 +130,22 @@ fn sigterm_while_the_terminal_takes_nothing() {
     terminal.hold(false);
     assert_eq!(terminal.wait_exit(), 128 + 15);
 }
+
+#[test]
+fn sigquit() {
+    ends(|terminal| terminal.signal("QUIT"), 131);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_kill_of_a_script_that_started_it() {
+    use crate::support::pty::{kill, parent, program};
+    // The shell that leads the session lives on, so the kernel tells nobody.
+    let script = r#"sh -c 'echo "<own $$>"; exec "$0"' "$0"; true"#;
+    let terminal = Stage::of("sh".as_ref(), &["-c", script, program().to_str().unwrap()]).start();
+    let pid = terminal.wait_console().wait_for_number("<own ");
+    kill("KILL", parent(pid).unwrap());
+    terminal.wait_until("the program to end", || !is_running(pid));
+    terminal.wait("the first screen", |screen| !screen.alternate_screen() && !screen.hide_cursor());
+    terminal.assert_restored();
+}

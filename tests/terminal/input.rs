@@ -123,3 +123,17 @@ fn a_terminal_that_reads_nothing_for_a_while_gets_the_newest_picture_in_the_end(
     assert_eq!(terminal.wait_exit(), 0);
     terminal.assert_restored();
 }
+
+#[test]
+fn a_border_follows_the_mouse_while_its_button_is_held_until_the_mouse_is_set_off() {
+    use vt100::MouseProtocolMode;
+    let mut terminal = Stage::new(&[]).start();
+    // In any lesser mode a terminal reports no drag.
+    assert_eq!(terminal.wait_console().screen().mouse_protocol_mode(), MouseProtocolMode::ButtonMotion);
+    terminal
+        .send("\x1b[<0;44;10M\x1b[<32;56;10M")
+        .wait("the border", |screen| screen.cell(1, 55).unwrap().contents() == "╮");
+    terminal
+        .send(":set mouse off\r")
+        .wait("no mouse", |screen| screen.mouse_protocol_mode() == MouseProtocolMode::None);
+}

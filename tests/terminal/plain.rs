@@ -102,3 +102,33 @@ fn a_person_gets_a_prompt_and_a_signal_ends_it() {
     terminal.signal("TERM");
     assert_eq!(terminal.wait_exit(), 143);
 }
+
+#[test]
+fn what_is_printed_can_be_read_out() {
+    let lines = [
+        "watch chosen",
+        "cycle",
+        "cycle",
+        "show queues",
+        "show log",
+        "show matrix",
+        "next-sort",
+        "select pod web-5",
+    ];
+    let (printed, _) = plain(&["sandbox"], &lines);
+    assert!(!printed.contains("\n\n\n") && !printed.contains('…'), "{printed}");
+    for said in [
+        "Watch 1, chosen: b-4.",
+        "c-2: Unschedulable by NodePorts: ",
+        "by name\n",
+        "pod shop/web-5",
+        ":find-fix finds",
+    ] {
+        assert!(printed.contains(said), "{said}: {printed}");
+    }
+}
+
+#[test]
+fn without_a_subcommand_it_decides_as_the_sandbox_does() {
+    assert_eq!(plain(&[], &["cycle"; 14]), plain(&["sandbox"], &["cycle"; 14]));
+}

@@ -105,3 +105,11 @@ fn a_speed_that_no_machine_reaches_can_be_stopped() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }
+
+#[test]
+fn a_breakpoint_selects_the_cell_that_it_was_hit_by() {
+    let mut terminal = Stage::new(&[]).start();
+    terminal.wait_console();
+    terminal.send(":run-to plugin == NodeResourcesFit && code == Unschedulable\r");
+    terminal.wait_text("details · b-3 × NodeResourcesFit");
+}

@@ -1,6 +1,6 @@
 //! Stopping and continuing.
 
-use crate::support::pty::{Stage, Terminal, state};
+use crate::support::pty::{Stage, Terminal, is_running, kill, state};
 
 fn console() -> Terminal {
     let terminal = Stage::new(&[]).start();
@@ -80,4 +80,16 @@ fn a_shell_with_job_control_gets_the_terminal_and_fg_gives_it_back() {
     terminal.send("q").wait("the shell", |screen| !screen.alternate_screen());
     terminal.send("echo code $? end\n").wait_text("code 0 end");
     terminal.send("exit\n");
+}
+
+#[test]
+fn a_stopped_job_that_is_killed_ends_without_taking_the_terminal_again() {
+    let mut terminal = Stage::new(&[]).start_shell();
+    let pid =
+        terminal.send("sh -c 'echo \"<own $$>\"; exec $program'\n").wait_console().wait_for_number("<own ");
+    terminal.send("\x1a").wait_text("Stopped");
+    kill("TERM", pid);
+    kill("CONT", pid);
+    terminal.wait_until("the program to end", || !is_running(pid));
+    assert!(!terminal.screen().alternate_screen());
 }

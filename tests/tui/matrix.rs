@@ -52,12 +52,15 @@ fn a_filter_compares_totals_and_the_points_of_a_plugin() {
 }
 
 #[test]
-fn a_mistake_in_a_filter_is_said_in_the_title_and_hides_nothing() {
+fn a_mistake_in_a_filter_is_said_above_the_rows_and_hides_nothing() {
     let mut screen = screen(Stage::Selected);
     screen.pane.set_filter(Some("zone:"));
     let text = screen.text();
-    assert!(text.lines().next().is_some_and(|title| title.contains("zone: wants a zone")), "{text}");
-    assert_eq!(nodes(&mut screen).len(), 3);
+    assert!(
+        text.lines().nth(1).is_some_and(|line| line.contains("zone: wants a zone or its beginning")),
+        "{text}"
+    );
+    assert!(["★ b-1", "  c-2", "  b-4"].iter().all(|row| text.contains(row)), "{text}");
 }
 
 #[test]

@@ -69,6 +69,8 @@ fn scenes() -> Vec<Scene> {
         scene("branches", overlays::view(), "branches", ""),
         scene("breakpoints", overlays::view(), "breaks", ""),
         scene("two branches", compared, "", ""),
+        scene("a split", at(Stage::Filtered), "", "3 |"),
+        scene("a long error", at(Stage::Filtered), "set x", ""),
         scene("help", at(Stage::Filtered), "", "?"),
         scene("command line", at(Stage::Filtered), "", ":"),
         scene("finder", at(Stage::Filtered), "", "ctrl-p"),

@@ -1,5 +1,7 @@
 //! What a command line can become: names of commands, and the words that each takes.
 
+use std::borrow::Cow;
+
 use crate::api::Kind;
 use crate::driver::breakpoints::expr::Field;
 use crate::driver::sandbox::words::FORMS;
@@ -238,11 +240,11 @@ pub fn rank(name: &str, typed: &str) -> Option<u32> {
     if typed.is_empty() {
         return Some(1);
     }
-    let (name, typed) = (name.to_lowercase(), typed.to_lowercase());
+    let (name, typed) = (lower_case(name), lower_case(typed));
     if name == typed {
         return Some(0);
     }
-    if let Some(at) = name.find(&typed) {
+    if let Some(at) = name.find(&*typed) {
         return Some(if at == 0 { 1 } else { 2 });
     }
     let mut rest = name.chars();
@@ -254,4 +256,9 @@ pub fn rank(name: &str, typed: &str) -> Option<u32> {
 pub fn can_mean(candidate: &Candidate, typed: &str) -> bool {
     let is_alias = ALIASES.iter().any(|(alias, full)| *alias == typed && *full == candidate.line);
     is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < LETTERS_IN_ORDER)
+}
+
+/// Names of objects are in lower case already, and there can be very many.
+fn lower_case(text: &str) -> Cow<'_, str> {
+    if text.chars().any(char::is_uppercase) { text.to_lowercase().into() } else { text.into() }
 }

@@ -4,6 +4,7 @@
 //! comes next is marked. An attempt that is part of a pod group's cycle has that above it.
 
 mod group;
+mod preemption;
 mod tally;
 
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use crate::api::time::human_duration;
 use crate::api::{NamespacedName, Str};
 use crate::explain;
 use crate::framework::Code;
-use crate::framework::preemption::{Candidate, PreemptionEvidence};
+use crate::framework::preemption::Candidate;
 use crate::framework::runtime::PluginVerdict;
 use crate::scheduler::pod_group_trace::GroupTrace;
 use crate::scheduler::trace::{CycleOutcome, CycleTrace, FilterTrace, Phase, ScoreTrace};
@@ -46,8 +47,6 @@ const MIN_WIDTH: u16 = 10;
 
 /// From so many skipped plugins on they share a row.
 const N_FOLDED_FROM: usize = 3;
-/// How many candidates of a preemption have a row, besides the chosen one.
-const N_CANDIDATES: usize = 30;
 
 /// What a row of the tree stands for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -719,75 +718,6 @@ impl TreeDrawer<'_> {
         let skips = skipped.filter_map(|plugin| self.plugin(Phase::Score, plugin, Code::Skip, "", "skip"));
         rows.chain(skips).collect()
     }
-
-    fn post_filter(&self) -> Vec<Item> {
-        let Some(post_filter) = &self.trace.post_filter else { return Vec::new() };
-        let mut items = self.verdicts(Phase::PostFilter, &post_filter.verdicts);
-        let Some(evidence) = &post_filter.evidence else { return items };
-        let found = evidence
-            .candidates
-            .iter()
-            .filter(|candidate| self.find.matches([&*candidate.node_name, "PostFilter"]));
-        let mut n_more = 0;
-        for (at, candidate) in found.enumerate() {
-            if at < N_CANDIDATES || evidence.selected.as_ref() == Some(&candidate.node_name) {
-                items.extend(self.candidate(evidence, candidate));
-            } else {
-                n_more += 1;
-            }
-        }
-        if n_more > 0 {
-            let said = format!("  {n_more} more candidates: {} finds one", self.cx.key(Action::StartFilter));
-            items.push(TreeItem::new_leaf(
-                RowId::MoreCandidates,
-                self.line(vec![Span::styled(said, self.style(Role::Muted))], 1, false),
-            ));
-        }
-        if let Some(criterion) = evidence.criterion {
-            let spans = vec![
-                Span::styled("decided by ", self.style(Role::Muted)),
-                Span::styled(criterion.as_str(), self.style(Role::Strong)),
-            ];
-            items.push(TreeItem::new_leaf(RowId::Note(Phase::PostFilter), self.line(spans, 1, false)));
-        }
-        items
-    }
-
-    fn candidate(&self, evidence: &Arc<PreemptionEvidence>, candidate: &Candidate) -> Option<Item> {
-        let is_chosen = evidence.selected.as_ref() == Some(&candidate.node_name);
-        let victims = &candidate.victims;
-        let sign = if is_chosen { self.cx.glyphs.winner } else { " " };
-        let style = self.style(if is_chosen { Role::Winner } else { Role::Name });
-        let highest = victims.pods.iter().map(|victim| victim.pod.priority()).max();
-        let n = victims.pods.len();
-        let mut note = format!("  {n} {}", if n == 1 { "victim" } else { "victims" });
-        if let Some(highest) = highest {
-            note.push_str(&format!(", prio up to {}", names::priority(highest)));
-        }
-        if victims.num_pdb_violations > 0 {
-            note.push_str(&format!(", {} against PDBs", victims.num_pdb_violations));
-        }
-        let spans = vec![
-            Span::styled(format!("{sign} "), style),
-            text::span(&candidate.node_name, style),
-            Span::styled(note, self.style(Role::Muted)),
-        ];
-        let children = victims
-            .pods
-            .iter()
-            .map(|victim| {
-                let key = victim.pod.key();
-                let priority = format!("  prio {}", names::priority(victim.pod.priority()));
-                let spans = vec![
-                    text::span(key.to_string(), self.style(Role::Name)),
-                    Span::styled(priority, self.style(Role::Muted)),
-                ];
-                TreeItem::new_leaf(RowId::Victim(victim.uid().clone()), self.line(spans, 2, false))
-            })
-            .collect();
-        let id = RowId::Candidate(candidate.node_name.clone());
-        TreeItem::new(id, self.line(spans, 1, self.cx.is_phase_lit(Phase::PostFilter)), children).ok()
-    }
 }
 
 fn n_nodes(n: usize) -> String {
@@ -816,6 +746,7 @@ fn folded_plugins(trace: &CycleTrace, phase: Phase) -> Vec<&'static str> {
         (Phase::Filter, _, Some(filter)) => {
             filter.plugins.iter().copied().filter(|plugin| filter.skipped.contains(plugin)).collect()
         }
+        (Phase::Score, ..) => trace.score.iter().flat_map(|score| &score.skipped).copied().collect(),
         _ => Vec::new(),
     };
     if skipped.len() < N_FOLDED_FROM { Vec::new() } else { skipped }

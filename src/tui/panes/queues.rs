@@ -241,9 +241,12 @@ impl QueuesPane {
     /// Brings rows and selection up to date.
     fn sync(&mut self, need: Need, cx: &Cx<'_>) -> Option<Arc<Rows>> {
         let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
-        let rows = self.rows.update(&question, cx.wanted(need), |before| {
-            let ((find, has_pane), view, last) =
-                (question.clone(), Arc::clone(&cx.view.scheduler), self.last.clone());
+        // While somebody types, each letter is first looked for in the view at hand; the newest follows.
+        let rows = self.rows.update_quickly(&question, cx.wanted(need), |before, is_of_before| {
+            let ((find, has_pane), last) = (question.clone(), self.last.clone());
+            let view = Arc::clone(
+                before.as_ref().filter(|_| is_of_before).map_or(&cx.view.scheduler, |rows| &rows.view),
+            );
             move || {
                 let rows = Rows::new(view, &find, has_pane, before.as_deref());
                 Rows { located: last.map(|pod| (pod.key(), rows.find(&pod.key(), Some(&pod)))), ..rows }

@@ -220,7 +220,7 @@ fn nothing_selected_is_said_and_nothing_is_done() {
     let mut console = Console::new();
     console.press("x c y");
     assert_eq!(console.effects, []);
-    assert!(console.screen(80, 24).contains("Neither a pod nor a node is selected."));
+    assert!(console.screen(80, 24).contains("Nothing with a name is selected."));
 }
 
 #[test]
@@ -314,7 +314,7 @@ fn help_shows_the_keys_in_force_and_can_be_searched() {
 #[test]
 fn ctrl_c_and_q_quit_unless_they_close_something() {
     let mut console = Console::new();
-    console.press(": ctrl-c ? q");
+    console.press(": ctrl-c ctrl-b q ? q u e u e ctrl-c ctrl-c");
     assert_eq!(console.effects, []);
     console.press("ctrl-c");
     assert_eq!(console.effects, [Effect::Quit]);

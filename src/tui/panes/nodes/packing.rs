@@ -149,7 +149,7 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
     }
     if let Some((cpu, memory)) = packing.largest {
         let said = format!(
-            "largest hole: cpu {} beside memory {}; stranded: cpu {}, memory {}",
+            "largest hole: cpu {} beside memory {}\nstranded: cpu {}, memory {}",
             amount::cpu_short(cpu),
             amount::bytes_short(memory),
             amount::cpu_short(packing.stranded.0),
@@ -159,14 +159,14 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
     }
     if area.height >= ROOMY {
         let row = |size: &str, n: &dyn Display, nodes: &dyn Display, lost: &dyn Display| {
-            format!("{size:<20}{n:>7}{nodes:>9}{lost:>13}")
+            format!("{size:<18}{n:>7}{nodes:>10}{lost:>14}")
         };
         lines.push(Line::styled(
             row("by requests alone", &"fit", &"on nodes", &"lost in gaps"),
             style(Role::Heading),
         ));
         for room in packing.room.iter().take(usize::from(area.height / 5)) {
-            let whose = if room.is_wanted { "  the pod tried" } else { "" };
+            let whose = if room.is_wanted { "  this pod" } else { "" };
             let numbers = row(&room.size, &room.n, &room.n_nodes, &room.n_in_one.saturating_sub(room.n));
             lines.push(Line::from(vec![
                 Span::styled(numbers, style(Role::Number)),

@@ -1,0 +1,175 @@
+//! The whole console over a real scheduler: what its pages answer, and what it completes.
+
+use std::sync::Arc;
+
+use schedscope::api::NamespacedName;
+use schedscope::driver::inspect::inspect;
+use schedscope::driver::sandbox::simulator::Simulator;
+use schedscope::driver::session::{Edit, SessionCommand};
+use schedscope::tui::keymap::load::KeymapSource;
+use schedscope::tui::panes::{PaneId, Subject};
+use schedscope::tui::shell::{Effect, MouseDeed, Shell};
+use schedscope::tui::theme::{ColorDepth, Theme};
+
+use super::console::{press, screen, shell, type_command};
+use super::fixture;
+use crate::support::world::{apply, drain, node, pod, sandbox};
+
+/// A node as `kubectl cordon` and the node controller leave it.
+const CORDONED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: closed}\nspec: {unschedulable: true, taints: [{key: \
+    node.kubernetes.io/unschedulable, effect: NoSchedule}]}\nstatus: {allocatable: {cpu: '8', memory: 8Gi, pods: '9'}}\n---\n";
+
+struct Console {
+    simulator: Simulator,
+    shell: Shell,
+}
+
+impl Console {
+    /// `big` fits only on the cordoned node; `tiny` was tried last.
+    fn new() -> Self {
+        let pods = pod("big", "4", "", "")
+            + &pod("tiny", "1", "", "")
+            + &pod("held", "1", "", ", schedulingGates: [{name: a.io/b}]")
+            + &pod("stray", "1", "", ", schedulerName: defualt");
+        let mut simulator = sandbox(&(node("small", "2") + CORDONED + &pods));
+        drain(&mut simulator);
+        let shell =
+            shell(fixture::session(simulator.scheduler().view()), Theme::dark(ColorDepth::TrueColor), false);
+        let mut console = Self { simulator, shell };
+        console.after(Vec::new());
+        console
+    }
+
+    /// The screen once the questions among these effects are answered.
+    fn after(&mut self, effects: Vec<Effect>) -> String {
+        for effect in effects {
+            let Effect::Session(SessionCommand::Inspect(question)) = effect else { continue };
+            let mut view = fixture::session(self.simulator.scheduler().view());
+            view.known.inspected = Some(Arc::new(inspect(self.simulator.scheduler(), &question)));
+            self.shell.on_view(Arc::new(view));
+        }
+        screen(&mut self.shell, (99, 40))
+    }
+
+    fn keys(&mut self, keys: &str) -> String {
+        let effects = press(&mut self.shell, keys);
+        self.after(effects)
+    }
+
+    fn command(&mut self, line: &str) -> String {
+        let effects = type_command(&mut self.shell, line);
+        self.after(effects)
+    }
+}
+
+#[track_caller]
+fn assert_has(screen: &str, texts: &[&str]) {
+    for text in texts {
+        assert!(screen.contains(text), "no {text:?} in\n{screen}");
+    }
+}
+
+#[test]
+fn a_cordon_and_its_taint_are_one_change_and_its_room_does_not_count() {
+    let mut console = Console::new();
+    assert_has(&console.command("why big"), &["2 are one change away"]);
+    assert_has(&console.command("why big closed"), &["Its cordon alone"]);
+    assert_has(&console.keys("5 M"), &["largest hole: cpu 1 "]);
+}
+
+#[test]
+fn a_node_that_is_clicked_on_the_page_of_a_pending_pod_is_read_for_that_pod() {
+    let mut console = Console::new();
+    let page = console.command("why big");
+    let y = u16::try_from(page.lines().position(|line| line.starts_with("│ small")).unwrap()).unwrap();
+    console.shell.on_mouse(MouseDeed::Click, 3, y);
+    console.shell.on_mouse(MouseDeed::Click, 3, y);
+    let pair = Subject::Reading(NamespacedName::new("default", "big"), Some("small".into()));
+    assert_eq!(console.shell.selected(), Some(&pair));
+}
+
+#[test]
+fn what_holds_a_pod_before_any_node_is_looked_at_is_said() {
+    let mut console = Console::new();
+    assert_has(&console.command("why held"), &["Gated by a.io/b"]);
+    assert_has(
+        &console.keys("ctrl-p s t r a y enter"),
+        &["its schedulerName \"defualt\"", "default-scheduler"],
+    );
+    console.simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "stray"))).unwrap();
+    assert!(console.simulator.scheduler().view().foreign_pods.is_empty());
+}
+
+#[test]
+fn a_heading_that_is_found_brings_its_section_and_the_next_page_is_whole_again() {
+    let mut console = Console::new();
+    apply(&mut console.simulator, &pod("next", "1", "", ""));
+    console.simulator.step_phase();
+    apply(&mut console.simulator, &node("late", "1"));
+    console.command("open pod big");
+    assert_has(&console.keys("M"), &["kind: Pod"]);
+    console.command("internals");
+    let found = console.keys("/ f l i g h t enter");
+    assert_has(&found, &["in flight", "NodeAdd late"]);
+    assert!(!found.contains("snapshot"), "{found}");
+    assert_has(&console.command("open node small"), &["cpu is the scarcest"]);
+}
+
+#[test]
+fn a_split_keeps_its_first_pane_and_shows_beside_it_whichever_is_gone_to() {
+    let mut console = Console::new();
+    assert_has(&console.keys("3 |"), &["╭ matrix of default/tiny", "╭ details"]);
+    assert_has(&console.keys("5 3"), &["╭ matrix", "╭ nodes"]);
+    assert!(!console.keys("esc").contains("╭ nodes"));
+}
+
+#[test]
+fn marked_things_are_come_back_to_in_turn_and_stand_first_in_the_finder() {
+    let mut console = Console::new();
+    assert_has(&console.keys(";"), &["Nothing is marked"]);
+    for thing in ["open pod big", "open node small"] {
+        console.command(thing);
+        console.keys("v");
+    }
+    assert_has(&console.keys(";"), &["details · pod default/big"]);
+    assert_has(&console.keys(";"), &["details · node small"]);
+    assert_has(&console.keys("; v 7 ctrl-p enter"), &["details · node small"]);
+}
+
+#[test]
+fn settings_are_found_and_changed_and_a_persons_own_keys_stay() {
+    let mut console = Console::new();
+    let files = vec![("keys.toml".to_owned(), "[[global]]\non = 'n'\nrun = 'focus-log'\n".to_owned())];
+    console.shell.set_keymap_source(KeymapSource { preset: String::new(), files });
+    assert_has(&console.command("set keys arrows"), &["f6 cycle", "f1 help"]);
+    console.keys("n");
+    assert_eq!(console.shell.focused(), PaneId::Log);
+    assert!(console.keys("ctrl-p a s c i i space o n enter").is_ascii());
+}
+
+#[test]
+fn conditions_plugins_changes_and_paths_are_completed() {
+    let mut console = Console::new();
+    for (typed, completed) in [
+        ("break plu", "break plugin"),
+        ("break plugin == TaintT", "break plugin == TaintToleration"),
+        ("run-to attempts > 1 && node == sm", "run-to attempts > 1 && node == small"),
+        ("weight Ima", "weight ImageLocality"),
+        ("whatif dr", "whatif drain"),
+        ("apply themes/sol", "apply themes/solarized.toml"),
+        ("set keys\u{a0}v", "set keys vim"),
+    ] {
+        console.keys(":");
+        console.shell.on_paste(typed);
+        assert_has(&console.keys("tab"), &[&format!(":{completed}")]);
+        console.keys("esc");
+    }
+}
+
+#[test]
+fn short_names_and_signs_of_the_screen_are_explained() {
+    let mut console = Console::new();
+    assert_has(&console.command("explain IPA"), &["InterPodAffinity: plugin"]);
+    assert_has(&console.keys("esc ? ⊘"), &["no eviction helps"]);
+    assert_has(&console.keys("⊘"), &["No key, command or word has that"]);
+}

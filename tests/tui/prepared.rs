@@ -1,0 +1,100 @@
+//! In a large cluster rows and pages are made beside the frames: that changes when they are seen, and nothing else.
+
+use std::sync::{Arc, LazyLock};
+
+use proptest::prelude::*;
+
+use schedscope::api::NamespacedName;
+use schedscope::driver::session::SessionView;
+use schedscope::tui::panes::Subject;
+use schedscope::tui::shell::{Effect, Shell};
+use schedscope::tui::theme::{ColorDepth, Theme};
+
+use super::console::{press, screen, shell};
+use super::fixture;
+use crate::support::world::{node, pod, sandbox};
+
+const SIZE: (u16, u16) = (170, 40);
+
+/// After each of four attempts on 320 nodes; the second pod fits nowhere.
+static VIEWS: LazyLock<Vec<SessionView>> = LazyLock::new(|| {
+    let nodes = (0..320).map(|i| node(&format!("n-{i:03}"), &(2 + i % 7).to_string()));
+    let pods = (0..20).map(|i| pod(&format!("p-{i:02}"), if i == 1 { "99" } else { "3" }, "", ""));
+    let mut simulator = sandbox(&nodes.chain(pods).collect::<String>());
+    let step = |_| {
+        simulator.step_cycle();
+        fixture::session(simulator.scheduler().view())
+    };
+    (0..4).map(step).collect()
+});
+
+fn console(has_jobs: bool) -> Shell {
+    let mut shell = shell(VIEWS[0].clone(), Theme::dark(ColorDepth::TrueColor), false);
+    if has_jobs {
+        shell.hand_out_jobs();
+    }
+    settled(&mut shell);
+    shell
+}
+
+/// The screen once no job brings anything new.
+fn settled(shell: &mut Shell) -> String {
+    for _ in 0..8 {
+        let text = screen(shell, SIZE);
+        if shell.take_jobs().into_iter().map(|job| usize::from(job())).sum::<usize>() == 0 {
+            return text;
+        }
+    }
+    panic!("the jobs do not end");
+}
+
+#[test]
+fn a_frame_shows_the_last_rows_until_the_next_are_made() {
+    let mut shell = console(true);
+    shell.on_view(Arc::new(VIEWS[1].clone()));
+    let before = screen(&mut shell, SIZE);
+    assert!(before.contains("matrix · score") && before.contains("cycle 1 · default/p-00"), "{before}");
+    shell.set_behind(true);
+    assert!(screen(&mut shell, SIZE).contains("updating"));
+    let after = settled(&mut shell);
+    assert!(after.contains("0 of 320 fit") && after.contains("cycle 2 · default/p-01"), "{after}");
+}
+
+#[test]
+fn keys_that_are_typed_ahead_of_the_jobs_act_on_what_was_asked_for() {
+    let mut shell = console(true);
+    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter y"), [Effect::Copy("default/p-17".to_owned())]);
+    assert_eq!(press(&mut shell, "5 / 2 1 9 enter y"), [Effect::Copy("n-219".to_owned())]);
+    press(&mut shell, "ctrl-p p - 0 9 enter");
+    assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "p-09"))));
+}
+
+#[test]
+fn a_filter_that_is_typed_as_a_view_comes_ends_on_the_newest_rows() {
+    let mut shell = console(true);
+    shell.on_view(Arc::new(VIEWS[3].clone()));
+    press(&mut shell, "/ p - 0");
+    assert!(settled(&mut shell).contains("activeQ 6 of 16"));
+}
+
+const KEYS: [&str; 16] =
+    ["1", "2", "3", "5", "6", "j", "G", "l", "m", "S", "f", "enter", "esc", "/", "ctrl-p", "?"];
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn it_comes_to_the_screen_that_is_made_on_the_spot(steps in proptest::collection::vec(0..KEYS.len() + 4, 1..14)) {
+        let mut shells = [console(true), console(false)];
+        for step in steps {
+            let [beside, on_the_spot] = shells.each_mut().map(|shell| {
+                match KEYS.get(step) {
+                    Some(key) => drop(press(shell, key)),
+                    None => shell.on_view(Arc::new(VIEWS[step - KEYS.len()].clone())),
+                }
+                settled(shell)
+            });
+            prop_assert!(beside == on_the_spot, "{beside}\n{on_the_spot}");
+        }
+    }
+}
