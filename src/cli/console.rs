@@ -81,7 +81,7 @@ impl Write for CleanLines {
 /// An error of the console with what a person can do about it.
 pub(super) fn explain(error: &TuiError) -> anyhow::Error {
     let hint = match error {
-        TuiError::NotATerminal | TuiError::DumbTerminal => {
+        TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             "; `--plain` prints lines of text instead of a screen, and `schedscope run` works without any"
         }
         TuiError::Io(_) => "",

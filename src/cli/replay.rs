@@ -111,7 +111,7 @@ fn show(args: &ConsoleArgs, recorded: &Recorded, program: &Main) -> anyhow::Resu
 /// An error of the console with what a person can do about it.
 fn explain(error: &TuiError) -> anyhow::Error {
     match error {
-        TuiError::NotATerminal | TuiError::DumbTerminal => {
+        TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             anyhow::anyhow!("{error}; `schedscope replay --check` compares without a screen")
         }
         TuiError::Io(_) => console::explain(error),

@@ -383,7 +383,7 @@ pub(super) fn read_file(name: &str) -> Result<String, String> {
 }
 
 /// `~/` is the home directory, as a shell would have it.
-fn expand_home(name: &str) -> PathBuf {
+pub(super) fn expand_home(name: &str) -> PathBuf {
     match (name.strip_prefix("~/"), std::env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest),
         _ => Path::new(name).to_owned(),

@@ -102,6 +102,9 @@ pub enum TuiError {
     /// The terminal says that it can do nothing (`TERM=dumb`).
     #[error("the terminal can show plain lines only (TERM=dumb)")]
     DumbTerminal,
+    /// The console of Windows knows no escape sequences.
+    #[error("this console is in legacy mode, which its properties switch off")]
+    LegacyConsole,
     /// The terminal failed. Trying again may help only if the terminal is another one.
     #[error("the terminal failed: {0}")]
     Io(#[from] io::Error),

@@ -30,6 +30,8 @@ use super::{ExitReason, TuiError};
 
 /// How wide a pane is drawn: so wide that a sentence is a line.
 const WIDTH: u16 = 800;
+/// Room for the widest overlay.
+const OVERLAY_WIDTH: u16 = 160;
 /// How many lines of a pane are printed at the most.
 const HEIGHT: u16 = 500;
 /// So long the answer to a command is waited for.
@@ -170,6 +172,10 @@ impl Plain {
                         self.say("Write select pod NS/NAME, or select node NAME.")?;
                         return Ok(None);
                     }
+                    ["set", "keys" | "mouse", ..] => {
+                        self.say("Plain lines have neither keys nor a mouse: help lists the commands.")?;
+                        return Ok(None);
+                    }
                     _ => self.shell.run_line(line),
                 }
             }
@@ -284,7 +290,7 @@ impl Plain {
     /// Prints what an overlay says, and closes it if it wants to hear nothing.
     fn ask(&mut self) -> io::Result<()> {
         while let Some(asked) = self.shell.asked() {
-            let lines = self.shell.overlay_text(Rect::new(0, 0, WIDTH, HEIGHT));
+            let lines = self.shell.overlay_text(Rect::new(0, 0, OVERLAY_WIDTH, HEIGHT));
             self.say(&lines.join("\n"))?;
             match asked {
                 Asked::Confirmation => return self.say("yes or no?"),
@@ -309,8 +315,12 @@ impl Plain {
             ));
         };
         self.shell.focus_pane(id);
-        let filter = (!filter.is_empty()).then_some(filter.as_str());
-        let (lines, is_cut) = self.shell.pane_text(id, filter, Rect::new(0, 0, WIDTH, HEIGHT));
+        // It stays, so that what is done next is done among the rows that were printed.
+        if !words.is_empty() {
+            self.shell.set_filter((!filter.is_empty()).then_some(filter));
+        }
+        let filter = self.shell.filter().map(str::to_owned);
+        let (lines, is_cut) = self.shell.pane_text(id, filter.as_deref(), Rect::new(0, 0, WIDTH, HEIGHT));
         self.say(&read_out(&lines))?;
         if is_cut {
             self.say(&format!("There is more: show {name} TEXT prints only what has the text."))?;

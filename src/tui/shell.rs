@@ -198,6 +198,8 @@ pub struct Shell {
     selected: Option<Subject>,
     world: World,
     look: Look,
+    /// What was set by commands, the newest last. It wins over the files, as the command line does.
+    settings: Vec<commands::Setting>,
     notice: Option<ShownNotice>,
     work: Option<WorkView>,
     /// The number of the work that was called off last; 0 before.
@@ -256,6 +258,7 @@ impl Shell {
             selected: None,
             world,
             look,
+            settings: Vec::new(),
             notice: None,
             work: None,
             called_off: 0,
@@ -691,7 +694,13 @@ impl Shell {
         }
     }
 
-    fn set_filter(&mut self, filter: Option<String>) {
+    /// What the focused pane is filtered by.
+    pub fn filter(&self) -> Option<&str> {
+        self.focus.filters[self.focused().index()].as_deref()
+    }
+
+    /// Filters the focused pane, or lets it show everything.
+    pub fn set_filter(&mut self, filter: Option<String>) {
         let index = self.focused().index();
         self.panes[index].set_filter(filter.as_deref());
         self.focus.filters[index] = filter;

@@ -42,15 +42,24 @@ mod imp {
     /// The number of the last signal that ends the program; 0 before one has come.
     static ENDED_BY: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
 
-    /// Whether a stopped program was only continued in order to end, as by `kill %1`. It is in the background then, and
-    /// would be stopped again if it touched the terminal.
+    /// Keeps the program stopped as long as it is in the background, as after `bg`. False if it was continued in order to
+    /// end, as by `kill %1`: had it touched the terminal from there, the kernel would stop it again for ever.
+    ///
+    /// # Errors
+    /// If it cannot be stopped.
     #[expect(clippy::disallowed_methods, reason = "the signal may be on its way to another thread")]
-    pub fn is_continued_to_end() -> bool {
-        let foreground = rustix::termios::tcgetpgrp(io::stdout());
-        if foreground.is_ok_and(|group| group != rustix::process::getpgrp()) {
+    pub fn wait_for_foreground() -> io::Result<bool> {
+        let is_behind = || {
+            rustix::termios::tcgetpgrp(io::stdout()).is_ok_and(|group| group != rustix::process::getpgrp())
+        };
+        let goes_on = || ENDED_BY.load(Ordering::SeqCst) == 0;
+        while is_behind() && goes_on() {
             thread::sleep(PATIENCE / 10);
+            if is_behind() && goes_on() {
+                signal_hook::low_level::raise(signal_hook::consts::SIGSTOP)?;
+            }
         }
-        ENDED_BY.load(Ordering::SeqCst) != 0
+        Ok(goes_on())
     }
 
     /// The signals that the console answers.
@@ -180,4 +189,4 @@ pub fn hang_up_when_left() -> io::Result<()> {
 
 pub use imp::Signals;
 #[cfg(unix)]
-pub use imp::is_continued_to_end;
+pub use imp::wait_for_foreground;

@@ -15,7 +15,7 @@ use crossterm::terminal::{
     BeginSynchronizedUpdate, DisableLineWrap, EnableLineWrap, EndSynchronizedUpdate, EnterAlternateScreen,
     LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use crossterm::{Command, cursor, execute, queue};
+use crossterm::{cursor, execute, queue};
 use ratatui::backend::CrosstermBackend;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -45,15 +45,6 @@ fn report_mouse(is_on: bool) -> io::Result<()> {
     }
 }
 
-/// Begins or ends what is shown as a whole. A console of Windows that knows no escape sequences would print this one.
-fn synchronize(out: &mut impl Write, bracket: impl Command) -> io::Result<()> {
-    #[cfg(windows)]
-    if !crossterm::ansi_support::supports_ansi() {
-        return Ok(());
-    }
-    queue!(out, bracket)
-}
-
 /// Whether the terminal draws with one small font and has no other to fall back on: the Linux console, and conhost, which
 /// unlike other terminals on Windows does not name itself.
 fn has_small_font() -> bool {
@@ -65,6 +56,10 @@ fn has_small_font() -> bool {
 pub fn check() -> Result<(), TuiError> {
     if !io::stdout().is_terminal() {
         return Err(TuiError::NotATerminal);
+    }
+    #[cfg(windows)]
+    if !crossterm::ansi_support::supports_ansi() {
+        return Err(TuiError::LegacyConsole);
     }
     if std::env::var_os("TERM").is_some_and(|term| term == "dumb") {
         return Err(TuiError::DumbTerminal);
@@ -104,7 +99,7 @@ impl Terminal {
         if !IS_TAKEN.load(Ordering::SeqCst) {
             return Ok(());
         }
-        synchronize(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
+        queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         if std::mem::take(&mut self.is_forgotten) {
             // Not `clear`: it asks the terminal where the cursor is, and the answer would come between the keys.
             let size = self.inner.size()?;
@@ -116,7 +111,7 @@ impl Terminal {
                 glyphs::fit_to_small_font(frame.buffer_mut());
             }
         })?;
-        synchronize(self.inner.backend_mut(), EndSynchronizedUpdate)?;
+        queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
     }
@@ -126,9 +121,9 @@ impl Terminal {
         if !IS_TAKEN.load(Ordering::SeqCst) {
             return Ok(());
         }
-        synchronize(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
+        queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         self.inner.backend_mut().write_all(bytes)?;
-        synchronize(self.inner.backend_mut(), EndSynchronizedUpdate)?;
+        queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
     }
@@ -155,7 +150,7 @@ impl Terminal {
     /// Takes the terminal over again after it was given back, or after somebody else used it.
     pub fn take_back(&mut self) -> Result<(), TuiError> {
         #[cfg(unix)]
-        if super::signals::is_continued_to_end() {
+        if !super::signals::wait_for_foreground()? {
             return Ok(());
         }
         restore();
@@ -183,7 +178,7 @@ impl Drop for Terminal {
     fn drop(&mut self) {
         // A panic while drawing leaves the beginning of a frame in the buffer, which is written when it is dropped.
         // Without its end the terminal would show nothing more.
-        let _ = synchronize(self.inner.backend_mut(), EndSynchronizedUpdate);
+        let _ = queue!(self.inner.backend_mut(), EndSynchronizedUpdate);
         restore();
     }
 }
@@ -219,7 +214,7 @@ pub fn restore() {
         return;
     }
     let mut stdout = io::stdout();
-    let _ = synchronize(&mut stdout, EndSynchronizedUpdate);
+    let _ = execute!(stdout, EndSynchronizedUpdate);
     let _ = report_mouse(false);
     let _ = execute!(stdout, EnableLineWrap, ResetColor, DisableBracketedPaste);
     let _ = execute!(stdout, LeaveAlternateScreen, cursor::Show);

@@ -132,3 +132,9 @@ fn what_is_printed_can_be_read_out() {
 fn without_a_subcommand_it_decides_as_the_sandbox_does() {
     assert_eq!(plain(&[], &["cycle"; 14]), plain(&["sandbox"], &["cycle"; 14]));
 }
+
+#[test]
+fn what_is_done_in_a_pane_is_done_among_the_rows_that_were_printed() {
+    let (printed, _) = plain(&["sandbox"], &["show nodes c-3", "select-next", "toggle-cordon"]);
+    assert!(printed.contains("c-3 cordoned"), "{printed}");
+}

@@ -88,6 +88,8 @@ fn a_stopped_job_that_is_killed_ends_without_taking_the_terminal_again() {
     let pid =
         terminal.send("sh -c 'echo \"<own $$>\"; exec $program'\n").wait_console().wait_for_number("<own ");
     terminal.send("\x1a").wait_text("Stopped");
+    terminal.send("bg; sleep 1; echo $((6 * 7)) done\n").wait_text("42 done");
+    terminal.wait_until("it to stop again", || state(pid) == Some('T'));
     kill("TERM", pid);
     kill("CONT", pid);
     terminal.wait_until("the program to end", || !is_running(pid));

@@ -173,3 +173,18 @@ fn short_names_and_signs_of_the_screen_are_explained() {
     assert_has(&console.keys("esc ? ⊘"), &["no eviction helps"]);
     assert_has(&console.keys("⊘"), &["No key, command or word has that"]);
 }
+
+#[test]
+fn a_node_that_the_filter_hides_is_not_cordoned() {
+    let mut console = Console::new();
+    console.keys("5");
+    assert_eq!(press(&mut console.shell, "/ z z enter c"), []);
+    assert_eq!(press(&mut console.shell, "esc c").len(), 1);
+}
+
+#[test]
+fn details_that_are_pinned_show_what_is_opened() {
+    let mut console = Console::new();
+    console.keys("6 w");
+    assert_has(&console.command("open node small"), &["details · node small ─"]);
+}

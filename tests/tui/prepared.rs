@@ -98,3 +98,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_pane_that_comes_back_is_not_acted_on_as_it_was_when_it_left() {
+    let [beside, on_the_spot] = [true, false].map(|has_jobs| {
+        let mut shell = console(has_jobs);
+        press(&mut shell, "2 z");
+        shell.on_view(Arc::new(VIEWS[3].clone()));
+        settled(&mut shell);
+        press(&mut shell, "3 y")
+    });
+    assert_eq!(beside, on_the_spot);
+    assert_ne!(beside, press(&mut console(true), "3 y"), "another node led at first");
+}

@@ -8,6 +8,7 @@ use crate::driver::sandbox::words::FORMS;
 use crate::explain::glossary::{self, WordKind};
 use crate::scheduler::trace::Phase;
 use crate::tui::action::{Action, Context};
+use crate::tui::event_loop::expand_home;
 
 use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, full_name, pods, why, world};
 
@@ -207,6 +208,7 @@ fn condition_words(done: &[&str], cx: &CommandCx<'_>) -> Vec<String> {
                 .collect(),
             _ => Vec::new(),
         },
+        ["after"] => Vec::new(),
         [.., sign, _] if COMPARISONS.contains(sign) => vec!["&&", "||"],
         [.., last] if fields().any(|field| field == *last) || last.ends_with(')') => COMPARISONS.into(),
         _ => fields().collect(),
@@ -217,8 +219,10 @@ fn condition_words(done: &[&str], cx: &CommandCx<'_>) -> Vec<String> {
 /// What lies in the folder of a path that is being typed; nothing if there is no such folder.
 fn paths(typed: &str) -> Vec<String> {
     let folder = typed.trim_end_matches(|c| !std::path::is_separator(c));
-    let entries =
-        std::fs::read_dir(if folder.is_empty() { "." } else { folder }).into_iter().flatten().flatten();
+    let entries = std::fs::read_dir(expand_home(if folder.is_empty() { "." } else { folder }))
+        .into_iter()
+        .flatten()
+        .flatten();
     let path = |entry: std::fs::DirEntry| {
         format!(
             "{folder}{}{}",

@@ -118,7 +118,7 @@ pub fn with_overrides(mut keymap: Keymap, file: &str, text: &str) -> Result<Keym
 
 fn lay_over(keymap: &mut Keymap, bindings: Vec<(Binding, Range<usize>)>) {
     let all = Arc::make_mut(&mut keymap.bindings);
-    for (binding, _) in bindings {
+    for (binding, _) in bindings.into_iter().rev() {
         // What the new key makes unreachable goes with it.
         all.retain(|old| old.context != binding.context || !overlaps(old, &binding));
         // Hints name the first key of an action, which shall be the one that was asked for.

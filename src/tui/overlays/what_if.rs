@@ -279,7 +279,8 @@ impl WhatIfOverlay {
         let n_numbers = u16::try_from(numbers(&answer.totals[0]).len()).unwrap_or(0) + 1;
         let n_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(1).saturating_add(1);
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let is_wide = width >= WIDE;
+        // On a page that is higher than wide, as plain lines are, the two tables are read one after the other.
+        let is_wide = width >= WIDE && screen.width > screen.height;
         let height = if is_wide { n_rows.max(n_numbers) } else { n_rows.saturating_add(n_numbers + 1) };
         let size = (width, height.saturating_add(SAID + 4));
         let inner = boxed(screen, size, 20, &title(view), buf, cx);

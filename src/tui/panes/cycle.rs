@@ -314,6 +314,10 @@ impl Pane for CyclePane {
         Outcome::Changed
     }
 
+    fn put_away(&mut self) {
+        self.tally = Prepared::default();
+    }
+
     fn set_filter(&mut self, filter: Option<&str>) {
         self.find.set(filter);
     }

@@ -414,6 +414,9 @@ pub trait Pane {
     /// Draws the inside. `area` may have any size, none included, and lies within `buf`.
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>);
 
+    /// It is off the screen: what it has prepared would keep an old view alive, and be acted on when it comes back.
+    fn put_away(&mut self) {}
+
     /// What was drawn last as sentences, if it means nothing when it is read out line by line.
     fn in_words(&self) -> Option<Vec<String>> {
         None

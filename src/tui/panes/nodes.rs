@@ -443,6 +443,10 @@ impl Pane for NodesPane {
         Outcome::Changed
     }
 
+    fn put_away(&mut self) {
+        self.model = Prepared::default();
+    }
+
     fn set_filter(&mut self, filter: Option<&str>) {
         self.look.find.set(filter);
     }
@@ -507,8 +511,9 @@ impl Shape {
         let (gauge, has_pods, has_rest) = match width {
             0..36 => (Gauge::Percent, false, false),
             36..52 => (Gauge::Bar(5), true, false),
-            52..90 => (Gauge::Bar(6), true, true),
-            90..110 => (Gauge::Amounts(6), true, true),
+            // Long names take the room of the amounts, not that of taints and cordons.
+            52..110 if width < longest.saturating_add(66).max(74) => (Gauge::Bar(6), true, true),
+            52..110 => (Gauge::Amounts(6), true, true),
             _ => (Gauge::Amounts(12), true, true),
         };
         Self {

@@ -379,6 +379,10 @@ impl Pane for QueuesPane {
         Outcome::Ignored
     }
 
+    fn put_away(&mut self) {
+        self.rows = Prepared::default();
+    }
+
     fn set_filter(&mut self, filter: Option<&str>) {
         self.find.set(filter);
     }

@@ -20,12 +20,19 @@ impl Shell {
         self.keys.source = source;
     }
 
-    /// Changes a setting until the files are read again.
+    /// Changes a setting until the console ends.
     pub(super) fn set(&mut self, setting: Setting) -> Vec<Effect> {
         self.notify(NoticeLevel::Info, format!("{setting}, for now: settings.toml keeps it"));
+        self.settings.push(setting);
+        self.apply(setting);
+        if let Setting::Mouse(is_on) = setting { vec![Effect::Mouse(is_on)] } else { Vec::new() }
+    }
+
+    fn apply(&mut self, setting: Setting) {
         match setting {
             Setting::Ascii(is_on) => self.look.glyphs = Glyphs::new(is_on),
-            Setting::Mouse(is_on) => return vec![Effect::Mouse(is_on)],
+            // That is the terminal's.
+            Setting::Mouse(_) => {}
             Setting::ReducedMotion(is_on) => self.look.is_motion_reduced = is_on,
             Setting::Keys(preset) => {
                 preset.as_str().clone_into(&mut self.keys.source.preset);
@@ -35,7 +42,6 @@ impl Shell {
                 }
             }
         }
-        Vec::new()
     }
 
     /// Takes over what files say now. A theme that was chosen in the console stays, unless the files name another one
@@ -73,6 +79,9 @@ impl Shell {
         self.look.glyphs = Glyphs::new(is_ascii);
         self.look.is_motion_reduced = is_motion_reduced;
         self.keys.keymap = keymap;
+        for setting in self.settings.clone() {
+            self.apply(setting);
+        }
         self.keys.pending.clear();
         match warnings.first() {
             None => self.notify(NoticeLevel::Info, "Settings, keys and themes were read again.".to_owned()),

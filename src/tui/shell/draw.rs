@@ -67,6 +67,11 @@ impl Shell {
                 self.draw_overlays(screen, buf);
             }
         }
+        if self.world.jobs().is_some() {
+            for pane in self.panes.iter_mut().filter(|pane| !self.world.shown.contains(&pane.id())) {
+                pane.put_away();
+            }
+        }
     }
 
     fn draw_too_small(&self, screen: Rect, buf: &mut Buffer) {

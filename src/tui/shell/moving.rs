@@ -86,7 +86,7 @@ impl Shell {
 
     /// Esc.
     pub(super) fn back(&mut self) -> Vec<Effect> {
-        if self.focus.filters[self.focused().index()].is_some() {
+        if self.filter().is_some() {
             self.set_filter(None);
         } else if self.focus.arrangement.is_zoomed {
             self.focus.arrangement.is_zoomed = false;
@@ -178,6 +178,7 @@ impl Shell {
     pub(super) fn open_details(&mut self, subject: Subject) -> Vec<Effect> {
         let question = subject.inspect();
         self.n_opened += 1;
+        self.reveal(PaneId::Details, &subject);
         if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
             self.remember();
             self.focus_on(PaneId::Details);

@@ -11,7 +11,7 @@ use crate::tui::overlays::input::Input;
 use crate::tui::panes::{PaneId, Subject};
 use crate::tui::widgets::text::clean;
 
-use super::{Effect, Shell};
+use super::{Effect, Shell, pane_cx};
 
 impl Shell {
     /// Does an action that belongs to no pane.
@@ -57,6 +57,12 @@ impl Shell {
                      select:LABEL=VALUE label:LABEL=VALUE; or the name of a YAML file.",
                 );
             }
+            Action::Delete | Action::ToggleCordon if self.is_selection_filtered_away() => {
+                self.notify(
+                    NoticeLevel::Warning,
+                    "Nothing is selected here: select a row, or clear the filter.".to_owned(),
+                );
+            }
             Action::Delete => return self.carry_out("delete"),
             Action::FindFix => return self.carry_out("fix"),
             Action::ToggleCordon => return self.toggle_cordon(),
@@ -74,7 +80,7 @@ impl Shell {
             Action::Open if self.selected.is_some() => self.go_to_pane(PaneId::Details),
             Action::Zoom => self.focus.arrangement.is_zoomed = !self.focus.arrangement.is_zoomed,
             Action::StartFilter => {
-                let current = self.focus.filters[self.focused().index()].as_deref();
+                let current = self.filter();
                 self.overlays.push(Box::new(Filter::new(current)));
             }
             Action::OpenPalette => self.open_palette(""),
@@ -99,6 +105,14 @@ impl Shell {
         help: &'static str,
     ) {
         self.overlays.push(Box::new(Input::new(title, command, typed, help)));
+    }
+
+    /// Whether what counts as selected is left over from before the filter of the focused list.
+    fn is_selection_filtered_away(&self) -> bool {
+        let cx = pane_cx(&self.world, &self.look, &self.keys.keymap, self.selected.as_ref(), true);
+        self.focused() != PaneId::Details
+            && self.filter().is_some()
+            && self.panes[self.focused().index()].selected(&cx).is_none()
     }
 
     fn toggle_cordon(&mut self) -> Vec<Effect> {

@@ -235,8 +235,8 @@ impl Pane for DetailsPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let is_about_links = matches!(action, Action::NextLink | Action::PreviousLink);
-        self.sync(if is_about_links { Need::Answer } else { Need::Any }, cx);
+        // Scrolling and names are those of the page that was asked for, also where that is not drawn yet.
+        self.sync(if action.is_of_a_pane() { Need::Answer } else { Need::Any }, cx);
         let page = usize::from(self.area.height).saturating_sub(1).max(1);
         let last = self.last_offset();
         self.offset = match action {
@@ -317,8 +317,17 @@ impl Pane for DetailsPane {
         Outcome::Changed
     }
 
+    fn put_away(&mut self) {
+        self.sheet = Prepared::default();
+    }
+
     fn set_filter(&mut self, filter: Option<&str>) {
         self.find.set(filter);
+    }
+
+    fn reveal(&mut self, _subject: &Subject, _cx: &Cx<'_>) -> bool {
+        self.pinned = None;
+        true
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {

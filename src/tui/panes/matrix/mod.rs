@@ -533,6 +533,10 @@ impl Pane for MatrixPane {
         Outcome::Changed
     }
 
+    fn put_away(&mut self) {
+        self.cache = Prepared::default();
+    }
+
     fn set_filter(&mut self, filter: Option<&str>) {
         self.choices.query = Query::parse(filter.unwrap_or_default());
     }
