@@ -36,6 +36,8 @@ pub struct ChromeCx<'a> {
     pub standing: Option<Standing>,
     /// Whether something is waited for that will change the screen.
     pub is_behind: bool,
+    /// What the session was asked to do, running or pausing, and may not have heard yet.
+    pub asked_state: Option<RunState>,
 }
 
 /// What a person may do who looks at a session with others.
@@ -92,6 +94,12 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let style = |role| cx.theme.style(role);
     let (glyph, word, role) = match (&view.failure, view.run_state) {
         (Some(_), _) => (cx.glyphs.error, "failed", Role::Error),
+        (None, RunState::Paused) if cx.asked_state == Some(RunState::Running) => {
+            (cx.glyphs.running, "starting", Role::Warning)
+        }
+        (None, RunState::Running) if cx.asked_state == Some(RunState::Paused) => {
+            (cx.glyphs.paused, "pausing", Role::Warning)
+        }
         (None, RunState::Paused) => (cx.glyphs.paused, "paused", Role::Paused),
         (None, RunState::Running) => (cx.glyphs.running, "running", Role::Running),
         (None, RunState::RunningToOutcome) => (cx.glyphs.running, "to outcome", Role::Running),

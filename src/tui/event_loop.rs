@@ -1,8 +1,8 @@
 //! The loop: waits for signals, the terminal, the session and the log, and draws when something changed.
 //!
-//! Everything that is ready is taken before a frame is drawn; at most one frame is drawn in 16 ms, but for the
-//! answer to a key; nothing is drawn and nothing is written while nothing changes. Clock, files and the clipboard are touched here and
-//! nowhere else in the console.
+//! Everything that is ready is taken before a frame is drawn; at most one frame is drawn in 16 ms, but for the answer
+//! to a key; nothing is drawn and nothing is written while nothing changes. Clock, files and the clipboard are touched
+//! here and nowhere else in the console.
 
 #![expect(clippy::disallowed_methods, reason = "the loop owns its clock")]
 

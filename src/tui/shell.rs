@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::channel::oneshot::Receiver;
 use ratatui::layout::{Position, Rect};
 
-use crate::driver::session::{Edit, NoticeLevel, SessionCommand, SessionView};
+use crate::driver::session::{Edit, NoticeLevel, RunState, SessionCommand, SessionView};
 use crate::driver::work::WorkView;
 
 use super::action::{Action, Context};
@@ -149,6 +149,8 @@ struct World {
     jobs: Option<Jobs>,
     /// Whether something is waited for that will change the screen.
     is_behind: bool,
+    /// To run or to pause, as long as that may be without its answer.
+    asked_state: Option<RunState>,
 }
 
 impl World {
@@ -239,6 +241,7 @@ impl Shell {
             coming_changes: None,
             jobs: None,
             is_behind: false,
+            asked_state: None,
         };
         let mut shell = Self {
             panes,

@@ -4,9 +4,9 @@
 //!
 //! Each line is a scene (those whose names contain TEXT): a key or a newer view, then a frame. Told are the time until
 //! the frame stands in its buffer, and apart from that the time and the bytes that it takes to bring a terminal from
-//! the frame before to this one; the time of all jobs together that a console has done on other threads meanwhile;
-//! and the most memory that the screen has held, views that it kept alive included.
-//! Without `--bench`, as when tests are run, the cluster is small and each scene short.
+//! the frame before to this one; the time of all jobs together that a console has done on other threads meanwhile; and
+//! the most memory that the screen has held, views that it kept alive included. Without `--bench`, as when tests are
+//! run, the cluster is small and each scene short.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
 #![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]

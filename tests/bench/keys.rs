@@ -23,13 +23,15 @@ use pty::Stage;
 const TARGET: Duration = Duration::from_millis(30);
 
 /// Name, keys that lead to the scene, a key that brings a text onto the screen, that text, a key that takes it away.
-const SCENES: [(&str, &str, &str, &str, &str); 6] = [
+const SCENES: [(&str, &str, &str, &str, &str); 7] = [
     ("help", "1", "?", "help · queues", "?"),
     ("sorting the matrix", "3SS", "I", "reversed", "I"),
     ("the packing picture", "5", "M", "packing", "m"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("the finder", "1", "\x10", "go to", "\x03"),
-    ("pausing and running", "1", " ", "paused", " "),
+    ("asking to pause and run", "1", " ", "‖ paus", " "),
+    // That waits for the scheduler, too: for the attempt, the view or the checkpoint under way.
+    ("until it has paused", "1", " ", "paused", " "),
 ];
 
 fn main() {

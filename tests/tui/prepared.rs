@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use proptest::prelude::*;
 
 use schedscope::api::NamespacedName;
-use schedscope::driver::session::SessionView;
+use schedscope::driver::session::{SessionCommand, SessionView};
 use schedscope::tui::panes::Subject;
 use schedscope::tui::shell::{Effect, Shell};
 use schedscope::tui::theme::{ColorDepth, Theme};
@@ -110,4 +110,14 @@ fn a_pane_that_comes_back_is_not_acted_on_as_it_was_when_it_left() {
     });
     assert_eq!(beside, on_the_spot);
     assert_ne!(beside, press(&mut console(true), "3 y"), "another node led at first");
+}
+
+#[test]
+fn a_session_that_has_not_answered_is_shown_as_starting_and_the_same_key_takes_that_back() {
+    let mut shell = console(true);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Run)]);
+    shell.set_behind(true);
+    assert!(settled(&mut shell).contains("starting"));
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
+    assert!(settled(&mut shell).contains("paused"));
 }

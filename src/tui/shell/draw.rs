@@ -196,6 +196,7 @@ impl Shell {
             glyphs: &self.look.glyphs,
             standing: self.standing,
             is_behind: self.world.is_behind,
+            asked_state: self.world.asked_state.filter(|_| self.world.is_behind),
         }
     }
 }

@@ -23,6 +23,7 @@ impl Shell {
     /// ones it would be a flicker.
     pub fn set_behind(&mut self, is_behind: bool) {
         self.world.is_behind = is_behind && self.world.jobs().is_some() && self.world.view.failure.is_none();
+        self.world.asked_state.take_if(|_| !self.world.is_behind);
     }
 
     /// Sees to it that what has changed since `old` is lit.

@@ -32,11 +32,15 @@ impl Shell {
             Action::Breaks => self.overlays.push(Box::new(BreaksOverlay::default())),
             Action::GoToEnd => return session(Tell::ToEnd),
             Action::RunToOutcome => return session(Tell::RunToOutcome),
-            Action::Run => return session(Tell::Run),
-            Action::Pause => return session(Tell::Pause),
-            Action::ToggleRun => {
-                let is_paused = self.world.view.run_state == RunState::Paused;
-                return session(if is_paused { Tell::Run } else { Tell::Pause });
+            Action::Run | Action::Pause | Action::ToggleRun => {
+                let state = self
+                    .world
+                    .asked_state
+                    .filter(|_| self.world.is_behind)
+                    .unwrap_or(self.world.view.run_state);
+                let runs = action == Action::Run || action == Action::ToggleRun && state == RunState::Paused;
+                self.world.asked_state = Some(if runs { RunState::Running } else { RunState::Paused });
+                return session(if runs { Tell::Run } else { Tell::Pause });
             }
             Action::Faster => return session(Tell::Faster),
             Action::Slower => return session(Tell::Slower),
