@@ -324,7 +324,11 @@ fn measure(scene: &Scene, views: &[Arc<SessionView>], size: (u16, u16), n_frames
     stage.frame(|_| {}, &mut Measured::default());
     let mut measured = Measured::default();
     let nth = |keys: &'static str, i: usize| keys.split(' ').cycle().nth(i).unwrap();
-    let newer = |i: usize| own_copy(&views[(i + 1) % views.len()]);
+    // Made on another thread, as by a session: the allocator tidies up on the thread that the memory came from.
+    let newer = |i: usize| {
+        let view = Arc::clone(&views[(i + 1) % views.len()]);
+        std::thread::spawn(move || own_copy(&view)).join().unwrap()
+    };
     for i in 0..n_frames {
         let (view, key) = match scene.each {
             Each::Nothing => (None, None),
