@@ -74,6 +74,8 @@ pub struct Terminal {
     has_small_font: bool,
     /// What is on the screen is not what was drawn last.
     is_forgotten: bool,
+    /// It was taken back after a stop whose SIGCONT is still to be heard: a second time would be a flicker.
+    is_back_already: bool,
 }
 
 impl Terminal {
@@ -91,7 +93,13 @@ impl Terminal {
         let inner =
             ratatui::Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(1 << 16, io::stdout())))?;
         std::mem::forget(guard);
-        Ok(Self { inner, has_mouse, has_small_font: has_small_font(), is_forgotten: false })
+        Ok(Self {
+            inner,
+            has_mouse,
+            has_small_font: has_small_font(),
+            is_forgotten: false,
+            is_back_already: false,
+        })
     }
 
     /// Draws one frame; the terminal shows it as a whole.
@@ -149,6 +157,9 @@ impl Terminal {
 
     /// Takes the terminal over again after it was given back, or after somebody else used it.
     pub fn take_back(&mut self) -> Result<(), TuiError> {
+        if std::mem::take(&mut self.is_back_already) && IS_TAKEN.load(Ordering::SeqCst) {
+            return Ok(());
+        }
         #[cfg(unix)]
         if !super::signals::wait_for_foreground()? {
             return Ok(());
@@ -164,7 +175,9 @@ impl Terminal {
     pub fn suspend(&mut self) -> Result<(), TuiError> {
         restore();
         signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGTSTP)?;
-        self.take_back()
+        self.take_back()?;
+        self.is_back_already = true;
+        Ok(())
     }
 
     /// There is nothing to suspend to.
