@@ -224,8 +224,8 @@ fn an_author_stops_where_the_plugin_turns_a_node_down_and_replays_it() {
     terminal.send("\x7f").wait_text("next: Filter");
     terminal.send("s").wait_text("2 of 4 fit");
     terminal.send("s").wait_text("next: Score");
-    // Its own words in a cell of the matrix.
-    terminal.send("3j\r").wait_text("node(s) had an odd number");
+    // Its own words in the cell that the breakpoint has selected.
+    terminal.send("3\r").wait_text("node-1 × EvenNumbers").wait_text("node(s) had an odd number");
     terminal.send(":plugin EvenNumbers\r").wait_text("EvenNumbers at Filter").wait_text("n_nodes: 4");
     terminal.send("\x02").wait_text("EvenNumbers && code");
     terminal.escape().wait_gone("EvenNumbers && code");
