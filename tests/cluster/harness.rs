@@ -5,6 +5,7 @@
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -59,6 +60,21 @@ pub struct Options<'a> {
     pub flags: &'a str,
 }
 
+/// A port for a program that will listen on it later, or again after a restart.
+///
+/// It lies below those that systems hand out by themselves (from 32768 on), so that no connection and no listener on
+/// port 0 takes it meanwhile, and no other test of this process is given the same.
+pub fn free_port() -> u16 {
+    const PORTS: std::ops::Range<u16> = 20_000..30_000;
+    static N_TRIED: AtomicUsize = AtomicUsize::new(0);
+    // Suites that run side by side begin far apart.
+    let first = std::process::id() as usize * 997;
+    let next = |_| PORTS.clone().nth((first + N_TRIED.fetch_add(1, Ordering::Relaxed)) % PORTS.len());
+    // It is not tried by listening: a child that another test forks just then would hold the socket for a while.
+    let is_free = |port: &u16| std::net::TcpStream::connect(("127.0.0.1", *port)).is_err();
+    PORTS.filter_map(next).find(is_free).expect("all ports are taken")
+}
+
 /// One control plane is enough for a small machine.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
@@ -77,7 +93,7 @@ impl ControlPlane {
     pub fn start(options: Options<'_>) -> Self {
         let turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         let dir = TempDir::new().unwrap();
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         if !options.tokens.is_empty() {
             std::fs::write(dir.path().join("more-tokens.csv"), options.tokens).unwrap();
         }

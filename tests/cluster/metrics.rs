@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::harness::{ControlPlane, Options, built, is_bound, is_skipped, wait_for};
+use super::harness::{ControlPlane, Options, built, free_port, is_bound, is_skipped, wait_for};
 use super::served::Served;
 
 const ADMIN: &str = "schedscope-test-admin";
@@ -67,7 +67,7 @@ struct Real {
 
 impl Real {
     fn start(cluster: &ControlPlane) -> Self {
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let kubeconfig = cluster.kubeconfig();
         let child = Command::new(built().as_ref().unwrap())
             .arg("kube-scheduler")

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use super::harness::{ControlPlane, wait_for};
+use super::harness::{ControlPlane, free_port, wait_for};
 
 /// A running `schedscope serve`.
 pub struct Served {
@@ -35,7 +35,7 @@ impl Served {
 
     fn launch(cluster: &ControlPlane, kubeconfig: &Path, socket: Option<&Path>, more: &[&str]) -> Self {
         let dir = TempDir::new().unwrap();
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let config = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
                       profiles:\n- schedulerName: ours\n";
         std::fs::write(dir.path().join("config.yaml"), config).unwrap();

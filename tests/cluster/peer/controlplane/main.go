@@ -163,22 +163,11 @@ func startEtcd(dir string) (clientURL string, closeFn func(), err error) {
 	cfg.Dir = dir
 	cfg.LogLevel = "error"
 	cfg.UnsafeNoFsync = true // test data: speed over durability
-	client, err := url.Parse("http://127.0.0.1:0")
-	if err != nil {
-		return "", nil, err
-	}
-	cp, err := freePort()
-	if err != nil {
-		return "", nil, err
-	}
-	pp, err := freePort()
-	if err != nil {
-		return "", nil, err
-	}
-	client.Host = fmt.Sprintf("127.0.0.1:%d", cp)
-	peer := url.URL{Scheme: "http", Host: fmt.Sprintf("127.0.0.1:%d", pp)}
-	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{*client}, []url.URL{*client}
-	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
+	// The system chooses the ports as etcd listens: one that was chosen before might be taken by then.
+	anyPort := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
+	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = anyPort, anyPort
+	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = anyPort, anyPort
+	cfg.EnableGRPCGateway = false // it would dial the address as it is written
 	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
 	e, err := embed.StartEtcd(cfg)
 	if err != nil {
@@ -186,7 +175,7 @@ func startEtcd(dir string) (clientURL string, closeFn func(), err error) {
 	}
 	select {
 	case <-e.Server.ReadyNotify():
-		return client.String(), e.Close, nil
+		return "http://" + e.Clients[0].Addr().String(), e.Close, nil
 	case <-time.After(60 * time.Second):
 		e.Close()
 		return "", nil, errors.New("not ready after 60 s")
