@@ -22,13 +22,13 @@
 //!
 //! | Module | What it is |
 //! |---|---|
-//! | [`api`] | what the scheduler knows of Kubernetes objects: parsed once when they come in; manifests, quantities, selectors, time, random numbers, digest |
+//! | [`api`] | what the scheduler knows of Kubernetes objects: parsed once when they come in; manifests, quantities, selectors, time, random numbers, digest; tables that copies share |
 //! | [`config`] | `KubeSchedulerConfiguration`: profiles, default plugins, plugin arguments, feature gates |
 //! | [`framework`] | the extension points as traits, `Status`, `CycleState`, `NodeInfo`, `Snapshot`, `Diagnosis`; `runtime` runs a profile's plugins |
 //! | [`plugins`] | one file or folder per in-tree plugin, under its upstream name |
 //! | [`queue`] | activeQ, backoffQ, unschedulablePods, pods in flight, the nominator |
 //! | [`cache`] | the nodes with their pods, assumed pods, the incremental snapshot |
-//! | [`scheduler`] | the core: inputs, effects, attempts phase by phase, cycles of pod groups, binding cycles, failures, preemption; for people the trace of an attempt, the log of a pod, the view |
+//! | [`scheduler`] | the core: inputs, effects, attempts phase by phase, cycles of pod groups, binding cycles, failures, preemption; for people the trace of an attempt, the log of a pod, the names of all pods, the view |
 //! | [`recording`] | sessions as files: the format, its writer and reader, replay with comparison |
 //! | [`driver`] | clocks, threads and I/O around the core: the session with its stepper, history with checkpoints and branches, breakpoints, long work that can be called off, recordings that are made and played, also under another configuration; looks into the scheduler, what would fix a pod, how many more fit, what would be, how long plugins take |
 //! | [`driver::sandbox`] | a cluster in memory: its API, the controllers of volumes and devices, what lives in it, scenarios, generated clusters, records of other programs; whole objects for clients |

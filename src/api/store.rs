@@ -1,7 +1,7 @@
 //! The objects as a watcher knows them: one map per kind, ordered by key.
 //!
 //! The scheduler keeps one of these as its informers' state, the sandbox keeps another as its API. Both only
-//! ever share immutable objects, so a copy costs a reference per object.
+//! ever share immutable objects, so a copy costs a reference per object, and nothing for pods.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,7 @@ use super::objects::{
     ReplicationController, ResourceClaim, ResourceClaimTemplate, ResourceSlice, Service, StatefulSet,
     StorageClass, VolumeAttachment,
 };
-use super::{NamespacedName, Str};
+use super::{NamespacedName, SharedMap, Str};
 
 /// A type of object that an [`Object`] can hold.
 pub trait OfKind: Sized {
@@ -26,6 +26,13 @@ pub trait OfKind: Sized {
     fn of(object: &Object) -> Option<&Arc<Self>>;
 }
 
+/// The map of a kind. Pods are many and always changing; the others are gone through by plugins, which is quicker in a
+/// plain tree.
+macro_rules! table {
+    (Pod) => { SharedMap<NamespacedName, Arc<Pod>> };
+    ($kind:ident) => { BTreeMap<NamespacedName, Arc<$kind>> };
+}
+
 /// Declares the kinds of objects once: the [`Kind`] and [`Object`] enums, the store's maps and their accessors.
 macro_rules! kinds {
     ($($(#[$doc:meta])* $kind:ident { field: $field:ident, api_version: $version:literal, resource: $resource:literal, namespaced: $namespaced:literal }),+ $(,)?) => {
@@ -33,7 +40,15 @@ macro_rules! kinds {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Kind { $($(#[$doc])* $kind),+ }
 
-        impl Kind {
+        impl ObjectStore {
+    /// The pods of a namespace, by name.
+    pub fn pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
+        let first = NamespacedName::new(namespace.clone(), "");
+        self.pods.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, pod)| pod)
+    }
+}
+
+impl Kind {
             /// Every kind, in the order in which they are loaded: what others refer to comes first.
             pub const ALL: &'static [Self] = &[$(Self::$kind),+];
 
@@ -113,7 +128,7 @@ macro_rules! kinds {
 
         /// Objects by kind and key.
         #[derive(Clone, Debug, Default, PartialEq)]
-        pub struct ObjectStore { $($(#[$doc])* pub $field: BTreeMap<NamespacedName, Arc<$kind>>),+ }
+        pub struct ObjectStore { $($(#[$doc])* pub $field: table!($kind)),+ }
 
         impl ObjectStore {
             /// Puts an object in and returns the one that it replaces.

@@ -5,10 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
-use rustc_hash::FxHashMap;
-
 use crate::api::objects::{Node, Pod};
-use crate::api::{Digest, Digestible, NamespacedName, Str, Uid};
+use crate::api::{Digest, Digestible, NamespacedName, SharedHashMap, Str, Uid};
 use crate::framework::{NodeInfo, PodInfo, Snapshot};
 
 use super::image_states::ImageStates;
@@ -78,7 +76,7 @@ pub struct Cache {
     generation: u64,
     tree: Arc<NodeTree>,
     images: Arc<ImageStates>,
-    pods: Arc<FxHashMap<Uid, Arc<PodInfo>>>,
+    pods: SharedHashMap<Uid, Arc<PodInfo>>,
     assumed: BTreeSet<Uid>,
 }
 
@@ -288,13 +286,13 @@ impl Cache {
     }
 
     fn put_on(&mut self, pod_info: Arc<PodInfo>) {
-        Arc::make_mut(&mut self.pods).insert(pod_info.uid().clone(), Arc::clone(&pod_info));
+        self.pods.insert(pod_info.uid().clone(), Arc::clone(&pod_info));
         let name = pod_info.pod.spec.node_name.clone();
         self.change_node(&name, |info| info.add_pod(pod_info));
     }
 
     fn take_off(&mut self, pod: &Pod) {
-        Arc::make_mut(&mut self.pods).remove(pod.uid());
+        self.pods.remove(pod.uid());
         self.assumed.remove(pod.uid());
         let name = &pod.spec.node_name;
         self.change_node(name, |info| {

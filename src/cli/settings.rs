@@ -127,7 +127,6 @@ impl SettingsSource for SettingsFiles {
             // A file's own folder may be written as nothing at all.
             folders.push(if parent.as_os_str().is_empty() { PathBuf::from(".") } else { parent.to_owned() });
         }
-        folders.retain(|folder| folder.is_dir());
         folders.sort();
         folders.dedup();
         folders

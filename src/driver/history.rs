@@ -514,8 +514,9 @@ impl<M: Machine> History<M> {
         }
         let started = Instant::now();
         let copy = self.machine.clone();
-        self.copy_cost = started.elapsed();
         self.keep(self.branch, self.position, copy, cost);
+        // Making room for it is a part of the cost, and the greater one where copies share their tables.
+        self.copy_cost = started.elapsed();
     }
 
     /// Keeps a copy, and drops others where there is no room.

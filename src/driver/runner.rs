@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::api::objects::Pod;
-use crate::api::{Duration, NamespacedName, Str, Uid};
+use crate::api::{Duration, NamespacedName, SharedMap, Str, Uid};
 
 use super::sandbox::controllers::Journal;
 use super::sandbox::ops::SimulatorOp;
@@ -157,7 +157,7 @@ pub fn run_watched(
     }
 }
 
-fn summary(simulator: &Simulator, before: &BTreeMap<NamespacedName, Arc<Pod>>) -> RunSummary {
+fn summary(simulator: &Simulator, before: &SharedMap<NamespacedName, Arc<Pod>>) -> RunSummary {
     let mut waited: BTreeMap<&NamespacedName, &Uid> = before
         .iter()
         .filter(|(_, pod)| !pod.is_assigned() && !pod.is_terminal())
@@ -175,7 +175,7 @@ fn summary(simulator: &Simulator, before: &BTreeMap<NamespacedName, Arc<Pod>>) -
     let evicted = before
         .iter()
         .filter(|(_, pod)| !lives && pod.is_assigned() && !pod.is_terminating())
-        .filter(|(key, pod)| pods_now.get(key).is_none_or(|now| now.uid() != pod.uid()))
+        .filter(|(key, pod)| pods_now.get(*key).is_none_or(|now| now.uid() != pod.uid()))
         .map(|(key, _)| key.clone())
         .collect();
     RunSummary {

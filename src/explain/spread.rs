@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::api::node_selector::RequiredNodeAffinity;
 use crate::api::objects::{Labels, Node, Pod, PodAffinityTerm, TaintEffect, TopologySpreadConstraint};
 use crate::api::{NamespacedName, Selector, Str};
-use crate::framework::{AffinityTerm, NodeInfo, PodInfo};
+use crate::framework::{AffinityTerm, LabelBits, NodeInfo, PodInfo};
 
 use super::selectors::tolerates;
 
@@ -146,6 +146,7 @@ fn spread(
     let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, (usize, i64)> = BTreeMap::new();
     let mut n_left_out = 0;
+    let needed = LabelBits::needed_by(constraint.of.label_selector.as_ref());
     for info in nodes {
         let Some(node) = info.node() else { continue };
         let value = node.metadata.labels.get(key);
@@ -160,7 +161,10 @@ fn spread(
                 && (!constraint.selector.is_empty() || !constraint.own.is_empty())
                 && constraint.matches(&other.metadata.labels)
         };
-        let n_pods = count(info.pods().iter().filter(|other| is_counted(&other.pod)), &mut examples);
+        let n_pods = count(
+            info.pods().iter().filter(|other| other.label_bits.may_have(needed) && is_counted(&other.pod)),
+            &mut examples,
+        );
         let (n_nodes, pods) = domains.entry(value.clone()).or_default();
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
@@ -226,13 +230,15 @@ fn own_term(
     let nothing = Labels::new();
     let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, usize> = BTreeMap::new();
+    let needed = LabelBits::needed_by(term.label_selector.as_ref());
     for info in nodes {
         let Some(value) = info.node().and_then(|node| node.metadata.labels.get(parsed.topology_key())) else {
             continue;
         };
         let matches = |other: &&Arc<PodInfo>| {
             let metadata = &other.pod.metadata;
-            parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
+            other.label_bits.may_have(needed)
+                && parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
         };
         let n = count(info.pods().iter().filter(matches), &mut examples);
         if n > 0 {
@@ -259,7 +265,7 @@ fn kept_away(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityView> {
     let mut by_key: BTreeMap<Str, (BTreeMap<Str, usize>, BTreeSet<String>)> = BTreeMap::new();
     for info in nodes {
         let Some(node) = info.node() else { continue };
-        for other in info.pods().iter().filter(|other| other.uid() != pod.uid()) {
+        for other in info.pods().iter().filter(|other| other.affinity.is_some() && other.uid() != pod.uid()) {
             let terms = other.affinity.iter().flat_map(|affinity| &affinity.required_anti_affinity);
             for term in terms.filter(|term| term.matches(&metadata.namespace, &metadata.labels, &nothing)) {
                 let Some(value) = node.metadata.labels.get(term.topology_key()) else { continue };

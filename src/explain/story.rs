@@ -60,13 +60,9 @@ impl<'a> PodPlace<'a> {
 /// Looks for a pod everywhere; `None` if the scheduler does not know it (any more).
 pub fn place_of<'a>(view: &'a View, key: &NamespacedName) -> Option<PodPlace<'a>> {
     let is_it = |pod: &Pod| pod.metadata.name == key.name && pod.metadata.namespace == key.namespace;
-    let in_queue = |rows: &'a [QueueRow]| rows.iter().enumerate().find(|(_, row)| is_it(&row.pod));
     // A pod is in one place alone, so what is fast to look through comes first. There can be very many pods.
     if let Some(row) = unschedulable_row(view, key) {
         return Some(PodPlace::Unschedulable(row));
-    }
-    if let Some((_, row)) = in_queue(&view.backoff_q) {
-        return Some(PodPlace::Backoff(row));
     }
     if let Some(row) = view.waiting.iter().find(|row| is_it(&row.pod)) {
         return Some(PodPlace::Waiting(row));
@@ -87,20 +83,30 @@ pub fn place_of<'a>(view: &'a View, key: &NamespacedName) -> Option<PodPlace<'a>
         let info = node.pods().iter().find(|info| is_it(&info.pod))?;
         Some(PodPlace::Assigned(&info.pod, node.name()))
     };
-    // Where it was bound to it most likely is.
-    let log = view.pod_logs.get(key).and_then(|log| log.attempts.back());
-    let bound = log.and_then(|attempt| match &attempt.outcome {
+    let on_node_named = |name: &Str| {
+        on_node(view.nodes.get(view.nodes.binary_search_by(|node| node.name().cmp(name)).ok()?)?)
+    };
+    let reported = view.pods.get(key).filter(|_| !view.foreign_pods.contains_key(key))?;
+    // Until a watch reports the bind, only the attempt tells of the node.
+    let attempt = view.pod_logs.get(key).and_then(|log| log.attempts.back());
+    let bound = attempt.and_then(|attempt| match &attempt.outcome {
         CycleOutcome::Bound { node } | CycleOutcome::Binding { node } => Some(node),
         _ => None,
     });
-    let there = bound.and_then(|name| view.nodes.binary_search_by(|node| node.name().cmp(name)).ok());
-    if let Some(place) = there.and_then(|at| view.nodes.get(at)).and_then(on_node) {
-        return Some(place);
-    }
-    if let Some((i, row)) = in_queue(&view.active_q) {
-        return Some(PodPlace::Active(i + 1, row));
-    }
-    view.nodes.iter().find_map(on_node)
+    on_node_named(&reported.spec.node_name)
+        .or_else(|| on_node_named(bound?))
+        // Mostly a queue has that very object, and addresses are compared without a look at any pod.
+        .or_else(|| place_in_line(view, |pod| Arc::ptr_eq(pod, reported)))
+        .or_else(|| place_in_line(view, |pod| is_it(pod)))
+        .or_else(|| view.nodes.iter().find_map(on_node))
+}
+
+/// The place of a pod in backoffQ or activeQ.
+fn place_in_line(view: &View, is_it: impl Fn(&Arc<Pod>) -> bool) -> Option<PodPlace<'_>> {
+    view.backoff_q.iter().find(|row| is_it(&row.pod)).map(PodPlace::Backoff).or_else(|| {
+        let (row, place) = view.active_q.iter().zip(1..).find(|(row, _)| is_it(&row.pod))?;
+        Some(PodPlace::Active(place, row))
+    })
 }
 
 /// The row of a pod in unschedulablePods, which stand by name.

@@ -13,6 +13,7 @@ mod events;
 pub mod explained;
 pub mod extender;
 mod handle;
+mod label_bits;
 pub mod meter;
 mod node_info;
 mod plugin;
@@ -40,6 +41,7 @@ pub use events::{
 };
 pub use explained::{About, Asked, ExplainPlugin, PluginWords};
 pub use handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
+pub use label_bits::LabelBits;
 pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_ports};
 pub use plugin::{
     BindAction, BindPlugin, EnqueueExtensions, FilterPlugin, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeScore,

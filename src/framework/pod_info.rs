@@ -10,6 +10,7 @@ use crate::api::{NamespacedName, Str, Time, Uid};
 
 use super::affinity_terms::PodAffinityTerms;
 use super::events::ClusterEvent;
+use super::label_bits::LabelBits;
 use super::pod_resources::{PodResources, RequestOptions};
 
 /// A pod and what was computed from it.
@@ -23,6 +24,8 @@ pub struct PodInfo {
     pub affinity: Option<Arc<PodAffinityTerms>>,
     /// The claims that its volumes refer to by name, one for each such volume.
     pub claims: Vec<NamespacedName>,
+    /// Its labels in a word.
+    pub label_bits: LabelBits,
 }
 
 impl PodInfo {
@@ -37,7 +40,7 @@ impl PodInfo {
         let affinity = PodAffinityTerms::of(&pod).map(Arc::new);
         let namespace = &pod.metadata.namespace;
         let claims = pod.claim_names().map(|name| NamespacedName::new(namespace.clone(), name)).collect();
-        Self { resources, affinity, claims, pod }
+        Self { resources, affinity, claims, label_bits: LabelBits::of(&pod.metadata.labels), pod }
     }
 
     /// `metadata.uid`.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::api::objects::Pod;
 use crate::api::{Digest, Digestible, ObjectStore, Str, Uid};
-use crate::framework::{NominatingInfo, PodInfo, PodNominator, PodResources};
+use crate::framework::{LabelBits, NominatingInfo, PodInfo, PodNominator, PodResources};
 
 /// The nominated pods by node.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -149,7 +149,13 @@ fn bare(pod_info: &PodInfo) -> PodInfo {
     pod.metadata.namespace = pod_info.pod.metadata.namespace.clone();
     pod.metadata.name = pod_info.pod.metadata.name.clone();
     pod.metadata.uid = pod_info.uid().clone();
-    PodInfo { pod: Arc::new(pod), resources: PodResources::default(), affinity: None, claims: Vec::new() }
+    PodInfo {
+        label_bits: LabelBits::of(&pod.metadata.labels),
+        pod: Arc::new(pod),
+        resources: PodResources::default(),
+        affinity: None,
+        claims: Vec::new(),
+    }
 }
 
 impl PodNominator for Nominator {

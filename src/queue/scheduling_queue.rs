@@ -6,10 +6,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
-
 use crate::api::objects::Pod;
-use crate::api::{Duration, NamespacedName, Object, Time, Uid};
+use crate::api::{Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
 use crate::framework::{
     ClusterEvent, Code, Handle, Plugin, PodInfo, QueuedPodInfo, pod_scheduling_properties_change,
 };
@@ -39,7 +37,7 @@ pub struct SchedulingQueue {
     pub(super) backoff: BackoffQueue,
     pub(super) unschedulable: UnschedulablePods,
     /// The names of the pods in the three queues.
-    keys: Arc<FxHashMap<Uid, NamespacedName>>,
+    keys: SharedHashMap<Uid, NamespacedName>,
     log: MoveLog,
 }
 
@@ -52,7 +50,7 @@ impl SchedulingQueue {
             backoff: BackoffQueue::new(&options, &queue_sort),
             active: ActiveQueue::new(queue_sort),
             unschedulable: UnschedulablePods::default(),
-            keys: Arc::default(),
+            keys: SharedHashMap::default(),
             log: MoveLog::default(),
             options,
         }
@@ -500,14 +498,12 @@ impl SchedulingQueue {
             self.forget_key(replaced.uid());
         }
         if !self.keys.contains_key(&uid) {
-            Arc::make_mut(&mut self.keys).insert(uid, key.clone());
+            self.keys.insert(uid, key.clone());
         }
     }
 
     pub(super) fn forget_key(&mut self, uid: &Uid) {
-        if self.keys.contains_key(uid) {
-            Arc::make_mut(&mut self.keys).remove(uid);
-        }
+        self.keys.remove(uid);
     }
 
     fn move_pods(&mut self, env: &QueueEnv<'_>, moves: Vec<Move>, event: ClusterEvent) -> NominationChanges {

@@ -8,9 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use rustc_hash::FxHashMap;
-
-use crate::api::{NamespacedName, Time};
+use crate::api::{NamespacedName, SharedHashMap, Time};
 use crate::framework::{Plugin, QueuedPodInfo};
 
 use super::digest;
@@ -70,7 +68,7 @@ impl Eq for Ranked {}
 #[derive(Clone)]
 pub(super) struct SortedPods {
     queue_sort: Arc<dyn Plugin>,
-    by_key: FxHashMap<NamespacedName, (Time, Arc<QueuedPodInfo>)>,
+    by_key: SharedHashMap<NamespacedName, (Time, Arc<QueuedPodInfo>)>,
     order: BTreeSet<Ranked>,
 }
 
@@ -83,7 +81,7 @@ impl fmt::Debug for SortedPods {
 impl SortedPods {
     /// An empty queue.
     pub(super) fn new(queue_sort: Arc<dyn Plugin>) -> Self {
-        Self { queue_sort, by_key: FxHashMap::default(), order: BTreeSet::new() }
+        Self { queue_sort, by_key: SharedHashMap::default(), order: BTreeSet::new() }
     }
 
     /// How many pods there are.

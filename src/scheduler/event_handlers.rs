@@ -27,7 +27,10 @@ impl Scheduler {
         self.world.objects.insert(object.clone());
         match object {
             Object::Node(node) => self.add_node_to_cache(&node),
-            Object::Pod(pod) => self.add_pod(pod),
+            Object::Pod(pod) => {
+                self.journal.pod_names.insert(&pod);
+                self.add_pod(pod);
+            }
             other => self.object_changed(None, Some(&other)),
         }
     }
@@ -48,6 +51,7 @@ impl Scheduler {
                     (false, false) => {}
                 }
                 self.world.objects.insert(new.clone());
+                self.journal.pod_names.insert(new_pod);
                 self.update_pod(old_pod, Arc::clone(new_pod));
             }
             (Object::Node(old_node), Object::Node(new_node)) => {
@@ -69,7 +73,10 @@ impl Scheduler {
         }
         match object {
             Object::Node(node) => self.delete_node_from_cache(&node),
-            Object::Pod(pod) => self.delete_pod(&pod),
+            Object::Pod(pod) => {
+                self.journal.pod_names.remove(&pod);
+                self.delete_pod(&pod);
+            }
             other => self.object_changed(Some(&other), None),
         }
     }

@@ -1,14 +1,15 @@
 //! What the scheduler remembers for people: past attempts, Events, moves between queues. Bounded, counted where
 //! lines are let go, and no part of the digest.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::NamespacedName;
 use crate::api::objects::Pod;
+use crate::api::{NamespacedName, SharedMap};
 
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
+use super::pod_names::PodNames;
 use super::trace::CycleTrace;
 use super::view::{CycleSummary, ObjectEvent, QueueMoveLine};
 
@@ -27,8 +28,10 @@ pub(super) struct Journal {
     pub last_group: Option<Arc<GroupTrace>>,
     /// What is remembered of each pod.
     pub pods: PodLogs,
+    /// The names of all pods.
+    pub pod_names: PodNames,
     /// Pods without a node whose `schedulerName` no profile has.
-    pub foreign_pods: Arc<BTreeMap<NamespacedName, Arc<Pod>>>,
+    pub foreign_pods: SharedMap<NamespacedName, Arc<Pod>>,
     /// How many moves there have been.
     pub n_moves: u64,
     /// Whether attempts have their lines although no evidence of them is kept.
@@ -39,13 +42,11 @@ pub(super) struct Journal {
 
 impl Journal {
     pub fn note_foreign(&mut self, pod: Arc<Pod>) {
-        Arc::make_mut(&mut self.foreign_pods).insert(pod.key(), pod);
+        self.foreign_pods.insert(pod.key(), pod);
     }
 
     pub fn forget_foreign(&mut self, pod: &Pod) {
-        if self.foreign_pods.contains_key(&pod.key()) {
-            Arc::make_mut(&mut self.foreign_pods).remove(&pod.key());
-        }
+        self.foreign_pods.remove(&pod.key());
     }
 
     pub fn add_history(&mut self, line: CycleSummary) {

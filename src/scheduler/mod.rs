@@ -33,6 +33,7 @@ mod pending;
 mod pod_group_cycle;
 pub mod pod_group_trace;
 pub mod pod_log;
+pub mod pod_names;
 mod pre_bind;
 mod preemption;
 mod preemptor;
@@ -53,7 +54,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use crate::api::objects::Pod;
-use crate::api::{Digest, Digestible, ObjectStore, Str, Time, Uid};
+use crate::api::{Digest, Digestible, ObjectStore, SharedHashMap, Str, Time, Uid};
 use crate::cache::Cache;
 use crate::config::Gate;
 use crate::framework::meter::Measurement;
@@ -125,7 +126,7 @@ pub struct Scheduler {
     next_effect_id: u64,
     pending_effects: BTreeMap<EffectId, PendingEffect>,
     /// What the last attempt of each pending pod said.
-    last_messages: BTreeMap<Uid, Str>,
+    last_messages: SharedHashMap<Uid, Str>,
     counts: Counts,
     n_outcomes: u64,
     journal: Journal,
@@ -186,7 +187,7 @@ impl Scheduler {
             effects: VecDeque::new(),
             next_effect_id: 1,
             pending_effects: BTreeMap::new(),
-            last_messages: BTreeMap::new(),
+            last_messages: SharedHashMap::default(),
             counts: Counts::default(),
             n_outcomes: 0,
             journal: Journal::default(),

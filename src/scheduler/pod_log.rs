@@ -4,10 +4,10 @@
 //! An output, as a trace is: kept only while traces are, read back by nothing, and no part of the digest. Everything is
 //! bounded: attempts and moves per pod, pods that are bound, and the verdicts of all pods together.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::{NamespacedName, Str, Time};
+use crate::api::{NamespacedName, SharedMap, Str, Time};
 use crate::framework::{ClusterEvent, Status};
 use crate::queue::{HintAnswer, PoppedFrom, QueueMove, QueueName, QueueingStrategy};
 
@@ -196,7 +196,7 @@ impl NodeVerdicts {
 /// The logs of all pods.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PodLogs {
-    pub logs: Arc<BTreeMap<NamespacedName, Arc<PodLog>>>,
+    pub logs: SharedMap<NamespacedName, Arc<PodLog>>,
     /// Bound pods, those bound first in front.
     bound: VecDeque<NamespacedName>,
     /// The nodes of the last attempt; mostly those of the next one, too.
@@ -208,7 +208,7 @@ pub(super) struct PodLogs {
 
 impl PodLogs {
     fn log_mut(&mut self, pod: &NamespacedName) -> &mut PodLog {
-        Arc::make_mut(Arc::make_mut(&mut self.logs).entry(pod.clone()).or_default())
+        Arc::make_mut(self.logs.entry(pod.clone()).or_default())
     }
 
     /// The queue has done something with a pod.
@@ -279,9 +279,7 @@ impl PodLogs {
 
     /// A pod is gone.
     pub fn forget(&mut self, pod: &NamespacedName) {
-        if self.logs.contains_key(pod) {
-            Arc::make_mut(&mut self.logs).remove(pod);
-        }
+        self.logs.remove(pod);
     }
 
     fn nodes_of(&mut self, trace: &CycleTrace) -> Arc<[Str]> {
@@ -312,7 +310,7 @@ impl PodLogs {
     fn drop_old_verdicts(&mut self) {
         // Of pods that are gone and of attempts that were let go nothing is left to drop.
         if self.verdicts.len() > 2 * ATTEMPTS_MAX * self.logs.len() {
-            let logs = Arc::clone(&self.logs);
+            let logs = &self.logs;
             let is_kept = |pod: &NamespacedName, number: u64| {
                 logs.get(pod).is_some_and(|log| log.attempts.iter().any(|attempt| attempt.number == number))
             };
@@ -377,7 +375,7 @@ fn wake(moves: &VecDeque<PodMove>) -> Option<Wake> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+    use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
 

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use crate::api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
-use crate::api::{Duration, Kind, NamespacedName, Str, Time};
+use crate::api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
 use crate::framework::explained::About;
 use crate::framework::{ClusterEvent, NodeInfo};
 
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLog;
+use super::pod_names::PodNames;
 use super::trace::{CycleOutcome, CycleTrace, Phase};
 use crate::queue::QueueMove;
 
@@ -195,6 +196,9 @@ pub struct OwnPlugin {
 /// The events that each plugin of each profile listens to.
 pub type Listeners = BTreeMap<Str, BTreeMap<Str, Vec<ClusterEvent>>>;
 
+/// Pods by name.
+pub type Pods = SharedMap<NamespacedName, Arc<Pod>>;
+
 /// The scheduler at one moment.
 #[derive(Clone, Debug, Default)]
 pub struct View {
@@ -202,6 +206,10 @@ pub struct View {
     pub now: Time,
     /// Counts.
     pub counts: Counts,
+    /// Every pod that has not ended, as a watch reported it last: one that is assumed has no node here yet.
+    pub pods: Pods,
+    /// Their names, to be gone through.
+    pub pod_names: PodNames,
     /// activeQ in the order of popping.
     pub active_q: Vec<QueueRow>,
     /// backoffQ by expiry.
@@ -209,7 +217,7 @@ pub struct View {
     /// unschedulablePods by name.
     pub unschedulable_pods: Vec<QueueRow>,
     /// Pods without a node whose `schedulerName` no profile has: they are in no queue.
-    pub foreign_pods: Arc<BTreeMap<NamespacedName, Arc<Pod>>>,
+    pub foreign_pods: Pods,
     /// Waiting pods.
     pub waiting: Vec<WaitingRow>,
     /// Binding cycles.
@@ -227,7 +235,7 @@ pub struct View {
     /// Events written, the newest last; bounded.
     pub events: Arc<VecDeque<ObjectEvent>>,
     /// What is remembered of each pod, by its name; bounded.
-    pub pod_logs: Arc<BTreeMap<NamespacedName, Arc<PodLog>>>,
+    pub pod_logs: SharedMap<NamespacedName, Arc<PodLog>>,
     /// The events that each plugin listens to, by profile and plugin.
     pub listeners: Arc<Listeners>,
     /// The plugins that are not kube-scheduler's, by name.

@@ -71,6 +71,8 @@ impl Scheduler {
         View {
             now,
             counts,
+            pods: self.world.objects.pods.clone(),
+            pod_names: self.journal.pod_names.clone(),
             active_q,
             backoff_q,
             unschedulable_pods,
@@ -80,10 +82,10 @@ impl Scheduler {
             nodes,
             cycle: self.current_trace(),
             group: self.group_trace(),
-            foreign_pods: Arc::clone(&self.journal.foreign_pods),
+            foreign_pods: self.journal.foreign_pods.clone(),
             history: Arc::clone(&self.journal.history),
             events: Arc::clone(&self.journal.events),
-            pod_logs: Arc::clone(&self.journal.pods.logs),
+            pod_logs: self.journal.pods.logs.clone(),
             listeners: Arc::clone(&self.world.listeners),
             own_plugins: Arc::clone(&self.world.own_plugins),
             assumptions: self.assumptions(),
@@ -100,7 +102,7 @@ impl Scheduler {
         (self.n_outcomes > n_outcomes).then(|| self.journal.history.back().cloned()).flatten()
     }
 
-    /// About how many bytes a copy of the scheduler keeps for itself once this one has gone on. Objects are shared;
+    /// About how many bytes a copy of the scheduler keeps for itself once this one has gone far. Objects are shared;
     /// what is counted are the tables that a copy has of its own, and what is copied when it is changed.
     pub fn estimated_bytes(&self) -> usize {
         /// A place in a table: the key, the reference, what the table itself needs.
@@ -313,7 +315,8 @@ impl Scheduler {
             unschedulable_plugins: info.unschedulable_plugins.iter().cloned().collect(),
             pending_plugins: info.pending_plugins.iter().cloned().collect(),
             nominated_node: self.world.nominator.nominated_node_of(info.uid()).cloned(),
-            message: self.last_messages.get(info.uid()).cloned(),
+            // Most pods of a long queue were never tried, and a look costs more than the rest of the row.
+            message: (info.attempts > 0).then(|| self.last_messages.get(info.uid()).cloned()).flatten(),
             flush_at: None,
         }
     }

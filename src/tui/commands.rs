@@ -3,14 +3,11 @@
 //! One table gives the parser, the palette's list and its completions. Parsing does nothing: it answers with a
 //! [`Deed`], and the shell does it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::objects::Pod;
 use crate::api::time::parse_human_duration;
 use crate::api::{Kind, NamespacedName, Str};
 use crate::driver::session::{Advance, BackTo, Edit, SessionCommand, SessionView, Speed};
-use crate::scheduler::trace::Phase;
 
 use super::action::Action;
 use super::known_commands as known;
@@ -465,30 +462,13 @@ pub(super) fn description_of(name: &str) -> &'static str {
     command.or_else(action).unwrap_or_default()
 }
 
-/// Every pod that the view names.
-pub(super) fn pods(view: &SessionView) -> impl Iterator<Item = &Arc<Pod>> {
-    let view = &view.scheduler;
-    let queued = view.active_q.iter().chain(&view.backoff_q).chain(&view.unschedulable_pods);
-    // From Assume on a pod is among those of its node.
-    let tried = view.cycle.iter().filter(|cycle| !cycle.outcome.is_final() && cycle.phase < Phase::Assume);
-    queued
-        .map(|row| &row.pod)
-        .chain(tried.map(|cycle| &cycle.pod_info.pod))
-        .chain(view.foreign_pods.values())
-        .chain(view.nodes.iter().flat_map(|node| node.pods().iter().map(|pod| &pod.pod)))
-}
-
-/// `NAMESPACE/NAME`, in one allocation: it is made of every pod.
-pub(super) fn full_name(pod: &Pod) -> String {
-    [&pod.metadata.namespace, "/", &pod.metadata.name].concat()
-}
-
 /// A name of the form `pod-N` that no pod of the view has.
 pub fn free_pod_name(view: &SessionView) -> String {
-    let highest = pods(view)
-        .filter_map(|pod| {
-            pod.metadata.name.strip_prefix("pod-").and_then(|digits| digits.parse::<u32>().ok())
-        })
+    let highest = view
+        .scheduler
+        .pod_names
+        .iter()
+        .filter_map(|pod| pod.bare().strip_prefix("pod-")?.parse::<u32>().ok())
         .max()
         .unwrap_or(0);
     format!("pod-{}", highest.saturating_add(1))
@@ -579,7 +559,7 @@ fn find_pod(text: &str, cx: &CommandCx<'_>) -> NamespacedName {
     if text.contains('/') {
         return pod_name(text);
     }
-    let mut found = pods(cx.view).filter(|pod| *pod.metadata.name == *text).map(|pod| pod.key());
+    let mut found = cx.view.scheduler.pod_names.iter().filter(|pod| pod.bare() == text).map(|pod| pod.key());
     match (found.next(), found.next()) {
         (Some(pod), None) => pod,
         _ => pod_name(text),

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use crossterm::event::{Event, EventStream, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
 use futures::StreamExt;
+use futures::stream::BoxStream;
 
 use crate::driver::session::{Edit, NoticeLevel, SessionCommand, SessionHandle};
 
@@ -27,6 +28,7 @@ use super::signals::{Signal, Signals};
 use super::terminal::Terminal;
 use super::{ExitReason, TuiError};
 
+mod paste;
 mod watch;
 pub(super) mod workers;
 
@@ -50,10 +52,7 @@ pub async fn run(
     settings: Option<Arc<dyn SettingsSource>>,
 ) -> Result<ExitReason, TuiError> {
     let folders = settings.as_ref().map(|source| source.folders()).unwrap_or_default();
-    let (watch, problems) = SettingsWatch::new(&folders);
-    for problem in problems {
-        tracing::warn!(target: "settings", "not watched: {problem}");
-    }
+    let watch = SettingsWatch::new(&folders);
     // Before the terminal is touched there is somebody who gives it back on a signal.
     let signals = Signals::new()?;
     let terminal = Terminal::take_over(has_mouse)?;
@@ -67,7 +66,7 @@ pub async fn run(
         terminal,
         session,
         log,
-        events: Some(EventStream::new()),
+        events: Some(events()),
         signals,
         started: Instant::now(),
         settings,
@@ -81,13 +80,20 @@ pub async fn run(
     console.run().await
 }
 
+type Events = BoxStream<'static, std::io::Result<Event>>;
+
+/// What the terminal reports from now on.
+fn events() -> Events {
+    if cfg!(windows) { paste::recognized(EventStream::new()).boxed() } else { EventStream::new().boxed() }
+}
+
 struct Console {
     shell: Shell,
     terminal: Terminal,
     session: SessionHandle,
     log: LogRing,
     /// Dropped while the terminal is given back: a reader that is only left alone goes on reading.
-    events: Option<EventStream>,
+    events: Option<Events>,
     signals: Signals,
     started: Instant,
     settings: Option<Arc<dyn SettingsSource>>,
@@ -114,13 +120,11 @@ impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
         let mut last_frame = self.started;
         loop {
-            self.shell.set_now(self.started.elapsed());
+            self.is_dirty |= self.shell.set_now(self.started.elapsed());
             let next_frame = last_frame + if last_frame < self.quick_until { QUICK_FRAME } else { FRAME };
             if self.is_dirty && Instant::now() >= next_frame {
                 last_frame = Instant::now();
-                let is_unanswered =
-                    self.is_session_alive && self.shell.view().known.n_answered < self.session.n_sent();
-                self.shell.set_behind(is_unanswered || self.workers.are_late());
+                self.tell_what_is_awaited();
                 self.terminal.draw(|buf| self.shell.draw(buf))?;
                 self.is_dirty = false;
             }
@@ -132,7 +136,7 @@ impl Console {
                 [shell, self.watch.due()].into_iter().flatten().min()
             };
             let woken = self.wait(deadline).await;
-            self.shell.set_now(self.started.elapsed());
+            self.is_dirty |= self.shell.set_now(self.started.elapsed());
             self.on(woken)?;
             self.drain().await?;
             if self.watch.take_due(Instant::now()) {
@@ -145,6 +149,13 @@ impl Console {
                 return Ok(reason);
             }
         }
+    }
+
+    fn tell_what_is_awaited(&mut self) {
+        let is_unanswered =
+            self.is_session_alive && self.shell.view().known.n_answered < self.session.n_sent();
+        self.shell.set_unanswered(is_unanswered);
+        self.shell.set_behind(is_unanswered || self.workers.are_late());
     }
 
     async fn wait(&mut self, deadline: Option<Instant>) -> Woken {
@@ -188,7 +199,7 @@ impl Console {
             Woken::Signal(Signal::Continue) => {
                 self.events = None;
                 self.terminal.take_back()?;
-                self.events = Some(EventStream::new());
+                self.events = Some(events());
                 self.is_dirty = true;
             }
             Woken::Signal(Signal::Resized) => self.on_resized(),
@@ -241,6 +252,7 @@ impl Console {
     }
 
     fn on_terminal(&mut self, event: Event) -> Result<(), TuiError> {
+        self.tell_what_is_awaited();
         let effects = match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
                 Some(key) => self.shell.on_key(key),
@@ -299,13 +311,13 @@ impl Console {
     fn suspend(&mut self) -> Result<(), TuiError> {
         self.events = None;
         self.terminal.suspend()?;
-        self.events = Some(EventStream::new());
+        self.events = Some(events());
         self.is_dirty = true;
         Ok(())
     }
 }
 
-async fn next_event(events: &mut Option<EventStream>) -> Option<std::io::Result<Event>> {
+async fn next_event(events: &mut Option<Events>) -> Option<std::io::Result<Event>> {
     match events {
         Some(events) => events.next().await,
         None => std::future::pending().await,

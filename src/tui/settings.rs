@@ -132,7 +132,7 @@ impl Appearance {
 
 /// Where settings come from.
 pub trait SettingsSource: fmt::Debug + Send + Sync {
-    /// The folders in which a change means that settings are to be read again; those that there are.
+    /// The folders in which a change means that settings are to be read again; they need not be there yet.
     fn folders(&self) -> Vec<PathBuf>;
 
     /// Reads everything.

@@ -149,6 +149,8 @@ struct World {
     jobs: Option<Jobs>,
     /// Whether something is waited for that will change the screen.
     is_behind: bool,
+    /// Whether a command is without its answer.
+    is_unanswered: bool,
     /// To run or to pause, as long as that may be without its answer.
     asked_state: Option<RunState>,
 }
@@ -241,6 +243,7 @@ impl Shell {
             coming_changes: None,
             jobs: None,
             is_behind: false,
+            is_unanswered: false,
             asked_state: None,
         };
         let mut shell = Self {
@@ -277,12 +280,13 @@ impl Shell {
         shell
     }
 
-    /// Tells what time it is, on the console's own clock. Time does not go back.
-    pub fn set_now(&mut self, now: Duration) {
+    /// Tells what time it is, on the console's own clock. Time does not go back. True if a [`Shell::deadline`] has
+    /// passed with that, so that a frame is due.
+    pub fn set_now(&mut self, now: Duration) -> bool {
+        let is_due = self.deadline().is_some_and(|at| at <= now);
         self.world.now = self.world.now.max(now);
-        if self.notice.as_ref().is_some_and(|notice| notice.until <= self.world.now) {
-            self.notice = None;
-        }
+        self.notice.take_if(|notice| notice.until <= self.world.now);
+        is_due
     }
 
     /// When the screen changes by itself next: a light goes out, a notice goes, a chord is helped.

@@ -23,6 +23,9 @@ use ratatui::layout::Rect;
 use super::TuiError;
 use super::widgets::glyphs;
 
+#[cfg(windows)]
+mod windows;
+
 /// Whether the terminal is taken over now. The panic hook has no other way to know.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
@@ -58,7 +61,7 @@ pub fn check() -> Result<(), TuiError> {
         return Err(TuiError::NotATerminal);
     }
     #[cfg(windows)]
-    if !crossterm::ansi_support::supports_ansi() {
+    if windows::set_modes().and(windows::restore_modes()).is_err() {
         return Err(TuiError::LegacyConsole);
     }
     if std::env::var_os("TERM").is_some_and(|term| term == "dumb") {
@@ -130,7 +133,9 @@ impl Terminal {
             return Ok(());
         }
         queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
-        self.inner.backend_mut().write_all(bytes)?;
+        let fitted =
+            self.has_small_font.then(|| glyphs::fitted_to_small_font(&String::from_utf8_lossy(bytes)));
+        self.inner.backend_mut().write_all(fitted.as_ref().map_or(bytes, String::as_bytes))?;
         queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
@@ -192,6 +197,8 @@ impl Drop for Terminal {
         // A panic while drawing leaves the beginning of a frame in the buffer, which is written when it is dropped.
         // Without its end the terminal would show nothing more.
         let _ = queue!(self.inner.backend_mut(), EndSynchronizedUpdate);
+        // Else ratatui would do that later, when a console of Windows prints escape sequences as text again.
+        let _ = self.inner.show_cursor();
         restore();
     }
 }
@@ -207,6 +214,8 @@ impl Drop for RestoreOnDrop {
 fn enter(has_mouse: bool) -> io::Result<()> {
     IS_TAKEN.store(true, Ordering::SeqCst);
     let guard = RestoreOnDrop;
+    #[cfg(windows)]
+    windows::set_modes()?;
     enable_raw_mode()?;
     let mut stdout = io::stdout();
     execute!(stdout, EnterAlternateScreen, DisableLineWrap, cursor::Hide)?;
@@ -232,6 +241,8 @@ pub fn restore() {
     let _ = execute!(stdout, EnableLineWrap, ResetColor, DisableBracketedPaste);
     let _ = execute!(stdout, LeaveAlternateScreen, cursor::Show);
     let _ = disable_raw_mode();
+    #[cfg(windows)]
+    let _ = windows::restore_modes();
 }
 
 /// Before a panic of this thread is reported, the terminal is given back, so that the report can be read. A panic

@@ -331,7 +331,7 @@ impl Model {
 
     /// Every call ends well, everything is told, and every pod gets its turns.
     fn come_to_rest(&mut self) -> Checked {
-        for pod in self.api.objects().pods.clone().into_values() {
+        for (_, pod) in self.api.objects().pods.clone() {
             // Whom plugins hold for ever, or whose node is gone, does not come to rest.
             let is_orphan = pod.is_assigned() && self.api.objects().node(&pod.spec.node_name).is_none();
             if is_orphan || pod.metadata.annotations.keys().any(|key| key.starts_with("test.schedscope.dev/"))

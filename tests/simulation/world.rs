@@ -166,7 +166,7 @@ impl<'a> World<'a> {
         self.is_healed = true;
         self.calls.heal();
         self.watches.heal(self.now);
-        for pod in self.api.objects().pods.clone().into_values() {
+        for (_, pod) in self.api.objects().pods.clone() {
             if is_held_for_ever(&pod) {
                 self.end_pod(&pod.metadata.name);
             }

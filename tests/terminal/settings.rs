@@ -65,6 +65,19 @@ fn keys_that_change_on_disk_count_at_once_and_mistakes_change_nothing() {
 }
 
 #[test]
+fn the_first_settings_that_a_person_writes_count_at_once() {
+    let home = tempfile::tempdir().unwrap();
+    let config = home.path().join("not/yet");
+    let mut terminal = Stage::new(&["--settings", &config.join("schedscope").display().to_string()]).start();
+    terminal.wait_console();
+    fs::create_dir_all(config.join("schedscope")).unwrap();
+    terminal.wait_text("were read again");
+    fs::write(config.join("schedscope/keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"stp-cycle\"\n").unwrap();
+    terminal.wait_text("unknown action");
+    terminal.send("\x1b").wait_gone("unknown action");
+}
+
+#[test]
 fn the_arrows_preset_steps_by_function_keys() {
     let folder = settings(&[("settings.toml", "keys = \"arrows\"\nreduced-motion = true\n")]);
     let mut terminal = console(&folder);

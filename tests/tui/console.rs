@@ -72,7 +72,7 @@ pub fn session(n: usize) -> SessionView {
         speed: Speed::Times(1),
         elapsed: Duration::from_secs(20),
         next_timeout: Some((Duration::from_secs(3), Str::from("flush"))),
-        scheduler: Arc::new(view),
+        scheduler: Arc::new(super::fixture::indexed(view)),
         notice: None,
         debug: Default::default(),
         branches: Default::default(),

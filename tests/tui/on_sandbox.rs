@@ -188,3 +188,49 @@ fn details_that_are_pinned_show_what_is_opened() {
     console.keys("6 w");
     assert_has(&console.command("open node small"), &["details · node small ─"]);
 }
+
+#[test]
+fn a_view_names_the_pods_that_there_were_when_it_was_made() {
+    let mut simulator = Console::new().simulator;
+    let before = simulator.scheduler().view();
+    simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "big"))).unwrap();
+    apply(&mut simulator, &pod("late", "1", "", ""));
+    drain(&mut simulator);
+    let [before, after] = [before, simulator.scheduler().view()].map(|view| {
+        let names =
+            view.pod_names.iter().map(|pod| [pod.bare(), if pod.is_assigned { "*" } else { "" }].concat());
+        names.collect::<Vec<_>>().join(" ")
+    });
+    assert_eq!((&*before, &*after), ("big held stray tiny*", "held late* stray tiny*"));
+}
+
+fn among_thousands() -> Shell {
+    let names = (0..3_000).map(|i| format!("a/w-e-b-{i}")).chain(["z/web".to_owned()]);
+    let mut view = fixture::empty_view();
+    view.active_q =
+        names.map(|name| fixture::queue_row(fixture::pod(&name).pod(), 0, fixture::now())).collect();
+    shell(fixture::session(view), Theme::dark(ColorDepth::TrueColor), false)
+}
+
+#[test]
+fn the_best_name_is_found_behind_thousands_that_have_its_letters() {
+    for keys in ["ctrl-p w e b enter", ": o p e n space p o d space w e b tab enter"] {
+        let mut shell = among_thousands();
+        press(&mut shell, keys);
+        assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("z", "web"))), "{keys}");
+    }
+}
+
+#[test]
+fn the_finder_says_what_it_has_not_ranked_or_counted() {
+    for (keys, said) in [
+        ("ctrl-p a / w - e", "2000 of them ranked"),
+        ("ctrl-p ^ a /", "over 2000 of"),
+        ("ctrl-p ^ z /", " 1 of "),
+    ] {
+        let mut shell = among_thousands();
+        press(&mut shell, keys);
+        let screen = screen(&mut shell, (99, 40));
+        assert!(screen.contains(said), "{screen}");
+    }
+}

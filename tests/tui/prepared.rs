@@ -116,8 +116,17 @@ fn a_pane_that_comes_back_is_not_acted_on_as_it_was_when_it_left() {
 fn a_session_that_has_not_answered_is_shown_as_starting_and_the_same_key_takes_that_back() {
     let mut shell = console(true);
     assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Run)]);
+    shell.set_unanswered(true);
     shell.set_behind(true);
     assert!(settled(&mut shell).contains("starting"));
     assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
     assert!(settled(&mut shell).contains("paused"));
+}
+
+#[test]
+fn two_keys_without_a_frame_between_them_run_and_pause() {
+    let mut shell = console(false);
+    assert_eq!(press(&mut shell, "r"), [Effect::Session(SessionCommand::Run)]);
+    shell.set_unanswered(true);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
 }

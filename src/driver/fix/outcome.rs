@@ -1,10 +1,9 @@
 //! What a set of changes does to others: one run with it beside one without.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::api::objects::Pod;
-use crate::api::{NamespacedName, Str};
+use crate::api::{NamespacedName, SharedMap, Str};
 use crate::driver::sandbox::simulator::Simulator;
 
 /// How many pods are named in a line.
@@ -79,7 +78,7 @@ pub(super) fn effects(
     about: &NamespacedName,
 ) -> Effects {
     let [before, base, now] = [start, without, with].map(|simulator| &simulator.api().objects().pods);
-    let node_of = |pods: &BTreeMap<NamespacedName, Arc<Pod>>, key: &NamespacedName| {
+    let node_of = |pods: &SharedMap<NamespacedName, Arc<Pod>>, key: &NamespacedName| {
         let pod = pods.get(key).filter(|pod| pod.is_assigned() && !pod.is_terminating());
         pod.map(|pod| pod.spec.node_name.clone())
     };

@@ -269,8 +269,9 @@ impl SandboxApi {
     /// it, since nobody watches yet.
     pub fn begin_to_live(&mut self) {
         self.gives_tolerations = true;
-        for pod in self.objects.pods.values_mut() {
-            default_tolerations(Arc::make_mut(pod));
+        for (key, mut pod) in std::mem::take(&mut self.objects.pods) {
+            default_tolerations(Arc::make_mut(&mut pod));
+            self.objects.pods.insert(key, pod);
         }
     }
 

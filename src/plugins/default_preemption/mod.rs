@@ -25,8 +25,8 @@ use crate::config::{FeatureGates, Gate};
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource,
-    FitError, Handle, HandleRequest, NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterPlugin,
-    PostFilterResult, PreEnqueuePlugin, QueueingHint, Status,
+    FitError, Handle, HandleRequest, LabelBits, NodeToStatus, NominatingInfo, Plugin, PodInfo,
+    PostFilterPlugin, PostFilterResult, PreEnqueuePlugin, QueueingHint, Status,
 };
 use crate::plugins::names;
 
@@ -114,7 +114,11 @@ impl DefaultPreemption {
         if let Err(reason) = self.check_eligibility(handle, latest, nominated_node_status) {
             return (None, Status::unschedulable(reason));
         }
-        let preemptor = PodInfo { pod: Arc::clone(latest), ..pod.clone() };
+        let preemptor = PodInfo {
+            pod: Arc::clone(latest),
+            label_bits: LabelBits::of(&latest.metadata.labels),
+            ..pod.clone()
+        };
         let found = match self.find_candidates(handle, state, &preemptor, node_to_status) {
             Ok(found) => found,
             Err(status) => return (None, status),

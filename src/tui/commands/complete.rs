@@ -2,18 +2,21 @@
 
 use std::borrow::Cow;
 
+use memchr::memmem::Finder;
+
 use crate::api::Kind;
 use crate::driver::breakpoints::expr::Field;
 use crate::driver::sandbox::words::FORMS;
 use crate::explain::glossary::{self, WordKind};
 use crate::scheduler::trace::Phase;
+use crate::scheduler::view::View;
 use crate::tui::action::{Action, Context};
 use crate::tui::event_loop::expand_home;
 
-use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, full_name, pods, why, world};
+use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, why, world};
 
 /// So many candidates are offered at the most: the best.
-const N_OFFERED: usize = 2_000;
+const N_OFFERED: usize = 200;
 
 /// What can be typed next: whole lines with a word about each.
 pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
@@ -164,8 +167,8 @@ fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'
         Word::Plugin => why::plugins(cx),
         Word::Workload => world::names(cx),
         Word::Waiting => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
-        Word::Pod => pods(cx.view).map(|pod| full_name(pod)).collect(),
-        Word::Condition => condition_words(done, cx),
+        Word::Pod => best_pods(&cx.view.scheduler, typed),
+        Word::Condition => condition_words(done, typed, cx),
         Word::File => paths(typed),
         Word::Weight => plain(&["1", "2", "5", "10"]),
         Word::Marker => cx
@@ -182,6 +185,20 @@ fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'
     }
 }
 
+/// The pods that fit best what is typed, as `NAMESPACE/NAME`; of equal ones first those that have no node.
+fn best_pods(view: &View, typed: &str) -> Vec<String> {
+    let typed = Typed::new(typed);
+    let mut best: [[Vec<&str>; 2]; LETTERS_IN_ORDER as usize + 1] = Default::default();
+    for pod in view.pod_names.iter() {
+        let Some(rank) = typed.rank(pod.full) else { continue };
+        let equal = &mut best[rank as usize][usize::from(pod.is_assigned)];
+        if equal.len() < N_OFFERED {
+            equal.push(pod.full);
+        }
+    }
+    best.into_iter().flatten().flatten().take(N_OFFERED).map(str::to_owned).collect()
+}
+
 /// The word that follows on `done` in each of these lines that begins so.
 fn next_words(lines: impl Iterator<Item = String>, done: &[&str]) -> Vec<String> {
     let next =
@@ -192,14 +209,14 @@ fn next_words(lines: impl Iterator<Item = String>, done: &[&str]) -> Vec<String>
 }
 
 /// What can follow on the words of a condition: a field, a comparison, a value of that field, or what joins two.
-fn condition_words(done: &[&str], cx: &CommandCx<'_>) -> Vec<String> {
+fn condition_words(done: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
     const COMPARISONS: [&str; 8] = ["==", "!=", "~", "!~", "<", "<=", ">", ">="];
     let fields = || Field::ALL.iter().map(|field| field.name());
     let words: Vec<&str> = match done {
         [.., field, sign] if COMPARISONS.contains(sign) => match *field {
             "plugin" => return why::plugins(cx),
-            "pod" | "victim" => return words("", Word::Pod, done, "", cx),
-            "node" | "chosen" | "last" | "nominated" => return words("", Word::Node, done, "", cx),
+            "pod" | "victim" => return words("", Word::Pod, done, typed, cx),
+            "node" | "chosen" | "last" | "nominated" => return words("", Word::Node, done, typed, cx),
             "point" => Phase::ALL.map(Phase::as_str).into(),
             "code" => glossary::ENTRIES
                 .iter()
@@ -241,18 +258,42 @@ const LETTERS_IN_ORDER: u32 = 3;
 /// How well `typed` matches a name; lower is better, `None` is not at all. A prefix is best, then a part, then
 /// the letters in order.
 pub fn rank(name: &str, typed: &str) -> Option<u32> {
-    if typed.is_empty() {
-        return Some(1);
+    Typed::new(typed).rank(name)
+}
+
+/// What is typed, ready to be held against many names.
+struct Typed {
+    lower: String,
+    finder: Finder<'static>,
+}
+
+impl Typed {
+    fn new(typed: &str) -> Self {
+        let lower = typed.to_lowercase();
+        Self { finder: Finder::new(&lower).into_owned(), lower }
     }
-    let (name, typed) = (lower_case(name), lower_case(typed));
-    if name == typed {
-        return Some(0);
+
+    fn rank(&self, name: &str) -> Option<u32> {
+        if self.lower.is_empty() {
+            return Some(1);
+        }
+        let name = lower_case(name);
+        match self.finder.find(name.as_bytes()) {
+            Some(0) => Some(u32::from(name.len() > self.lower.len())),
+            Some(_) => Some(2),
+            None if self.lower.is_ascii() => {
+                is_in_order(self.lower.bytes(), name.bytes()).then_some(LETTERS_IN_ORDER)
+            }
+            None => is_in_order(self.lower.chars(), name.chars()).then_some(LETTERS_IN_ORDER),
+        }
     }
-    if let Some(at) = name.find(&*typed) {
-        return Some(if at == 0 { 1 } else { 2 });
-    }
-    let mut rest = name.chars();
-    typed.chars().all(|c| rest.any(|other| other == c)).then_some(LETTERS_IN_ORDER)
+}
+
+fn is_in_order<T: PartialEq>(
+    mut wanted: impl Iterator<Item = T>,
+    mut there: impl Iterator<Item = T>,
+) -> bool {
+    wanted.all(|letter| there.any(|other| other == letter))
 }
 
 /// Whether a name that was typed up to here and sent off can be meant for a candidate that nobody moved to. One that only
@@ -264,5 +305,13 @@ pub fn can_mean(candidate: &Candidate, typed: &str) -> bool {
 
 /// Names of objects are in lower case already, and there can be very many.
 fn lower_case(text: &str) -> Cow<'_, str> {
-    if text.chars().any(char::is_uppercase) { text.to_lowercase().into() } else { text.into() }
+    // Without a way out of the loop many bytes are looked at at once.
+    if text
+        .bytes()
+        .fold(false, |may_have_upper, byte| may_have_upper | byte.is_ascii_uppercase() | !byte.is_ascii())
+    {
+        text.to_lowercase().into()
+    } else {
+        text.into()
+    }
 }

@@ -5,7 +5,7 @@ use crate::driver::session::{Edit, SessionCommand};
 use crate::tui::action::Action;
 use crate::tui::manifest;
 
-use super::{CommandCx, Deed, find_pod, pod_name, pods, session, usage, world};
+use super::{CommandCx, Deed, find_pod, pod_name, session, usage, world};
 
 pub(super) fn add_pod(arguments: &[&str], _: &CommandCx<'_>) -> Result<Deed, String> {
     let Some((first, settings)) = arguments.split_first() else { return Ok(Deed::Action(Action::AddPod)) };
@@ -46,8 +46,7 @@ pub(super) fn delete(arguments: &[&str], cx: &CommandCx<'_>) -> Result<Deed, Str
         },
         ["pod" | "po" | "pods", name] => {
             let pod = find_pod(name, cx);
-            let mut there = pods(cx.view).chain(&cx.view.scheduler.in_flight).map(|pod| pod.key());
-            if !there.any(|there| there == pod) {
+            if !cx.view.scheduler.pods.contains_key(&pod) {
                 return Err(format!("there is no pod {pod}"));
             }
             Ok(confirm_pod(pod))

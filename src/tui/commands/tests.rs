@@ -15,6 +15,7 @@ fn view() -> SessionView {
     });
     let metadata = ObjectMeta { namespace: "shop".into(), name: "web".into(), ..ObjectMeta::default() };
     let in_flight = vec![Arc::new(Pod { metadata, ..Pod::default() })];
+    let pods = in_flight.iter().map(|pod| (pod.key(), Arc::clone(pod))).collect();
     SessionView {
         known: Default::default(),
         moment: Default::default(),
@@ -25,7 +26,7 @@ fn view() -> SessionView {
         speed: Speed::Times(1),
         elapsed: Duration::ZERO,
         next_timeout: None,
-        scheduler: Arc::new(View { nodes: nodes.to_vec(), in_flight, ..View::default() }),
+        scheduler: Arc::new(View { nodes: nodes.to_vec(), in_flight, pods, ..View::default() }),
         notice: None,
         debug: Default::default(),
         branches: Default::default(),

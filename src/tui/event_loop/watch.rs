@@ -1,9 +1,10 @@
 //! Tells when a person's own settings have changed.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher};
+use notify::{RecommendedWatcher, RecursiveMode, Watcher};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 /// So long nothing may change any more before files are read: editors write in several steps.
@@ -13,7 +14,9 @@ const SETTLED: Duration = Duration::from_millis(80);
 #[derive(Debug)]
 pub(super) struct SettingsWatch {
     // Watches as long as it is there.
-    _watcher: Option<RecommendedWatcher>,
+    watcher: Option<RecommendedWatcher>,
+    folders: Vec<PathBuf>,
+    watched: BTreeSet<PathBuf>,
     changes: UnboundedReceiver<()>,
     /// When the files are to be read.
     due: Option<Instant>,
@@ -22,31 +25,45 @@ pub(super) struct SettingsWatch {
 }
 
 impl SettingsWatch {
-    /// Watches these folders. The second answer says which could not be.
-    pub(super) fn new(folders: &[PathBuf]) -> (Self, Vec<String>) {
+    /// Watches these folders, also such as are made later. What cannot be watched is logged.
+    pub(super) fn new(folders: &[PathBuf]) -> Self {
         let (sender, changes) = unbounded_channel();
-        let mut problems = Vec::new();
+        let folders: Vec<PathBuf> = folders.iter().filter_map(|folder| resolved(folder)).collect();
+        let wanted = folders.clone();
         let on_event = move |event: Result<notify::Event, notify::Error>| {
-            if event.is_ok_and(|event| !matches!(event.kind, EventKind::Access(_))) {
+            let matters = |path: &PathBuf| {
+                wanted.iter().any(|folder| path.starts_with(folder) || folder.starts_with(path))
+            };
+            if event.is_ok_and(|event| {
+                event.need_rescan() || !event.kind.is_access() && event.paths.iter().any(matters)
+            }) {
                 // Nobody listens any more when the console has ended.
                 let _ = sender.send(());
             }
         };
-        let watcher = match folders.is_empty() {
-            true => None,
-            false => {
-                notify::recommended_watcher(on_event).map_err(|error| problems.push(error.to_string())).ok()
+        let watcher = (!folders.is_empty()).then(|| notify::recommended_watcher(on_event));
+        let watcher = watcher.and_then(|watcher| watcher.inspect_err(tell_of).ok());
+        let mut watch =
+            Self { watcher, folders, watched: BTreeSet::new(), changes, due: None, own_until: None };
+        watch.renew();
+        watch
+    }
+
+    /// Watches each folder, or the nearest above it while it is not there.
+    fn renew(&mut self) {
+        let Some(watcher) = &mut self.watcher else { return };
+        for folder in std::mem::take(&mut self.watched) {
+            // That of a folder that is gone has ended by itself.
+            let _ = watcher.unwatch(&folder);
+        }
+        for folder in self.folders.iter().filter_map(|folder| folder.ancestors().find(|above| above.is_dir()))
+        {
+            if self.watched.insert(folder.to_owned())
+                && let Err(error) = watcher.watch(folder, RecursiveMode::NonRecursive)
+            {
+                tell_of(&error);
             }
-        };
-        let watcher = watcher.map(|mut watcher| {
-            for folder in folders {
-                if let Err(error) = watcher.watch(folder, RecursiveMode::NonRecursive) {
-                    problems.push(format!("{}: {error}", folder.display()));
-                }
-            }
-            watcher
-        });
-        (Self { _watcher: watcher, changes, due: None, own_until: None }, problems)
+        }
     }
 
     /// Waits until something has changed.
@@ -67,6 +84,7 @@ impl SettingsWatch {
     /// The console itself has just written a file: that is no news.
     pub(super) fn pass_over(&mut self, now: Instant) {
         self.own_until = Some(now + SETTLED);
+        self.renew();
     }
 
     /// When the files are to be read.
@@ -76,6 +94,21 @@ impl SettingsWatch {
 
     /// Whether they are to be read now.
     pub(super) fn take_due(&mut self, now: Instant) -> bool {
-        self.due.take_if(|due| *due <= now).is_some()
+        let is_due = self.due.take_if(|due| *due <= now).is_some();
+        if is_due {
+            // Before they are read, so that no change falls between the two.
+            self.renew();
+        }
+        is_due
     }
+}
+
+fn tell_of(error: &notify::Error) {
+    tracing::warn!(target: "settings", "not watched: {error}");
+}
+
+/// A path as events spell it: absolute, and without links as far as it is there.
+fn resolved(path: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(path).ok()?;
+    path.ancestors().find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)))
 }

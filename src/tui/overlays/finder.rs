@@ -1,12 +1,13 @@
 //! Going to anything by a part of its name: actions and commands, pods, nodes, plugins, marks, layouts, themes, settings, words.
 //!
-//! All names are gathered when it opens. What is typed is looked for as fzf does: letters in order, words in any order,
-//! `^`, `$`, `'` and `!` as there. Only the best are kept and shown, and how many there are is said; what is typed
-//! behind something else is looked for among what that found. Where very many have the letters, the first of them are
-//! put in order, which is said, too.
+//! It looks through the cluster as it was when it opened. What is typed is looked for as fzf does: letters in order, words
+//! in any order, `^`, `$`, `'` and `!` as there. Only the best are kept and shown, and how many there are is said. Where
+//! very many have the letters, the most promising are put in order, which is said, too.
 
-use std::sync::{Arc, LazyLock};
+use std::cmp::Reverse;
+use std::sync::Arc;
 
+use memchr::memmem;
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
 use ratatui::buffer::Buffer;
@@ -14,9 +15,8 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::api::Str;
-use crate::api::objects::Pod;
-use crate::driver::session::SessionView;
 use crate::explain::glossary::{self, WordKind, first_phase};
+use crate::scheduler::pod_names::{PodName, PodNames};
 use crate::tui::action::{Action, Context};
 use crate::tui::commands::{self, CommandCx};
 use crate::tui::layout::Preset;
@@ -32,8 +32,8 @@ const WIDTH: u16 = 96;
 const N_VISIBLE: u16 = 14;
 /// How many of what is found can be gone to.
 const N_KEPT: usize = 200;
-/// How many of what is found are put in order by how well they fit.
-const N_SCORED: usize = 20_000;
+/// How many of what is found are put in order by how well they fit, of each [`Nearness`].
+const N_SCORED: usize = 2_000;
 /// What turns the meaning of a word round, or ties it to a place.
 const SIGNS: [char; 5] = ['!', '^', '$', '\'', '\\'];
 const KIND_WIDTH: u16 = 9;
@@ -47,9 +47,7 @@ enum Target {
     Command(String),
     /// A command line that needs more.
     Unfinished(String),
-    /// A pod.
-    Pod(Arc<Pod>),
-    /// Another thing that has a page.
+    /// A thing that has a page.
     Page(Box<Subject>),
 }
 
@@ -70,110 +68,140 @@ enum Nearness {
     Whole,
     /// It begins with that.
     Beginning,
+    /// It has that somewhere.
+    Part,
     /// It has the letters.
     Letters,
 }
 
-impl Item {
-    /// Of a pod the name without its namespace counts as well.
-    fn nearness(&self, typed: &str) -> Nearness {
-        if self.kind == WORD || typed.is_empty() {
-            return Nearness::Letters;
+/// Something that is looked at. Of nodes and pods only the best are made into items.
+#[derive(Clone, Copy)]
+enum Named<'a> {
+    Own(&'a Item),
+    Node(&'a Str),
+    Pod(PodName<'a>),
+}
+
+impl<'a> Named<'a> {
+    fn name(self) -> &'a str {
+        match self {
+            Self::Own(item) => &item.name,
+            Self::Node(name) => name,
+            Self::Pod(pod) => pod.full,
         }
-        let bare = self.name.rsplit_once('/').map(|(_, bare)| bare);
+    }
+
+    fn is_word(self) -> bool {
+        matches!(self, Self::Own(item) if item.kind == WORD)
+    }
+
+    /// Of a pod the name without its namespace counts as well.
+    fn nearness(self, part: &memmem::Finder<'_>) -> Nearness {
+        let (name, typed) = (self.name(), part.needle());
         let begins = |name: &str| {
             let head = name.as_bytes().get(..typed.len());
-            head.is_some_and(|head| head.eq_ignore_ascii_case(typed.as_bytes()))
+            head.is_some_and(|head| head.eq_ignore_ascii_case(typed))
         };
-        let mut names =
-            std::iter::once(self.name.as_str()).chain(bare).filter(|name| begins(name)).peekable();
-        let is_near = names.peek().is_some();
-        if names.any(|name| name.len() == typed.len()) {
-            Nearness::Whole
-        } else if is_near {
-            Nearness::Beginning
-        } else {
-            Nearness::Letters
+        let bare = match self {
+            Self::Pod(pod) => pod.bare(),
+            Self::Own(_) | Self::Node(_) => name.rsplit_once('/').map_or(name, |(_, bare)| bare),
+        };
+        match [bare, name].into_iter().find(|name| begins(name) && !self.is_word()) {
+            Some(name) if name.len() == typed.len() => Nearness::Whole,
+            Some(_) => Nearness::Beginning,
+            None if part.find(name.as_bytes()).is_some() => Nearness::Part,
+            None => Nearness::Letters,
+        }
+    }
+
+    fn item(self) -> Item {
+        let page = |kind, subject| item(kind, self.name().to_owned(), "", Target::Page(Box::new(subject)));
+        match self {
+            Self::Own(item) => item.clone(),
+            Self::Node(name) => page("node", Subject::Node(name.clone())),
+            Self::Pod(pod) => page("pod", Subject::Pod(pod.key())),
         }
     }
 }
 
-/// All items, gathered by whoever looks at them first.
-type Items = LazyLock<Vec<Item>, Box<dyn FnOnce() -> Vec<Item> + Send>>;
+/// All that can be found.
+struct Items {
+    own: Vec<Item>,
+    nodes: Vec<Str>,
+    pods: PodNames,
+    n_pods: usize,
+}
+
+impl Items {
+    fn len(&self) -> usize {
+        self.own.len() + self.nodes.len() + self.n_pods
+    }
+
+    fn iter(&self) -> impl Iterator<Item = Named<'_>> {
+        let few = self.own.iter().map(Named::Own).chain(self.nodes.iter().map(Named::Node));
+        few.chain(self.pods.iter().map(Named::Pod))
+    }
+}
+
+/// Whether a name has the letters of each word in their order, no matter the case; true of a name that is more than
+/// ASCII, of which the matcher knows more. The words are in lower case.
+fn has_letters(name: &str, words: &[String]) -> bool {
+    let has = |word: &String| {
+        let mut letters = name.bytes();
+        word.bytes().all(|wanted| letters.any(|letter| letter.to_ascii_lowercase() == wanted))
+    };
+    words.iter().all(has) || !name.is_ascii()
+}
 
 /// What was found.
 struct Search {
-    items: Arc<Items>,
-    /// What was looked for, and all items that have it, in their order.
-    typed: String,
-    found: Vec<u32>,
-    /// The best of them, the best first.
-    best: Vec<u32>,
-    /// Whether only the first [`N_SCORED`] of them were put in order.
-    is_rough: bool,
+    /// Absent if there are more than were put in order, and they were not counted.
+    n_found: Option<usize>,
+    /// How many of them were put in order.
+    n_ranked: usize,
+    /// The best of those, the best first.
+    best: Vec<Item>,
 }
 
 impl Search {
-    fn new(items: Arc<Items>, typed: String, before: Option<&Self>) -> Self {
-        let n = u32::try_from(items.len()).unwrap_or(u32::MAX);
-        if typed.trim().is_empty() {
-            return Self {
-                items,
-                typed,
-                found: (0..n).collect(),
-                best: (0..n).take(N_KEPT).collect(),
-                is_rough: false,
-            };
+    fn new(items: &Items, typed: &str) -> Self {
+        if typed.is_empty() {
+            let best = items.iter().take(N_KEPT).map(Named::item).collect();
+            return Self { n_found: Some(items.len()), n_ranked: items.len(), best };
         }
-        // A letter more can only lose items, unless it is one that turns the meaning round.
-        let wider = before.filter(|before| typed.starts_with(&before.typed) && !typed.contains(SIGNS));
-        let among = wider.map_or_else(|| (0..n).collect(), |before| before.found.clone());
-        let is_plain = typed.is_ascii() && !typed.contains(SIGNS);
-        let among: Vec<u32> = among
-            .into_iter()
-            .filter(|index| {
-                let item = items.get(*index as usize);
-                !is_plain || item.is_some_and(|item| has_letters(&item.name, &typed))
-            })
-            .collect();
-        // That so many have the letters means that more will be typed: until then the first are put in order.
-        let n_scored = if is_plain { N_SCORED } else { usize::MAX };
-        let mut matcher = Matcher::new(Config::DEFAULT);
-        let is_rough = among.len() > n_scored;
-        let pattern = Pattern::parse(&typed, CaseMatching::Ignore, Normalization::Smart);
-        let mut chars = Vec::new();
-        let scored: Vec<(u32, u32)> = among
-            .iter()
-            .take(n_scored)
-            .filter_map(|index| {
-                let index = *index;
-                let item = items.get(index as usize)?;
-                let score = pattern.score(Utf32Str::new(&item.name, &mut chars), &mut matcher)?;
-                Some((score, index))
-            })
-            .collect();
-        let found = if is_rough { among } else { scored.iter().map(|(_, index)| *index).collect() };
-        let typed_word = typed.trim().to_owned();
-        // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before what
-        // can be read about, then the shorter name, then the earlier item.
-        let rank = |(score, index): &(u32, u32)| {
-            let item = items.get(*index as usize);
-            let nearness = item.map_or(Nearness::Letters, |item| item.nearness(&typed_word));
-            let is_word = item.is_some_and(|item| item.kind == WORD);
-            let length = item.map_or(0, |item| item.name.len());
-            (nearness, std::cmp::Reverse(*score), is_word, length, *index)
-        };
-        let mut ranked: Vec<_> = scored.iter().map(rank).collect();
-        if ranked.len() > N_KEPT {
-            ranked.select_nth_unstable(N_KEPT);
-            ranked.truncate(N_KEPT);
+        let pattern = Pattern::parse(typed, CaseMatching::Ignore, Normalization::Smart);
+        let needed =
+            pattern.atoms.iter().filter(|atom| !atom.negative).map(|atom| atom.needle_text().to_string());
+        let words: Vec<String> = needed.collect();
+        // Of plain words the letters tell all; of others the matcher must be asked, which is too slow for mere counting.
+        let is_plain = !typed.contains(SIGNS);
+        let part = memmem::Finder::new(&typed.to_lowercase()).into_owned();
+        let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
+        let (mut ranked, mut n_near) = (Vec::new(), [0; Nearness::Letters as usize + 1]);
+        let mut is_counted = true;
+        for named in items.iter().filter(|named| has_letters(named.name(), &words)) {
+            let (name, nearness) = (named.name(), named.nearness(&part));
+            // That so many have the letters means that more will be typed.
+            let has_room = n_near[nearness as usize] < N_SCORED;
+            if has_room || !is_plain || !name.is_ascii() {
+                let Some(score) = pattern.score(Utf32Str::new(name, &mut chars), &mut matcher) else {
+                    continue;
+                };
+                // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before
+                // what can be read about, then the shorter name, then the earlier item.
+                let rank =
+                    (nearness.min(Nearness::Part), Reverse(score), named.is_word(), name.len(), ranked.len());
+                ranked.extend(has_room.then_some((rank, named)));
+            }
+            n_near[nearness as usize] += 1;
+            if !has_room && !is_plain {
+                is_counted = false;
+                break;
+            }
         }
-        ranked.sort_unstable();
-        Self { best: ranked.into_iter().map(|(.., index)| index).collect(), items, typed, found, is_rough }
-    }
-
-    fn best(&self) -> impl Iterator<Item = &Item> {
-        self.best.iter().filter_map(|index| self.items.get(*index as usize))
+        ranked.sort_unstable_by_key(|(rank, _)| *rank);
+        let best = ranked.iter().take(N_KEPT).map(|(_, named)| named.item()).collect();
+        Self { n_found: is_counted.then(|| n_near.iter().sum()), n_ranked: ranked.len(), best }
     }
 }
 
@@ -189,8 +217,10 @@ pub struct Finder {
 impl Finder {
     /// With nothing typed.
     pub fn new(cx: &OverlayCx<'_>) -> Self {
-        let (own, view) = (own_items(cx), cx.view.clone());
-        let items: Items = LazyLock::new(Box::new(move || with_cluster(own, &view)));
+        let view = &cx.view.scheduler;
+        let nodes = view.nodes.iter().map(|node| node.name().clone()).collect();
+        let items =
+            Items { own: own_items(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
         Self {
             editor: LineEditor::default(),
             items: Arc::new(items),
@@ -201,10 +231,10 @@ impl Finder {
     }
 
     fn search(&mut self, need: Need, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
-        let typed = self.editor.text().trim_start().to_owned();
-        self.search.update(&typed, cx.wanted(need), |before| {
+        let typed = self.editor.text().trim().to_owned();
+        self.search.update(&typed, cx.wanted(need), |_| {
             let (items, typed) = (Arc::clone(&self.items), typed.clone());
-            move || Search::new(items, typed, before.as_deref())
+            move || Search::new(&items, &typed)
         })
     }
 
@@ -216,12 +246,11 @@ impl Finder {
     fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
         match self
             .search(Need::Answer, cx)
-            .and_then(|search| Some(search.best().nth(self.chosen)?.target.clone()))
+            .and_then(|search| Some(search.best.get(self.chosen)?.target.clone()))
         {
             None => OverlayOutcome::Changed,
             Some(Target::Command(line)) => OverlayOutcome::Command(line),
             Some(Target::Unfinished(line)) => OverlayOutcome::Type(format!("{line} ")),
-            Some(Target::Pod(pod)) => OverlayOutcome::GoTo(Subject::Pod(pod.key())),
             Some(Target::Page(subject)) => OverlayOutcome::GoTo(*subject),
         }
     }
@@ -245,16 +274,6 @@ impl Finder {
             buf.set_style(row, style(Role::Selection));
         }
     }
-}
-
-/// Whether a name has the letters of each word in their order, no matter the case; true of a name that is more than
-/// ASCII, of which the matcher knows more.
-fn has_letters(name: &str, typed: &str) -> bool {
-    !name.is_ascii()
-        || typed.split_whitespace().all(|word| {
-            let mut letters = name.bytes();
-            word.bytes().all(|wanted| letters.any(|letter| letter.eq_ignore_ascii_case(&wanted)))
-        })
 }
 
 fn item(kind: &'static str, name: String, description: &'static str, target: Target) -> Item {
@@ -309,19 +328,6 @@ fn own_items(cx: &OverlayCx<'_>) -> Vec<Item> {
     items
 }
 
-/// Those, the nodes, and the pods.
-fn with_cluster(mut items: Vec<Item>, view: &SessionView) -> Vec<Item> {
-    items.reserve_exact(view.scheduler.nodes.len() + commands::pods(view).count());
-    items.extend(view.scheduler.nodes.iter().map(|node| {
-        item("node", node.name().to_string(), "", Target::Page(Box::new(Subject::Node(node.name().clone()))))
-    }));
-    items.extend(
-        commands::pods(view)
-            .map(|pod| item("pod", commands::full_name(pod), "", Target::Pod(Arc::clone(pod)))),
-    );
-    items
-}
-
 impl Overlay for Finder {
     fn contexts(&self) -> &'static [Context] {
         &[Context::TextInput, Context::List]
@@ -359,10 +365,11 @@ impl Overlay for Finder {
         let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
         let search = self.search(Need::Any, cx);
         let count = search.as_ref().map_or_else(
-            || String::from("gathering names"),
-            |search| {
-                let rough = if search.is_rough { ", the best of the first 20000" } else { "" };
-                format!("{} of {}{rough}", search.found.len(), search.items.len())
+            || String::from("looking"),
+            |search| match (search.n_found, search.n_ranked, self.items.len()) {
+                (None, n, all) => format!("over {n} of {all}, the first ranked"),
+                (Some(found), n, all) if n < found => format!("{found} of {all}, {n} of them ranked"),
+                (Some(_), n, all) => format!("{n} of {all}"),
             },
         );
         let count_width = u16::try_from(text::width(&count)).unwrap_or(0);
@@ -376,7 +383,8 @@ impl Overlay for Finder {
         let height = usize::from(list.height);
         self.offset = self.offset.min(self.chosen).max((self.chosen + 1).saturating_sub(height));
         let Some(search) = search else { return };
-        for ((index, item), y) in search.best().enumerate().skip(self.offset).zip(list.y..list.bottom()) {
+        for ((index, item), y) in search.best.iter().enumerate().skip(self.offset).zip(list.y..list.bottom())
+        {
             self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.chosen, cx);
         }
         if search.best.is_empty() {

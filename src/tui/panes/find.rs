@@ -1,8 +1,13 @@
 //! What a pane shows while a filter is set: rows that contain the text, no matter the case, with the place marked.
 
-use memchr::memchr2_iter;
+use std::borrow::Cow;
+use std::cell::LazyCell;
+use std::ops::Range;
+
+use memchr::{memchr2_iter, memmem};
 use ratatui::style::Style;
 use ratatui::text::Span;
+use rustc_hash::FxHashMap;
 
 use crate::tui::panes::Cx;
 use crate::tui::theme::Role;
@@ -97,37 +102,83 @@ pub enum Shown {
 /// them each look at them all takes longer than a frame may.
 #[derive(Clone, Debug, Default)]
 pub struct Haystack {
+    /// In lower case, a line for each row.
     text: String,
-    /// Where each row's texts end.
-    ends: Vec<usize>,
+    /// Of each row its mark, and where its line is.
+    rows: Vec<(Mark, Range<usize>)>,
+}
+
+/// Rows with the same mark have the same text.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Mark {
+    /// Tells the row from the others of its list.
+    pub row: usize,
+    /// Changes when its text does.
+    pub version: u64,
 }
 
 impl Haystack {
-    /// The texts of `rows`; `texts` gives the pieces of that of one.
+    /// The texts of `rows`; `texts` gives the pieces of that of one. It is not asked about a row that `before` has.
     pub fn new<'r, R: 'r, T: IntoIterator<Item = &'r str>>(
-        rows: impl IntoIterator<Item = &'r R>,
+        rows: impl IntoIterator<Item = (Mark, &'r R)>,
         texts: impl Fn(&'r R) -> T,
+        before: &Self,
     ) -> Self {
-        let mut haystack = Self::default();
-        for row in rows {
-            haystack.text.extend(texts(row));
-            haystack.ends.push(haystack.text.len());
+        let mut haystack = Self {
+            text: String::with_capacity(before.text.len()),
+            rows: Vec::with_capacity(before.rows.len()),
+        };
+        let places = LazyCell::new(|| {
+            before.rows.iter().map(|(mark, _)| mark.row).zip(0..).collect::<FxHashMap<_, usize>>()
+        });
+        let mut next = 0;
+        for (mark, row) in rows {
+            let start = haystack.text.len();
+            let known = |at: usize| {
+                before.rows.get(at).filter(|(known, _)| *known == mark).map(|(_, line)| (at, line))
+            };
+            // Most rows follow on the same one as before.
+            if let Some((at, line)) = known(next).or_else(|| known(*places.get(&mark.row)?)) {
+                haystack.text.push_str(&before.text[line.clone()]);
+                next = at + 1;
+            } else {
+                for text in texts(row) {
+                    haystack.text.push_str(&if text.is_ascii() {
+                        Cow::from(text)
+                    } else {
+                        text.to_lowercase().into()
+                    });
+                }
+                haystack.text[start..].make_ascii_lowercase();
+                haystack.text.push('\n');
+            }
+            haystack.rows.push((mark, start..haystack.text.len()));
         }
         haystack
-    }
-
-    fn contains(&self, row: usize, find: &Find) -> bool {
-        let start = row.checked_sub(1).map_or(Some(0), |before| self.ends.get(before).copied());
-        let end = self.ends.get(row).copied();
-        let text = start.zip(end).and_then(|(start, end)| self.text.get(start..end));
-        text.is_some_and(|text| find.matches([text]))
     }
 }
 
 impl Shown {
     /// The rows that `find` finds.
     pub fn of(find: &Find, haystack: &Haystack) -> Self {
-        Self::Some((0..haystack.ends.len()).filter(|row| haystack.contains(*row, find)).collect())
+        let finder = memmem::Finder::new(&find.needle);
+        let find_from = |start: usize| Some(start + finder.find(haystack.text.as_bytes().get(start..)?)?);
+        let (mut shown, mut found) = (Vec::new(), find_from(0));
+        for (row, (_, line)) in haystack.rows.iter().enumerate() {
+            if found.is_some_and(|at| at < line.end) {
+                shown.push(row);
+                found = find_from(line.end);
+            }
+        }
+        Self::Some(shown)
+    }
+
+    /// Where the row is shown that has that place in the whole list.
+    pub fn index_of(&self, place: usize) -> Option<usize> {
+        match self {
+            Self::All(n) => (place < *n).then_some(place),
+            Self::Some(places) => places.binary_search(&place).ok(),
+        }
     }
 
     /// How many.
@@ -177,8 +228,23 @@ mod tests {
     }
 
     fn shown(find: &Find, rows: &[&str]) -> Vec<usize> {
-        let shown = Shown::of(find, &Haystack::new(rows, |row| [*row]));
+        let shown = Shown::of(
+            find,
+            &Haystack::new(rows.iter().map(|row| (Mark::default(), row)), |row| [*row], &Haystack::default()),
+        );
         (0..shown.len()).filter_map(|index| shown.get(index)).collect()
+    }
+
+    #[test]
+    fn only_rows_that_are_new_or_have_changed_are_read_again() {
+        let mark = |row, version| Mark { row, version };
+        let before = Haystack::new(
+            [(mark(1, 0), &"a"), (mark(2, 0), &"b"), (mark(3, 0), &"c")],
+            |row| [*row],
+            &Haystack::default(),
+        );
+        let rows = [(mark(3, 0), &"?"), (mark(4, 0), &"Ä"), (mark(1, 0), &"?"), (mark(2, 1), &"e")];
+        assert_eq!(Haystack::new(rows, |row| [*row], &before).text, "c\nä\na\ne\n");
     }
 
     #[test]
@@ -192,7 +258,8 @@ mod tests {
 
     #[test]
     fn a_text_is_found_across_the_pieces_of_a_row_and_not_across_rows() {
-        let haystack = Haystack::new(&[["shop/", "cart"], ["sh/", "opcart"]], |texts| *texts);
+        let rows = [&["Shop/", "cart"], &["sh/", "opcart"]].map(|row| (Mark::default(), row));
+        let haystack = Haystack::new(rows, |texts| *texts, &Haystack::default());
         assert!(matches!(Shown::of(&find("shop/c"), &haystack), Shown::Some(rows) if rows == [0]));
         assert!(matches!(Shown::of(&find("tsh"), &haystack), Shown::Some(rows) if rows.is_empty()));
     }

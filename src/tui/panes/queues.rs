@@ -4,18 +4,20 @@
 
 mod row;
 
+use std::hash::Hasher;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect, Size};
 use ratatui::text::{Line, Span};
+use rustc_hash::FxHasher;
 
 use self::row::{RowDrawer, columns};
-use super::find::{Find, Haystack, Shown};
+use super::find::{Find, Haystack, Mark, Shown};
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::api::NamespacedName;
 use crate::api::objects::Pod;
-use crate::explain;
+use crate::explain::{self, PodPlace};
 use crate::scheduler::view::{QueueRow, View};
 use crate::tui::action::{Action, Context};
 use crate::tui::prepared::{Need, Prepared};
@@ -57,8 +59,6 @@ pub struct QueuesPane {
     /// The part of each section that is visible.
     windows: [Cursor<NamespacedName>; N_SECTIONS],
     layout: Layout,
-    /// The selected pod as it was when it was looked at last.
-    last: Option<Arc<Pod>>,
     /// The pod that each section's window follows.
     firsts: [Option<Arc<Pod>>; N_SECTIONS],
     /// By the filter, and by whether pods on their way have a pane of their own.
@@ -77,18 +77,21 @@ struct Layout {
 struct Rows {
     view: Arc<View>,
     shown: [Shown; N_SECTIONS],
-    /// What is looked through, once a filter was set.
+    /// What a filter looks through. It is kept up from the second view on, so that the first letter finds it ready.
     haystacks: Option<Arc<[Haystack; N_SECTIONS]>>,
-    /// Where the pod is that was selected when they were made: that it is gone takes a look at every other.
+    /// Where the pod is that was selected when they were made: that can take a look at every other.
     located: Option<(NamespacedName, Option<usize>)>,
 }
 
 impl Rows {
     fn new(view: Arc<View>, find: &Find, has_pane: bool, before: Option<&Self>) -> Self {
-        let haystacks = before
-            .filter(|before| Arc::ptr_eq(&before.view, &view))
-            .and_then(|before| before.haystacks.clone());
-        let haystacks = haystacks.or_else(|| find.is_on().then(|| Arc::new(Self::haystacks(&view))));
+        let known = before.and_then(|before| before.haystacks.clone());
+        let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
+        let haystacks = if is_newer || known.is_none() && find.is_on() {
+            Some(Arc::new(Self::haystacks(&view, &known.unwrap_or_default())))
+        } else {
+            known
+        };
         let mut shown = match &haystacks {
             Some(haystacks) if find.is_on() => haystacks.each_ref().map(|haystack| Shown::of(find, haystack)),
             _ => {
@@ -104,18 +107,32 @@ impl Rows {
         Self { view, shown, haystacks, located: None }
     }
 
-    fn haystacks(view: &View) -> [Haystack; N_SECTIONS] {
+    /// Rows are marked by addresses, so the view that `before` was made of must still be there.
+    fn haystacks(
+        view: &View,
+        [active, backoff, unschedulable, on_their_way]: &[Haystack; N_SECTIONS],
+    ) -> [Haystack; N_SECTIONS] {
         fn texts(row: &QueueRow) -> impl Iterator<Item = &str> {
             let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
             pod_texts(&row.pod).into_iter().chain(plugins.flat_map(|plugin| [" ", plugin]))
         }
+        fn marked(row: &QueueRow) -> (Mark, &QueueRow) {
+            let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
+            let mut hasher = FxHasher::default();
+            plugins.for_each(|plugin| hasher.write_usize(plugin.as_ptr().addr()));
+            (Mark { row: Arc::as_ptr(&row.pod).addr(), version: hasher.finish() }, row)
+        }
         let waiting = view.waiting.iter().map(|row| &row.pod);
         let in_flight = waiting.chain(view.binding.iter().map(|row| &row.pod));
         [
-            Haystack::new(&view.active_q, texts),
-            Haystack::new(&view.backoff_q, texts),
-            Haystack::new(&view.unschedulable_pods, texts),
-            Haystack::new(in_flight, |pod| pod_texts(pod)),
+            Haystack::new(view.active_q.iter().map(marked), texts, active),
+            Haystack::new(view.backoff_q.iter().map(marked), texts, backoff),
+            Haystack::new(view.unschedulable_pods.iter().map(marked), texts, unschedulable),
+            Haystack::new(
+                in_flight.map(|pod| (Mark { row: Arc::as_ptr(pod).addr(), version: 0 }, &**pod)),
+                pod_texts,
+                on_their_way,
+            ),
         ]
     }
 
@@ -169,46 +186,30 @@ impl Rows {
         self.pod(section, local).map_or_else(|| NamespacedName::cluster(""), |pod| pod.key())
     }
 
-    /// The place of a pod in a section.
-    fn find_in(&self, section: Section, key: &NamespacedName) -> Option<usize> {
-        let order = |row: &QueueRow| {
-            let metadata = &row.pod.metadata;
-            (&*metadata.namespace, &*metadata.name).cmp(&(&*key.namespace, &*key.name))
-        };
-        if let (Section::Unschedulable, Shown::All(_)) = (section, &self.shown[section as usize]) {
-            // They stand by their names, and there can be very many.
-            return self.view.unschedulable_pods.binary_search_by(order).ok();
-        }
-        (0..self.len(section)).find(|local| {
-            let metadata = self.pod(section, *local).map(|pod| &pod.metadata);
-            metadata.is_some_and(|metadata| metadata.name == key.name && metadata.namespace == key.namespace)
-        })
-    }
-
-    /// The same for a pod of which an object is at hand: looking at no other is faster than comparing names.
+    /// The place of that very object in a section.
     fn find_object_in(&self, section: Section, pod: &Arc<Pod>) -> Option<usize> {
         (0..self.len(section)).find(|local| self.pod(section, *local).is_some_and(|it| Arc::ptr_eq(it, pod)))
     }
 
-    /// The place of a pod in all sections laid end to end. `last` is the object that it was.
-    fn find(&self, key: &NamespacedName, last: Option<&Arc<Pod>>) -> Option<usize> {
-        const LONG_LAST: [Section; N_SECTIONS] =
-            [Section::Unschedulable, Section::InFlight, Section::Backoff, Section::Active];
+    /// The place of a pod in all sections laid end to end.
+    fn find(&self, key: &NamespacedName) -> Option<usize> {
         if let Some((_, at)) = self.located.as_ref().filter(|(pod, _)| pod == key) {
             return *at;
         }
-        let at = |section, local| Some(self.start(section) + local);
-        if let Some(pod) = last {
-            let find = |section| at(section, self.find_object_in(section, pod)?);
-            if let Some(found) = [Section::Active, Section::Backoff].into_iter().find_map(find) {
-                return Some(found);
+        let view = &self.view;
+        let (section, place) = match explain::place_of(view, key)? {
+            PodPlace::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
+            PodPlace::Backoff(row) => (Section::Backoff, view.backoff_q.element_offset(row)?),
+            PodPlace::Unschedulable(row) => {
+                (Section::Unschedulable, view.unschedulable_pods.element_offset(row)?)
             }
-            // A pod is in one place alone.
-            if self.view.in_flight.iter().any(|it| Arc::ptr_eq(it, pod)) {
-                return at(Section::InFlight, self.find_in(Section::InFlight, key)?);
+            PodPlace::Waiting(row) => (Section::InFlight, view.waiting.element_offset(row)?),
+            PodPlace::Binding(row) => {
+                (Section::InFlight, view.waiting.len() + view.binding.element_offset(row)?)
             }
-        }
-        LONG_LAST.into_iter().find_map(|section| at(section, self.find_in(section, key)?))
+            PodPlace::InCycle(_) | PodPlace::InGroup(_) | PodPlace::Assigned(..) => return None,
+        };
+        Some(self.start(section) + self.shown[section as usize].index_of(place)?)
     }
 
     fn key_at(&self, index: usize) -> NamespacedName {
@@ -243,19 +244,16 @@ impl QueuesPane {
         let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
         // While somebody types, each letter is first looked for in the view at hand; the newest follows.
         let rows = self.rows.update_quickly(&question, cx.wanted(need), |before, is_of_before| {
-            let ((find, has_pane), last) = (question.clone(), self.last.clone());
+            let ((find, has_pane), selected) = (question.clone(), self.cursor.key().cloned());
             let view = Arc::clone(
                 before.as_ref().filter(|_| is_of_before).map_or(&cx.view.scheduler, |rows| &rows.view),
             );
             move || {
                 let rows = Rows::new(view, &find, has_pane, before.as_deref());
-                Rows { located: last.map(|pod| (pod.key(), rows.find(&pod.key(), Some(&pod)))), ..rows }
+                Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
             }
         })?;
-        let last = self.last.take().filter(|pod| Some(&pod.key()) == self.cursor.key());
-        self.cursor.sync_by(rows.total(), |index| rows.key_at(index), |key| rows.find(key, last.as_ref()));
-        let at = self.cursor.index().and_then(|index| rows.locate(index));
-        self.last = at.and_then(|(section, local)| rows.pod(section, local)).map(Arc::clone);
+        self.cursor.sync_by(rows.total(), |index| rows.key_at(index), |key| rows.find(key));
         Some(rows)
     }
 
@@ -390,7 +388,7 @@ impl Pane for QueuesPane {
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
         let Some(rows) = self.sync(Need::Newest, cx) else { return false };
-        let found = rows.find(pod, None);
+        let found = rows.find(pod);
         if let Some(index) = found {
             self.cursor.select(index, |index| rows.key_at(index));
         }

@@ -319,7 +319,7 @@ impl<'a> Console<'a> {
             }
         });
         loop {
-            self.shell.set_now(self.started.elapsed());
+            self.is_dirty |= self.shell.set_now(self.started.elapsed());
             if self.is_dirty && Instant::now() >= next_frame {
                 self.is_dirty = false;
                 self.shell.set_standing(self.standing());
@@ -368,7 +368,7 @@ impl<'a> Console<'a> {
 
     fn on_line(&mut self, line: &str) -> io::Result<()> {
         let event: Event = serde_json::from_str(line)?;
-        self.shell.set_now(self.started.elapsed());
+        self.is_dirty |= self.shell.set_now(self.started.elapsed());
         let effects = match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
                 Some(key) => self.shell.on_key(key),

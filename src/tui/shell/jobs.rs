@@ -23,7 +23,13 @@ impl Shell {
     /// ones it would be a flicker.
     pub fn set_behind(&mut self, is_behind: bool) {
         self.world.is_behind = is_behind && self.world.jobs().is_some() && self.world.view.failure.is_none();
-        self.world.asked_state.take_if(|_| !self.world.is_behind);
+    }
+
+    /// Tells, before a key or a frame, whether a command is without its answer: a key that turns running on and off goes by
+    /// what was asked for then, not by the view.
+    pub fn set_unanswered(&mut self, is_unanswered: bool) {
+        self.world.is_unanswered = is_unanswered;
+        self.world.asked_state.take_if(|_| !is_unanswered);
     }
 
     /// Sees to it that what has changed since `old` is lit.

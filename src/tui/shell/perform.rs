@@ -36,7 +36,7 @@ impl Shell {
                 let state = self
                     .world
                     .asked_state
-                    .filter(|_| self.world.is_behind)
+                    .filter(|_| self.world.is_unanswered)
                     .unwrap_or(self.world.view.run_state);
                 let runs = action == Action::Run || action == Action::ToggleRun && state == RunState::Paused;
                 self.world.asked_state = Some(if runs { RunState::Running } else { RunState::Paused });

@@ -328,7 +328,9 @@ fn a_notice_is_shown_once_and_goes_by_itself() {
     console.shell.on_view(Arc::new(SessionView { notice: notice(1), ..session_view() }));
     assert!(console.screen(80, 24).contains("b-1 wins by 14"));
     let until = console.shell.deadline().unwrap();
-    console.shell.set_now(until);
+    assert!(!console.shell.set_now(until / 2));
+    assert!(console.shell.set_now(until), "a frame is due, whatever has woken the loop");
+    assert!(!console.shell.set_now(until * 2));
     console.shell.on_view(Arc::new(SessionView { notice: notice(1), ..session_view() }));
     assert!(!console.screen(80, 24).contains("b-1 wins by 14"));
     assert_eq!(console.shell.deadline(), None, "nothing is waited for");

@@ -27,6 +27,8 @@ impl ColorDepth {
         match term {
             Some(term) if term.ends_with("-direct") => Self::TrueColor,
             Some(term) if term.contains("256color") => Self::Ansi256,
+            // The consoles of Windows set no variable, and all that know escape sequences have true colours.
+            None if cfg!(windows) => Self::TrueColor,
             _ => Self::Ansi16,
         }
     }

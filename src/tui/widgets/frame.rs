@@ -81,7 +81,10 @@ pub fn scrollbar(area: Rect, buf: &mut Buffer, offset: usize, n_rows: usize, cx:
 pub fn empty(area: Rect, buf: &mut Buffer, why: &str, cx: &Cx<'_>) {
     let style = cx.theme.style(Role::Muted);
     let inner = Rect { x: area.x.saturating_add(1), width: area.width.saturating_sub(2), ..area };
-    let lines = text::wrap(why, usize::from(inner.width));
+    let mut lines = text::wrap(why, usize::from(inner.width));
+    // The last line takes all that is left, so that it shows where it is cut.
+    let rest = lines.split_off(usize::from(inner.height.saturating_sub(1)).min(lines.len())).join(" ");
+    lines.push(rest);
     for (line, y) in lines.iter().zip(inner.y..inner.bottom()) {
         text::put(buf, inner.x, y, inner.width, line, style, cx.glyphs);
     }

@@ -174,31 +174,41 @@ impl Glyphs {
 /// and never would be the same empty box there.
 pub fn fit_to_small_font(buf: &mut Buffer) {
     for cell in buf.content.iter_mut().filter(|cell| cell.symbol().len() > 1) {
-        let sign = match cell.symbol() {
-            "✓" => ASCII.success,
-            "✗" | "×" => ASCII.failure,
-            "⊘" => ASCII.unresolvable,
-            "◔" => ASCII.wait,
-            "⊖" => ASCII.gate,
-            "…" => ASCII.ellipsis,
-            "★" | "●" | "◆" => ASCII.winner,
-            "▸" | "▶" | "❯" => "►",
-            "▾" => "▼",
-            "‹" => "«",
-            "›" => "»",
-            "‖" | "┃" => "║",
-            "━" | "╸" => "■",
-            "╭" => "┌",
-            "╮" => "┐",
-            "╰" => "└",
-            "╯" => "┘",
-            "▁" | "▂" => "░",
-            "▃" | "▄" | "▅" => "▒",
-            "▆" | "▇" => "▓",
-            _ => continue,
-        };
-        cell.set_symbol(sign);
+        if let Some(sign) = in_small_font(cell.symbol()) {
+            cell.set_symbol(sign);
+        }
     }
+}
+
+/// The same for what was drawn elsewhere, escape sequences and all.
+pub fn fitted_to_small_font(drawn: &str) -> String {
+    drawn.split_inclusive(|_| true).map(|sign| in_small_font(sign).unwrap_or(sign)).collect()
+}
+
+fn in_small_font(sign: &str) -> Option<&'static str> {
+    Some(match sign {
+        "✓" => ASCII.success,
+        "✗" | "×" => ASCII.failure,
+        "⊘" => ASCII.unresolvable,
+        "◔" => ASCII.wait,
+        "⊖" => ASCII.gate,
+        "…" => ASCII.ellipsis,
+        "★" | "●" | "◆" => ASCII.winner,
+        "▸" | "▶" | "❯" => "►",
+        "▾" => "▼",
+        "‹" => "«",
+        "›" => "»",
+        "‖" | "┃" => "║",
+        "━" | "╸" => "■",
+        "╭" => "┌",
+        "╮" => "┐",
+        "╰" => "└",
+        "╯" => "┘",
+        "▁" | "▂" => "░",
+        "▃" | "▄" | "▅" => "▒",
+        "▆" | "▇" => "▓",
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -216,6 +226,11 @@ mod tests {
         Code::Skip,
         Code::Pending,
     ];
+
+    #[test]
+    fn what_was_drawn_elsewhere_loses_only_the_signs_that_a_console_lacks() {
+        assert_eq!(fitted_to_small_font("\x1b[1m╭─ 世 ▸"), "\x1b[1m┌─ 世 ►");
+    }
 
     #[test]
     fn each_code_has_a_sign_of_its_own_in_both_sets() {

@@ -8,9 +8,9 @@ use crate::driver::sandbox::storage_defaults::CLAIM_PROTECTION;
 use crate::plugins::helper::ephemeral;
 use crate::plugins::helper::volumes::{EPHEMERAL, has};
 
+use super::Cx;
 use super::journal::Said;
 use super::pod_claims::volume_name;
-use super::{Cx, in_namespace};
 
 const NAME: &str = "pvc-protection-controller";
 
@@ -30,7 +30,10 @@ pub(super) fn sync_claim(cx: &mut Cx<'_>, key: &NamespacedName) {
     if claim.metadata.deletion_timestamp.is_none() || !is_protected {
         return;
     }
-    let user = in_namespace(&cx.api.objects().pods, &key.namespace)
+    let user = cx
+        .api
+        .objects()
+        .pods_in(&key.namespace)
         .find(|pod| pod.is_assigned() && uses(pod, claim))
         .map(|pod| pod.metadata.name.clone());
     let mut claim = PersistentVolumeClaim::clone(claim);

@@ -137,7 +137,7 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
         let percent = used.percent().unwrap_or_default();
         let mut spans = vec![Span::styled(format!("{label} "), style(Role::Label))];
         spans.extend(bar::spans(
-            if area.width >= 60 { 20 } else { 8 },
+            if area.width >= 68 { 20 } else { 8 },
             used.requested,
             used.allocatable,
             level,

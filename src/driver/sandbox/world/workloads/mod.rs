@@ -371,7 +371,10 @@ impl Workloads {
             return;
         }
         let selector = item.workload.selector();
-        let orphans: Vec<Arc<Pod>> = in_namespace(wx, &key.1.namespace)
+        let orphans: Vec<Arc<Pod>> = wx
+            .api
+            .objects()
+            .pods_in(&key.1.namespace)
             .filter(|pod| pod.metadata.controller().is_none() && is_active(pod))
             .filter(|pod| selector.matches(&pod.metadata.labels))
             .filter(|pod| {
@@ -704,17 +707,6 @@ fn count(n: usize) -> i32 {
 /// Whether a pod of a stateful or daemon set is of the present template.
 fn is_of_revision(item: &Managed, pod: &Pod) -> bool {
     pod.metadata.labels.get(REVISION_HASH).map_or("", AsRef::as_ref) == &*item.revision
-}
-
-/// The pods of a namespace.
-fn in_namespace<'a>(wx: &'a Wx<'_>, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
-    let first = NamespacedName::new(namespace.clone(), "");
-    wx.api
-        .objects()
-        .pods
-        .range(first..)
-        .take_while(move |(key, _)| key.namespace == *namespace)
-        .map(|(_, pod)| pod)
 }
 
 /// The name of a kind's controller, as its Events have it.
