@@ -95,6 +95,8 @@ impl Scheduler {
         fresh.counts = self.counts;
         fresh.n_outcomes = self.n_outcomes;
         fresh.journal = self.journal.clone();
+        // Whose they are is up to the new profiles.
+        fresh.journal.foreign_pods.clear();
         fresh.problems = self.problems.clone();
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());

@@ -30,7 +30,7 @@ mod what_if;
 mod why;
 mod world;
 
-pub use complete::{Candidate, can_mean, complete, is_command, rank};
+pub use complete::{Candidate, N_OFFERED, can_mean, complete, is_command, rank};
 pub use lesson::LessonDeed;
 pub use moving::LayoutDeed;
 pub use set::Setting;

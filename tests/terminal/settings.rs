@@ -78,6 +78,23 @@ fn the_first_settings_that_a_person_writes_count_at_once() {
 }
 
 #[test]
+fn settings_are_followed_through_links() {
+    use std::os::unix::fs::symlink;
+    let [home, first, second] = [(); 3].map(|()| settings(&[]));
+    let dotfiles = settings(&[("mine.toml", "")]);
+    symlink(dotfiles.path().join("mine.toml"), second.path().join("keys.toml")).unwrap();
+    let link = home.path().join("schedscope");
+    symlink(first.path(), &link).unwrap();
+    let terminal = Stage::new(&["--settings", &link.display().to_string()]).start();
+    terminal.wait_console();
+    symlink(second.path(), home.path().join("next")).unwrap();
+    fs::rename(home.path().join("next"), &link).unwrap();
+    terminal.wait_text("were read again");
+    fs::write(dotfiles.path().join("mine.toml"), "[[stepper]]\non = \"Y\"\nrun = \"stp-cycle\"\n").unwrap();
+    terminal.wait_text("stp-cycle");
+}
+
+#[test]
 fn the_arrows_preset_steps_by_function_keys() {
     let folder = settings(&[("settings.toml", "keys = \"arrows\"\nreduced-motion = true\n")]);
     let mut terminal = console(&folder);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope::api::NamespacedName;
 use schedscope::driver::inspect::inspect;
 use schedscope::driver::sandbox::simulator::Simulator;
-use schedscope::driver::session::{Edit, SessionCommand};
+use schedscope::driver::session::{Edit, SessionCommand, SessionView};
 use schedscope::tui::keymap::load::KeymapSource;
 use schedscope::tui::panes::{PaneId, Subject};
 use schedscope::tui::shell::{Effect, MouseDeed, Shell};
@@ -214,7 +214,12 @@ fn among_thousands() -> Shell {
 
 #[test]
 fn the_best_name_is_found_behind_thousands_that_have_its_letters() {
-    for keys in ["ctrl-p w e b enter", ": o p e n space p o d space w e b tab enter"] {
+    for keys in [
+        "ctrl-p w e b enter",
+        "ctrl-p / space w e b enter",
+        "ctrl-p w e b space ! q enter",
+        ": o p e n space p o d space w e b tab enter",
+    ] {
         let mut shell = among_thousands();
         press(&mut shell, keys);
         assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("z", "web"))), "{keys}");
@@ -222,10 +227,11 @@ fn the_best_name_is_found_behind_thousands_that_have_its_letters() {
 }
 
 #[test]
-fn the_finder_says_what_it_has_not_ranked_or_counted() {
+fn lists_of_names_say_what_they_leave_out() {
     for (keys, said) in [
         ("ctrl-p a / w - e", "2000 of them ranked"),
-        ("ctrl-p ^ a /", "over 2000 of"),
+        ("ctrl-p ^ a /", "at least 2000 of"),
+        (": w h y space", "the best 200"),
         ("ctrl-p ^ z /", " 1 of "),
     ] {
         let mut shell = among_thousands();
@@ -233,4 +239,23 @@ fn the_finder_says_what_it_has_not_ranked_or_counted() {
         let screen = screen(&mut shell, (99, 40));
         assert!(screen.contains(said), "{screen}");
     }
+}
+
+#[test]
+fn a_pod_is_not_for_another_scheduler_once_a_profile_has_its_name() {
+    let mut simulator = Console::new().simulator;
+    let text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nprofiles: [{schedulerName: defualt}]";
+    simulator.edit(&Edit::Configure { source: "test".to_owned(), text: text.to_owned() }).unwrap();
+    let view = simulator.scheduler().view();
+    assert_eq!(view.foreign_pods.keys().map(|key| &*key.name).collect::<Vec<_>>(), ["big", "held"]);
+}
+
+#[test]
+fn a_pod_on_a_node_that_is_not_there_is_not_called_gone() {
+    let mut console = Console::new();
+    apply(&mut console.simulator, &pod("orphan", "1", "", ", nodeName: lost"));
+    let scheduler = Arc::new(console.simulator.scheduler().view());
+    console.shell.on_view(Arc::new(SessionView { scheduler, ..fixture::session(fixture::empty_view()) }));
+    let screen = console.command("open pod orphan");
+    assert!(screen.contains("It is bound to lost, and there is no such node."), "{screen}");
 }

@@ -16,7 +16,7 @@ use crate::tui::event_loop::expand_home;
 use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, why, world};
 
 /// So many candidates are offered at the most: the best.
-const N_OFFERED: usize = 200;
+pub const N_OFFERED: usize = 200;
 
 /// What can be typed next: whole lines with a word about each.
 pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {

@@ -14,9 +14,8 @@ const SETTLED: Duration = Duration::from_millis(80);
 #[derive(Debug)]
 pub(super) struct SettingsWatch {
     // Watches as long as it is there.
-    watcher: Option<RecommendedWatcher>,
+    _watcher: Option<RecommendedWatcher>,
     folders: Vec<PathBuf>,
-    watched: BTreeSet<PathBuf>,
     changes: UnboundedReceiver<()>,
     /// When the files are to be read.
     due: Option<Instant>,
@@ -28,8 +27,11 @@ impl SettingsWatch {
     /// Watches these folders, also such as are made later. What cannot be watched is logged.
     pub(super) fn new(folders: &[PathBuf]) -> Self {
         let (sender, changes) = unbounded_channel();
-        let folders: Vec<PathBuf> = folders.iter().filter_map(|folder| resolved(folder)).collect();
-        let wanted = folders.clone();
+        let wanted: Vec<PathBuf> = folders.iter().flat_map(|folder| places(folder)).collect();
+        // Of what is no folder, or none yet, the nearest above it tells.
+        let is_folder = |path: &&Path| path.is_dir() && !path.is_symlink();
+        let watched: BTreeSet<PathBuf> =
+            wanted.iter().filter_map(|path| path.ancestors().find(is_folder)).map(Path::to_owned).collect();
         let on_event = move |event: Result<notify::Event, notify::Error>| {
             let matters = |path: &PathBuf| {
                 wanted.iter().any(|folder| path.starts_with(folder) || folder.starts_with(path))
@@ -42,28 +44,20 @@ impl SettingsWatch {
             }
         };
         let watcher = (!folders.is_empty()).then(|| notify::recommended_watcher(on_event));
-        let watcher = watcher.and_then(|watcher| watcher.inspect_err(tell_of).ok());
-        let mut watch =
-            Self { watcher, folders, watched: BTreeSet::new(), changes, due: None, own_until: None };
-        watch.renew();
-        watch
-    }
-
-    /// Watches each folder, or the nearest above it while it is not there.
-    fn renew(&mut self) {
-        let Some(watcher) = &mut self.watcher else { return };
-        for folder in std::mem::take(&mut self.watched) {
-            // That of a folder that is gone has ended by itself.
-            let _ = watcher.unwatch(&folder);
-        }
-        for folder in self.folders.iter().filter_map(|folder| folder.ancestors().find(|above| above.is_dir()))
-        {
-            if self.watched.insert(folder.to_owned())
-                && let Err(error) = watcher.watch(folder, RecursiveMode::NonRecursive)
+        let mut watcher = watcher.and_then(|watcher| watcher.inspect_err(tell_of).ok());
+        for folder in &watched {
+            if let Some(Err(error)) =
+                watcher.as_mut().map(|watcher| watcher.watch(folder, RecursiveMode::NonRecursive))
             {
                 tell_of(&error);
             }
         }
+        Self { _watcher: watcher, folders: folders.to_vec(), changes, due: None, own_until: None }
+    }
+
+    /// Folders may have been made, and links may lead elsewhere.
+    fn renew(&mut self) {
+        *self = Self { due: self.due, own_until: self.own_until, ..Self::new(&self.folders) };
     }
 
     /// Waits until something has changed.
@@ -105,6 +99,16 @@ impl SettingsWatch {
 
 fn tell_of(error: &notify::Error) {
     tracing::warn!(target: "settings", "not watched: {error}");
+}
+
+/// Where a change is one of that folder: in it, of the link that it may be, and behind the links in it. Managers of dotfiles
+/// make both kinds.
+fn places(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    let itself =
+        folder.parent().zip(folder.file_name()).and_then(|(above, name)| Some(resolved(above)?.join(name)));
+    let files = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    let links = files.filter(|file| file.extension().is_some_and(|it| it == "toml") && file.is_symlink());
+    links.filter_map(|link| resolved(&link)).chain(resolved(folder)).chain(itself)
 }
 
 /// A path as events spell it: absolute, and without links as far as it is there.

@@ -68,7 +68,7 @@ enum Nearness {
     Whole,
     /// It begins with that.
     Beginning,
-    /// It has that somewhere.
+    /// It has each word somewhere.
     Part,
     /// It has the letters.
     Letters,
@@ -96,8 +96,8 @@ impl<'a> Named<'a> {
     }
 
     /// Of a pod the name without its namespace counts as well.
-    fn nearness(self, part: &memmem::Finder<'_>) -> Nearness {
-        let (name, typed) = (self.name(), part.needle());
+    fn nearness(self, typed: &str, parts: &[memmem::Finder<'_>]) -> Nearness {
+        let (name, typed) = (self.name(), typed.as_bytes());
         let begins = |name: &str| {
             let head = name.as_bytes().get(..typed.len());
             head.is_some_and(|head| head.eq_ignore_ascii_case(typed))
@@ -109,7 +109,7 @@ impl<'a> Named<'a> {
         match [bare, name].into_iter().find(|name| begins(name) && !self.is_word()) {
             Some(name) if name.len() == typed.len() => Nearness::Whole,
             Some(_) => Nearness::Beginning,
-            None if part.find(name.as_bytes()).is_some() => Nearness::Part,
+            None if parts.iter().all(|part| part.find(name.as_bytes()).is_some()) => Nearness::Part,
             None => Nearness::Letters,
         }
     }
@@ -155,7 +155,7 @@ fn has_letters(name: &str, words: &[String]) -> bool {
 
 /// What was found.
 struct Search {
-    /// Absent if there are more than were put in order, and they were not counted.
+    /// Absent if there may be more than were put in order, and they were not counted.
     n_found: Option<usize>,
     /// How many of them were put in order.
     n_ranked: usize,
@@ -175,15 +175,16 @@ impl Search {
         let words: Vec<String> = needed.collect();
         // Of plain words the letters tell all; of others the matcher must be asked, which is too slow for mere counting.
         let is_plain = !typed.contains(SIGNS);
-        let part = memmem::Finder::new(&typed.to_lowercase()).into_owned();
+        let parts: Vec<_> = words.iter().map(memmem::Finder::new).collect();
         let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
         let (mut ranked, mut n_near) = (Vec::new(), [0; Nearness::Letters as usize + 1]);
         let mut is_counted = true;
         for named in items.iter().filter(|named| has_letters(named.name(), &words)) {
-            let (name, nearness) = (named.name(), named.nearness(&part));
+            let (name, nearness) = (named.name(), named.nearness(typed, &parts));
             // That so many have the letters means that more will be typed.
             let has_room = n_near[nearness as usize] < N_SCORED;
-            if has_room || !is_plain || !name.is_ascii() {
+            is_counted &= has_room || is_plain;
+            if has_room || !name.is_ascii() {
                 let Some(score) = pattern.score(Utf32Str::new(name, &mut chars), &mut matcher) else {
                     continue;
                 };
@@ -194,10 +195,6 @@ impl Search {
                 ranked.extend(has_room.then_some((rank, named)));
             }
             n_near[nearness as usize] += 1;
-            if !has_room && !is_plain {
-                is_counted = false;
-                break;
-            }
         }
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
         let best = ranked.iter().take(N_KEPT).map(|(_, named)| named.item()).collect();
@@ -367,7 +364,7 @@ impl Overlay for Finder {
         let count = search.as_ref().map_or_else(
             || String::from("looking"),
             |search| match (search.n_found, search.n_ranked, self.items.len()) {
-                (None, n, all) => format!("over {n} of {all}, the first ranked"),
+                (None, n, all) => format!("at least {n} of {all}, those ranked"),
                 (Some(found), n, all) if n < found => format!("{found} of {all}, {n} of them ranked"),
                 (Some(_), n, all) => format!("{n} of {all}"),
             },

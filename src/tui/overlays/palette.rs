@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
 use crate::tui::action::{Action, Context};
-use crate::tui::commands::{Candidate, CommandCx, can_mean, complete};
+use crate::tui::commands::{Candidate, CommandCx, N_OFFERED, can_mean, complete};
 use crate::tui::prepared::{Need, Prepared};
 use crate::tui::theme::Role;
 use crate::tui::widgets::line_editor::LineEditor;
@@ -143,8 +143,12 @@ impl Overlay for Palette {
         self.sync(Need::Any, cx);
         let n_rows = u16::try_from(self.candidates().len()).unwrap_or(u16::MAX).min(N_VISIBLE);
         let width = WIDTH.min(screen.width.saturating_sub(4));
+        let title = match self.candidates().len() {
+            N_OFFERED => format!("command {} the best {N_OFFERED}: type on for others", cx.glyphs.dot),
+            _ => String::from("command"),
+        };
         // The box keeps its size while the list grows shorter, so that nothing jumps.
-        let inner = boxed(screen, (width, N_VISIBLE + 2), 30, &Line::from("command"), buf, cx);
+        let inner = boxed(screen, (width, N_VISIBLE + 2), 30, &Line::from(title), buf, cx);
         if inner.height == 0 {
             return;
         }

@@ -369,6 +369,8 @@ impl<'a> Console<'a> {
     fn on_line(&mut self, line: &str) -> io::Result<()> {
         let event: Event = serde_json::from_str(line)?;
         self.is_dirty |= self.shell.set_now(self.started.elapsed());
+        let n_sent = self.session.lock().unwrap_or_else(PoisonError::into_inner).n_sent();
+        self.shell.set_unanswered(self.shell.view().known.n_answered < n_sent);
         let effects = match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
                 Some(key) => self.shell.on_key(key),

@@ -37,7 +37,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         return;
     }
     let Some(place) = explain::place_of(view, key) else {
-        page.text("The scheduler does not know this pod: it is gone, or it has ended.", Role::Muted);
+        page.text(why_nowhere(view, key), Role::Muted);
         events(page, key, cx);
         return;
     };
@@ -162,6 +162,17 @@ fn binding(page: &mut Page, row: &BindingRow, view: &View) {
         if let Some(next) = wait.next_look {
             page.item("looks in", human_duration(next.saturating_since(view.now)));
         }
+    }
+}
+
+/// Why a pod has no place in the scheduler.
+pub(super) fn why_nowhere(view: &View, key: &NamespacedName) -> String {
+    match view.pods.get(key) {
+        Some(pod) if pod.is_assigned() => {
+            format!("It is bound to {}, and there is no such node.", pod.spec.node_name)
+        }
+        Some(_) => String::from("It has no node, and is in no queue of this scheduler."),
+        None => String::from("The scheduler does not know this pod: it is gone, or it has ended."),
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         (String::from(", spread and affinity"), Role::Muted),
     ]);
     let Some(place) = explain::place_of(view, key) else {
-        page.text("The scheduler does not know this pod: it is gone, or it has ended.", Role::Muted);
+        page.text(super::pod::why_nowhere(view, key), Role::Muted);
         return page;
     };
     let pod = place.pod();
