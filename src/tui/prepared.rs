@@ -21,8 +21,28 @@ use crate::scheduler::view::View;
 const FEW_NODES: usize = 300;
 const FEW_PODS: usize = 3_000;
 
-/// Work for any thread. Its answer is whether there is something new to draw.
-pub type Job = Box<dyn FnOnce() -> bool + Send>;
+/// Work for any thread.
+pub struct Job {
+    /// Who waits for it.
+    pub urgency: Urgency,
+    work: Box<dyn FnOnce() -> bool + Send>,
+}
+
+impl Job {
+    /// Does it. The answer is whether there is something new to draw.
+    pub fn run(self) -> bool {
+        (self.work)()
+    }
+}
+
+/// Who waits for a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Urgency {
+    /// A person, who has asked for something else than is shown.
+    Awaited,
+    /// Nobody: it brings what is shown up to date, or frees memory.
+    Upkeep,
+}
 
 /// The jobs that nobody has taken yet. Clones share them.
 #[derive(Clone, Default)]
@@ -36,15 +56,19 @@ impl Jobs {
     }
 
     /// Has something made elsewhere, unless the receiver is dropped before that has begun.
-    pub fn make<T: Send + 'static>(&self, make: impl FnOnce() -> T + Send + 'static) -> Receiver<T> {
+    pub fn make<T: Send + 'static>(
+        &self,
+        urgency: Urgency,
+        make: impl FnOnce() -> T + Send + 'static,
+    ) -> Receiver<T> {
         let (sender, receiver) = oneshot::channel();
-        self.add(move || !sender.is_canceled() && sender.send(make()).is_ok());
+        self.add(urgency, move || !sender.is_canceled() && sender.send(make()).is_ok());
         receiver
     }
 
     /// Has something large freed elsewhere.
     pub fn discard(&self, value: impl Send + 'static) {
-        self.add(move || {
+        self.add(Urgency::Upkeep, move || {
             drop(value);
             false
         });
@@ -55,8 +79,8 @@ impl Jobs {
         self.0.take()
     }
 
-    fn add(&self, job: impl FnOnce() -> bool + Send + 'static) {
-        self.0.borrow_mut().push(Box::new(job));
+    fn add(&self, urgency: Urgency, work: impl FnOnce() -> bool + Send + 'static) {
+        self.0.borrow_mut().push(Job { urgency, work: Box::new(work) });
     }
 }
 
@@ -193,7 +217,8 @@ impl<Q, T: Send + Sync> Prepared<Q, T> {
                 Some(_) if self.under_way.is_some() => {}
                 Some(jobs) => {
                     let older = self.made.as_ref().filter(|_| is_quick && answered.is_none());
-                    let receiver = jobs.make(plan(self.get().cloned(), older.is_some()));
+                    let urgency = if answered.is_some() { Urgency::Upkeep } else { Urgency::Awaited };
+                    let receiver = jobs.make(urgency, plan(self.get().cloned(), older.is_some()));
                     let basis = older.map_or(basis, |(_, of, _)| of.clone());
                     self.under_way = Some((question.clone(), basis, receiver));
                 }
@@ -252,7 +277,7 @@ mod tests {
 
         /// Does the jobs; so many made something.
         fn work(&self) -> usize {
-            self.jobs.take().into_iter().map(|job| usize::from(job())).sum()
+            self.jobs.take().into_iter().map(|job| usize::from(job.run())).sum()
         }
     }
 

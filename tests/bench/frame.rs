@@ -212,7 +212,7 @@ impl Stage {
         let mut beside = Duration::ZERO;
         loop {
             let started = Instant::now();
-            let jobs = self.shell.take_jobs().into_iter().map(|job| usize::from(job()));
+            let jobs = self.shell.take_jobs().into_iter().map(|job| usize::from(job.run()));
             let n_made: usize = std::thread::spawn(|| jobs.sum()).join().unwrap();
             beside += started.elapsed();
             if n_made == 0 {

@@ -41,7 +41,7 @@ fn console(has_jobs: bool) -> Shell {
 fn settled(shell: &mut Shell) -> String {
     for _ in 0..8 {
         let text = screen(shell, SIZE);
-        if shell.take_jobs().into_iter().map(|job| usize::from(job())).sum::<usize>() == 0 {
+        if shell.take_jobs().into_iter().map(|job| usize::from(job.run())).sum::<usize>() == 0 {
             return text;
         }
     }

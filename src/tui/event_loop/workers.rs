@@ -1,18 +1,20 @@
 //! The threads that do the shell's jobs.
 
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use tokio::task::{Id, JoinSet};
 
-use crate::tui::prepared::Job;
+use crate::tui::prepared::{Job, Urgency};
 
 /// A job that takes longer leaves a pane noticeably behind.
 const LATE: Duration = Duration::from_millis(200);
 
-/// Jobs under way, side by side: a slow page holds no list up.
-#[derive(Debug, Default)]
+/// Jobs under way. What is awaited begins at once; upkeep takes turns, so that it leaves the answer to a key a processor.
+#[derive(Default)]
 pub(in crate::tui) struct Workers {
     running: JoinSet<bool>,
+    upkeep: VecDeque<Job>,
     /// When each will be late, the oldest first.
     due: Vec<(Id, Instant)>,
 }
@@ -21,8 +23,25 @@ impl Workers {
     /// Begins jobs. A Tokio runtime must be there.
     pub(in crate::tui) fn start(&mut self, jobs: Vec<Job>) {
         for job in jobs {
-            self.due.push((self.running.spawn_blocking(job).id(), Instant::now() + LATE));
+            match job.urgency {
+                Urgency::Awaited => self.spawn(job),
+                Urgency::Upkeep => self.upkeep.push_back(job),
+            }
         }
+        self.keep_up();
+    }
+
+    /// Begins the next upkeep if nothing else runs but what is late: a slow page holds no list up for long.
+    fn keep_up(&mut self) {
+        if self.due.last().is_none_or(|(_, due)| *due <= Instant::now())
+            && let Some(job) = self.upkeep.pop_front()
+        {
+            self.spawn(job);
+        }
+    }
+
+    fn spawn(&mut self, job: Job) {
+        self.due.push((self.running.spawn_blocking(|| job.run()).id(), Instant::now() + LATE));
     }
 
     /// Whether a job is late.
@@ -40,9 +59,34 @@ impl Workers {
                 () = super::until(due) => return,
             };
             self.due.retain(|(other, _)| *other != id);
+            self.keep_up();
             if is_new || were_late {
                 return;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tui::prepared::Jobs;
+
+    #[tokio::test]
+    async fn what_is_awaited_goes_first_and_upkeep_is_done_even_while_that_hangs() {
+        let (jobs, mut workers) = (Jobs::default(), Workers::default());
+        let (_hold, held) = std::sync::mpsc::channel::<()>();
+        jobs.discard(());
+        let mut rows = jobs.make(Urgency::Upkeep, Instant::now);
+        let _page = jobs.make(Urgency::Awaited, move || held.recv());
+        let asked = Instant::now();
+        let made = loop {
+            workers.start(jobs.take());
+            assert!(tokio::time::timeout(Duration::from_secs(60), workers.changed()).await.is_ok());
+            if let Ok(Some(made)) = rows.try_recv() {
+                break made;
+            }
+        };
+        assert!(made >= asked + LATE);
     }
 }

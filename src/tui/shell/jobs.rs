@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::driver::session::{RunState, SessionView};
 use crate::tui::changes::Changes;
-use crate::tui::prepared::{Job, Jobs};
+use crate::tui::prepared::{Job, Jobs, Urgency};
 
 use super::Shell;
 
@@ -38,7 +38,7 @@ impl Shell {
         let jobs = self.world.jobs().filter(|_| new.run_state != RunState::Running);
         let find = move || Changes::between(&old, &new, now);
         (self.world.changes, self.world.coming_changes) = match jobs {
-            Some(jobs) => (Changes::default(), Some(jobs.make(find))),
+            Some(jobs) => (Changes::default(), Some(jobs.make(Urgency::Awaited, find))),
             None => (find(), None),
         };
     }
