@@ -40,15 +40,7 @@ macro_rules! kinds {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Kind { $($(#[$doc])* $kind),+ }
 
-        impl ObjectStore {
-    /// The pods of a namespace, by name.
-    pub fn pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
-        let first = NamespacedName::new(namespace.clone(), "");
-        self.pods.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, pod)| pod)
-    }
-}
-
-impl Kind {
+        impl Kind {
             /// Every kind, in the order in which they are loaded: what others refer to comes first.
             pub const ALL: &'static [Self] = &[$(Self::$kind),+];
 
@@ -228,6 +220,12 @@ impl Object {
 }
 
 impl ObjectStore {
+    /// The pods of a namespace, by name.
+    pub fn pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
+        let first = NamespacedName::new(namespace.clone(), "");
+        self.pods.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, pod)| pod)
+    }
+
     /// The node of that name.
     pub fn node(&self, name: &Str) -> Option<&Arc<Node>> {
         self.nodes.get(&NamespacedName::cluster(name.clone()))

@@ -5,13 +5,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::api::objects::Pod;
-use crate::api::{NamespacedName, SharedMap};
 
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
 use super::pod_names::PodNames;
 use super::trace::CycleTrace;
-use super::view::{CycleSummary, ObjectEvent, QueueMoveLine};
+use super::view::{CycleSummary, ObjectEvent, Pods, QueueMoveLine};
 
 /// Lines kept of each kind.
 const LINES_MAX: usize = 2_000;
@@ -31,7 +30,7 @@ pub(super) struct Journal {
     /// The names of all pods.
     pub pod_names: PodNames,
     /// Pods without a node whose `schedulerName` no profile has.
-    pub foreign_pods: SharedMap<NamespacedName, Arc<Pod>>,
+    pub foreign_pods: Pods,
     /// How many moves there have been.
     pub n_moves: u64,
     /// Whether attempts have their lines although no evidence of them is kept.

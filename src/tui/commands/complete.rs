@@ -113,6 +113,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     };
     let Some(kind) = kind else { return Vec::new() };
     let prefix = if done.is_empty() { info.name.to_owned() } else { format!("{} {done}", info.name) };
+    let wanted = Typed::new(typed);
     let mut ranked: Vec<(u32, String)> = words(info.name, kind, &given, typed, cx)
         .into_iter()
         // A setting is given once.
@@ -121,7 +122,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
                 || !word.ends_with('=')
                 || !given.iter().any(|given| given.starts_with(word))
         })
-        .filter_map(|word| Some((rank(&word, typed)?, word)))
+        .filter_map(|word| Some((wanted.rank(&word)?, word)))
         .collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(N_OFFERED);

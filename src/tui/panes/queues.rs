@@ -107,7 +107,7 @@ impl Rows {
         Self { view, shown, haystacks, located: None }
     }
 
-    /// Rows are marked by addresses, so the view that `before` was made of must still be there.
+    /// Rows are marked by addresses, so the view that the older haystacks were made of must still be there.
     fn haystacks(
         view: &View,
         [active, backoff, unschedulable, on_their_way]: &[Haystack; N_SECTIONS],

@@ -323,6 +323,7 @@ impl<'a> Console<'a> {
             if self.is_dirty && Instant::now() >= next_frame {
                 self.is_dirty = false;
                 self.shell.set_standing(self.standing());
+                self.tell_what_is_unanswered();
                 self.shell.set_behind(workers.are_late());
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
                 next_frame = Instant::now() + FRAME;
@@ -366,11 +367,15 @@ impl<'a> Console<'a> {
         }
     }
 
+    fn tell_what_is_unanswered(&mut self) {
+        let n_sent = self.session.lock().unwrap_or_else(PoisonError::into_inner).n_sent();
+        self.shell.set_unanswered(self.shell.view().known.n_answered < n_sent);
+    }
+
     fn on_line(&mut self, line: &str) -> io::Result<()> {
         let event: Event = serde_json::from_str(line)?;
         self.is_dirty |= self.shell.set_now(self.started.elapsed());
-        let n_sent = self.session.lock().unwrap_or_else(PoisonError::into_inner).n_sent();
-        self.shell.set_unanswered(self.shell.view().known.n_answered < n_sent);
+        self.tell_what_is_unanswered();
         let effects = match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
                 Some(key) => self.shell.on_key(key),
