@@ -110,7 +110,7 @@ pub(super) fn of_answer(
         return CellExplanation { hint, ..CellExplanation::new(code, sentence).with_arithmetic(arithmetic) };
     }
     let explanation = match refusal {
-        Some(status) => filter::rejected(&trace.pod_info, node, plugin, status),
+        Some(status) => filter::rejected(trace, node, plugin, status),
         None => filter::passed(&trace.pod_info, node, plugin),
     };
     match plugin {

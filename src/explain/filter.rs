@@ -5,6 +5,7 @@
 use crate::api::objects::{Node, NodeSelectorTerm, Taint, TaintEffect};
 use crate::framework::resource::names as resources;
 use crate::framework::{Code, HostPort, NodeInfo, PodInfo, Resource, Status, host_ports};
+use crate::scheduler::trace::CycleTrace;
 
 use super::amount::{comparable, exact, percent};
 use super::cell::CellExplanation;
@@ -15,7 +16,13 @@ use super::{counted, listed, names};
 const UNSCHEDULABLE_TAINT: &str = "node.kubernetes.io/unschedulable";
 
 /// The plugin turned the node down.
-pub(super) fn rejected(pod: &PodInfo, node: &NodeInfo, plugin: &str, status: &Status) -> CellExplanation {
+pub(super) fn rejected(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    plugin: &str,
+    status: &Status,
+) -> CellExplanation {
+    let pod = &trace.pod_info;
     let said = status.message();
     let known = match plugin {
         names::FIT => Some(fit_rejected(pod, node, status)),
@@ -41,12 +48,12 @@ pub(super) fn rejected(pod: &PodInfo, node: &NodeInfo, plugin: &str, status: &St
         } else {
             format!("{plugin} answered {code}: {said}.")
         };
-        return preemption_hint(CellExplanation::new(code, sentence));
+        return preemption_hint(trace, node, CellExplanation::new(code, sentence));
     };
     let explanation = CellExplanation::new(code, sentence).with_arithmetic(arithmetic);
     match hint {
         Some(hint) => explanation.with_hint(hint),
-        None => preemption_hint(explanation),
+        None => preemption_hint(trace, node, explanation),
     }
 }
 
@@ -82,8 +89,15 @@ pub(super) fn passed(pod: &PodInfo, node: &NodeInfo, plugin: &str) -> CellExplan
     CellExplanation::new(Code::Success, sentence).with_arithmetic(arithmetic)
 }
 
-fn preemption_hint(explanation: CellExplanation) -> CellExplanation {
+/// By the code, until PostFilter has tried the node.
+fn preemption_hint(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
+    let evidence = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
+    let was_in_vain =
+        || evidence.is_some_and(|evidence| evidence.rejected.iter().any(|(name, _)| name == node.name()));
     match explanation.code {
+        Some(Code::Unschedulable) if was_in_vain() => {
+            explanation.with_hint("Preemption was tried here and cannot make room.")
+        }
         Some(Code::Unschedulable) => explanation.with_hint("Preemption may help."),
         Some(Code::UnschedulableAndUnresolvable) => explanation.with_hint("Preemption cannot help."),
         _ => explanation,

@@ -46,6 +46,28 @@ struct Entry {
     len: usize,
     slash: usize,
     is_assigned: bool,
+    letters: Letters,
+}
+
+/// Which characters a text may have, no matter the case: a bit for each letter, digit and common sign.
+#[derive(Clone, Copy, Debug)]
+struct Letters(u64);
+
+impl Letters {
+    fn of(text: &str) -> Self {
+        let bits = text.bytes().map(|byte| match byte.to_ascii_lowercase() {
+            letter @ b'a'..=b'z' => 1 << (letter - b'a'),
+            sign @ b' '..=b'?' => 1 << sign,
+            ..=0x7f => 0,
+            // A search may take such a character for a plain one.
+            _ => u64::MAX,
+        });
+        Self(bits.fold(0, |all, bit| all | bit))
+    }
+
+    const fn include(self, other: Self) -> bool {
+        self.0 & other.0 == other.0
+    }
 }
 
 /// The entries are in order, and there is at least one; the text is in the order in which they came.
@@ -58,15 +80,17 @@ struct Page {
 impl Page {
     #[inline]
     fn name(&self, entry: &Entry) -> PodName<'_> {
-        let Entry { start, len, slash, is_assigned } = *entry;
+        let Entry { start, len, slash, is_assigned, .. } = *entry;
         PodName { full: &self.text[start..start + len], slash, is_assigned }
     }
 
     fn insert(&mut self, at: usize, (namespace, name): (&str, &str), is_assigned: bool) {
         let start = self.text.len();
         self.text.extend([namespace, "/", name]);
-        self.entries
-            .insert(at, Entry { start, len: self.text.len() - start, slash: namespace.len(), is_assigned });
+        let full = &self.text[start..];
+        let entry =
+            Entry { start, len: full.len(), slash: namespace.len(), is_assigned, letters: Letters::of(full) };
+        self.entries.insert(at, entry);
     }
 
     fn remove(&mut self, at: usize) {
@@ -97,7 +121,19 @@ pub struct PodNames {
 impl PodNames {
     /// All of them, in order.
     pub fn iter(&self) -> impl Iterator<Item = PodName<'_>> {
-        self.pages.iter().flat_map(|page| page.entries.iter().map(|entry| page.name(entry)))
+        self.with_letters("")
+    }
+
+    /// In order, those that have every character of `text` somewhere, no matter the case, and a few that only may.
+    /// The others are not read at all.
+    pub fn with_letters(&self, text: &str) -> impl Iterator<Item = PodName<'_>> + use<'_> {
+        let wanted = Letters::of(text);
+        self.pages.iter().flat_map(move |page| {
+            page.entries
+                .iter()
+                .filter(move |entry| entry.letters.include(wanted))
+                .map(|entry| page.name(entry))
+        })
     }
 
     /// Takes note of a pod that has come or changed.
@@ -163,6 +199,17 @@ mod tests {
 
     fn listed(names: &PodNames) -> Vec<(NamespacedName, bool)> {
         names.iter().map(|name| (name.key(), name.is_assigned)).collect()
+    }
+
+    #[test]
+    fn a_name_is_passed_over_only_if_it_surely_lacks_a_letter() {
+        let mut names = PodNames::default();
+        for name in ["Web-1", "db-1", "web-2", "wéb"] {
+            names.insert(&pod(&NamespacedName::new("x", name), false));
+        }
+        let with = |text| names.with_letters(text).map(PodName::bare).collect::<Vec<_>>();
+        assert_eq!(with("1Ew/"), ["Web-1", "wéb"]);
+        assert_eq!(with("é"), ["wéb"]);
     }
 
     proptest! {

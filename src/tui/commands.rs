@@ -30,7 +30,7 @@ mod what_if;
 mod why;
 mod world;
 
-pub use complete::{Candidate, N_OFFERED, can_mean, complete, is_command, rank};
+pub use complete::{Candidate, N_OFFERED, can_mean, complete, has_in_order, is_command, rank};
 pub use lesson::LessonDeed;
 pub use moving::LayoutDeed;
 pub use set::Setting;
@@ -559,7 +559,8 @@ fn find_pod(text: &str, cx: &CommandCx<'_>) -> NamespacedName {
     if text.contains('/') {
         return pod_name(text);
     }
-    let mut found = cx.view.scheduler.pod_names.iter().filter(|pod| pod.bare() == text).map(|pod| pod.key());
+    let mut found =
+        cx.view.scheduler.pod_names.with_letters(text).filter(|pod| pod.bare() == text).map(|pod| pod.key());
     match (found.next(), found.next()) {
         (Some(pod), None) => pod,
         _ => pod_name(text),

@@ -14,9 +14,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
-use crossterm::event::{Event, EventStream, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
-use futures::StreamExt;
-use futures::stream::BoxStream;
+use crossterm::event::{Event, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
 
 use crate::driver::session::{Edit, NoticeLevel, SessionCommand, SessionHandle};
 
@@ -28,18 +26,19 @@ use super::signals::{Signal, Signals};
 use super::terminal::Terminal;
 use super::{ExitReason, TuiError};
 
+pub(super) mod input;
+pub(super) mod pace;
 mod paste;
 mod watch;
 pub(super) mod workers;
 
+use input::{Events, events, next_event};
+use pace::Pace;
 use watch::SettingsWatch;
 use workers::Workers;
 
-/// The least time between two frames.
+/// The least time between two frames while nobody types.
 const FRAME: Duration = Duration::from_millis(16);
-/// The same for so long after a key: what it has asked for is shown as soon as it is there.
-const QUICK_FRAME: Duration = Duration::from_millis(3);
-const QUICK_FOR: Duration = Duration::from_millis(50);
 /// How large a file to apply may be.
 const MAX_FILE_BYTES: u64 = 256 << 20;
 
@@ -72,19 +71,12 @@ pub async fn run(
         settings,
         watch,
         workers: Workers::default(),
-        quick_until: Instant::now(),
+        pace: Pace::new(FRAME, Instant::now()),
         is_session_alive: true,
         is_dirty: true,
         end: None,
     };
     console.run().await
-}
-
-type Events = BoxStream<'static, std::io::Result<Event>>;
-
-/// What the terminal reports from now on.
-fn events() -> Events {
-    if cfg!(windows) { paste::recognized(EventStream::new()).boxed() } else { EventStream::new().boxed() }
 }
 
 struct Console {
@@ -99,7 +91,7 @@ struct Console {
     settings: Option<Arc<dyn SettingsSource>>,
     watch: SettingsWatch,
     workers: Workers,
-    quick_until: Instant,
+    pace: Pace,
     is_session_alive: bool,
     is_dirty: bool,
     end: Option<ExitReason>,
@@ -118,12 +110,11 @@ enum Woken {
 
 impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
-        let mut last_frame = self.started;
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
-            let next_frame = last_frame + if last_frame < self.quick_until { QUICK_FRAME } else { FRAME };
+            let next_frame = self.pace.next_frame();
             if self.is_dirty && Instant::now() >= next_frame {
-                last_frame = Instant::now();
+                self.pace.note_frame(Instant::now());
                 self.tell_what_is_awaited();
                 self.terminal.draw(|buf| self.shell.draw(buf))?;
                 self.is_dirty = false;
@@ -270,7 +261,7 @@ impl Console {
             Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
         };
         self.is_dirty = true;
-        self.quick_until = Instant::now() + QUICK_FOR;
+        self.pace.note_input(Instant::now());
         for effect in effects {
             self.carry_out(effect)?;
         }
@@ -314,13 +305,6 @@ impl Console {
         self.events = Some(events());
         self.is_dirty = true;
         Ok(())
-    }
-}
-
-async fn next_event(events: &mut Option<Events>) -> Option<std::io::Result<Event>> {
-    match events {
-        Some(events) => events.next().await,
-        None => std::future::pending().await,
     }
 }
 

@@ -295,7 +295,11 @@ fn scenes() -> Vec<Scene> {
         scene("details of a cell, still", "3 enter", Each::Nothing),
         scene("details of a node, newer views", "5 j j enter", Each::View),
         scene("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", Each::View),
-        scene("details of a pod, newer views", ": =open_pod_running-004999 enter", Each::View),
+        scene(
+            "details of a pod, newer views",
+            ": =open_pod_running-004999-checkout-api-24366b47-x2k4q enter",
+            Each::View,
+        ),
         scene("details of spread, newer views", "j enter m", Each::View),
         scene("finder, opening", "", Each::Keys("ctrl-p esc")),
         scene("finder, typing", "ctrl-p", Each::Keys("r u n 4 9 backspace backspace ctrl-u")),

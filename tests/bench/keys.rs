@@ -4,7 +4,8 @@
 //!     cargo bench --bench keys [-- TEXT]
 //!
 //! A key is timed from its write until a terminal emulator shows a whole frame with what the key does. Keys come at all
-//! distances from the frame before, the shortest included.
+//! distances from the frame before, the shortest included. Several at once, as a macro or a slow line sends them, are timed
+//! from the first. A scene goes there and back by turns, and the slower way is told.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark may end at once")]
@@ -22,13 +23,13 @@ use pty::Stage;
 /// What a key may take at the 99th percentile.
 const TARGET: Duration = Duration::from_millis(30);
 
-/// Of keys that are written `LEAD|LAST` only the last are timed; the lead is sent so long before them.
-const LEAD: Duration = Duration::from_millis(30);
+const OPEN_RUNNING: &str = ":open pod running-004999-checkout-api-24366b47-x2k4q\r";
+const OPEN_PENDING: &str = ":open pod pending-019999-checkout-api-ad7b0aad-x2k4q\r";
 
-/// Name, keys that lead to the scene, a key that brings a text onto the screen, that text, a key that takes it away.
+/// Name, keys that lead to the scene, keys that bring a text onto the screen, that text, keys that take it away.
 const SCENES: &[(&str, &str, &str, &str, &str)] = &[
     ("help", "1", "?", "help · queues", "?"),
-    ("sorting the matrix", "3SS", "I", "reversed", "I"),
+    ("sorting the matrix", "3", "I", "reversed", "I"),
     ("the packing picture", "5", "M", "packing", "m"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("a filter's first letter", "1/", "z", "unschedulable 0 of", "\x7f"),
@@ -37,13 +38,31 @@ const SCENES: &[(&str, &str, &str, &str, &str)] = &[
     ("finder, a common letter", "5z\x10", "u", "default/urgent", "\x7f"),
     ("finder, a name", "5z\x10running-05", "9", "running-059000", "\x7f"),
     ("finder, with signs", "5z\x10!gated ^default/", "r", "default/running", "\x7f"),
-    ("finder, enter at once", "6z", "\x10run5499|9\r", "node-04999", "\x10urgen|t\r"),
     ("completion, all pods", "1:why", " ", "why default/gated", "\x7f"),
     ("completion, a letter", "1:why ", "r", "why default/running", "\x7f"),
     ("completion, a name", "1:why running-05", "9", "why default/running-059000", "\x7f"),
-    ("page of a pod", "6z", ":open pod running-004999|\r", "node-04999", ":open pod pending-019999|\r"),
-    ("page of a node", "6z", ":open node node-04999|\r", "running-054999", ":open node node-00001|\r"),
-    ("page of spread", ":open pod pending-019999\r", "m", "skew at most", "M"),
+    ("page of spread", OPEN_PENDING, "m", "skew at most", "M"),
+    ("at once: queue filter", "1/", "gated-017", "unschedulable 1000 of", "\x15"),
+    ("at once: filter, enter", "1", "/gated-017\r", "unschedulable 1000 of", "/\x15\r"),
+    ("at once: node filter", "5z/", "node-0499", "node-04990", "\x15"),
+    ("at once: finder", "5z\x10", "run059999", "running-059999", "\x15"),
+    ("at once: finder, signs", "5z\x10", "!gated 59999 q$", "running-059999", "\x15"),
+    ("at once: finder, enter", "6z", "\x10run 054999\r", "node-04999", "\x10urgent\r"),
+    ("at once: completion", "1:", "why running-059", "why default/running-059000", "\x15"),
+    ("at once: tab", "1:", "why g-059999\t", "why default/running-059999", "\x15"),
+    ("at once: page of a pod", "6z", OPEN_RUNNING, "node-04999", OPEN_PENDING),
+    ("at once: page of a node", "6z", ":open node node-04999\r", "running-054999", ":open node node-00001\r"),
+    ("at once: finder, words", "5z\x10", "api checkout run", "default/running", "\x15"),
+    ("at once: finder, nothing", "5z\x10", "api checkout 0 k4$", "Nothing has", "\x15"),
+    ("at once: go to a pod", "1", "\x10gated-017000\r", "│ pod default/gated-017000", "\x10gated-003000\r"),
+    ("at once: go to a node", "1", "\x10node-04999\r", "│ node node-04999", "\x10node-00001\r"),
+    (
+        "at once: filter and open",
+        "1",
+        "1/\x15gated-017000\r\r",
+        "│ pod default/gated-017000",
+        "1/\x15gated-003000\r\r",
+    ),
     ("asking to pause and run", "1", " ", "‖ paus", " "),
     // That waits for the scheduler, too: for the attempt, the view or the checkpoint under way.
     ("until it has paused", "1", " ", "paused", " "),
@@ -63,20 +82,15 @@ fn main() {
     for (name, way, on, text, off) in SCENES.iter().copied().filter(|(name, ..)| name.contains(&wanted)) {
         let mut terminal = Stage::new(&["sandbox", "-f", &path.display().to_string()]).size(200, 60).start();
         terminal.wait_console();
-        // Verdicts and scores each have their order: that of verdicts is set here, where the first attempt has failed.
-        terminal.send(":speed max\rn").wait_text("cycle 1 ");
-        terminal.send("3SSn").wait_text("cycle 2 ");
-        terminal.send("r").wait_text("▶ running");
+        // Verdicts and scores each have their order, which is set while they stand still: the first attempt fails.
+        terminal.send(":speed max\rn").wait_text("matrix · filter");
+        terminal.send("3SSn").wait_text("matrix · score");
+        terminal.send("SSr").wait_text("▶ running");
         terminal.send(way);
         std::thread::sleep(Duration::from_millis(500));
         let began = Instant::now();
         let mut took = Vec::new();
-        for (key, pause) in [on, off].into_iter().cycle().zip((0..23).cycle()).take(scale.n_frames) {
-            let key = key.split_once('|').map_or(key, |(lead, last)| {
-                terminal.send(lead);
-                std::thread::sleep(LEAD);
-                last
-            });
+        for (key, pause) in [on, off].into_iter().cycle().zip((0..23).cycle()).take(2 * scale.n_frames) {
             std::thread::sleep(Duration::from_millis(pause));
             assert_eq!(
                 terminal.text().contains(text),
@@ -93,7 +107,10 @@ fn main() {
         let screen = terminal.text();
         let n_attempts: f64 =
             screen.split("cycle ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
-        let [p50, p99, most] = [50, 99, 100].map(|percent| percentile(&mut took, percent).as_micros());
+        let (mut there, mut back): (Vec<_>, Vec<_>) =
+            took.chunks_exact(2).map(|pair| (pair[0], pair[1])).unzip();
+        let [p50, p99, most] = [50, 99, 100]
+            .map(|percent| percentile(&mut there, percent).max(percentile(&mut back, percent)).as_micros());
         let rate = n_attempts / began.elapsed().as_secs_f64();
         let remark = if p99 > TARGET.as_micros() { "  slow" } else { "" };
         println!("{name:<24} {p50:>7} {p99:>7} {most:>7}  {rate:>10.0}{remark}");

@@ -28,6 +28,11 @@ pub fn percentile<T: Copy + Ord>(values: &mut [T], percent: usize) -> T {
     values[(values.len() * percent).div_ceil(100).saturating_sub(1)]
 }
 
+/// As long as the name of a Deployment's pod, and with as little order in its end: searches cost by the letter.
+fn long_name(kind: &str, i: usize) -> String {
+    format!("{kind}-{i:06}-checkout-api-{:08x}-x2k4q", crc32fast::hash(i.to_string().as_bytes()))
+}
+
 /// Nodes of four kinds in ten zones, pods on all of them, pods that are held by a gate, and pods that wait: most fit,
 /// every fourth fits nowhere, and the first, which is more important than all others, has to preempt.
 pub fn manifest(scale: Scale) -> String {
@@ -68,14 +73,14 @@ pub fn manifest(scale: Scale) -> String {
     for i in 0..scale.n_running {
         let node = i % scale.n_nodes;
         pod(
-            format!("running-{i:06}"),
+            long_name("running", i),
             i % 200,
             format!("\"nodeName\": \"node-{node:05}\", {}", container(100 + i % 5 * 50)),
         );
     }
     for i in 0..scale.n_gated {
         let gate = "\"schedulingGates\": [{\"name\": \"example.com/quota\"}]";
-        pod(format!("gated-{i:06}"), i % 200, format!("{gate}, {}", container(100)));
+        pod(long_name("gated", i), i % 200, format!("{gate}, {}", container(100)));
     }
     let spread = "\"topologySpreadConstraints\": [{\"maxSkew\": 2, \"topologyKey\": \"topology.kubernetes.io/zone\", \
                   \"whenUnsatisfiable\": \"ScheduleAnyway\", \"labelSelector\": {\"matchLabels\": {\"app\": \
@@ -85,7 +90,7 @@ pub fn manifest(scale: Scale) -> String {
                    \"In\", \"values\": [\"ssd\"]}]}}]}}";
     for i in 0..scale.n_pending {
         let cpu = if i % 4 == 3 { 128_000 } else { 500 };
-        pod(format!("pending-{i:06}"), 1, format!("{spread}, {prefers}, {}", container(cpu)));
+        pod(long_name("pending", i), 1, format!("{spread}, {prefers}, {}", container(cpu)));
     }
     pod("urgent".to_owned(), 2, format!("\"priority\": 1000, {}", container(63_500)));
     text

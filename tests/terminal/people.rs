@@ -248,3 +248,13 @@ fn an_author_stops_where_the_plugin_turns_a_node_down_and_replays_it() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }
+
+#[test]
+fn an_earlier_filter_does_not_hide_the_cell_at_which_a_breakpoint_stops() {
+    let mut terminal = Stage::new(&[]).size(200, 60).start();
+    terminal.wait_console();
+    terminal.send("n").wait_text("matrix · ");
+    terminal.send("3/no-such-node\r").wait_text("No node matches");
+    terminal.send("1:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\rr");
+    terminal.wait_text("× TaintToleration").wait_gone("no-such-node");
+}

@@ -73,3 +73,14 @@ fn a_frame_writes_what_has_changed_and_nothing_else() {
     terminal.send("k").wait_quiet();
     assert!(terminal.n_bytes() - before < 64, "a frame that shows the same is all but empty");
 }
+
+#[test]
+fn keys_that_come_together_are_answered_together() {
+    let mut terminal = Stage::new(&[]).size(200, 60).start();
+    terminal.wait_console().wait_quiet();
+    let before = terminal.n_frames();
+    terminal.send(format!(":{}the-last", "x".repeat(240))).wait_text("the-last");
+    let n_frames = terminal.n_frames() - before;
+    // One, unless the system takes the processor away between two of the keys.
+    assert!(n_frames <= 3, "{n_frames} frames");
+}

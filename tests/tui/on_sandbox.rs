@@ -6,6 +6,7 @@ use schedscope::api::NamespacedName;
 use schedscope::driver::inspect::inspect;
 use schedscope::driver::sandbox::simulator::Simulator;
 use schedscope::driver::session::{Edit, SessionCommand, SessionView};
+use schedscope::explain::{self, CellPoint};
 use schedscope::tui::keymap::load::KeymapSource;
 use schedscope::tui::panes::{PaneId, Subject};
 use schedscope::tui::shell::{Effect, MouseDeed, Shell};
@@ -229,10 +230,11 @@ fn the_best_name_is_found_behind_thousands_that_have_its_letters() {
 #[test]
 fn lists_of_names_say_what_they_leave_out() {
     for (keys, said) in [
-        ("ctrl-p a / w - e", "2000 of them ranked"),
-        ("ctrl-p ^ a /", "at least 2000 of"),
+        ("ctrl-p a / w - e", "at least 1000 of"),
+        ("ctrl-p ^ a /", "at least 1000 of"),
         (": w h y space", "the best 200"),
         ("ctrl-p ^ z /", " 1 of "),
+        ("ctrl-p / W space ! - b -", " 1 of "),
     ] {
         let mut shell = among_thousands();
         press(&mut shell, keys);
@@ -258,4 +260,26 @@ fn a_pod_on_a_node_that_is_not_there_is_not_called_gone() {
     console.shell.on_view(Arc::new(SessionView { scheduler, ..fixture::session(fixture::empty_view()) }));
     let screen = console.command("open pod orphan");
     assert!(screen.contains("It is bound to lost, and there is no such node."), "{screen}");
+}
+
+#[test]
+fn a_pending_pod_is_offered_first_even_behind_hundreds_that_have_a_node() {
+    let running: String = (0..250).map(|i| pod(&format!("web-{i}"), "1m", "", ", nodeName: small")).collect();
+    let view = sandbox(&(node("small", "2") + &running + &pod("web-z", "1", "", ""))).scheduler().view();
+    for typed in ["", "d e f", "w e b", "w b"] {
+        let mut shell = shell(fixture::session(view.clone()), Theme::mono(), false);
+        press(&mut shell, &format!("5 : o p e n space p o d space {typed} tab enter"));
+        assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "web-z"))), "{typed}");
+    }
+}
+
+#[test]
+fn a_cell_promises_no_preemption_where_that_has_found_no_victim() {
+    for (priority, said) in [("", "cannot make room"), (", priority: 9", "Preemption may help")] {
+        let pods = pod("there", "2", "", ", nodeName: small") + &pod("late", "1", "", priority);
+        let mut simulator = sandbox(&(node("small", "2") + &pods));
+        simulator.step_cycle();
+        let trace = simulator.scheduler().view().cycle.unwrap();
+        assert_has(&explain::cell(&trace, CellPoint::Filter, "small", "NodeResourcesFit").text(), &[said]);
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use memchr::memchr2;
 use memchr::memmem::Finder;
 
 use crate::api::Kind;
@@ -190,11 +191,16 @@ fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'
 fn best_pods(view: &View, typed: &str) -> Vec<String> {
     let typed = Typed::new(typed);
     let mut best: [[Vec<&str>; 2]; LETTERS_IN_ORDER as usize + 1] = Default::default();
-    for pod in view.pod_names.iter() {
-        let Some(rank) = typed.rank(pod.full) else { continue };
-        let equal = &mut best[rank as usize][usize::from(pod.is_assigned)];
-        if equal.len() < N_OFFERED {
-            equal.push(pod.full);
+    // By whether it has a node, the worst rank with which a pod can still be offered.
+    let mut worst = [LETTERS_IN_ORDER; 2];
+    for pod in view.pod_names.with_letters(&typed.lower) {
+        let assigned = usize::from(pod.is_assigned);
+        let Some(rank) = typed.rank_up_to(pod.full, worst[assigned]) else { continue };
+        let equal = &mut best[rank as usize][assigned];
+        equal.push(pod.full);
+        if equal.len() == N_OFFERED {
+            let better = rank.saturating_sub(1);
+            worst = [worst[0].min(if pod.is_assigned { rank } else { better }), worst[1].min(better)];
         }
     }
     best.into_iter().flatten().flatten().take(N_OFFERED).map(str::to_owned).collect()
@@ -253,6 +259,10 @@ fn paths(typed: &str) -> Vec<String> {
     paths
 }
 
+/// The rank of a name that begins with what is typed.
+const BEGINNING: u32 = 1;
+/// The rank of a name that has it further on.
+const PART: u32 = 2;
 /// The rank of a name that has the typed letters, but others between them.
 const LETTERS_IN_ORDER: u32 = 3;
 
@@ -275,26 +285,37 @@ impl Typed {
     }
 
     fn rank(&self, name: &str) -> Option<u32> {
+        self.rank_up_to(name, LETTERS_IN_ORDER)
+    }
+
+    /// The rank unless it is worse than `worst`; the worse ones take longer to tell.
+    fn rank_up_to(&self, name: &str, worst: u32) -> Option<u32> {
         if self.lower.is_empty() {
-            return Some(1);
+            return (worst >= BEGINNING).then_some(BEGINNING);
         }
         let name = lower_case(name);
-        match self.finder.find(name.as_bytes()) {
-            Some(0) => Some(u32::from(name.len() > self.lower.len())),
-            Some(_) => Some(2),
-            None if self.lower.is_ascii() => {
-                is_in_order(self.lower.bytes(), name.bytes()).then_some(LETTERS_IN_ORDER)
-            }
-            None => is_in_order(self.lower.chars(), name.chars()).then_some(LETTERS_IN_ORDER),
-        }
+        let rank = match name.strip_prefix(&self.lower) {
+            Some("") => 0,
+            Some(_) => BEGINNING,
+            None if worst >= PART && self.finder.find(name.as_bytes()).is_some() => PART,
+            None if worst >= LETTERS_IN_ORDER && has_in_order(&name, &self.lower) => LETTERS_IN_ORDER,
+            None => return None,
+        };
+        (rank <= worst).then_some(rank)
     }
 }
 
-fn is_in_order<T: PartialEq>(
-    mut wanted: impl Iterator<Item = T>,
-    mut there: impl Iterator<Item = T>,
-) -> bool {
-    wanted.all(|letter| there.any(|other| other == letter))
+/// Whether a name has the letters of a word in their order. The word is in lower case; ASCII in the name may be in any.
+pub fn has_in_order(name: &str, word: &str) -> bool {
+    if !word.is_ascii() {
+        let mut letters = name.chars();
+        return word.chars().all(|wanted| letters.any(|letter| letter.to_ascii_lowercase() == wanted));
+    }
+    let rest = word.bytes().try_fold(name.as_bytes(), |rest, wanted| match rest {
+        [next, rest @ ..] if *next == wanted => Some(rest),
+        _ => rest.get(memchr2(wanted, wanted.to_ascii_uppercase(), rest)? + 1..),
+    });
+    rest.is_some()
 }
 
 /// Whether a name that was typed up to here and sent off can be meant for a candidate that nobody moved to. One that only

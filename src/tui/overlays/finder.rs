@@ -2,13 +2,13 @@
 //!
 //! It looks through the cluster as it was when it opened. What is typed is looked for as fzf does: letters in order, words
 //! in any order, `^`, `$`, `'` and `!` as there. Only the best are kept and shown, and how many there are is said. Where
-//! very many have the letters, the most promising are put in order, which is said, too.
+//! very many have the letters, only the most promising are counted and put in order, which is said, too.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
 
 use memchr::memmem;
-use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
+use nucleo_matcher::pattern::{Atom, AtomKind, CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -33,9 +33,7 @@ const N_VISIBLE: u16 = 14;
 /// How many of what is found can be gone to.
 const N_KEPT: usize = 200;
 /// How many of what is found are put in order by how well they fit, of each [`Nearness`].
-const N_SCORED: usize = 2_000;
-/// What turns the meaning of a word round, or ties it to a place.
-const SIGNS: [char; 5] = ['!', '^', '$', '\'', '\\'];
+const N_SCORED: usize = 1_000;
 const KIND_WIDTH: u16 = 9;
 /// The kind of what can only be read about.
 const WORD: &str = "word";
@@ -95,22 +93,13 @@ impl<'a> Named<'a> {
         matches!(self, Self::Own(item) if item.kind == WORD)
     }
 
-    /// Of a pod the name without its namespace counts as well.
-    fn nearness(self, typed: &str, parts: &[memmem::Finder<'_>]) -> Nearness {
-        let (name, typed) = (self.name(), typed.as_bytes());
-        let begins = |name: &str| {
-            let head = name.as_bytes().get(..typed.len());
-            head.is_some_and(|head| head.eq_ignore_ascii_case(typed))
-        };
-        let bare = match self {
+    /// Without a namespace.
+    fn bare(self) -> &'a str {
+        match self {
             Self::Pod(pod) => pod.bare(),
-            Self::Own(_) | Self::Node(_) => name.rsplit_once('/').map_or(name, |(_, bare)| bare),
-        };
-        match [bare, name].into_iter().find(|name| begins(name) && !self.is_word()) {
-            Some(name) if name.len() == typed.len() => Nearness::Whole,
-            Some(_) => Nearness::Beginning,
-            None if parts.iter().all(|part| part.find(name.as_bytes()).is_some()) => Nearness::Part,
-            None => Nearness::Letters,
+            Self::Own(_) | Self::Node(_) => {
+                self.name().rsplit_once('/').map_or(self.name(), |(_, bare)| bare)
+            }
         }
     }
 
@@ -137,28 +126,66 @@ impl Items {
         self.own.len() + self.nodes.len() + self.n_pods
     }
 
-    fn iter(&self) -> impl Iterator<Item = Named<'_>> {
+    /// All but pods that lack one of these letters.
+    fn with_letters(&self, letters: &str) -> impl Iterator<Item = Named<'_>> + use<'_> {
         let few = self.own.iter().map(Named::Own).chain(self.nodes.iter().map(Named::Node));
-        few.chain(self.pods.iter().map(Named::Pod))
+        few.chain(self.pods.with_letters(letters).map(Named::Pod))
     }
 }
 
-/// Whether a name has the letters of each word in their order, no matter the case; true of a name that is more than
-/// ASCII, of which the matcher knows more. The words are in lower case.
-fn has_letters(name: &str, words: &[String]) -> bool {
-    let has = |word: &String| {
-        let mut letters = name.bytes();
-        word.bytes().all(|wanted| letters.any(|letter| letter.to_ascii_lowercase() == wanted))
-    };
-    words.iter().all(has) || !name.is_ascii()
+/// A quick look at a name, before the matcher is asked, which is too slow for 100,000.
+struct Sieve<'a> {
+    typed: &'a str,
+    /// What a name must have, in lower case.
+    words: Vec<String>,
+    parts: Vec<memmem::Finder<'static>>,
+    /// What it must not have.
+    unwanted: Vec<memmem::Finder<'static>>,
+}
+
+impl<'a> Sieve<'a> {
+    fn new(typed: &'a str, atoms: &[Atom]) -> Self {
+        let text = |atom: &Atom| atom.needle_text().to_string();
+        let finder = |word: &String| memmem::Finder::new(word).into_owned();
+        let words: Vec<String> = atoms.iter().filter(|atom| !atom.negative).map(text).collect();
+        let unwanted = atoms.iter().filter(|atom| atom.negative && atom.kind == AtomKind::Substring);
+        Self {
+            typed,
+            parts: words.iter().map(finder).collect(),
+            words,
+            unwanted: unwanted.map(|atom| finder(&text(atom))).collect(),
+        }
+    }
+
+    /// How near a name is that may fit, if it is nearer than `enough`; the farther ones take longer to tell.
+    fn nearness(&self, named: Named<'_>, enough: Option<Nearness>) -> Option<Nearness> {
+        let (name, typed) = (named.name(), self.typed.as_bytes());
+        let is_wanted = |nearness| enough.is_none_or(|enough| nearness < enough);
+        let begins = |name: &str| {
+            name.as_bytes().get(..typed.len()).is_some_and(|head| head.eq_ignore_ascii_case(typed))
+        };
+        let has = |part: &memmem::Finder<'_>| part.find(name.as_bytes()).is_some();
+        // Of a name that is more than ASCII the matcher knows more.
+        let has_letters =
+            || self.words.iter().all(|word| commands::has_in_order(name, word)) || !name.is_ascii();
+        let nearness = match [named.bare(), name].into_iter().find(|name| begins(name) && !named.is_word()) {
+            Some(name) if name.len() == typed.len() => Nearness::Whole,
+            Some(_) => Nearness::Beginning,
+            None if !is_wanted(Nearness::Part) || self.unwanted.iter().any(has) => return None,
+            None if self.parts.iter().all(has) => Nearness::Part,
+            None if is_wanted(Nearness::Letters) && has_letters() => Nearness::Letters,
+            None => return None,
+        };
+        is_wanted(nearness).then_some(nearness)
+    }
 }
 
 /// What was found.
 struct Search {
-    /// Absent if there may be more than were put in order, and they were not counted.
-    n_found: Option<usize>,
-    /// How many of them were put in order.
-    n_ranked: usize,
+    /// How many were found and put in order.
+    n_found: usize,
+    /// Whether there may be more.
+    is_cut: bool,
     /// The best of those, the best first.
     best: Vec<Item>,
 }
@@ -166,39 +193,34 @@ struct Search {
 impl Search {
     fn new(items: &Items, typed: &str) -> Self {
         if typed.is_empty() {
-            let best = items.iter().take(N_KEPT).map(Named::item).collect();
-            return Self { n_found: Some(items.len()), n_ranked: items.len(), best };
+            let best = items.with_letters("").take(N_KEPT).map(Named::item).collect();
+            return Self { n_found: items.len(), is_cut: false, best };
         }
-        let pattern = Pattern::parse(typed, CaseMatching::Ignore, Normalization::Smart);
-        let needed =
-            pattern.atoms.iter().filter(|atom| !atom.negative).map(|atom| atom.needle_text().to_string());
-        let words: Vec<String> = needed.collect();
-        // Of plain words the letters tell all; of others the matcher must be asked, which is too slow for mere counting.
-        let is_plain = !typed.contains(SIGNS);
-        let parts: Vec<_> = words.iter().map(memmem::Finder::new).collect();
+        let mut pattern = Pattern::parse(typed, CaseMatching::Ignore, Normalization::Smart);
+        // What can still turn a name down after the sieve goes first.
+        pattern.atoms.sort_by_key(|atom| atom.kind == AtomKind::Fuzzy);
+        let sieve = Sieve::new(typed, &pattern.atoms);
         let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
         let (mut ranked, mut n_near) = (Vec::new(), [0; Nearness::Letters as usize + 1]);
-        let mut is_counted = true;
-        for named in items.iter().filter(|named| has_letters(named.name(), &words)) {
-            let (name, nearness) = (named.name(), named.nearness(typed, &parts));
-            // That so many have the letters means that more will be typed.
-            let has_room = n_near[nearness as usize] < N_SCORED;
-            is_counted &= has_room || is_plain;
-            if has_room || !name.is_ascii() {
-                let Some(score) = pattern.score(Utf32Str::new(name, &mut chars), &mut matcher) else {
-                    continue;
-                };
-                // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before
-                // what can be read about, then the shorter name, then the earlier item.
-                let rank =
-                    (nearness.min(Nearness::Part), Reverse(score), named.is_word(), name.len(), ranked.len());
-                ranked.extend(has_room.then_some((rank, named)));
-            }
+        let mut enough = None;
+        for named in items.with_letters(&sieve.words.concat()) {
+            let Some(nearness) = sieve.nearness(named, enough) else { continue };
+            let name = named.name();
+            let Some(score) = pattern.score(Utf32Str::new(name, &mut chars), &mut matcher) else { continue };
+            // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before
+            // what can be read about, then the shorter name, then the earlier item.
+            let rank =
+                (nearness.min(Nearness::Part), Reverse(score), named.is_word(), name.len(), ranked.len());
+            ranked.push((rank, named));
             n_near[nearness as usize] += 1;
+            // That so many are so near means that more will be typed.
+            if n_near[nearness as usize] == N_SCORED {
+                enough = Some(nearness);
+            }
         }
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
         let best = ranked.iter().take(N_KEPT).map(|(_, named)| named.item()).collect();
-        Self { n_found: is_counted.then(|| n_near.iter().sum()), n_ranked: ranked.len(), best }
+        Self { n_found: ranked.len(), is_cut: enough.is_some(), best }
     }
 }
 
@@ -363,10 +385,9 @@ impl Overlay for Finder {
         let search = self.search(Need::Any, cx);
         let count = search.as_ref().map_or_else(
             || String::from("looking"),
-            |search| match (search.n_found, search.n_ranked, self.items.len()) {
-                (None, n, all) => format!("at least {n} of {all}, those ranked"),
-                (Some(found), n, all) if n < found => format!("{found} of {all}, {n} of them ranked"),
-                (Some(_), n, all) => format!("{n} of {all}"),
+            |search| match (search.n_found, self.items.len()) {
+                (n, all) if search.is_cut => format!("at least {n} of {all}, those ranked"),
+                (n, all) => format!("{n} of {all}"),
             },
         );
         let count_width = u16::try_from(text::width(&count)).unwrap_or(0);

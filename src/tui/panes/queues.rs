@@ -387,12 +387,16 @@ impl Pane for QueuesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
-        let Some(rows) = self.sync(Need::Newest, cx) else { return false };
-        let found = rows.find(pod);
-        if let Some(index) = found {
-            self.cursor.select(index, |index| rows.key_at(index));
+        if matches!(explain::place_of(&cx.view.scheduler, pod), None | Some(PodPlace::Assigned(..))) {
+            return false;
         }
-        found.is_some()
+        // The selection stays on its pod, so the rows at hand will do if they have it.
+        [Need::Answer, Need::Newest].into_iter().any(|need| {
+            let Some(rows) = self.sync(need, cx) else { return false };
+            let Some(index) = rows.find(pod) else { return false };
+            self.cursor.select(index, |index| rows.key_at(index));
+            true
+        })
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use crossterm::event::{Event, EventStream};
-use futures::StreamExt as _;
+use crossterm::event::Event;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 
 use super::{FrameKind, Hello};
+use crate::tui::event_loop::input;
 use crate::tui::signals::{Signal, Signals};
 use crate::tui::terminal::{self, Terminal};
 use crate::tui::{ExitReason, TuiError};
@@ -60,14 +60,8 @@ async fn show(
             }
         }
     });
-    let mut events = Some(EventStream::new());
+    let mut events = Some(input::events());
     let detached = loop {
-        let event = async {
-            match &mut events {
-                Some(events) => events.next().await,
-                None => std::future::pending().await,
-            }
-        };
         tokio::select! {
             biased;
             signal = signals.next() => match signal {
@@ -75,18 +69,18 @@ async fn show(
                 Signal::Stop => {
                     drop(events.take());
                     terminal.suspend()?;
-                    events = Some(EventStream::new());
+                    events = Some(input::events());
                     resized(&mut writer).await?;
                 }
                 Signal::Continue => {
                     drop(events.take());
                     terminal.take_back()?;
-                    events = Some(EventStream::new());
+                    events = Some(input::events());
                     resized(&mut writer).await?;
                 }
                 Signal::Resized => resized(&mut writer).await?,
             },
-            event = event => match event {
+            event = input::next_event(&mut events) => match event {
                 Some(Ok(event)) => {
                     if writer.write_all(&line(&event)?).await.is_err() {
                         break Detached::There("the connection is gone".to_owned());
@@ -99,7 +93,7 @@ async fn show(
                 Some((FrameKind::Suspend, _)) => {
                     drop(events.take());
                     terminal.suspend()?;
-                    events = Some(EventStream::new());
+                    events = Some(input::events());
                     resized(&mut writer).await?;
                 }
                 Some((FrameKind::End, bytes)) if bytes.is_empty() => break Detached::Here(ExitReason::Quit),

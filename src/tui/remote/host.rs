@@ -26,13 +26,14 @@ use crate::driver::live::session::LiveCommand;
 use crate::driver::session::{NoticeLevel, SessionCommand, SessionHandle};
 use crate::tui::chrome::Standing;
 use crate::tui::event_loop::mouse_deed;
+use crate::tui::event_loop::pace::Pace;
 use crate::tui::event_loop::workers::Workers;
 use crate::tui::keymap::Key;
 use crate::tui::mistake;
 use crate::tui::shell::{Effect, Look, Shell};
 use crate::tui::theme::ColorDepth;
 
-/// The least time between two frames.
+/// The least time between two frames while nobody types.
 const FRAME: Duration = Duration::from_millis(33);
 /// So long a guest may take for a frame, or to say who it is.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -255,6 +256,7 @@ struct Console<'a> {
     session: &'a Session,
     desk: &'a Mutex<Desk>,
     started: Instant,
+    pace: Pace,
     is_dirty: bool,
     is_suspending: bool,
     is_over: bool,
@@ -284,6 +286,7 @@ impl<'a> Console<'a> {
             session,
             desk,
             started: Instant::now(),
+            pace: Pace::new(FRAME, Instant::now()),
             is_dirty: true,
             is_suspending: false,
             is_over: false,
@@ -308,7 +311,6 @@ impl<'a> Console<'a> {
         self.session.lock().unwrap_or_else(PoisonError::into_inner).send(look);
         self.shell.hand_out_jobs();
         let mut workers = Workers::default();
-        let mut next_frame = self.started;
         // A line that is read in part stays read when something else comes first.
         let (sender, mut events) = tokio::sync::mpsc::channel(64);
         let reading = tokio::spawn(async move {
@@ -320,13 +322,13 @@ impl<'a> Console<'a> {
         });
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
-            if self.is_dirty && Instant::now() >= next_frame {
+            if self.is_dirty && Instant::now() >= self.pace.next_frame() {
+                self.pace.note_frame(Instant::now());
                 self.is_dirty = false;
                 self.shell.set_standing(self.standing());
                 self.tell_what_is_unanswered();
                 self.shell.set_behind(workers.are_late());
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
-                next_frame = Instant::now() + FRAME;
             }
             workers.start(self.shell.take_jobs());
             let bytes = self.drawn.take();
@@ -341,7 +343,7 @@ impl<'a> Console<'a> {
                 return send(&mut writer, FrameKind::End, &[]).await;
             }
             let deadline = match self.is_dirty {
-                true => Some(next_frame),
+                true => Some(self.pace.next_frame()),
                 false => self.shell.deadline().map(|at| self.started + at),
             };
             tokio::select! {
@@ -363,6 +365,11 @@ impl<'a> Console<'a> {
                     self.is_dirty = true;
                 }
                 () = until(deadline) => self.is_dirty = true,
+            }
+            while !self.is_over
+                && let Ok(line) = events.try_recv()
+            {
+                self.on_line(&line)?;
             }
         }
     }
@@ -390,6 +397,7 @@ impl<'a> Console<'a> {
             Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
         };
         self.is_dirty = true;
+        self.pace.note_input(Instant::now());
         for effect in effects {
             self.carry_out(effect)?;
         }

@@ -160,7 +160,13 @@ impl Shell {
             _ if trace.outcome.is_final() => return,
             (_, phase) => (PaneId::Cycle, Subject::Plugin { plugin, phase }),
         };
-        if self.reveal(pane, &subject) {
+        let mut is_shown = self.reveal(pane, &subject);
+        // What was looked for earlier does not hide why it has stopped now.
+        if !is_shown && self.focus.filters[pane.index()].take().is_some() {
+            self.panes[pane.index()].set_filter(None);
+            is_shown = self.reveal(pane, &subject);
+        }
+        if is_shown {
             self.go_to_pane(pane);
             self.follow_selection();
         }
