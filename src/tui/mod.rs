@@ -176,5 +176,9 @@ pub fn run_with(
             reason => reason,
         };
     }
-    runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source))
+    let reason =
+        runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source));
+    // Neither a job nor the rest of a paste is waited for.
+    runtime.shutdown_background();
+    reason
 }

@@ -184,9 +184,12 @@ struct ShownNotice {
     until: Duration,
 }
 
-/// Where things were drawn last, for the mouse.
+/// Where things were drawn last.
 #[derive(Default)]
 struct Drawn {
+    screen: Rect,
+    /// Whether keys may have arranged them otherwise since.
+    is_outdated: bool,
     places: Vec<Place>,
     frames: Vec<(PaneId, Rect)>,
     insides: Vec<(PaneId, Rect)>,
@@ -506,6 +509,7 @@ impl Shell {
             self.called_off = number;
             return vec![Effect::Session(SessionCommand::CallOff(number))];
         }
+        self.lay_out_for(action);
         if let Some(outcome) = self.ask_overlay(|overlay, cx| overlay.handle(action, cx)) {
             return self.after_overlay(outcome);
         }

@@ -4,6 +4,7 @@
 //! be called at any time and any number of times: at the end, from the panic hook, before the program is stopped.
 
 use std::io::{self, BufWriter, IsTerminal, Stdout, Write};
+use std::mem::ManuallyDrop;
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -72,7 +73,8 @@ pub fn check() -> Result<(), TuiError> {
 
 /// The terminal, taken over. Dropping it gives the terminal back.
 pub struct Terminal {
-    inner: ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>,
+    /// Dropped, it would complain of a closed terminal to that terminal, which panics.
+    inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
     has_mouse: bool,
     has_small_font: bool,
     /// What is on the screen is not what was drawn last.
@@ -97,7 +99,7 @@ impl Terminal {
             ratatui::Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(1 << 16, io::stdout())))?;
         std::mem::forget(guard);
         Ok(Self {
-            inner,
+            inner: ManuallyDrop::new(inner),
             has_mouse,
             has_small_font: has_small_font(),
             is_forgotten: false,
@@ -194,10 +196,10 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // A panic while drawing leaves the beginning of a frame in the buffer, which is written when it is dropped.
+        // A panic while drawing leaves the beginning of a frame in the buffer.
         // Without its end the terminal would show nothing more.
         let _ = queue!(self.inner.backend_mut(), EndSynchronizedUpdate);
-        // Else ratatui would do that later, when a console of Windows prints escape sequences as text again.
+        // That writes the buffer out, while a console of Windows still takes escape sequences.
         let _ = self.inner.show_cursor();
         restore();
     }

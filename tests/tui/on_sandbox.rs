@@ -230,8 +230,8 @@ fn the_best_name_is_found_behind_thousands_that_have_its_letters() {
 #[test]
 fn lists_of_names_say_what_they_leave_out() {
     for (keys, said) in [
-        ("ctrl-p a / w - e", "at least 1000 of"),
-        ("ctrl-p ^ a /", "at least 1000 of"),
+        ("ctrl-p a / w - e", "at least 2000 of"),
+        ("ctrl-p ^ a /", "at least 2000 of"),
         (": w h y space", "the best 200"),
         ("ctrl-p ^ z /", " 1 of "),
         ("ctrl-p / W space ! - b -", " 1 of "),

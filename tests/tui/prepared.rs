@@ -130,3 +130,18 @@ fn two_keys_without_a_frame_between_them_run_and_pause() {
     shell.set_unanswered(true);
     assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
 }
+
+#[test]
+fn a_page_that_is_typed_ahead_of_its_frame_is_as_long_as_after_it() {
+    for keys in ["5 pgdn", "5 z pgdn", "3 z } pgdn", "z pgdn", "2 z 5 pgdn", "5 M j"] {
+        for has_jobs in [false, true] {
+            let (mut slow, mut at_once) = (console(has_jobs), console(has_jobs));
+            for key in keys.split(' ') {
+                press(&mut slow, key);
+                settled(&mut slow);
+            }
+            press(&mut at_once, keys);
+            assert_eq!(at_once.selected(), slow.selected(), "{keys}, with jobs: {has_jobs}");
+        }
+    }
+}

@@ -33,7 +33,7 @@ const N_VISIBLE: u16 = 14;
 /// How many of what is found can be gone to.
 const N_KEPT: usize = 200;
 /// How many of what is found are put in order by how well they fit, of each [`Nearness`].
-const N_SCORED: usize = 1_000;
+const N_SCORED: usize = 2_000;
 const KIND_WIDTH: u16 = 9;
 /// The kind of what can only be read about.
 const WORD: &str = "word";

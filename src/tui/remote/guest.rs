@@ -32,14 +32,17 @@ pub enum Detached {
 pub fn attach(socket: &Path, mut hello: Hello, has_mouse: bool) -> Result<Detached, TuiError> {
     terminal::check()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
+    let detached = runtime.block_on(async {
         let stream = UnixStream::connect(socket).await?;
         hello.size = crossterm::terminal::size()?;
         // Before the terminal is touched there is somebody who gives it back on a signal.
         let signals = Signals::new()?;
         let terminal = Terminal::take_over(has_mouse)?;
         show(stream, &hello, terminal, signals).await
-    })
+    });
+    // The rest of a paste that never comes is not waited for.
+    runtime.shutdown_background();
+    detached
 }
 
 async fn show(

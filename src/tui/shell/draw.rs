@@ -4,6 +4,7 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
+use crate::tui::action::{Action, Context};
 use crate::tui::chrome::{self, ChromeCx, Footer};
 use crate::tui::layout::{self, Layout, Place, SHARED};
 use crate::tui::overlays::which_key;
@@ -22,7 +23,7 @@ impl Shell {
         let mut blank = Cell::EMPTY;
         blank.set_style(self.look.theme.style(Role::Screen));
         buf.content.fill(blank);
-        self.drawn = Drawn::default();
+        self.drawn = Drawn { screen, ..Drawn::default() };
         self.world.shown.clear();
         // A recording has its strip wherever there is room.
         let has_strip = self.world.view.known.replay.is_some();
@@ -72,6 +73,22 @@ impl Shell {
                 pane.put_away();
             }
         }
+    }
+
+    /// How far a page or a line goes is learned by drawing. A move that is typed ahead of its frame goes as far as it would
+    /// after it: the next key may delete what it has come to.
+    pub(super) fn lay_out_for(&mut self, action: Action) {
+        let is_move = action != Action::Open && action.info().contexts.contains(&Context::List);
+        if action.is_of_a_pane()
+            && action != Action::Open
+            && self.drawn.is_outdated
+            && !self.drawn.screen.is_empty()
+        {
+            // Before any action a pane makes the rows that it lacks, and this one asks nothing else of it.
+            self.ask_pane(self.focused(), |pane, cx| pane.handle(Action::Redraw, cx));
+            self.draw(&mut Buffer::empty(self.drawn.screen));
+        }
+        self.drawn.is_outdated |= !is_move;
     }
 
     fn draw_too_small(&self, screen: Rect, buf: &mut Buffer) {
