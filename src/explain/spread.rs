@@ -142,9 +142,10 @@ fn spread(
         .iter()
         .filter(|other| other.is_hard() == constraint.is_hard())
         .map(|other| other.of.topology_key.as_str())
+        .filter(|other| *other != key)
         .collect();
     let mut examples = Vec::new();
-    let mut domains: BTreeMap<Str, (usize, i64)> = BTreeMap::new();
+    let mut domains: BTreeMap<&Str, (usize, i64)> = BTreeMap::new();
     let mut n_left_out = 0;
     let needed = LabelBits::needed_by(constraint.of.label_selector.as_ref());
     for info in nodes {
@@ -165,7 +166,7 @@ fn spread(
             info.pods().iter().filter(|other| other.label_bits.may_have(needed) && is_counted(&other.pod)),
             &mut examples,
         );
-        let (n_nodes, pods) = domains.entry(value.clone()).or_default();
+        let (n_nodes, pods) = domains.entry(value).or_default();
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
     }
@@ -180,7 +181,7 @@ fn spread(
         .map(|(name, (n_nodes, n_pods))| {
             let skew = n_pods + i64::from(counts_itself) - minimum;
             let is_allowed = !constraint.is_hard() || skew <= i64::from(max_skew);
-            DomainRow { name, n_nodes, n_pods, skew, is_allowed }
+            DomainRow { name: name.clone(), n_nodes, n_pods, skew, is_allowed }
         })
         .collect();
     let own = constraint.own.iter().map(|(key, value)| format!("{key}={value}"));
@@ -263,7 +264,7 @@ fn kept_away(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityView> {
     let nothing = Labels::new();
     let metadata = &pod.metadata;
     let mut by_key: BTreeMap<Str, (BTreeMap<Str, usize>, BTreeSet<String>)> = BTreeMap::new();
-    for info in nodes {
+    for info in nodes.iter().filter(|info| info.has_pods_with_affinity()) {
         let Some(node) = info.node() else { continue };
         for other in info.pods().iter().filter(|other| other.affinity.is_some() && other.uid() != pod.uid()) {
             let terms = other.affinity.iter().flat_map(|affinity| &affinity.required_anti_affinity);

@@ -18,6 +18,7 @@ pub struct NodeInfo {
     name: Str,
     node: Option<Arc<Node>>,
     pods: Vec<Arc<PodInfo>>,
+    n_pods_with_affinity: usize,
     used_ports: HostPortInfo,
     requested: Resource,
     non_zero_requested: Resource,
@@ -63,6 +64,11 @@ impl NodeInfo {
     /// The pods on the node, in the order in which they came; assumed ones included.
     pub fn pods(&self) -> &[Arc<PodInfo>] {
         &self.pods
+    }
+
+    /// Whether one of them has terms of pod affinity or anti-affinity (`PodsWithAffinity` is not empty).
+    pub fn has_pods_with_affinity(&self) -> bool {
+        self.n_pods_with_affinity > 0
     }
 
     /// The host ports that are taken.
@@ -139,9 +145,11 @@ impl NodeInfo {
         if add {
             self.requested.add(&resources.requests);
             self.non_zero_requested.add(&non_zero);
+            self.n_pods_with_affinity += usize::from(pod_info.affinity.is_some());
         } else {
             self.requested.sub(&resources.requests);
             self.non_zero_requested.sub(&non_zero);
+            self.n_pods_with_affinity -= usize::from(pod_info.affinity.is_some());
         }
         if !pod_info.claims.is_empty() {
             self.count_claims(&pod_info.claims, add);

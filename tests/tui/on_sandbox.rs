@@ -234,6 +234,7 @@ fn lists_of_names_say_what_they_leave_out() {
         ("ctrl-p ^ a /", "at least 2000 of"),
         (": w h y space", "the best 200"),
         ("ctrl-p ^ z /", " 1 of "),
+        ("ctrl-p / space E B $", " 1 of "),
         ("ctrl-p / W space ! - b -", " 1 of "),
     ] {
         let mut shell = among_thousands();

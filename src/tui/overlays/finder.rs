@@ -139,6 +139,8 @@ struct Sieve<'a> {
     /// What a name must have, in lower case.
     words: Vec<String>,
     parts: Vec<memmem::Finder<'static>>,
+    /// What it must begin with, and end with; mostly nothing.
+    ends: [String; 2],
     /// What it must not have.
     unwanted: Vec<memmem::Finder<'static>>,
 }
@@ -151,10 +153,20 @@ impl<'a> Sieve<'a> {
         let unwanted = atoms.iter().filter(|atom| atom.negative && atom.kind == AtomKind::Substring);
         Self {
             typed,
+            ends: [AtomKind::Prefix, AtomKind::Postfix].map(|kind| {
+                atoms.iter().find(|atom| !atom.negative && atom.kind == kind).map(text).unwrap_or_default()
+            }),
             parts: words.iter().map(finder).collect(),
             words,
             unwanted: unwanted.map(|atom| finder(&text(atom))).collect(),
         }
+    }
+
+    fn lacks_an_end(&self, name: &str) -> bool {
+        let [head, tail] = &self.ends;
+        let differ = |(wanted, letter): (u8, u8)| wanted != letter.to_ascii_lowercase();
+        (head.bytes().zip(name.bytes()).any(differ) || tail.bytes().rev().zip(name.bytes().rev()).any(differ))
+            && name.is_ascii()
     }
 
     /// How near a name is that may fit, if it is nearer than `enough`; the farther ones take longer to tell.
@@ -171,7 +183,12 @@ impl<'a> Sieve<'a> {
         let nearness = match [named.bare(), name].into_iter().find(|name| begins(name) && !named.is_word()) {
             Some(name) if name.len() == typed.len() => Nearness::Whole,
             Some(_) => Nearness::Beginning,
-            None if !is_wanted(Nearness::Part) || self.unwanted.iter().any(has) => return None,
+            None if !is_wanted(Nearness::Part)
+                || self.lacks_an_end(name)
+                || self.unwanted.iter().any(has) =>
+            {
+                return None;
+            }
             None if self.parts.iter().all(has) => Nearness::Part,
             None if is_wanted(Nearness::Letters) && has_letters() => Nearness::Letters,
             None => return None,

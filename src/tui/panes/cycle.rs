@@ -503,11 +503,11 @@ impl TreeDrawer<'_> {
     /// A line of the tree, cut to what is left at that depth, and lit as a whole if the last step did it.
     fn line(&self, spans: Vec<Span<'static>>, depth: usize, is_lit: bool) -> Line<'static> {
         let room = self.width.saturating_sub(depth * 2 + 2);
-        let mut out: Vec<Span<'static>> = Vec::new();
+        let mut out: Vec<Span<'static>> = Vec::with_capacity(spans.len());
         let mut left = room;
-        let whole: usize = spans.iter().map(Span::width).sum();
+        let whole: usize = spans.iter().map(|span| text::width(&span.content)).sum();
         for span in spans {
-            let width = span.width();
+            let width = text::width(&span.content);
             if whole > room && width >= left {
                 let cut = text::truncate(&span.content, left, self.cx.glyphs);
                 let mut cut = cut.into_owned();
@@ -650,8 +650,8 @@ impl TreeDrawer<'_> {
         let quiet = matches!(code, Code::Skip);
         let name_style = self.style(if quiet { Role::Muted } else { Role::Text });
         let name = names::plugin(plugin, name_width);
-        let mut spans =
-            vec![Span::styled(format!("{} ", self.cx.glyphs.code(code)), self.cx.theme.code(code))];
+        let mut spans = Vec::with_capacity(5);
+        spans.push(Span::styled([self.cx.glyphs.code(code), " "].concat(), self.cx.theme.code(code)));
         spans.extend(self.find.spans(
             &text::truncate(&text::clean(name), name_width, self.cx.glyphs),
             name_style,

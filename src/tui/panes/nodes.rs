@@ -453,9 +453,11 @@ impl Pane for NodesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
-        self.sync(Need::Newest, cx);
-        let Some(model) = self.model.get() else { return false };
-        self.cursor.select_key(&RowKey::Node(node.clone()), |index| model.key(index))
+        [Need::Answer, Need::Newest].into_iter().any(|need| {
+            self.sync(need, cx);
+            let Some(model) = self.model.get() else { return false };
+            self.cursor.select_key(&RowKey::Node(node.clone()), |index| model.key(index))
+        })
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {

@@ -23,7 +23,7 @@ const MAX_MARKS: usize = 3;
 /// The text with every control, direction-turning and invisible character shown as an escape such as `\n`,
 /// `\x1b` or `\u{202e}`.
 pub fn clean(text: &str) -> Cow<'_, str> {
-    if is_plain(text) {
+    if is_narrow(text) {
         return Cow::Borrowed(text);
     }
     let mut out = String::with_capacity(text.len());
@@ -45,9 +45,15 @@ fn is_plain(text: &str) -> bool {
     text.bytes().all(|byte| matches!(byte, 0x20..=0x7e))
 }
 
+/// Whether each character stands alone in one column: so do the signs that the console puts into most lines.
+fn is_narrow(text: &str) -> bool {
+    text.chars()
+        .all(|c| matches!(c, ' '..='~' | '·' | '×' | '…' | '→' | '≈' | '─'..='▟' | '▸' | '▾' | '✓' | '✗'))
+}
+
 /// Writes a clean text that has room, and returns the column after it.
 fn write_cells(buf: &mut Buffer, x: u16, y: u16, text: &str, style: Style) -> u16 {
-    if !is_plain(text) {
+    if !is_narrow(text) {
         return buf.set_stringn(x, y, text, usize::MAX, style).0;
     }
     let mut at = x;
@@ -72,7 +78,13 @@ fn escape(c: char, out: &mut String) {
 
 /// How many columns a cleaned text takes.
 pub fn width(text: &str) -> usize {
-    if is_plain(text) { text.len() } else { text.width() }
+    if is_plain(text) {
+        text.len()
+    } else if is_narrow(text) {
+        text.chars().count()
+    } else {
+        text.width()
+    }
 }
 
 /// The text in at most `columns` columns; what is cut off is replaced by the ellipsis.
@@ -94,6 +106,9 @@ pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, s
 pub fn prefix(text: &str, columns: usize) -> &str {
     if is_plain(text) {
         return text.get(..columns).unwrap_or(text);
+    }
+    if is_narrow(text) {
+        return text.char_indices().nth(columns).map_or(text, |(at, _)| &text[..at]);
     }
     let mut used = 0;
     for (at, grapheme) in text.grapheme_indices(true) {
@@ -196,7 +211,7 @@ pub fn put(
 /// Writes a line of spans, which must be clean already, cut to `max_width` columns. Returns the column after it.
 pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_>, glyphs: &Glyphs) -> u16 {
     let room = room(buf, x, y, max_width);
-    let is_cut = line.width() > usize::from(room);
+    let is_cut = line.spans.iter().map(|span| width(&span.content)).sum::<usize>() > usize::from(room);
     let mut rest =
         if is_cut { usize::from(room).saturating_sub(glyphs.ellipsis.width()) } else { usize::from(room) };
     let mut at = x;
@@ -221,6 +236,14 @@ fn room(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {
 mod tests {
     use super::super::glyphs::{ASCII, UNICODE};
     use super::*;
+
+    #[test]
+    fn what_is_taken_for_narrow_is_so_by_the_tables_of_unicode() {
+        let narrow: String =
+            (char::MIN..=char::MAX).filter(|c| is_narrow(c.encode_utf8(&mut [0; 4]))).collect();
+        assert!(narrow.graphemes(true).all(|sign| sign.chars().count() == 1 && sign.width() == 1));
+        assert!(!narrow.contains(is_hidden));
+    }
 
     #[test]
     fn plain_text_is_not_copied() {
