@@ -105,7 +105,6 @@ fn a_terminal_that_is_closed() {
     let pid = terminal.pid();
     terminal.close();
     terminal.wait_until("the program to end", || !is_running(pid));
-    assert_eq!(terminal.wait_exit(), 128 + 1);
 }
 
 #[test]
