@@ -174,12 +174,12 @@ impl Snapshot {
     /// is put onto nodes in thought: kube-scheduler makes them when it looks at the nodes, and a group's trial changes
     /// nodes alone.
     pub fn keep_lists(&mut self) {
-        let has = |node: &Arc<NodeInfo>, is_meant: fn(&PodAffinityTerms) -> bool| {
-            node.pods().iter().any(|info| info.affinity.as_deref().is_some_and(is_meant))
-        };
-        let with_affinity = self.nodes.iter().map(|node| has(node, |_| true)).collect();
+        let with_affinity = self.nodes.iter().map(|node| node.has_pods_with_affinity()).collect();
         let is_anti = |terms: &PodAffinityTerms| !terms.required_anti_affinity.is_empty();
-        let with_required_anti_affinity = self.nodes.iter().map(|node| has(node, is_anti)).collect();
+        let has_anti = |node: &Arc<NodeInfo>| {
+            node.pods().iter().any(|info| info.affinity.as_deref().is_some_and(is_anti))
+        };
+        let with_required_anti_affinity = self.nodes.iter().map(has_anti).collect();
         let used_claims = self.nodes.iter().flat_map(|node| node.claims()).cloned().collect();
         self.lists = Some(Arc::new(NodeLists { with_affinity, with_required_anti_affinity, used_claims }));
     }
