@@ -162,10 +162,8 @@ fn spread(
                 && (!constraint.selector.is_empty() || !constraint.own.is_empty())
                 && constraint.matches(&other.metadata.labels)
         };
-        let n_pods = count(
-            info.pods().iter().filter(|other| other.label_bits.may_have(needed) && is_counted(&other.pod)),
-            &mut examples,
-        );
+        let n_pods =
+            count(info.pods_that_may_have(needed).filter(|other| is_counted(&other.pod)), &mut examples);
         let (n_nodes, pods) = domains.entry(value).or_default();
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
@@ -238,10 +236,9 @@ fn own_term(
         };
         let matches = |other: &&Arc<PodInfo>| {
             let metadata = &other.pod.metadata;
-            other.label_bits.may_have(needed)
-                && parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
+            parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
         };
-        let n = count(info.pods().iter().filter(matches), &mut examples);
+        let n = count(info.pods_that_may_have(needed).filter(matches), &mut examples);
         if n > 0 {
             *domains.entry(value.clone()).or_default() += n;
         }

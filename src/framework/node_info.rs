@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::api::objects::{Node, Pod};
 use crate::api::{NamespacedName, Str};
 
+use super::label_bits::LabelBits;
 use super::pod_info::PodInfo;
 use super::resource::Resource;
 
@@ -18,6 +19,8 @@ pub struct NodeInfo {
     name: Str,
     node: Option<Arc<Node>>,
     pods: Vec<Arc<PodInfo>>,
+    /// Those of `pods`, side by side: the pods themselves lie all over the heap.
+    label_bits: Vec<LabelBits>,
     n_pods_with_affinity: usize,
     used_ports: HostPortInfo,
     requested: Resource,
@@ -69,6 +72,15 @@ impl NodeInfo {
     /// Whether one of them has terms of pod affinity or anti-affinity (`PodsWithAffinity` is not empty).
     pub fn has_pods_with_affinity(&self) -> bool {
         self.n_pods_with_affinity > 0
+    }
+
+    /// In the same order, the pods that have these labels, and a few that only may. The others are not read.
+    pub fn pods_that_may_have(&self, labels: LabelBits) -> impl Iterator<Item = &Arc<PodInfo>> {
+        self.pods
+            .iter()
+            .zip(&self.label_bits)
+            .filter(move |(_, bits)| bits.may_have(labels))
+            .map(|(pod, _)| pod)
     }
 
     /// The host ports that are taken.
@@ -123,6 +135,7 @@ impl NodeInfo {
     /// Adds a pod.
     pub fn add_pod(&mut self, pod_info: Arc<PodInfo>) {
         self.account(&pod_info, true);
+        self.label_bits.push(pod_info.label_bits);
         self.pods.push(pod_info);
     }
 
@@ -131,6 +144,7 @@ impl NodeInfo {
         let index = self.pods.iter().position(|info| info.uid() == pod.uid())?;
         // Upstream fills the gap with the last pod; the order of pods is visible in the order of victims.
         let pod_info = self.pods.swap_remove(index);
+        self.label_bits.swap_remove(index);
         self.account(&pod_info, false);
         Some(pod_info)
     }

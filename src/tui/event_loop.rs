@@ -20,6 +20,7 @@ use crate::driver::session::{Edit, NoticeLevel, SessionCommand, SessionHandle};
 
 use super::keymap::Key;
 use super::log_lines::LogRing;
+use super::prepared::Urgency;
 use super::settings::SettingsSource;
 use super::shell::{Effect, MouseDeed, Shell};
 use super::signals::{Signal, Signals};
@@ -37,7 +38,7 @@ use pace::Pace;
 use watch::SettingsWatch;
 use workers::Workers;
 
-/// The least time between two frames while nobody types.
+/// The least time between two frames that nobody waits for.
 const FRAME: Duration = Duration::from_millis(16);
 /// How large a file to apply may be.
 const MAX_FILE_BYTES: u64 = 256 << 20;
@@ -102,7 +103,7 @@ enum Woken {
     Signal(Signal),
     Terminal(Option<std::io::Result<Event>>),
     View(bool),
-    Prepared,
+    Prepared(Urgency),
     Log,
     Settings,
     Deadline,
@@ -157,7 +158,7 @@ impl Console {
             signal = self.signals.next() => Woken::Signal(signal),
             event = next_event(events) => Woken::Terminal(event),
             is_alive = session.changed(), if self.is_session_alive => Woken::View(is_alive),
-            () = self.workers.changed() => Woken::Prepared,
+            urgency = self.workers.changed() => Woken::Prepared(urgency),
             () = self.log.arrived() => Woken::Log,
             () = self.watch.changed() => Woken::Settings,
             () = until(deadline) => Woken::Deadline,
@@ -200,6 +201,7 @@ impl Console {
             Woken::View(true) => {
                 let view = self.session.view();
                 if !self.shell.has_view(&view) {
+                    self.pace.note_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
                 }
                 self.shell.set_work(self.session.work());
@@ -213,7 +215,11 @@ impl Console {
             }
             Woken::Log => self.is_dirty |= self.log.drain_into(self.shell.log_mut()),
             Woken::Settings => self.watch.note(Instant::now()),
-            Woken::Prepared | Woken::Deadline => self.is_dirty = true,
+            Woken::Prepared(urgency) => {
+                self.pace.note_job(urgency, Instant::now());
+                self.is_dirty = true;
+            }
+            Woken::Deadline => self.is_dirty = true,
         }
         Ok(())
     }
@@ -261,7 +267,7 @@ impl Console {
             Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
         };
         self.is_dirty = true;
-        self.pace.note_input(Instant::now());
+        self.pace.note_input();
         for effect in effects {
             self.carry_out(effect)?;
         }

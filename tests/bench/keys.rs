@@ -42,6 +42,8 @@ const SCENES: &[(&str, &str, &str, &str, &str)] = &[
     ("completion, a letter", "1:why ", "r", "why default/running", "\x7f"),
     ("completion, a name", "1:why running-05", "9", "why default/running-059000", "\x7f"),
     ("page of spread", OPEN_PENDING, "m", "skew at most", "M"),
+    ("a cell and back", "3z}", "\r", "details ·", "["),
+    ("a pane that was hidden", "1z", "3", "matrix of", "1"),
     ("at once: queue filter", "1/", "gated-017", "unschedulable 1000 of", "\x15"),
     ("at once: filter, enter", "1", "/gated-017\r", "unschedulable 1000 of", "/\x15\r"),
     ("at once: node filter", "5z/", "node-0499", "node-04990", "\x15"),

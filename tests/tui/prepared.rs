@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use schedscope::api::NamespacedName;
 use schedscope::driver::session::{SessionCommand, SessionView};
-use schedscope::tui::panes::Subject;
+use schedscope::tui::panes::{PaneId, Subject};
 use schedscope::tui::shell::{Effect, Shell};
 use schedscope::tui::theme::{ColorDepth, Theme};
 
@@ -143,5 +143,39 @@ fn a_page_that_is_typed_ahead_of_its_frame_is_as_long_as_after_it() {
             press(&mut at_once, keys);
             assert_eq!(at_once.selected(), slow.selected(), "{keys}, with jobs: {has_jobs}");
         }
+    }
+}
+
+#[test]
+fn a_node_that_is_gone_to_is_selected_in_the_matrix_even_if_that_is_hidden_and_has_it_folded() {
+    for (way, is_slow) in [("1", true), ("1", false), ("1 z", true), ("1 z", false)] {
+        let mut shell = console(true);
+        shell.on_view(Arc::new(VIEWS[1].clone()));
+        press(&mut shell, way);
+        assert!(!settled(&mut shell).contains("n-219"));
+        for keys in ["ctrl-p n - 2 1 9 enter", "3"] {
+            press(&mut shell, keys);
+            if is_slow {
+                settled(&mut shell);
+            }
+        }
+        assert_eq!(press(&mut shell, "y"), [Effect::Copy("n-219".to_owned())], "{way}, slowly: {is_slow}");
+    }
+}
+
+#[test]
+fn enter_ahead_of_the_search_goes_where_it_would_after_it() {
+    for typed in ["n - 2", "p - 1", "P - 0 7", "d e f a u l t /", "n 3 1 9", "1 7 $", "n - 1 down down"] {
+        let [slow, at_once] = [true, false].map(|is_slow| {
+            let mut shell = console(true);
+            press(&mut shell, &format!("j ctrl-p {typed}"));
+            if is_slow {
+                settled(&mut shell);
+            }
+            press(&mut shell, "enter");
+            (shell.focused(), shell.selected().cloned())
+        });
+        assert_eq!(slow.0, PaneId::Details, "{typed}");
+        assert_eq!(at_once, slow, "{typed}");
     }
 }

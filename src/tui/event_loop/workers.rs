@@ -13,7 +13,8 @@ const LATE: Duration = Duration::from_millis(200);
 /// Jobs under way. What is awaited begins at once; upkeep takes turns, so that it leaves the answer to a key a processor.
 #[derive(Default)]
 pub(in crate::tui) struct Workers {
-    running: JoinSet<bool>,
+    /// Each tells who waits for what it has made, if it has made something.
+    running: JoinSet<Option<Urgency>>,
     upkeep: VecDeque<Job>,
     /// When each will be late, the oldest first.
     due: Vec<(Id, Instant)>,
@@ -41,7 +42,9 @@ impl Workers {
     }
 
     fn spawn(&mut self, job: Job) {
-        self.due.push((self.running.spawn_blocking(|| job.run()).id(), Instant::now() + LATE));
+        let urgency = job.urgency;
+        let task = self.running.spawn_blocking(move || job.run().then_some(urgency));
+        self.due.push((task.id(), Instant::now() + LATE));
     }
 
     /// Whether a job is late.
@@ -50,18 +53,21 @@ impl Workers {
     }
 
     /// Waits until there is something new to draw: what a job has made, or that one is late, or is so no more.
-    pub(in crate::tui) async fn changed(&mut self) {
+    /// The answer is who waits for that.
+    pub(in crate::tui) async fn changed(&mut self) -> Urgency {
         loop {
             let were_late = self.are_late();
             let due = self.due.first().map(|(_, due)| *due).filter(|_| !were_late);
-            let (id, is_new) = tokio::select! {
-                Some(done) = self.running.join_next_with_id() => done.unwrap_or_else(|panic| (panic.id(), true)),
-                () = super::until(due) => return,
+            let (id, made) = tokio::select! {
+                Some(done) = self.running.join_next_with_id() => {
+                    done.unwrap_or_else(|panic| (panic.id(), Some(Urgency::Awaited)))
+                }
+                () = super::until(due) => return Urgency::Upkeep,
             };
             self.due.retain(|(other, _)| *other != id);
             self.keep_up();
-            if is_new || were_late {
-                return;
+            if made.is_some() || were_late {
+                return made.unwrap_or(Urgency::Upkeep);
             }
         }
     }

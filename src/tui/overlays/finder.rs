@@ -162,6 +162,11 @@ impl<'a> Sieve<'a> {
         }
     }
 
+    fn begins(&self, name: &str) -> bool {
+        let typed = self.typed.as_bytes();
+        name.as_bytes().get(..typed.len()).is_some_and(|head| head.eq_ignore_ascii_case(typed))
+    }
+
     fn lacks_an_end(&self, name: &str) -> bool {
         let [head, tail] = &self.ends;
         let differ = |(wanted, letter): (u8, u8)| wanted != letter.to_ascii_lowercase();
@@ -171,28 +176,26 @@ impl<'a> Sieve<'a> {
 
     /// How near a name is that may fit, if it is nearer than `enough`; the farther ones take longer to tell.
     fn nearness(&self, named: Named<'_>, enough: Option<Nearness>) -> Option<Nearness> {
-        let (name, typed) = (named.name(), self.typed.as_bytes());
+        let name = named.name();
         let is_wanted = |nearness| enough.is_none_or(|enough| nearness < enough);
-        let begins = |name: &str| {
-            name.as_bytes().get(..typed.len()).is_some_and(|head| head.eq_ignore_ascii_case(typed))
-        };
         let has = |part: &memmem::Finder<'_>| part.find(name.as_bytes()).is_some();
         // Of a name that is more than ASCII the matcher knows more.
         let has_letters =
             || self.words.iter().all(|word| commands::has_in_order(name, word)) || !name.is_ascii();
-        let nearness = match [named.bare(), name].into_iter().find(|name| begins(name) && !named.is_word()) {
-            Some(name) if name.len() == typed.len() => Nearness::Whole,
-            Some(_) => Nearness::Beginning,
-            None if !is_wanted(Nearness::Part)
-                || self.lacks_an_end(name)
-                || self.unwanted.iter().any(has) =>
-            {
-                return None;
-            }
-            None if self.parts.iter().all(has) => Nearness::Part,
-            None if is_wanted(Nearness::Letters) && has_letters() => Nearness::Letters,
-            None => return None,
-        };
+        let nearness =
+            match [named.bare(), name].into_iter().find(|name| self.begins(name) && !named.is_word()) {
+                Some(name) if name.len() == self.typed.len() => Nearness::Whole,
+                Some(_) => Nearness::Beginning,
+                None if !is_wanted(Nearness::Part)
+                    || self.lacks_an_end(name)
+                    || self.unwanted.iter().any(has) =>
+                {
+                    return None;
+                }
+                None if self.parts.iter().all(has) => Nearness::Part,
+                None if is_wanted(Nearness::Letters) && has_letters() => Nearness::Letters,
+                None => return None,
+            };
         is_wanted(nearness).then_some(nearness)
     }
 }
@@ -208,7 +211,8 @@ struct Search {
 }
 
 impl Search {
-    fn new(items: &Items, typed: &str) -> Self {
+    /// Looks for names that are nearer than `enough`, or for all.
+    fn new(items: &Items, typed: &str, mut enough: Option<Nearness>) -> Self {
         if typed.is_empty() {
             let best = items.with_letters("").take(N_KEPT).map(Named::item).collect();
             return Self { n_found: items.len(), is_cut: false, best };
@@ -219,11 +223,17 @@ impl Search {
         let sieve = Sieve::new(typed, &pattern.atoms);
         let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
         let (mut ranked, mut n_near) = (Vec::new(), [0; Nearness::Letters as usize + 1]);
-        let mut enough = None;
         for named in items.with_letters(&sieve.words.concat()) {
             let Some(nearness) = sieve.nearness(named, enough) else { continue };
             let name = named.name();
-            let Some(score) = pattern.score(Utf32Str::new(name, &mut chars), &mut matcher) else { continue };
+            let score = match nearness {
+                // The matcher would tell no more than whether a namespace stands before it.
+                Nearness::Whole | Nearness::Beginning => Some(u32::from(sieve.begins(name))),
+                Nearness::Part | Nearness::Letters => {
+                    pattern.score(Utf32Str::new(name, &mut chars), &mut matcher)
+                }
+            };
+            let Some(score) = score else { continue };
             // A name that is typed in whole or from its beginning comes first; of equal ones what can be gone to before
             // what can be read about, then the shorter name, then the earlier item.
             let rank =
@@ -270,7 +280,7 @@ impl Finder {
         let typed = self.editor.text().trim().to_owned();
         self.search.update(&typed, cx.wanted(need), |_| {
             let (items, typed) = (Arc::clone(&self.items), typed.clone());
-            move || Search::new(&items, &typed)
+            move || Search::new(&items, &typed, None)
         })
     }
 
@@ -280,10 +290,12 @@ impl Finder {
     }
 
     fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        match self
-            .search(Need::Answer, cx)
-            .and_then(|search| Some(search.best.get(self.chosen)?.target.clone()))
-        {
+        let (typed, chosen) = (self.editor.text().trim(), self.chosen);
+        let target = |search: &Search| Some(search.best.get(chosen)?.target.clone());
+        // Enter that is ahead of the search need not wait for all of it: what begins with the text comes first anyway.
+        let is_ahead = self.search.question().is_none_or(|asked| asked != typed);
+        let near = is_ahead.then(|| Search::new(&self.items, typed, Some(Nearness::Part)));
+        match near.as_ref().and_then(target).or_else(|| target(&*self.search(Need::Answer, cx)?)) {
             None => OverlayOutcome::Changed,
             Some(Target::Command(line)) => OverlayOutcome::Command(line),
             Some(Target::Unfinished(line)) => OverlayOutcome::Type(format!("{line} ")),

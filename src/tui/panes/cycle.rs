@@ -271,7 +271,8 @@ impl Pane for CyclePane {
         let (y, height) = (area.y + header, area.height - header);
         self.area = Rect { x: area.x + 1, y, width: area.width - 2, height };
         self.unfold_new_placement(trace, cx);
-        let drawer = TreeDrawer { trace, tally, find: &self.find, width: usize::from(self.area.width), cx };
+        let width = usize::from(self.area.width);
+        let drawer = TreeDrawer { trace, tally, tree: &self.tree, find: &self.find, width, cx };
         let items = drawer.items();
         if items.is_empty() && self.find.is_on() {
             frame::empty(
@@ -293,7 +294,8 @@ impl Pane for CyclePane {
         if self.shown != Some((trace.number, trace.phase)) {
             self.shown = Some((trace.number, trace.phase));
             // The widget scrolls no further than to the last row that it has drawn, so it must have drawn these.
-            StatefulWidget::render(tree.clone(), self.area, &mut Buffer::empty(self.area), &mut self.tree);
+            let sliver = Rect { width: 1, ..self.area };
+            StatefulWidget::render(tree.clone(), sliver, &mut Buffer::empty(sliver), &mut self.tree);
             show_phase(&mut self.tree, &items, trace.phase, usize::from(height));
         }
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
@@ -449,6 +451,7 @@ fn phases(trace: &CycleTrace) -> Vec<Phase> {
 struct TreeDrawer<'a> {
     trace: &'a CycleTrace,
     tally: &'a Tally,
+    tree: &'a TreeState<RowId>,
     find: &'a Find,
     width: usize,
     cx: &'a Cx<'a>,

@@ -456,7 +456,8 @@ impl Pane for NodesPane {
         [Need::Answer, Need::Newest].into_iter().any(|need| {
             self.sync(need, cx);
             let Some(model) = self.model.get() else { return false };
-            self.cursor.select_key(&RowKey::Node(node.clone()), |index| model.key(index))
+            let row = model.row_of(&RowKey::Node(node.clone()));
+            row.map(|row| self.cursor.select(row, |index| model.key(index))).is_some()
         })
     }
 

@@ -33,7 +33,7 @@ use crate::tui::mistake;
 use crate::tui::shell::{Effect, Look, Shell};
 use crate::tui::theme::ColorDepth;
 
-/// The least time between two frames while nobody types.
+/// The least time between two frames that nobody waits for.
 const FRAME: Duration = Duration::from_millis(33);
 /// So long a guest may take for a frame, or to say who it is.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -351,12 +351,16 @@ impl<'a> Console<'a> {
                     Some(line) => self.on_line(&line)?,
                     None => return Ok(()),
                 },
-                () = workers.changed() => self.is_dirty = true,
+                urgency = workers.changed() => {
+                    self.pace.note_job(urgency, Instant::now());
+                    self.is_dirty = true;
+                }
                 changed = views.changed() => {
                     if changed.is_err() {
                         return send(&mut writer, FrameKind::End, b"the instance has ended").await;
                     }
                     let view = Arc::clone(&views.borrow_and_update());
+                    self.pace.note_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
                     self.is_dirty = true;
                 }
@@ -397,7 +401,7 @@ impl<'a> Console<'a> {
             Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
         };
         self.is_dirty = true;
-        self.pace.note_input(Instant::now());
+        self.pace.note_input();
         for effect in effects {
             self.carry_out(effect)?;
         }

@@ -274,7 +274,7 @@ struct Slot {
 }
 
 fn put_cell(buf: &mut Buffer, slot: &Slot, y: u16, cell: &Line<'_>, align: Align, cx: &Cx<'_>) {
-    let room = usize::from(slot.width).saturating_sub(cell.width());
+    let room = usize::from(slot.width).saturating_sub(text::line_width(cell));
     let indent = match align {
         Align::Left => 0,
         Align::Right => room,

@@ -87,6 +87,11 @@ pub fn width(text: &str) -> usize {
     }
 }
 
+/// How many columns a line of cleaned spans takes.
+pub fn line_width(line: &Line<'_>) -> usize {
+    line.spans.iter().map(|span| width(&span.content)).sum()
+}
+
 /// The text in at most `columns` columns; what is cut off is replaced by the ellipsis.
 pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, str> {
     if width(text) <= columns {
@@ -211,7 +216,7 @@ pub fn put(
 /// Writes a line of spans, which must be clean already, cut to `max_width` columns. Returns the column after it.
 pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_>, glyphs: &Glyphs) -> u16 {
     let room = room(buf, x, y, max_width);
-    let is_cut = line.spans.iter().map(|span| width(&span.content)).sum::<usize>() > usize::from(room);
+    let is_cut = line_width(line) > usize::from(room);
     let mut rest =
         if is_cut { usize::from(room).saturating_sub(glyphs.ellipsis.width()) } else { usize::from(room) };
     let mut at = x;

@@ -69,9 +69,13 @@ impl TreeDrawer<'_> {
             text::span(&candidate.node_name, style),
             Span::styled(note, self.style(Role::Muted)),
         ];
+        let id = RowId::Candidate(candidate.node_name.clone());
+        let is_open = self.tree.opened().contains([RowId::Phase(Phase::PostFilter), id.clone()].as_slice());
+        // One child is enough for the widget to show that a row can be unfolded.
         let children = victims
             .pods
             .iter()
+            .take(if is_open { n } else { 1 })
             .map(|victim| {
                 let key = victim.pod.key();
                 let priority = format!("  prio {}", names::priority(victim.pod.priority()));
@@ -82,7 +86,6 @@ impl TreeDrawer<'_> {
                 TreeItem::new_leaf(RowId::Victim(victim.uid().clone()), self.line(spans, 2, false))
             })
             .collect();
-        let id = RowId::Candidate(candidate.node_name.clone());
         TreeItem::new(id, self.line(spans, 1, self.cx.is_phase_lit(Phase::PostFilter)), children).ok()
     }
 }

@@ -96,6 +96,15 @@ pub struct MatrixPane {
     area: Rect,
     drawn: Option<Geometry>,
     cache: Prepared<Choices, Cache>,
+    sought: Option<Sought>,
+}
+
+/// A node that is selected as soon as there are rows to find it in.
+#[derive(Debug)]
+struct Sought {
+    node: Str,
+    /// The class that was unfolded for it.
+    unfolded: Option<String>,
 }
 
 /// What was made of an attempt, and from what: drawing the same again costs only what is visible.
@@ -132,6 +141,17 @@ impl Cache {
                 rows.position(|(at, row)| matches!(row, MatrixRow::Class { .. }) && self.key(at) == *key)
             }
         }
+    }
+
+    /// The class that a node may be folded into, with others that fared the same.
+    fn class_of(&self, node: &Str) -> Option<String> {
+        let (trace, kind) = (&self.trace, self.look.kind);
+        let at = match kind {
+            CellKind::Filter => trace.snapshot.position(node)?,
+            CellKind::Score => trace.score.as_ref()?.nodes.iter().position(|name| name == node)?,
+        };
+        let classes = self.facts.classes(trace, kind);
+        classes.can_fold(at).then(|| classes.name_of(at, trace, kind))
     }
 
     /// The plugins of the columns.
@@ -205,7 +225,26 @@ impl MatrixPane {
         let is_on_top = self.cursor.index() == Some(0);
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
+        if self.cache.question() == Some(&self.choices) && self.seek(&cache) {
+            return self.sync(need, cx);
+        }
         Some(Arc::clone(&cache.trace))
+    }
+
+    /// Selects the node that is sought, or unfolds its class. The answer is whether other rows are needed now.
+    fn seek(&mut self, cache: &Cache) -> bool {
+        let Some(Sought { node, unfolded }) = self.sought.take() else { return false };
+        if self.select_key(&RowKey::Node(node.clone())) {
+            return false;
+        }
+        if let Some(class) = unfolded {
+            // The filter leaves it out.
+            return self.choices.turned.remove(&class);
+        }
+        let Some(class) = cache.class_of(&node) else { return false };
+        let is_turned = self.choices.turned.insert(class.clone());
+        self.sought = is_turned.then_some(Sought { node, unfolded: Some(class) });
+        is_turned
     }
 
     fn plugins(&self) -> Vec<&'static str> {
@@ -522,6 +561,7 @@ impl Pane for MatrixPane {
         if !self.area.contains(position) || row >= cache.model.rows.len() {
             return Outcome::Ignored;
         }
+        self.sought = None;
         let was_selected = self.cursor.index() == Some(row);
         self.cursor.select(row, |index| cache.key(index));
         if let Some(plugin) = plugin {
@@ -554,30 +594,10 @@ impl Pane for MatrixPane {
                 self.column = Some(plugin.clone());
             }
         }
-        self.sync(Need::Newest, cx);
-        let key = RowKey::Node(node.clone());
-        if self.select_key(&key) {
-            return true;
-        }
-        // It may be folded away with others that fared the same.
-        let class = self.cache.get().and_then(|cache| {
-            let at = match cache.look.kind {
-                CellKind::Filter => trace.snapshot.position(node)?,
-                CellKind::Score => trace.score.as_ref()?.nodes.iter().position(|name| name == node)?,
-            };
-            let classes = cache.facts.classes(&trace, cache.look.kind);
-            classes.can_fold(at).then(|| classes.name_of(at, &trace, cache.look.kind))
-        });
-        let Some(class) = class.filter(|class| !self.choices.turned.contains(class)) else { return false };
-        self.choices.turned.insert(class.clone());
-        self.sync(Need::Newest, cx);
-        let is_there = self.select_key(&key);
-        if !is_there {
-            // The filter leaves it out.
-            self.choices.turned.remove(&class);
-            self.sync(Need::Newest, cx);
-        }
-        is_there
+        self.sought = Some(Sought { node: node.clone(), unfolded: None });
+        // Who goes to a node reads its page, which does not wait for the matrix.
+        self.sync(if matches!(subject, Subject::Cell { .. }) { Need::Newest } else { Need::Any }, cx);
+        self.cursor.key() == Some(&RowKey::Node(node.clone()))
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
