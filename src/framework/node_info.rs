@@ -271,3 +271,23 @@ impl HostPortInfo {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pods_are_found_by_a_label_after_the_last_has_filled_a_gap() {
+        let pods = [("a", "db"), ("b", "web"), ("c", "db"), ("d", "web")].map(|(uid, app)| {
+            let mut pod = Pod::default();
+            pod.metadata.uid = Str::from(uid);
+            pod.metadata.labels.insert(Str::from("app"), Str::from(app));
+            Arc::new(PodInfo::new(Arc::new(pod)))
+        });
+        let mut node = NodeInfo::default();
+        pods.iter().for_each(|pod| node.add_pod(Arc::clone(pod)));
+        node.remove_pod(&pods[0].pod);
+        let found = node.pods_that_may_have(LabelBits::of([("app", "web")]));
+        assert_eq!(found.map(|pod| &**pod.uid()).collect::<Vec<_>>(), ["d", "b"]);
+    }
+}

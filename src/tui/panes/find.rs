@@ -1,7 +1,7 @@
 //! What a pane shows while a filter is set: rows that contain the text, no matter the case, with the place marked.
 
-use std::borrow::Cow;
 use std::cell::LazyCell;
+use std::hint::black_box;
 use std::ops::Range;
 
 use memchr::{memchr2_iter, memmem};
@@ -12,6 +12,9 @@ use rustc_hash::FxHashMap;
 use crate::tui::panes::Cx;
 use crate::tui::theme::Role;
 use crate::tui::widgets::text;
+
+/// So many new rows of a haystack are read together: they stay in the cache from one loop to the next.
+const N_READ_AT_ONCE: usize = 128;
 
 /// The text that is looked for; empty if there is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -124,37 +127,63 @@ impl Haystack {
         texts: impl Fn(&'r R) -> T,
         before: &Self,
     ) -> Self {
+        let rows = rows.into_iter();
         let mut haystack = Self {
             text: String::with_capacity(before.text.len()),
-            rows: Vec::with_capacity(before.rows.len()),
+            rows: Vec::with_capacity(rows.size_hint().0),
         };
         let places = LazyCell::new(|| {
             before.rows.iter().map(|(mark, _)| mark.row).zip(0..).collect::<FxHashMap<_, usize>>()
         });
         let mut next = 0;
+        let mut batch = Vec::new();
         for (mark, row) in rows {
-            let start = haystack.text.len();
             let known = |at: usize| {
                 before.rows.get(at).filter(|(known, _)| *known == mark).map(|(_, line)| (at, line))
             };
             // Most rows follow on the same one as before.
             if let Some((at, line)) = known(next).or_else(|| known(*places.get(&mark.row)?)) {
+                haystack.read(&mut batch, &texts);
+                let start = haystack.text.len();
                 haystack.text.push_str(&before.text[line.clone()]);
+                haystack.rows.push((mark, start..haystack.text.len()));
                 next = at + 1;
             } else {
-                for text in texts(row) {
-                    haystack.text.push_str(&if text.is_ascii() {
-                        Cow::from(text)
-                    } else {
-                        text.to_lowercase().into()
-                    });
+                batch.push((mark, row));
+                if batch.len() == N_READ_AT_ONCE {
+                    haystack.read(&mut batch, &texts);
                 }
-                haystack.text[start..].make_ascii_lowercase();
-                haystack.text.push('\n');
             }
-            haystack.rows.push((mark, start..haystack.text.len()));
         }
+        haystack.read(&mut batch, &texts);
         haystack
+    }
+
+    /// Takes new rows in. Their time goes into waiting for memory, and only in short loops do those waits overlap: one
+    /// fetches the objects, one their texts, and the last finds all at hand.
+    fn read<'r, R, T: IntoIterator<Item = &'r str>>(
+        &mut self,
+        rows: &mut Vec<(Mark, &'r R)>,
+        texts: impl Fn(&'r R) -> T,
+    ) {
+        if rows.is_empty() {
+            return;
+        }
+        let pieces = || rows.iter().flat_map(|(_, row)| texts(row));
+        black_box(pieces().map(str::len).sum::<usize>());
+        black_box(pieces().filter_map(|piece| piece.bytes().next_back()).max());
+        for (mark, row) in rows.drain(..) {
+            let start = self.text.len();
+            self.text.extend(texts(row));
+            if self.text[start..].is_ascii() {
+                self.text[start..].make_ascii_lowercase();
+            } else {
+                let line = self.text.split_off(start);
+                self.text.push_str(&line.to_lowercase());
+            }
+            self.text.push('\n');
+            self.rows.push((mark, start..self.text.len()));
+        }
     }
 }
 
@@ -245,6 +274,14 @@ mod tests {
         );
         let rows = [(mark(3, 0), &"?"), (mark(4, 0), &"Ä"), (mark(1, 0), &"?"), (mark(2, 1), &"e")];
         assert_eq!(Haystack::new(rows, |row| [*row], &before).text, "c\nä\na\ne\n");
+    }
+
+    #[test]
+    fn rows_keep_their_places_however_many_there_are() {
+        let names: Vec<String> = (0..300).map(|i| format!("Pod-{i:03}.")).collect();
+        let rows: Vec<&str> = names.iter().map(String::as_str).collect();
+        assert_eq!(shown(&find("28."), &rows), [28, 128, 228]);
+        assert_eq!(shown(&find("pod-299"), &rows), [299]);
     }
 
     #[test]

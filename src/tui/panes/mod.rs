@@ -428,7 +428,7 @@ pub trait Pane {
     /// Shows only what matches the text (no matter the case), or everything again.
     fn set_filter(&mut self, filter: Option<&str>);
 
-    /// Selects the subject if it has a row for it. False if it has none.
+    /// Selects the subject if it has a row for it. False if it has none, or its rows are still being made.
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let _ = (subject, cx);
         false

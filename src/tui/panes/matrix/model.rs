@@ -4,7 +4,7 @@
 //! only the rows that are visible, however many nodes there are.
 
 use std::cmp::{Ordering, Reverse};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::classes::{Classes, N_FOLDED_FROM, rank};
 use super::facts::Facts;
@@ -124,7 +124,9 @@ impl Model {
             Order::Visit if look.is_reversed => shown.reverse(),
             Order::Visit => {}
             Order::Name => sort(&mut shown, look, |at| &**nodes[*at].name()),
-            Order::Zone => sort(&mut shown, look, |at| (zone(Some(&nodes[*at])), &**nodes[*at].name())),
+            Order::Zone => sort_by_zone(&mut shown, look.is_reversed, |at| {
+                (zone(Some(&nodes[*at])), &**nodes[*at].name())
+            }),
             Order::Best => sort(&mut shown, look, |at| rank(&verdicts[*at])),
             Order::Column(plugin) => {
                 let column = filter.plugins.iter().position(|other| **other == **plugin);
@@ -166,7 +168,9 @@ impl Model {
             Order::Visit if look.is_reversed => shown.reverse(),
             Order::Visit => {}
             Order::Name => sort(&mut shown, look, |at| &*score.nodes[*at]),
-            Order::Zone => sort(&mut shown, look, |at| (zone(node(*at)), &*score.nodes[*at])),
+            Order::Zone => {
+                sort_by_zone(&mut shown, look.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
+            }
             Order::Best => sort(&mut shown, look, |at| Reverse(total(at))),
             Order::Column(plugin) => {
                 let column = score.scores.plugins.iter().position(|scores| *scores.plugin == **plugin);
@@ -197,6 +201,27 @@ fn sort<K: Ord>(shown: &mut [usize], look: &Look, key: impl Fn(&usize) -> K) {
         shown.sort_by_cached_key(|at| Reverse(key(at)));
     } else {
         shown.sort_by_cached_key(key);
+    }
+}
+
+/// Sorts by zone and name. The search takes the zones by turns, so only within one do names come nearly in order.
+fn sort_by_zone<'t>(
+    shown: &mut Vec<usize>,
+    is_reversed: bool,
+    key: impl Fn(&usize) -> (Option<&'t str>, &'t str),
+) {
+    // All keys first, so that the reads of scattered nodes overlap.
+    let keys: Vec<_> = shown.iter().map(key).collect();
+    let mut zones: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for ((zone, name), at) in keys.into_iter().zip(shown.drain(..)) {
+        zones.entry(zone).or_default().push((name, at));
+    }
+    for mut nodes in zones.into_values() {
+        nodes.sort();
+        shown.extend(nodes.into_iter().map(|(_, at)| at));
+    }
+    if is_reversed {
+        shown.reverse();
     }
 }
 
@@ -258,9 +283,11 @@ fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, look: &Look) -
         }
     }
     let mut is_begun = vec![false; classes.len()];
-    let is_turned = |class: usize| look.turned.contains(&classes.name(class, trace, look.kind));
+    let is_turned = |(class, n): (usize, &usize)| {
+        *n >= N_FOLDED_FROM && look.turned.contains(&classes.name(class, trace, look.kind))
+    };
     let is_turned: Vec<bool> =
-        if look.turned.is_empty() { Vec::new() } else { (0..classes.len()).map(is_turned).collect() };
+        if look.turned.is_empty() { Vec::new() } else { n_shown.iter().enumerate().map(is_turned).collect() };
     let mut rows = Vec::new();
     for index in shown {
         let class = classes.of(*index);
@@ -307,4 +334,19 @@ fn said(status: &Status) -> String {
         text.push_str(rest.unwrap_or(reason));
     }
     if text.is_empty() { status.code().to_string() } else { text }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_without_a_zone_come_first_and_the_others_by_zone_and_name() {
+        let nodes = [(Some("west"), "a"), (Some("east"), "d"), (None, "z"), (Some("east"), "c")];
+        for (is_reversed, expected) in [(false, [2, 3, 1, 0]), (true, [0, 1, 3, 2])] {
+            let mut shown = vec![0, 1, 2, 3];
+            sort_by_zone(&mut shown, is_reversed, |at| nodes[*at]);
+            assert_eq!(shown, expected);
+        }
+    }
 }
