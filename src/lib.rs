@@ -20,9 +20,6 @@
 //!
 //! `docs/ARCHITECTURE.md` in the repository describes the design and its invariants.
 
-// Lets code written against the public `schedscope::` paths also compile inside this crate.
-extern crate self as schedscope;
-
 pub mod cli;
 
 #[doc(inline)]

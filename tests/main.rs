@@ -1,4 +1,4 @@
-//! The one integration test binary.
+//! Tests of the whole program. The tests of one crate are in its directory.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test may fail loudly")]
 
 mod api_server;
@@ -7,15 +7,10 @@ mod cli;
 mod cluster;
 mod config;
 mod conformance;
-mod explain;
-mod lessons;
 mod measure;
 mod recordings;
-mod scheduler;
 mod servers;
 mod simulation;
 mod support;
 mod terminal;
 mod tidy;
-mod tui;
-mod world;

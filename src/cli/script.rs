@@ -10,7 +10,7 @@ use crate::analysis::whatif::reconfigured_replay::Memory;
 use crate::api::Str;
 use crate::cli::args::{RunArgs, SandboxArgs, ScriptArgs};
 use crate::cli::conformance::command;
-use crate::cli::conformance::run::{run_recorded, test_plugins};
+use crate::cli::conformance::run::run_recorded;
 use crate::cli::input::ConfinedReader;
 use crate::cli::{Main, config, console, exit};
 use crate::debugger::replay::RecordedSession;
@@ -18,6 +18,7 @@ use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
 use crate::session::spawn_replay;
+use crate::testkit::plugins as test_plugins;
 use crate::tui;
 use crate::tui::ExitReason;
 

@@ -4,8 +4,7 @@ use schedscope::apiserver::watch_cache::WatchCache;
 use schedscope::sandbox::store::resources::ResourceId;
 use schedscope::session::stepper::Stepper;
 use schedscope::session::{BackTo, SessionCommand};
-
-use crate::support::world::{START, node, pod, sandbox};
+use schedscope::testkit::sandboxes::{START, node, pod, sandbox};
 
 #[test]
 fn rewind_forces_watchers_of_changed_resources_to_relist() {

@@ -135,7 +135,7 @@ profiles:
 
 /// Returns two nodes of different sizes and a few pods.
 fn two_nodes() -> String {
-    use crate::support::world::{node, pod};
+    use schedscope::testkit::sandboxes::{node, pod};
     let pods: String = (0..3).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
     node("big", "16") + &node("small", "4") + &pods
 }

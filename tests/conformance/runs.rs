@@ -6,13 +6,13 @@ use std::sync::{Arc, Mutex};
 
 use schedscope::api::Time;
 use schedscope::api::manifest::Source;
-use schedscope::cli::conformance::run::test_plugins;
 use schedscope::cli::conformance::{CaseSources, run};
 use schedscope::config::SchedulerConfig;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
 use schedscope::recording::{CheckReport, Header, Slim, check};
 use schedscope::scheduler::SchedulerOptions;
+use schedscope::testkit::plugins as test_plugins;
 
 use super::{Files, archive};
 

@@ -17,10 +17,10 @@ use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::session::stepper::Stepper;
 use schedscope::session::{Advance, SessionCommand};
+use schedscope::testkit::sandboxes::START;
 
 use super::player::stepper_on;
 use super::{Memory, checked};
-use crate::support::world::START;
 
 /// A scripted session that is recorded with markers and notes.
 struct Story {

@@ -1,13 +1,14 @@
 //! Tests for reading truncated, corrupted and unrelated files.
 
 use proptest::prelude::*;
+
 use schedscope::api::Object;
 use schedscope::api::objects::{Node, Pod};
 use schedscope::recording::{Compression, Place, ReadError, Record, RecordingReader, Slim};
 use schedscope::scheduler::input::{Command, Input};
+use schedscope::testkit::sandboxes::START;
 
 use super::{checked, header, read, recording_of, records};
-use crate::support::world::START;
 
 /// Returns a small recording that consists mostly of its header.
 fn small(compression: Compression) -> Vec<u8> {

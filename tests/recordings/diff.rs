@@ -8,9 +8,9 @@ use schedscope::sandbox::edit::Edit;
 use schedscope::sandbox::run::run_until_idle;
 use schedscope::sandbox::simulator::Simulator;
 use schedscope::scheduler::trace::SelectionReason;
+use schedscope::testkit::sandboxes::{node, pod};
 
 use super::session::recorded;
-use crate::support::world::{node, pod};
 
 fn session(manifest: &str, act: impl FnOnce(&mut Simulator)) -> Vec<u8> {
     let (mut simulator, recorder, memory) = recorded(manifest, RecorderOptions::default());

@@ -20,10 +20,10 @@ use schedscope::scheduler::transport::ExtenderTransport;
 use schedscope::session::record::RecordingControl;
 use schedscope::session::stepper::Stepper;
 use schedscope::session::{Advance, RecordTo, SessionCommand};
+use schedscope::testkit::sandboxes::{START, node, pod};
 
 use super::checked;
 use super::player::stepper_on;
-use crate::support::world::{START, node, pod};
 
 const CONFIG: &str = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nextenders:\n\
     - {urlPrefix: 'http://127.0.0.1:1/ext', filterVerb: filter, nodeCacheCapable: true}\n";

@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::sandbox::import::{ClusterRecord, is_record};
+use schedscope::testkit::sandboxes::pod_of;
 
 use super::checked;
 use super::session::recorded;
-use crate::support::world::pod_of;
 
 fn node(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "creationTimestamp": "2025-01-01T00:00:00Z"},

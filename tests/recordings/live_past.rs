@@ -19,11 +19,11 @@ use schedscope::scheduler::view::View;
 use schedscope::session::live::history::{HistoryView, Past};
 use schedscope::session::record::RecordingControl;
 use schedscope::session::{BackTo, RecordTo, SessionCommand};
+use schedscope::testkit::sandboxes::{START, api_of, node, pod};
 
 use super::{checked, default_configuration, header_of};
 use crate::support::timing::time;
 use crate::support::wait::wait_for;
-use crate::support::world::{START, api_of, node, pod};
 
 const KINDS: [Kind; 2] = [Kind::Node, Kind::Pod];
 

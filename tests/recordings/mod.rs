@@ -32,8 +32,7 @@ use schedscope::recording::{
 };
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::input::Input;
-
-use crate::support::world::START;
+use schedscope::testkit::sandboxes::START;
 
 /// Returns the default configuration for the in-tree plugins.
 fn default_configuration() -> SchedulerConfig {

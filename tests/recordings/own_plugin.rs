@@ -12,9 +12,9 @@ use schedscope::sandbox::run::run_until_idle;
 use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
+use schedscope::testkit::sandboxes::START;
 
 use super::{Memory, checked, header_of};
-use crate::support::world::START;
 
 const KEY: &str = "example.com/room";
 const CONFIGURATION: &str = "

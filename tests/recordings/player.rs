@@ -20,10 +20,10 @@ use schedscope::sandbox::simulator::Simulator;
 use schedscope::session::record::RecordingControl;
 use schedscope::session::stepper::Stepper;
 use schedscope::session::{Advance, BackTo, RecordTo, RunState, SessionCommand, Speed};
+use schedscope::testkit::sandboxes::{node, pod, sandbox};
 
 use super::session::{Session, recorded};
 use super::{checked, header, records, rewritten};
-use crate::support::world::{node, pod, sandbox};
 
 /// Opens a recording in a `Stepper`. If `is_scanned` is set, the background scan is completed first.
 pub fn stepper_on(bytes: &[u8], is_scanned: bool) -> Stepper {

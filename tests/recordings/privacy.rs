@@ -3,10 +3,10 @@
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, Record, Slim};
 use schedscope::sandbox::edit::Edit;
+use schedscope::testkit::sandboxes::{apply, node};
 
 use super::session::recorded;
 use super::{checked, records};
-use crate::support::world::{apply, node};
 
 /// The value of every sensitive field in the manifest.
 const SECRET: &str = "hunter2-s3cr3t";

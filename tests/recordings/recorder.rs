@@ -9,10 +9,10 @@ use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::Record;
 use schedscope::recording::recorder::{Recorder, RecorderError, RecorderOptions};
 use schedscope::scheduler::input::Input;
+use schedscope::testkit::sandboxes::START;
 
 use super::{Memory, header, read, records};
 use crate::support::wait::{pause, wait_for};
-use crate::support::world::START;
 
 /// A writer that simulates a slow or full disk.
 struct Disk {

@@ -4,11 +4,11 @@ use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, REDACTION_NOTICE, RecordingReader, RedactReport, Replay, redact};
 use schedscope::scheduler::view::Counts;
+use schedscope::testkit::sandboxes::{node, pod, pod_of};
 
 use super::session::{Session, recorded};
 use super::{Memory, checked, records};
 use crate::conformance::archive::read_packed;
-use crate::support::world::{node, pod, pod_of};
 
 pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
     let result = std::cell::RefCell::new(Memory::default());

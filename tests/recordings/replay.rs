@@ -7,10 +7,10 @@ use schedscope::recording::{Compression, Divergence, Record, ReplayError};
 use schedscope::sandbox::edit::Edit;
 use schedscope::session::stepper::Stepper;
 use schedscope::session::{BackTo, SessionCommand};
+use schedscope::testkit::sandboxes::{node, pod};
 
 use super::session::{Session, recorded};
 use super::{checked, records, rewritten};
-use crate::support::world::{node, pod};
 
 fn session(seed: u64, n_inputs: u64, compression: Compression) -> Vec<u8> {
     let mut session = Session::new(seed, compression);

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use proptest::prelude::*;
+use serde_json::json;
+
 use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::{Container, ContainerPort, Pod, PodCondition, ResourceRequirements};
 use schedscope::api::{Object, Quantity, Rng, Str, Time};
@@ -13,11 +15,10 @@ use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, EffectId};
 use schedscope::scheduler::input::{Command, Input};
 use schedscope::scheduler::turns::BackgroundTask;
-use serde_json::json;
+use schedscope::testkit::sandboxes::START;
 
 use super::{header_of, recording_of, records};
 use crate::conformance::archive::read_packed;
-use crate::support::world::START;
 
 fn inputs_of(bytes: &[u8]) -> Vec<(Time, Input)> {
     let inputs = records(bytes).into_iter().filter_map(|record| match record {

@@ -10,9 +10,9 @@ use schedscope::sandbox::edit::Edit;
 use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
+use schedscope::testkit::sandboxes::START;
 
 use super::{Memory, default_configuration, header_of};
-use crate::support::world::START;
 
 /// Returns a sandbox for `manifest` that is recorded to memory.
 pub fn recorded(manifest: &str, options: RecorderOptions) -> (Simulator, Recorder, Memory) {

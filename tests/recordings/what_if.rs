@@ -10,10 +10,10 @@ use schedscope::recording::{CheckReport, Comparison, Standing, check, compare};
 use schedscope::sandbox::edit::Edit;
 use schedscope::sandbox::run::run_until_idle;
 use schedscope::sandbox::simulator::Simulator;
+use schedscope::testkit::sandboxes::{apply, node, pod};
 
 use super::default_configuration;
 use super::session::{Session, recorded};
-use crate::support::world::{apply, node, pod};
 
 const PACKING: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1

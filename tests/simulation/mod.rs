@@ -23,11 +23,12 @@ mod shrink;
 mod watch;
 mod world;
 
+use plan::Plan;
+use world::{Figures, World};
+
 use schedscope::cli::conformance::run;
 
 use crate::support::timing::time;
-use plan::Plan;
-use world::{Figures, World};
 
 /// Number of steps in a plan.
 const N_STEPS: usize = 240;
@@ -105,7 +106,7 @@ fn replay_gives_the_same_digests() {
         let mut world = World::new(&plan);
         world.recorded = Some(Vec::new());
         world.play().expect("a plan without a violation");
-        let mut other = world::scheduler(&plan, &crate::support::test_plugins::Calls::default());
+        let mut other = world::scheduler(&plan, &schedscope::testkit::plugins::Calls::default());
         for (number, (now, input, digest)) in
             world.recorded.take().unwrap_or_default().into_iter().enumerate()
         {

@@ -16,6 +16,8 @@ use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::Scheduler;
 use schedscope::scheduler::effect::{Effect, EffectKind};
 use schedscope::scheduler::input::{Command, Input};
+use schedscope::testkit::plugins::Calls;
+use schedscope::testkit::sandboxes::START;
 
 use super::calls::failure;
 use super::checks::{Checks, Violation};
@@ -23,8 +25,6 @@ use super::objects::{NodePlan, cluster_objects, pod_plan};
 use super::plan::{Plan, Why};
 use super::watch::Watches;
 use super::world::{api_failure, do_call, key, scheduler};
-use crate::support::test_plugins::Calls;
-use crate::support::world::START;
 
 /// A random command. Its numbers select among the existing objects or calls.
 #[derive(Clone, Debug)]

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use schedscope::api::time::go_duration;
-
-use crate::support::world::WITH_TEST_PLUGINS;
+use schedscope::testkit::sandboxes::WITH_TEST_PLUGINS;
 
 use super::plan::{Plan, StepAction, Verb, Why};
 

@@ -1,8 +1,7 @@
 //! Minimizes a failing plan while preserving the failure.
 
 use schedscope::api::Duration;
-
-use crate::support::world::START;
+use schedscope::testkit::sandboxes::START;
 
 use super::checks::Violation;
 use super::plan::{Op, Plan};

@@ -14,13 +14,13 @@ use schedscope::sandbox::store::{ApiError, SandboxApi};
 use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, EffectKind};
 use schedscope::scheduler::input::{Command, Input};
 use schedscope::scheduler::{QueueOptions, Scheduler, SchedulerOptions};
+use schedscope::testkit::plugins::Calls as PluginCalls;
+use schedscope::testkit::sandboxes::{START, frameworks_with_test_plugins};
 
 use super::calls::{Call, Calls, failure, verb_of};
 use super::checks::{Checks, Violation};
 use super::plan::{Plan, StepAction, Why};
 use super::watch::Watches;
-use crate::support::test_plugins::Calls as PluginCalls;
-use crate::support::world::{START, frameworks_with_test_plugins};
 
 /// How long pods outlive their deleted node.
 const ORPHANS_STAY: Duration = Duration::from_secs(40);

@@ -2,14 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+pub mod hostile;
 #[cfg(unix)]
 pub mod pty;
 pub mod timing;
 pub mod wait;
-pub mod world;
-
-// The test plugins live next to this file, but are part of the library because `conformance run` needs them.
-pub use schedscope::cli::conformance::run::test_plugins;
 
 /// The optimized program that benchmarks measure: `SCHEDSCOPE_PROGRAM`, or `target/release/schedscope`.
 pub fn release_build() -> PathBuf {

@@ -21,6 +21,7 @@ use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::session::{SessionHandle, spawn_sandbox};
+use schedscope::testkit::sandboxes::START;
 use schedscope::tui::action::{Action, Context};
 use schedscope::tui::panes::{Cx, Outcome, Pane, PaneId, Subject, set};
 use schedscope::tui::shell::{Look, Shell};
@@ -29,7 +30,6 @@ use schedscope::tui::{TuiOptions, event_loop, keymap};
 
 use crate::support::pty;
 use crate::support::pty::Stage;
-use crate::support::world::START;
 
 /// The environment variable that selects the faulty component in the child process.
 const FAULT: &str = "SCHEDSCOPE_TEST_FAULT";

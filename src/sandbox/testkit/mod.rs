@@ -37,7 +37,9 @@
 #![expect(clippy::panic, reason = "a test kit fails as a test does")]
 
 mod objects;
+pub mod plugins;
 mod rig;
+pub mod sandboxes;
 
 use std::fmt::Display;
 use std::sync::Arc;

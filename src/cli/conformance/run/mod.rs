@@ -10,8 +10,6 @@ mod lines;
 mod script;
 mod stage;
 mod state;
-#[path = "../../../../tests/support/test_plugins.rs"]
-pub mod test_plugins;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,10 +29,10 @@ use crate::scheduler::input::{Command as Steer, Input};
 use crate::scheduler::trace::Phase;
 use crate::scheduler::turns::TaskMode;
 use crate::scheduler::{Scheduler, SchedulerOptions, TieBreak};
+use crate::testkit::plugins::{self as test_plugins, Calls};
 use script::{Change, Command, Moment, StepAction};
 use stage::{Extenders, Stage};
 use state::since_start;
-use test_plugins::Calls;
 
 /// `drain` runs at most `DRAIN_MAX + 1` cycles.
 const DRAIN_MAX: usize = 200;

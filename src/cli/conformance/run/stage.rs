@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, VecDeque};
 use super::api::{ConditionPatch, RunApi, cut_to_millis};
 use super::lines::Lines;
 use super::script::{Fault, Graceful, Why};
-use super::test_plugins::Calls;
 use super::{groups, lines};
 use crate::api::watch::WatchEvent;
 use crate::api::{Duration, Kind, NamespacedName, Object, Str, Time};
@@ -23,6 +22,7 @@ use crate::scheduler::Scheduler;
 use crate::scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use crate::scheduler::input::{Command, Input};
 use crate::scheduler::turns::{BackgroundTask, ReadyTask};
+use crate::testkit::plugins::Calls;
 
 /// The amount by which the clock advances before each action.
 const TICK: Duration = Duration::from_micros(1);

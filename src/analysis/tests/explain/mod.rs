@@ -1,0 +1,495 @@
+//! Tests the exact wording of explanations of scheduling decisions.
+
+mod objects;
+mod placement;
+mod report;
+mod to_win;
+mod volumes;
+mod why;
+
+use std::sync::Arc;
+
+use schedscope_analysis::explain;
+use schedscope_analysis::explain::{CellExplanation, CellPoint};
+use schedscope_api::objects::{NodeSelector, NodeSelectorTerm, TaintEffect, Toleration};
+use schedscope_api::{NamespacedName, Str, Time};
+use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
+use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, SelectionReason};
+use schedscope_scheduler::view::View;
+
+use crate::fixture::*;
+
+fn filter_cell(stage: Stage, node: &str, plugin: &str) -> CellExplanation {
+    explain::cell(&trace(stage), CellPoint::Filter, node, plugin)
+}
+
+fn score_cell(node: &str, plugin: &str) -> CellExplanation {
+    explain::cell(&trace(Stage::Scored), CellPoint::Score, node, plugin)
+}
+
+/// Returns the trace of a cycle in which `plugin` rejects the only node for `pod`.
+fn rejected(pod: Arc<PodInfo>, node: NodeInfo, plugin: &str, code: Code, reason: &str) -> CycleTrace {
+    let mut trace = filtered(popped(pod, vec![Arc::new(node)]));
+    if let Some(filter) = &mut trace.filter {
+        filter.skipped.clear();
+        filter.verdicts =
+            vec![NodeVerdict::Rejected(Status::new(code, reason).with_plugin(plugin.to_owned()))];
+    }
+    trace
+}
+
+fn explained(trace: &CycleTrace, plugin: &str) -> CellExplanation {
+    explain::cell(trace, CellPoint::Filter, trace.nodes()[0].name(), plugin)
+}
+
+#[test]
+fn a_shortage_names_request_free_allocatable_and_users() {
+    let cell = filter_cell(Stage::Filtered, "a-1", FIT);
+    assert_eq!(
+        cell.text(),
+        "cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods). Insufficient cpu. Preemption may help."
+    );
+    assert_eq!(cell.code, Some(Code::Unschedulable));
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "pods: 1 <= 30 - 9 = 21",
+            "cpu: 1500m > 4000m - 2800m = 1200m, short by 300m",
+            "memory: 2Gi <= 16Gi - 10Gi = 6Gi",
+        ]
+    );
+}
+
+#[test]
+fn request_above_allocatable_cannot_be_resolved_by_preemption() {
+    let wanting = pod("db/pg-2").asks(9000, 20 * GI).info();
+    let node = with_pods(node("a-1", 4, 16), [pod("x/y-1").asks(500, GI).on("a-1").info()]);
+    let trace = filtered(popped(wanting, vec![Arc::new(node)]));
+    let cell = explained(&trace, FIT);
+    assert_eq!(
+        cell.text(),
+        "cpu 9000m requested, 3500m free of 4000m (500m requested by 1 pod); memory 20Gi requested, 15Gi free of \
+         16Gi (1Gi requested by 1 pod). Insufficient cpu, Insufficient memory. Preemption cannot help: the request \
+         exceeds allocatable."
+    );
+    assert_eq!(cell.code, Some(Code::UnschedulableAndUnresolvable));
+}
+
+#[test]
+fn a_resource_that_the_node_lacks_is_named() {
+    let wanting = pod("ml/gpu-9").asks(500, GI).extended("example.com/gpu", 1).info();
+    let trace = filtered(popped(wanting, vec![Arc::new(with_pods(node("a-1", 4, 16), []))]));
+    assert_eq!(
+        explained(&trace, FIT).text(),
+        "example.com/gpu 1 requested, and the node has none. Insufficient example.com/gpu. Preemption cannot help: \
+         the node does not have this resource."
+    );
+}
+
+#[test]
+fn a_full_node_counts_its_pods() {
+    let full = with_pods(node("a-1", 4, 16), (0..30).map(|i| pod(&format!("x/y-{i}")).on("a-1").info()));
+    let trace = rejected(pod("x/z-1").info(), full, FIT, Code::Unschedulable, "Too many pods");
+    assert_eq!(
+        explained(&trace, FIT).text(),
+        "30 pods are here, and the node allows 30. Too many pods. Preemption may help."
+    );
+}
+
+#[test]
+fn nominated_pods_are_mentioned_when_the_node_otherwise_fits() {
+    let roomy = with_pods(node("a-1", 4, 16), []);
+    let trace = rejected(star(), roomy, FIT, Code::Unschedulable, "Insufficient cpu");
+    assert_eq!(
+        explained(&trace, FIT).sentence,
+        "Insufficient cpu. The node has enough free capacity (30 pod slots of 30 left, cpu 1500m of 4000m free, memory 2Gi of \
+         16Gi free), but the check also counts pods of equal or higher priority that are nominated to this node."
+    );
+}
+
+#[test]
+fn fitting_node_reports_its_free_capacity() {
+    let cell = filter_cell(Stage::Filtered, "b-1", FIT);
+    assert_eq!(
+        cell.text(),
+        "The node has enough resources: 26 pod slots of 30 left, cpu 1500m of 2400m free, memory 2Gi of 12Gi free."
+    );
+    assert_eq!(cell.code, Some(Code::Success));
+}
+
+#[test]
+fn untolerated_taint_is_shown_with_the_tolerations_compared() {
+    let cell = filter_cell(Stage::Filtered, "a-3", TAINTS);
+    assert_eq!(
+        cell.text(),
+        "Taint gpu=true:NoSchedule is not tolerated: the pod has no toleration. Preemption cannot help: the pod needs \
+         a toleration, or the taint must be removed."
+    );
+    let mut tainted = node("a-3", 8, 32);
+    tainted.spec.taints.push(taint("gpu", "true", TaintEffect::NoSchedule));
+    tainted.spec.taints.push(taint("team", "ml", TaintEffect::NoExecute));
+    let tolerant = pod("ml/x-1").spec(|pod| {
+        pod.spec.tolerations = vec![Toleration {
+            key: Str::from("gpu"),
+            operator: String::from("Exists"),
+            ..Toleration::default()
+        }];
+    });
+    let trace = rejected(
+        tolerant.info(),
+        with_pods(tainted, []),
+        TAINTS,
+        Code::UnschedulableAndUnresolvable,
+        "node(s) had untolerated taint(s)",
+    );
+    let cell = explained(&trace, TAINTS);
+    assert_eq!(
+        cell.sentence,
+        "Taint team=ml:NoExecute is not tolerated: the pod's only toleration does not match it."
+    );
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "gpu=true:NoSchedule: tolerated by gpu (any value)",
+            "team=ml:NoExecute: not tolerated by gpu (any value)"
+        ]
+    );
+}
+
+#[test]
+fn node_affinity_mismatch_shows_required_and_actual_label() {
+    let reason = "node(s) didn't match Pod's node affinity/selector";
+    let picky = pod("x/y-1").spec(|pod| {
+        node_affinity(pod).required = Some(NodeSelector {
+            node_selector_terms: vec![NodeSelectorTerm {
+                match_expressions: vec![requirement(
+                    "topology.kubernetes.io/zone",
+                    "In",
+                    &["zone-b", "zone-c"],
+                )],
+                match_fields: Vec::new(),
+            }],
+        });
+    });
+    let trace = rejected(
+        picky.info(),
+        with_pods(node("a-1", 4, 16), []),
+        AFFINITY,
+        Code::UnschedulableAndUnresolvable,
+        reason,
+    );
+    assert_eq!(
+        explained(&trace, AFFINITY).sentence,
+        "The required term is topology.kubernetes.io/zone In [zone-b, zone-c]; the node has \
+         topology.kubernetes.io/zone=zone-a."
+    );
+    let selecting =
+        pod("x/y-1").spec(|pod| _ = pod.spec.node_selector.insert(Str::from("disk"), Str::from("ssd")));
+    let trace = rejected(
+        selecting.info(),
+        with_pods(node("a-1", 4, 16), []),
+        AFFINITY,
+        Code::UnschedulableAndUnresolvable,
+        reason,
+    );
+    assert_eq!(
+        explained(&trace, AFFINITY).sentence,
+        "The node selector requires disk=ssd; the node has no label disk."
+    );
+}
+
+#[test]
+fn host_port_conflict_names_the_pod_using_the_port() {
+    let busy = with_pods(node("a-1", 4, 16), [pod("shop/web-1").host_port(8080).on("a-1").info()]);
+    let trace = rejected(
+        pod("shop/web-2").host_port(8080).info(),
+        busy,
+        PORTS,
+        Code::Unschedulable,
+        "node(s) didn't have free ports for the requested pod ports",
+    );
+    assert_eq!(
+        explained(&trace, PORTS).text(),
+        "Host port 8080/TCP is in use by shop/web-1. Preemption may help."
+    );
+}
+
+#[test]
+fn cordoned_node_and_node_name_mismatch_are_explained() {
+    assert_eq!(
+        filter_cell(Stage::Filtered, "c-4", CORDON).text(),
+        "The node is cordoned, and the pod does not tolerate node.kubernetes.io/unschedulable:NoSchedule. Uncordon the \
+         node, or choose another."
+    );
+    let named = pod("x/y-1").spec(|pod| pod.spec.node_name = Str::from("b-7"));
+    let trace = rejected(
+        named.info(),
+        with_pods(node("a-1", 4, 16), []),
+        NAME,
+        Code::UnschedulableAndUnresolvable,
+        "node(s) didn't match the requested node name",
+    );
+    assert_eq!(explained(&trace, NAME).sentence, "The pod's nodeName is b-7; this is a-1.");
+}
+
+#[test]
+fn custom_plugin_is_explained_by_its_own_status() {
+    let trace = rejected(
+        star(),
+        with_pods(node("a-1", 4, 16), []),
+        "EvenNames",
+        Code::Unschedulable,
+        "node name is odd",
+    );
+    let mut trace = trace;
+    if let Some(filter) = &mut trace.filter {
+        filter.plugins.push("EvenNames");
+    }
+    assert_eq!(
+        explained(&trace, "EvenNames").text(),
+        "EvenNames returned Unschedulable: node name is odd. Preemption may help."
+    );
+}
+
+#[test]
+fn unevaluated_filter_cells_explain_why() {
+    let said = |stage, node, plugin| filter_cell(stage, node, plugin).sentence;
+    assert_eq!(said(Stage::Popped, "a-1", FIT), "Filter has not run yet.");
+    assert_eq!(
+        said(Stage::Filtered, "a-1", AFFINITY),
+        "NodeAffinity skipped: the pod has no node affinity and the profile adds none."
+    );
+    assert_eq!(said(Stage::Filtered, "a-3", FIT), "Not run: TaintToleration had rejected the node.");
+    assert_eq!(said(Stage::Filtered, "z-9", FIT), "Node z-9 did not exist when this attempt began.");
+    let mut trace = trace(Stage::Filtered);
+    if let Some(filter) = &mut trace.filter {
+        filter.verdicts[11] = NodeVerdict::NotEvaluated;
+        filter.verdicts[10] = NodeVerdict::Excluded;
+        filter.n_to_find = 3;
+    }
+    if let Some(verdicts) = &mut trace.pre_filter {
+        verdicts[0].node_names = Some([Str::from("a-1"), Str::from("b-1")].into());
+    }
+    let said = |node| explain::cell(&trace, CellPoint::Filter, node, FIT).sentence;
+    assert_eq!(said("c-4"), "Not evaluated: the search ends at 3 feasible nodes (percentageOfNodesToScore).");
+    assert_eq!(said("c-3"), "Excluded: NodeAffinity narrowed the search to 2 nodes at PreFilter.");
+}
+
+#[test]
+fn score_shows_its_formula_when_it_reproduces_the_plugin_result() {
+    let cell = score_cell("b-1", FIT);
+    assert_eq!(cell.text(), "42 of 100, times weight 1 = 42 points. b-4 scores highest: 50.");
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "cpu: (4000m - 3100m) x 100 / 4000m = 22",
+            "memory: (16Gi - 6Gi) x 100 / 16Gi = 62",
+            "least allocated: (22 + 62) / 2 = 42",
+        ]
+    );
+}
+
+#[test]
+fn score_omits_the_formula_when_it_does_not_match() {
+    let mut trace = trace(Stage::Scored);
+    if let Some(score) = &mut trace.score {
+        score.scores.plugins[1].raw[0] += 1;
+        score.scores.plugins[1].normalized[0] += 1;
+    }
+    let cell = explain::cell(&trace, CellPoint::Score, "b-1", FIT);
+    assert_eq!(cell.arithmetic, Vec::<String>::new());
+}
+
+#[test]
+fn balance_compares_the_node_with_and_without_the_pod() {
+    let cell = score_cell("b-1", BALANCED);
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "with the pod: cpu 77.5%, memory 37.5%; 100 - half the distance = 80",
+            "without it: cpu 40.0%, memory 25.0%; 100 - half the distance = 92",
+            "50 + (50 + 80 - 92) / 2 = 69",
+        ]
+    );
+}
+
+#[test]
+fn prefer_no_schedule_taints_are_counted_and_reverse_normalized() {
+    let cell = score_cell("b-4", TAINTS);
+    assert_eq!(cell.text(), "1 raw, 0 of 100, times weight 3 = 0 points. 2 nodes score highest: 300.");
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "spot=true:PreferNoSchedule is not tolerated: counts 1",
+            "normalized: 100 - 100 x 1 / 1 (the highest raw score) = 0",
+        ]
+    );
+}
+
+#[test]
+fn images_on_few_nodes_count_for_less() {
+    let cell = score_cell("b-1", IMAGES);
+    assert_eq!(
+        cell.arithmetic,
+        [
+            "registry.example.com/shop/cart:2.3: 640Mi x 2 of 12 nodes = 106Mi",
+            "0 up to 23Mi, 100 from 1000Mi: 8",
+        ]
+    );
+    assert_eq!(cell.text(), "8 of 100, times weight 1 = 8 points. Tied for highest with 1 other node.");
+}
+
+#[test]
+fn missing_scores_explain_why() {
+    assert_eq!(score_cell("a-1", FIT).sentence, "Not scored: the node did not pass the filters.");
+    assert_eq!(
+        score_cell("b-1", AFFINITY).sentence,
+        "NodeAffinity skipped: neither the pod nor the profile has a preferred node affinity."
+    );
+    let said = |stage| explain::cell(&trace(stage), CellPoint::Score, "b-1", FIT).sentence;
+    assert_eq!(said(Stage::Filtered), "Score has not run yet.");
+    assert_eq!(said(Stage::NoRoom), "Not scored: no node passed the filters.");
+}
+
+#[test]
+fn verdict_is_updated_after_each_phase() {
+    let verdict = |stage| explain::cycle_status_line(&trace(stage));
+    assert_eq!(verdict(Stage::Popped), "popped from activeQ after 400ms; 12 nodes to evaluate");
+    assert_eq!(verdict(Stage::PreFiltered), "all 12 nodes will be evaluated");
+    assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
+    assert_eq!(verdict(Stage::Scored), "b-1 leads with 419, 11 ahead of c-2");
+    assert_eq!(verdict(Stage::Selected), "b-1 wins by 11 points over c-2");
+    assert_eq!(verdict(Stage::Waiting), "placed on b-1; held at Permit by Coscheduling");
+    assert_eq!(verdict(Stage::Bound), "bound to b-1: it wins by 11 points over c-2");
+    assert_eq!(
+        verdict(Stage::NothingFits),
+        "none of 12 nodes fits: 9 Insufficient cpu, 2 untolerated taint(s), 1 unschedulable"
+    );
+    assert_eq!(
+        verdict(Stage::Preempted),
+        "nominated to b-1; none of 12 nodes fits: 9 Insufficient cpu, 2 untolerated taint(s), 1 unschedulable"
+    );
+}
+
+#[test]
+fn node_selection_is_explained() {
+    let said = |trace: &CycleTrace| explain::selection(trace).unwrap_or_default();
+    assert_eq!(explain::selection(&trace(Stage::Scored)), None);
+    assert_eq!(said(&trace(Stage::Tied)), "2 nodes tie at 419; b-1 was chosen at random (seeded)");
+    let mut trace = trace(Stage::Selected);
+    if let Some(selection) = &mut trace.selection {
+        selection.reason = SelectionReason::OnlyFeasible;
+    }
+    assert_eq!(said(&trace), "only b-1 fits, so nothing is scored");
+    if let Some(selection) = &mut trace.selection {
+        selection.reason = SelectionReason::Nominated;
+    }
+    assert_eq!(said(&trace), "b-1 passes and the pod is nominated to it, so nothing is scored");
+}
+
+#[test]
+fn preemption_lists_victims_and_the_deciding_criterion() {
+    assert_eq!(
+        explain::preemption(&evidence()),
+        "preemption on b-1 costs 2 pods (batch/train-3 prio 10 and batch/train-4 prio 0); chosen from 3 nodes by: \
+         lowest highest victim priority"
+    );
+    let mut none = evidence();
+    none.selected = None;
+    none.candidates.clear();
+    assert_eq!(explain::preemption(&none), "preemption helps on none of 2 nodes");
+}
+
+fn story(view: &View, key: &str) -> (String, String) {
+    let (namespace, name) = key.split_once('/').unwrap_or_default();
+    let story = explain::pod_story(view, &NamespacedName::new(namespace, name));
+    story.map(|story| (story.headline, story.next)).unwrap_or_default()
+}
+
+#[test]
+fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
+    let view = scheduler(Stage::Filtered);
+    let message = |key, headline: &str, next: &str| {
+        assert_eq!(story(&view, key), (headline.to_owned(), next.to_owned()), "{key}");
+    };
+    message(
+        "shop/search-1",
+        "First in activeQ, queued for 3.0s: same priority 100, queued 100ms earlier.",
+        "Next to be scheduled.",
+    );
+    message(
+        "batch/train-1",
+        "Position 4 in activeQ, queued for 9.1s.",
+        "Ahead of it: 2 of higher priority and 1 queued earlier.",
+    );
+    message(
+        "shop/api-2",
+        "In backoff after a rejection at attempt 2 by NodeResourcesFit.",
+        "Back in activeQ in 1.2s, or as soon as activeQ is empty.",
+    );
+    message("batch/etl-9", "In backoff after an error at attempt 3.", "Back in activeQ in 3.8s.");
+    message(
+        "ci/gate-1",
+        "Gated by example.com/quota: no attempts yet.",
+        "It enters activeQ when that gate is removed.",
+    );
+    message(
+        "ml/gpu-7",
+        "Unschedulable for 4m12s: rejected by NodeResourcesFit and TaintToleration at attempt 3.",
+        "Can be requeued by: deletion of a scheduled pod, a new or larger node, a smaller request; a node without \
+         the taint, a new toleration; the flush in 1m18s at the latest.",
+    );
+    message(
+        "ml/gang-0",
+        "It has a place on c-3 and is held at Permit by Coscheduling.",
+        "Each plugin must allow it; the first times out in 18s.",
+    );
+    message("shop/cart-5", "Being scheduled; Filter is done.", "The remaining phases determine the result.");
+    message("shop/web-a-1-0", "Scheduled on a-1.", "");
+    assert_eq!(explain::pod_story(&view, &NamespacedName::new("no", "body")), None);
+}
+
+#[test]
+fn pod_without_rejecting_plugins_waits_for_the_flush() {
+    let mut view = empty_view();
+    view.unschedulable_pods = vec![unschedulable_row(pod("x/y-1").pod(), &[""], 200_000)];
+    let (headline, next) = story(&view, "x/y-1");
+    assert_eq!(headline, "Unschedulable for 3m20s; no rejecting plugin was recorded.");
+    assert_eq!(next, "Only the flush in 2m10s can requeue it.");
+}
+
+#[test]
+fn head_of_active_q_is_explained() {
+    let mut view = empty_view();
+    assert_eq!(explain::first_in_queue(&view), "activeQ is empty");
+    let row = |key: &str, priority: i32, since: Time| queue_row(pod(key).priority(priority).pod(), 1, since);
+    view.active_q = vec![row("a/a-1", 1000, ago(400))];
+    assert_eq!(explain::first_in_queue(&view), "the only pod in activeQ");
+    view.active_q.push(row("a/b-1", 100, ago(3_000)));
+    assert_eq!(explain::first_in_queue(&view), "priority 1000 before 100");
+}
+
+#[test]
+fn node_summary_shows_scarcest_resource_and_rejected_pods() {
+    let view = scheduler(Stage::Filtered);
+    let summary = |name: &str| {
+        explain::node(&view, name).map(|node| (node.headline, node.refusals)).unwrap_or_default()
+    };
+    let (headline, refusals) = summary("c-1");
+    assert_eq!(headline, "cpu is the scarcest: 100m free of 4000m, 97% requested.");
+    assert_eq!(
+        refusals,
+        ["Capacity for 22 more pods, with total requests of up to cpu 100m and memory 1Gi."]
+    );
+    let (headline, refusals) = summary("a-3");
+    assert_eq!(headline, "example.com/gpu is exhausted: all of 2 is requested.");
+    assert_eq!(
+        refusals,
+        [
+            "Taint gpu=true:NoSchedule: rejects pods without a toleration.",
+            "Capacity for 29 more pods, with total requests of up to cpu 6, memory 24Gi and example.com/gpu 0.",
+        ]
+    );
+    assert_eq!(summary("c-4").1[0], "Cordoned: rejects every pod that does not tolerate it.");
+    assert_eq!(explain::node(&view, "z-9"), None);
+}

@@ -1,0 +1,9 @@
+//! Integration tests of the analyses.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod capacity;
+mod devices;
+mod explain;
+mod fix;
+mod fixture;
+mod pod_history;

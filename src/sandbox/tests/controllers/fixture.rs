@@ -1,0 +1,153 @@
+//! Sandboxes with simulated controllers. The tests of the debugger use them too.
+#![allow(dead_code, reason = "each test binary uses a part of the fixture")]
+
+use std::sync::Arc;
+
+use schedscope_api::manifest::{Source, load};
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, NamespacedName, Time};
+use schedscope_sandbox::controllers::Controllers;
+use schedscope_sandbox::controllers::manager::{ControllerCommand, ControllerSettings, WorkloadRow};
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::store::SandboxApi;
+use schedscope_sandbox::testkit::plugins::Calls;
+use schedscope_sandbox::testkit::sandboxes::{drain, frameworks};
+use schedscope_scheduler::SchedulerOptions;
+
+pub const START: Time = Time::from_secs(1_767_225_600);
+pub const SECOND: Duration = Duration::from_secs(1);
+
+/// Returns a sandbox for `manifest` with all simulated controllers enabled.
+pub fn living(manifest: &str) -> Simulator {
+    living_with(manifest, "all", 1)
+}
+
+pub fn living_with(manifest: &str, parts: &str, seed: u64) -> Simulator {
+    let sources = [Source { name: "test.yaml".to_owned(), text: manifest.to_owned() }];
+    let mut loaded = load(&sources).unwrap_or_else(|errors| panic!("{errors}"));
+    assert_eq!(loaded.controller_object_errors.total, 0, "{}", loaded.controller_object_errors);
+    let living = std::mem::take(&mut loaded.living);
+    let (mut api, _) =
+        SandboxApi::from_manifests(loaded, &sources, START).expect("objects that are admitted");
+    api.enable_controllers();
+    let settings = ControllerSettings::default().with_parts(parts).unwrap();
+    let controllers = Controllers::new(seed).with_manager(settings, living);
+    let options = SchedulerOptions { seed, ..SchedulerOptions::default() };
+    let mut simulator =
+        Simulator::new(frameworks(None, &Calls::default(), &options.gates), options, api, START)
+            .unwrap()
+            .with_controllers(controllers);
+    drain(&mut simulator);
+    simulator
+}
+
+/// Advances time by `time`, running all pending cycles before each timer.
+pub fn run_for(simulator: &mut Simulator, time: Duration) {
+    run_checked(simulator, time, |_| {});
+}
+
+/// Advances time like `run_for`, calling `check` after each timer and each batch of cycles.
+pub fn run_checked(simulator: &mut Simulator, time: Duration, mut check: impl FnMut(&Simulator)) {
+    let end = simulator.now() + time;
+    drain(simulator);
+    check(simulator);
+    while simulator.next_timeout().is_some_and(|(at, _)| at <= end) {
+        simulator.go_to_next_timeout();
+        check(simulator);
+        drain(simulator);
+        check(simulator);
+    }
+    simulator.advance_time_to(end);
+    drain(simulator);
+    check(simulator);
+}
+
+pub fn pods(simulator: &Simulator, prefix: &str) -> Vec<Arc<Pod>> {
+    let all = simulator.api().objects().pods.values();
+    all.filter(|pod| pod.metadata.name.starts_with(prefix)).cloned().collect()
+}
+
+pub fn names(simulator: &Simulator, prefix: &str) -> Vec<String> {
+    pods(simulator, prefix).iter().map(|pod| pod.metadata.name.to_string()).collect()
+}
+
+pub fn pod(simulator: &Simulator, name: &str) -> Option<Arc<Pod>> {
+    simulator.api().objects().pods.get(&NamespacedName::new("default", name)).cloned()
+}
+
+pub fn is_ready(pod: &Pod) -> bool {
+    pod.condition("Ready").is_some_and(|condition| condition.status == "True")
+}
+
+pub fn row(simulator: &Simulator, name: &str) -> WorkloadRow {
+    let view = simulator.controllers_view().unwrap();
+    view.workloads.into_iter().find(|row| *row.key.name == *name).unwrap()
+}
+
+pub fn order(simulator: &mut Simulator, order: ControllerCommand) -> Result<String, String> {
+    let said = simulator.edit(&Edit::World(order));
+    drain(simulator);
+    said
+}
+
+pub fn apply(simulator: &mut Simulator, text: &str) -> Result<String, String> {
+    let edit = Edit::Apply { source: "test".to_owned(), text: text.to_owned() };
+    let said = simulator.edit(&edit);
+    drain(simulator);
+    said
+}
+
+/// Returns the controllers' events, each as `reason object`.
+pub fn controller_events(simulator: &Simulator) -> Vec<String> {
+    let journal = simulator.controllers().unwrap();
+    journal
+        .controller_events()
+        .iter()
+        .map(|event| format!("{} {}", event.reason, event.object.name))
+        .collect()
+}
+
+/// Returns nodes `n-1` to `n-COUNT`, with 4 CPUs each.
+pub fn nodes(count: usize) -> String {
+    (1..=count)
+        .map(|n| {
+            format!(
+                "{{apiVersion: v1, kind: Node, metadata: {{name: n-{n}, labels: {{kubernetes.io/hostname: n-{n}}}}}, \
+                 status: {{allocatable: {{cpu: '4', memory: 8Gi, pods: '20'}}, conditions: [{{type: Ready, status: 'True'}}]}}}}\n---\n"
+            )
+        })
+        .collect()
+}
+
+/// Returns a Deployment modeled on the example in the Deployment documentation.
+pub fn deployment(replicas: u32, image: &str, strategy: &str) -> String {
+    format!(
+        "
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: nginx-deployment
+  labels:
+    app: nginx
+spec:
+  replicas: {replicas}
+  {strategy}
+  selector:
+    matchLabels:
+      app: nginx
+  template:
+    metadata:
+      labels:
+        app: nginx
+    spec:
+      containers:
+      - name: nginx
+        image: {image}
+        ports:
+        - containerPort: 80
+        resources: {{requests: {{cpu: 100m}}}}
+---
+"
+    )
+}

@@ -1,0 +1,8 @@
+//! Tests the simulated kubelets, controllers and autoscaler against the Kubernetes documentation.
+
+mod budgets;
+mod documents;
+mod fixture;
+mod nodes;
+mod pods;
+mod workloads;

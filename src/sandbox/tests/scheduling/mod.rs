@@ -1,0 +1,10 @@
+//! Tests the scheduler core in a sandbox: scheduling cycles, binding cycles, preemption and determinism.
+
+mod binding;
+mod concurrency;
+mod determinism;
+mod extenders;
+mod plugin_writes;
+mod pre_bind;
+mod preemption;
+mod scheduling_cycle;

@@ -1,0 +1,11 @@
+//! Integration tests of sessions.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod branches;
+mod breakpoints;
+mod jobs;
+mod pod_groups;
+mod rewind;
+mod run_control;
+mod scenarios;
+mod what_if;

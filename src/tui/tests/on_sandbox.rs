@@ -1,0 +1,288 @@
+//! Tests the console's pages and completions against a real scheduler.
+
+use std::sync::Arc;
+
+use schedscope_analysis::explain;
+use schedscope_analysis::explain::CellPoint;
+use schedscope_api::NamespacedName;
+use schedscope_debugger::inspect::inspect;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::testkit::sandboxes::{apply, drain, node, pod, sandbox};
+use schedscope_session::{SessionCommand, SessionView};
+use schedscope_tui::keymap::load::KeymapSource;
+use schedscope_tui::panes::{PaneId, Subject};
+use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::theme::{ColorDepth, Theme};
+
+use super::console::{press, screen, shell, type_command};
+use super::fixture;
+
+/// A node as `kubectl cordon` and the node controller leave it.
+const CORDONED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: closed}\nspec: {unschedulable: true, taints: [{key: \
+    node.kubernetes.io/unschedulable, effect: NoSchedule}]}\nstatus: {allocatable: {cpu: '8', memory: 8Gi, pods: '9'}}\n---\n";
+
+struct Console {
+    simulator: Simulator,
+    shell: Shell,
+}
+
+impl Console {
+    /// `big` fits only on the cordoned node; `tiny` was tried last.
+    fn new() -> Self {
+        let pods = pod("big", "4", "", "")
+            + &pod("tiny", "1", "", "")
+            + &pod("held", "1", "", ", schedulingGates: [{name: a.io/b}]")
+            + &pod("stray", "1", "", ", schedulerName: defualt");
+        let mut simulator = sandbox(&(node("small", "2") + CORDONED + &pods));
+        drain(&mut simulator);
+        let shell =
+            shell(fixture::session(simulator.scheduler().view()), Theme::dark(ColorDepth::TrueColor), false);
+        let mut console = Self { simulator, shell };
+        console.after(Vec::new());
+        console
+    }
+
+    /// Executes the inspection requests among `effects` and returns the resulting screen.
+    fn after(&mut self, effects: Vec<Effect>) -> String {
+        for effect in effects {
+            let Effect::Session(SessionCommand::Inspect(question)) = effect else { continue };
+            let mut view = fixture::session(self.simulator.scheduler().view());
+            view.known.inspected = Some(Arc::new(inspect(self.simulator.scheduler(), &question)));
+            self.shell.on_view(Arc::new(view));
+        }
+        screen(&mut self.shell, (99, 40))
+    }
+
+    fn keys(&mut self, keys: &str) -> String {
+        let effects = press(&mut self.shell, keys);
+        self.after(effects)
+    }
+
+    fn command(&mut self, line: &str) -> String {
+        let effects = type_command(&mut self.shell, line);
+        self.after(effects)
+    }
+}
+
+#[track_caller]
+fn assert_has(screen: &str, texts: &[&str]) {
+    for text in texts {
+        assert!(screen.contains(text), "no {text:?} in\n{screen}");
+    }
+}
+
+#[test]
+fn cordon_and_its_taint_are_one_change_and_its_capacity_is_excluded() {
+    let mut console = Console::new();
+    assert_has(&console.command("why big"), &["2 are one change away"]);
+    assert_has(&console.command("why big closed"), &["only because it is cordoned"]);
+    assert_has(&console.keys("5 M"), &["largest free: cpu 1 "]);
+}
+
+#[test]
+fn clicking_a_node_on_a_pod_page_evaluates_the_pair() {
+    let mut console = Console::new();
+    let page = console.command("why big");
+    let y = u16::try_from(page.lines().position(|line| line.starts_with("│ small")).unwrap()).unwrap();
+    console.shell.on_mouse(MouseInput::Click, 3, y);
+    console.shell.on_mouse(MouseInput::Click, 3, y);
+    let pair = Subject::Reading(NamespacedName::new("default", "big"), Some("small".into()));
+    assert_eq!(console.shell.selected(), Some(&pair));
+}
+
+#[test]
+fn scheduling_gates_and_unknown_scheduler_names_are_explained() {
+    let mut console = Console::new();
+    assert_has(&console.command("why held"), &["Gated by a.io/b"]);
+    assert_has(
+        &console.keys("ctrl-p s t r a y enter"),
+        &["matches schedulerName \"defualt\"", "default-scheduler"],
+    );
+    console.simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "stray"))).unwrap();
+    assert!(console.simulator.scheduler().view().foreign_pods.is_empty());
+}
+
+#[test]
+fn filter_on_a_heading_shows_its_section_and_resets_on_the_next_page() {
+    let mut console = Console::new();
+    apply(&mut console.simulator, &pod("next", "1", "", ""));
+    console.simulator.step_phase();
+    apply(&mut console.simulator, &node("late", "1"));
+    console.command("open pod big");
+    assert_has(&console.keys("M"), &["kind: Pod"]);
+    console.command("internals");
+    let found = console.keys("/ f l i g h t enter");
+    assert_has(&found, &["in flight", "NodeAdd late"]);
+    assert!(!found.contains("snapshot"), "{found}");
+    assert_has(&console.command("open node small"), &["cpu is the scarcest"]);
+}
+
+#[test]
+fn split_keeps_its_first_pane_and_shows_the_focused_one_beside_it() {
+    let mut console = Console::new();
+    assert_has(&console.keys("3 |"), &["╭ matrix of default/tiny", "╭ details"]);
+    assert_has(&console.keys("5 3"), &["╭ matrix", "╭ nodes"]);
+    assert!(!console.keys("esc").contains("╭ nodes"));
+}
+
+#[test]
+fn bookmarks_are_cycled_and_listed_first_in_the_finder() {
+    let mut console = Console::new();
+    assert_has(&console.keys(";"), &["Nothing is marked"]);
+    for thing in ["open pod big", "open node small"] {
+        console.command(thing);
+        console.keys("v");
+    }
+    assert_has(&console.keys(";"), &["details · pod default/big"]);
+    assert_has(&console.keys(";"), &["details · node small"]);
+    assert_has(&console.keys("; v 7 ctrl-p enter"), &["details · node small"]);
+}
+
+#[test]
+fn settings_can_be_changed_and_user_key_bindings_are_kept() {
+    let mut console = Console::new();
+    let files = vec![("keys.toml".to_owned(), "[[global]]\non = 'n'\nrun = 'focus-log'\n".to_owned())];
+    console.shell.set_keymap_source(KeymapSource { preset: String::new(), files });
+    assert_has(&console.command("set keys arrows"), &["f6 cycle", "f1 help"]);
+    console.keys("n");
+    assert_eq!(console.shell.focused(), PaneId::Log);
+    assert!(console.keys("ctrl-p a s c i i space o n enter").is_ascii());
+}
+
+#[test]
+fn conditions_plugins_changes_and_paths_are_completed() {
+    let mut console = Console::new();
+    for (typed, completed) in [
+        ("break plu", "break plugin"),
+        ("break plugin == TaintT", "break plugin == TaintToleration"),
+        ("run-to attempts > 1 && node == sm", "run-to attempts > 1 && node == small"),
+        ("weight Ima", "weight ImageLocality"),
+        ("whatif dr", "whatif drain"),
+        ("apply themes/sol", "apply themes/solarized.toml"),
+        ("set keys\u{a0}v", "set keys vim"),
+    ] {
+        console.keys(":");
+        console.shell.on_paste(typed);
+        assert_has(&console.keys("tab"), &[&format!(":{completed}")]);
+        console.keys("esc");
+    }
+}
+
+#[test]
+fn abbreviations_and_symbols_are_explained() {
+    let mut console = Console::new();
+    assert_has(&console.command("explain IPA"), &["InterPodAffinity: plugin"]);
+    assert_has(&console.keys("esc ? ⊘"), &["preemption cannot help"]);
+    assert_has(&console.keys("⊘"), &["No matching key, command or term"]);
+}
+
+#[test]
+fn a_node_that_the_filter_hides_is_not_cordoned() {
+    let mut console = Console::new();
+    console.keys("5");
+    assert_eq!(press(&mut console.shell, "/ z z enter c"), []);
+    assert_eq!(press(&mut console.shell, "esc c").len(), 1);
+}
+
+#[test]
+fn pinned_details_show_an_explicitly_opened_object() {
+    let mut console = Console::new();
+    console.keys("6 w");
+    assert_has(&console.command("open node small"), &["details · node small ─"]);
+}
+
+#[test]
+fn view_keeps_the_pod_names_from_when_it_was_created() {
+    let mut simulator = Console::new().simulator;
+    let before = simulator.scheduler().view();
+    simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "big"))).unwrap();
+    apply(&mut simulator, &pod("late", "1", "", ""));
+    drain(&mut simulator);
+    let [before, after] = [before, simulator.scheduler().view()].map(|view| {
+        let names =
+            view.pod_names.iter().map(|pod| [pod.bare(), if pod.is_assigned { "*" } else { "" }].concat());
+        names.collect::<Vec<_>>().join(" ")
+    });
+    assert_eq!((&*before, &*after), ("big held stray tiny*", "held late* stray tiny*"));
+}
+
+fn among_thousands() -> Shell {
+    let names = (0..3_000).map(|i| format!("a/w-e-b-{i}")).chain(["z/web".to_owned()]);
+    let mut view = fixture::empty_view();
+    view.active_q =
+        names.map(|name| fixture::queue_row(fixture::pod(&name).pod(), 0, fixture::now())).collect();
+    shell(fixture::session(view), Theme::dark(ColorDepth::TrueColor), false)
+}
+
+#[test]
+fn best_match_is_found_after_thousands_of_fuzzy_matches() {
+    for keys in [
+        "ctrl-p w e b enter",
+        "ctrl-p / space w e b enter",
+        "ctrl-p w e b space ! q enter",
+        ": o p e n space p o d space w e b tab enter",
+    ] {
+        let mut shell = among_thousands();
+        press(&mut shell, keys);
+        assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("z", "web"))), "{keys}");
+    }
+}
+
+#[test]
+fn truncated_name_lists_report_their_counts() {
+    for (keys, said) in [
+        ("ctrl-p a / w - e", "at least 2000 of"),
+        ("ctrl-p ^ a /", "at least 2000 of"),
+        (": w h y space", "top 200"),
+        ("ctrl-p ^ z /", " 1 of "),
+        ("ctrl-p / space E B $", " 1 of "),
+        ("ctrl-p / W space ! - b -", " 1 of "),
+    ] {
+        let mut shell = among_thousands();
+        press(&mut shell, keys);
+        let screen = screen(&mut shell, (99, 40));
+        assert!(screen.contains(said), "{screen}");
+    }
+}
+
+#[test]
+fn a_pod_is_not_for_another_scheduler_once_a_profile_has_its_name() {
+    let mut simulator = Console::new().simulator;
+    let text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nprofiles: [{schedulerName: defualt}]";
+    simulator.edit(&Edit::Configure { source: "test".to_owned(), text: text.to_owned() }).unwrap();
+    let view = simulator.scheduler().view();
+    assert_eq!(view.foreign_pods.keys().map(|key| &*key.name).collect::<Vec<_>>(), ["big", "held"]);
+}
+
+#[test]
+fn pod_bound_to_a_missing_node_is_not_reported_as_deleted() {
+    let mut console = Console::new();
+    apply(&mut console.simulator, &pod("orphan", "1", "", ", nodeName: lost"));
+    let scheduler = Arc::new(console.simulator.scheduler().view());
+    console.shell.on_view(Arc::new(SessionView { scheduler, ..fixture::session(fixture::empty_view()) }));
+    let screen = console.command("open pod orphan");
+    assert!(screen.contains("It is bound to lost, which does not exist."), "{screen}");
+}
+
+#[test]
+fn completion_ranks_a_pending_pod_above_hundreds_of_bound_pods() {
+    let running: String = (0..250).map(|i| pod(&format!("web-{i}"), "1m", "", ", nodeName: small")).collect();
+    let view = sandbox(&(node("small", "2") + &running + &pod("web-z", "1", "", ""))).scheduler().view();
+    for typed in ["", "d e f", "w e b", "w b"] {
+        let mut shell = shell(fixture::session(view.clone()), Theme::mono(), false);
+        press(&mut shell, &format!("5 : o p e n space p o d space {typed} tab enter"));
+        assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "web-z"))), "{typed}");
+    }
+}
+
+#[test]
+fn cell_does_not_suggest_preemption_when_no_victim_was_found() {
+    for (priority, said) in [("", "on this node and cannot help"), (", priority: 9", "Preemption may help")] {
+        let pods = pod("there", "2", "", ", nodeName: small") + &pod("late", "1", "", priority);
+        let mut simulator = sandbox(&(node("small", "2") + &pods));
+        simulator.step_cycle();
+        let trace = simulator.scheduler().view().cycle.unwrap();
+        assert_has(&explain::cell(&trace, CellPoint::Filter, "small", "NodeResourcesFit").text(), &[said]);
+    }
+}

@@ -1,0 +1,182 @@
+//! Tests that building rows and pages in background jobs, as for large clusters, changes only when they
+//! appear.
+
+use std::sync::{Arc, LazyLock};
+
+use proptest::prelude::*;
+
+use schedscope_api::NamespacedName;
+use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_session::{SessionCommand, SessionView};
+use schedscope_tui::panes::{PaneId, Subject};
+use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::theme::{ColorDepth, Theme};
+
+use super::console::{press, screen, shell};
+use super::fixture;
+
+const SIZE: (u16, u16) = (170, 40);
+
+/// The views after each of four cycles on 320 nodes. The second pod fits nowhere.
+static VIEWS: LazyLock<Vec<SessionView>> = LazyLock::new(|| {
+    let nodes = (0..320).map(|i| node(&format!("n-{i:03}"), &(2 + i % 7).to_string()));
+    let pods = (0..20).map(|i| pod(&format!("p-{i:02}"), if i == 1 { "99" } else { "3" }, "", ""));
+    let mut simulator = sandbox(&nodes.chain(pods).collect::<String>());
+    let step = |_| {
+        simulator.step_cycle();
+        fixture::session(simulator.scheduler().view())
+    };
+    (0..4).map(step).collect()
+});
+
+fn console(has_jobs: bool) -> Shell {
+    let mut shell = shell(VIEWS[0].clone(), Theme::dark(ColorDepth::TrueColor), false);
+    if has_jobs {
+        shell.enable_background_jobs();
+    }
+    settled(&mut shell);
+    shell
+}
+
+/// Runs background jobs until none produces a change, and returns the screen.
+fn settled(shell: &mut Shell) -> String {
+    for _ in 0..8 {
+        let text = screen(shell, SIZE);
+        if shell.take_jobs().into_iter().map(|job| usize::from(job.run())).sum::<usize>() == 0 {
+            return text;
+        }
+    }
+    panic!("the jobs do not end");
+}
+
+#[test]
+fn frame_shows_the_previous_rows_until_the_new_ones_are_ready() {
+    let mut shell = console(true);
+    shell.on_view(Arc::new(VIEWS[1].clone()));
+    let before = screen(&mut shell, SIZE);
+    assert!(before.contains("matrix · score") && before.contains("cycle 1 · default/p-00"), "{before}");
+    shell.set_redraw_pending(true);
+    assert!(screen(&mut shell, SIZE).contains("updating"));
+    let after = settled(&mut shell);
+    assert!(after.contains("0 of 320 fit") && after.contains("cycle 2 · default/p-01"), "{after}");
+}
+
+#[test]
+fn keys_typed_before_jobs_finish_act_on_the_requested_rows() {
+    let mut shell = console(true);
+    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter y"), [Effect::Copy("default/p-17".to_owned())]);
+    assert_eq!(press(&mut shell, "5 / 2 1 9 enter y"), [Effect::Copy("n-219".to_owned())]);
+    press(&mut shell, "ctrl-p p - 0 9 enter");
+    assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "p-09"))));
+}
+
+#[test]
+fn filter_typed_during_a_view_update_applies_to_the_newest_rows() {
+    let mut shell = console(true);
+    shell.on_view(Arc::new(VIEWS[3].clone()));
+    press(&mut shell, "/ p - 0");
+    assert!(settled(&mut shell).contains("activeQ 6 of 16"));
+}
+
+const KEYS: [&str; 16] =
+    ["1", "2", "3", "5", "6", "j", "G", "l", "m", "S", "f", "enter", "esc", "/", "ctrl-p", "?"];
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn background_jobs_give_the_same_screen_as_synchronous_drawing(steps in proptest::collection::vec(0..KEYS.len() + 4, 1..14)) {
+        let mut shells = [console(true), console(false)];
+        for step in steps {
+            let [beside, on_the_spot] = shells.each_mut().map(|shell| {
+                match KEYS.get(step) {
+                    Some(key) => drop(press(shell, key)),
+                    None => shell.on_view(Arc::new(VIEWS[step - KEYS.len()].clone())),
+                }
+                settled(shell)
+            });
+            prop_assert!(beside == on_the_spot, "{beside}\n{on_the_spot}");
+        }
+    }
+}
+
+#[test]
+fn pane_that_is_shown_again_does_not_act_on_stale_rows() {
+    let [beside, on_the_spot] = [true, false].map(|has_jobs| {
+        let mut shell = console(has_jobs);
+        press(&mut shell, "2 z");
+        shell.on_view(Arc::new(VIEWS[3].clone()));
+        settled(&mut shell);
+        press(&mut shell, "3 y")
+    });
+    assert_eq!(beside, on_the_spot);
+    assert_ne!(beside, press(&mut console(true), "3 y"), "another node led at first");
+}
+
+#[test]
+fn unacknowledged_run_is_shown_as_starting_and_the_same_key_pauses() {
+    let mut shell = console(true);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Run)]);
+    shell.set_awaiting_reply(true);
+    shell.set_redraw_pending(true);
+    assert!(settled(&mut shell).contains("starting"));
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
+    assert!(settled(&mut shell).contains("paused"));
+}
+
+#[test]
+fn two_keys_without_a_frame_between_them_run_and_pause() {
+    let mut shell = console(false);
+    assert_eq!(press(&mut shell, "r"), [Effect::Session(SessionCommand::Run)]);
+    shell.set_awaiting_reply(true);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
+}
+
+#[test]
+fn paging_before_a_redraw_uses_the_new_page_size() {
+    for keys in ["5 pgdn", "5 z pgdn", "3 z } pgdn", "z pgdn", "2 z 5 pgdn", "5 M j"] {
+        for has_jobs in [false, true] {
+            let (mut slow, mut at_once) = (console(has_jobs), console(has_jobs));
+            for key in keys.split(' ') {
+                press(&mut slow, key);
+                settled(&mut slow);
+            }
+            press(&mut at_once, keys);
+            assert_eq!(at_once.selected(), slow.selected(), "{keys}, with jobs: {has_jobs}");
+        }
+    }
+}
+
+#[test]
+fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
+    for (way, is_slow) in [("1", true), ("1", false), ("1 z", true), ("1 z", false)] {
+        let mut shell = console(true);
+        shell.on_view(Arc::new(VIEWS[1].clone()));
+        press(&mut shell, way);
+        assert!(!settled(&mut shell).contains("n-219"));
+        for keys in ["ctrl-p n - 2 1 9 enter", "3"] {
+            press(&mut shell, keys);
+            if is_slow {
+                settled(&mut shell);
+            }
+        }
+        assert_eq!(press(&mut shell, "y"), [Effect::Copy("n-219".to_owned())], "{way}, slowly: {is_slow}");
+    }
+}
+
+#[test]
+fn enter_before_the_search_finishes_selects_the_same_result() {
+    for typed in ["n - 2", "p - 1", "P - 0 7", "d e f a u l t /", "n 3 1 9", "1 7 $", "n - 1 down down"] {
+        let [slow, at_once] = [true, false].map(|is_slow| {
+            let mut shell = console(true);
+            press(&mut shell, &format!("j ctrl-p {typed}"));
+            if is_slow {
+                settled(&mut shell);
+            }
+            press(&mut shell, "enter");
+            (shell.focused(), shell.selected().cloned())
+        });
+        assert_eq!(slow.0, PaneId::Details, "{typed}");
+        assert_eq!(at_once, slow, "{typed}");
+    }
+}

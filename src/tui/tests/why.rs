@@ -1,0 +1,161 @@
+//! Tests for the explanation pages, using traces from a real sandbox run.
+
+use std::sync::Arc;
+
+use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::inspect::{Inspect, inspect};
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::testkit::sandboxes::{
+    annotations, drain, node, pod, sandbox, sandbox_with_test_plugins,
+};
+use schedscope_scheduler::trace::Phase;
+use schedscope_session::SessionCommand;
+use schedscope_tui::action::Action;
+use schedscope_tui::action::Action::*;
+use schedscope_tui::panes::details::DetailsPane;
+use schedscope_tui::panes::nodes::NodesPane;
+use schedscope_tui::panes::waiting::WaitingPane;
+use schedscope_tui::panes::{Outcome, Request, Subject};
+use schedscope_tui::theme::{ColorDepth, Theme};
+
+use super::harness::Screen;
+
+macro_rules! check {
+    ($name:expr, $screen:expr) => {
+        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!($name, $screen.planes());
+        })
+    };
+}
+
+/// Pane sizes on screens of 80x24, 120x36 and 200x60.
+const SIZES: [(u16, u16, &str); 3] = [(80, 21, "80x24"), (78, 30, "120x36"), (130, 54, "200x60")];
+
+const SPREAD: &str = ", topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: \
+                      DoNotSchedule, labelSelector: {matchLabels: {app: web}}}]";
+
+fn zoned(name: &str, cpu: &str, zone: &str, taint: &str) -> String {
+    let taints = if taint.is_empty() {
+        String::new()
+    } else {
+        format!("spec: {{taints: [{{key: {taint}, effect: NoSchedule}}]}}\n")
+    };
+    format!(
+        "apiVersion: v1\nkind: Node\nmetadata: {{name: {name}, labels: {{zone: {zone}, \
+         topology.kubernetes.io/zone: {zone}}}}}\n{taints}\
+         status: {{allocatable: {{cpu: '{cpu}', memory: 16Gi, pods: '110'}}}}\n---\n"
+    )
+}
+
+/// Returns a sandbox with two zones, tainted nodes, spread pods and one pod that fits nowhere.
+fn cluster() -> Simulator {
+    let mut manifest = String::new();
+    for (name, cpu, zone, taint) in
+        [("a-1", "2", "a", ""), ("a-2", "4", "a", "gpu"), ("b-1", "1", "b", "gpu"), ("b-2", "3", "b", "")]
+    {
+        manifest += &zoned(name, cpu, zone, taint);
+    }
+    for i in 0..3 {
+        manifest += &pod(&format!("web-{i}"), "500m", ", labels: {app: web}", SPREAD);
+    }
+    manifest += &pod("big", "2500m", "", ", priority: 100");
+    let mut simulator = sandbox(&manifest);
+    // Schedule the other pods before adding the unschedulable one.
+    drain(&mut simulator);
+    let huge = pod("huge", "3500m", "", ", priority: 7");
+    simulator.edit(&Edit::Apply { source: "test".to_owned(), text: huge }).unwrap();
+    drain(&mut simulator);
+    simulator
+}
+
+fn key(name: &str) -> NamespacedName {
+    NamespacedName::new("default", name)
+}
+
+fn details(simulator: &Simulator, subject: Subject, width: u16, height: u16) -> Screen {
+    let mut screen = Screen::new(DetailsPane::new(), simulator.scheduler().view(), width, height);
+    if let Some(question) = subject.inspect() {
+        screen.view.known.inspected = Some(Arc::new(inspect(simulator.scheduler(), &question)));
+    }
+    screen.selecting(subject)
+}
+
+/// Compares a page with its snapshot at each size.
+fn checked(simulator: &Simulator, name: &str, subject: &Subject, actions: &[Action]) {
+    for (width, height, size) in SIZES {
+        let mut screen = details(simulator, subject.clone(), width, height);
+        screen.act(actions);
+        check!(format!("why_{name}_{size}"), screen);
+    }
+}
+
+#[test]
+fn explanation_pages_match_snapshots() {
+    let simulator = cluster();
+    checked(&simulator, "pod", &Subject::Reading(key("huge"), None), &[]);
+    checked(&simulator, "pair", &Subject::Reading(key("huge"), Some(Str::from("b-1"))), &[]);
+    checked(&simulator, "rules", &Subject::Pod(key("web-0")), &[NextMode]);
+    checked(&simulator, "internals", &Subject::Internals, &[]);
+    checked(&simulator, "node", &Subject::Node(Str::from("a-2")), &[]);
+    let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
+    checked(&simulator, "plugin", &plugin, &[]);
+    checked(&simulator, "preemption", &Subject::Phase(Phase::PostFilter), &[]);
+    let mut light = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
+    light.theme = Theme::light(ColorDepth::TrueColor);
+    check!("why_pod_light", light);
+}
+
+#[test]
+fn packing_view_matches_snapshots() {
+    let simulator = cluster();
+    for (width, height, size) in SIZES {
+        let mut screen = Screen::new(NodesPane::new(), simulator.scheduler().view(), width, height);
+        screen.act(&[NextMode, NextMode, ScrollRight]);
+        check!(format!("packing_{size}"), screen);
+    }
+    let mut ascii = Screen::new(NodesPane::new(), simulator.scheduler().view(), 44, 16).ascii();
+    ascii.act(&[PreviousMode]);
+    check!("packing_narrow_ascii", ascii);
+    let outcome = ascii.act(&[SelectLast, Open]);
+    assert_eq!(outcome, Outcome::Request(Request::OpenDetails(Subject::Node(Str::from("b-2")))));
+}
+
+#[test]
+fn enter_opens_a_full_evaluation() {
+    let simulator = cluster();
+    let mut screen = details(&simulator, Subject::Pod(key("huge")), 80, 21);
+    let reading = Subject::Reading(key("huge"), None);
+    assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(reading)));
+    let mut screen = details(&simulator, Subject::Node(Str::from("a-1")), 80, 21);
+    let pair = Subject::Reading(key("huge"), Some(Str::from("a-1")));
+    assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(pair)));
+}
+
+#[test]
+fn page_without_a_result_shows_a_hint() {
+    let simulator = cluster();
+    let mut screen = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
+    screen.view.known.inspected = None;
+    assert!(screen.text().contains("Press enter here to run it again."), "{}", screen.text());
+    let mut gone = details(&simulator, Subject::Reading(key("missing"), None), 80, 21);
+    assert!(gone.text().contains("Pod default/missing not found."), "{}", gone.text());
+    let gone = inspect(simulator.scheduler(), &Inspect::Pair(key("huge"), Str::from("z-9")));
+    assert!(format!("{:?}", gone.found).contains("Node z-9 not found"));
+}
+
+#[test]
+fn a_waiting_pod_is_allowed_or_rejected_from_its_row() {
+    let manifest = node("a", "4") + &pod("web", "1", &annotations(&[("permit-a", "wait=60s")]), "");
+    let (mut simulator, _) = sandbox_with_test_plugins(&manifest);
+    simulator.step_cycle();
+    let mut screen = Screen::new(WaitingPane::new(), simulator.scheduler().view(), 80, 21);
+    let asked = |line: &str| Outcome::Request(Request::Command(line.to_owned()));
+    assert_eq!(screen.act(&[AllowWaiting]), asked("allow default/web"));
+    assert_eq!(screen.act(&[RejectWaiting]), asked("reject default/web"));
+    let command = SessionCommand::Edit(Edit::Allow(key("web")));
+    let mut stepper = schedscope_session::stepper::Stepper::new(simulator);
+    assert!(stepper.command(command));
+    let notice = stepper.notice().map(|notice| notice.text.clone());
+    assert_eq!(notice.as_deref(), Some("pod default/web was allowed on behalf of TestPermitA"));
+}
