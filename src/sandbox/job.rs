@@ -116,6 +116,7 @@ impl JobHandle {
     pub fn begin(&self, label: impl Into<Str>) -> JobGuard {
         let mut state = self.state();
         state.last_started += 1;
+        state.done = 0;
         let job = CurrentJob {
             number: state.last_started,
             label: label.into(),
