@@ -1,4 +1,4 @@
-//! Waiting for a condition. This is the only place where tests sleep (`tests/tidy.rs` checks that).
+//! Waiting for a condition. This is the only place where tests sleep (`tests/tidy` checks that).
 //!
 //! To check that something does not happen, wait for a sentinel that is ordered after it, then assert.
 #![expect(clippy::disallowed_methods, reason = "polling needs a clock")]

@@ -1,12 +1,10 @@
-//! Source checks that the compiler does not enforce: module layering, file length, file headers and forbidden
-//! words.
+//! Source checks that the compiler does not enforce: module layering, file headers and forbidden words.
+
+mod structure;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// Maximum file length, in lines.
-const LINES_MAX: usize = 800;
 
 /// The layers of the scheduler crate, each with the layers that it may import. Cargo enforces the order of crates.
 const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
@@ -97,6 +95,7 @@ fn sources() -> BTreeMap<String, String> {
     let src = root().join("src");
     rust_files(&src)
         .into_iter()
+        .filter(|path| path.strip_prefix(&src).expect("below src").iter().nth(1) != Some("tests".as_ref()))
         .map(|path| {
             let text = fs::read_to_string(&path).expect("a source file");
             let code = without_unit_tests(&text);
@@ -130,7 +129,7 @@ fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 
 #[test]
 fn modules_import_only_from_lower_layers() {
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     let sources = sources();
     for (layer, allowed) in SCHEDULER_LAYERS {
         let directory = format!("scheduler/{layer}/");
@@ -142,13 +141,13 @@ fn modules_import_only_from_lower_layers() {
                     let target: String =
                         part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
                     if target != *layer && !allowed.contains(&target.as_str()) {
-                        offences.push(format!("{file}:{number}: {layer} must not import {target}"));
+                        violations.push(format!("{file}:{number}: {layer} must not import {target}"));
                     }
                 }
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]
@@ -174,7 +173,7 @@ fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {
 
 #[test]
 fn a_plugin_does_not_import_another_plugin() {
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, text) in sources() {
         let Some(rest) = file.strip_prefix("scheduler/plugins/") else { continue };
         let own = rest.split(['/', '.']).next().unwrap_or_default();
@@ -185,12 +184,12 @@ fn a_plugin_does_not_import_another_plugin() {
             for part in line.split("crate::plugins::").skip(1) {
                 let target: String = part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
                 if !["helper", "names", "fixtures", "", own].contains(&target.as_str()) {
-                    offences.push(format!("{file}:{number}: imports the plugin {target}"));
+                    violations.push(format!("{file}:{number}: imports the plugin {target}"));
                 }
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 /// The modules that may build a plugin registry: the program, the test kit, and the conformance runner, which
@@ -200,23 +199,23 @@ const COMPOSERS: &[&str] =
 
 #[test]
 fn plugin_registry_is_built_only_in_allowed_modules() {
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, text) in sources() {
         if COMPOSERS.iter().any(|place| file.starts_with(place)) {
             continue;
         }
         for (number, line) in code_lines(&text).filter(|(_, line)| line.contains("in_tree_registry")) {
-            offences.push(format!(
+            violations.push(format!(
                 "{file}:{number}: take the registry of the program or of the scheduler: {line}"
             ));
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]
 fn clocks_files_threads_and_screens_stay_in_their_modules() {
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, text) in sources() {
         for (what, places) in ONLY_IN {
             if places.iter().any(|place| file.starts_with(place)) {
@@ -227,37 +226,33 @@ fn clocks_files_threads_and_screens_stay_in_their_modules() {
                     !line[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '"')
                 });
                 if at_word {
-                    offences.push(format!("{file}:{number}: uses {what}"));
+                    violations.push(format!("{file}:{number}: uses {what}"));
                 }
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]
-fn every_file_has_a_module_comment_and_is_within_the_line_limit() {
-    let mut offences = Vec::new();
+fn every_file_has_a_module_comment() {
+    let mut violations = Vec::new();
     for directory in ["src", "tests", "examples"] {
         let directory = root().join(directory);
         for path in rust_files(&directory) {
             let text = fs::read_to_string(&path).expect("a source file");
             let name = path.display();
             if !text.starts_with("//!") {
-                offences.push(format!("{name}: does not open with //!"));
-            }
-            let n_lines = text.lines().count();
-            if n_lines > LINES_MAX {
-                offences.push(format!("{name}: {n_lines} lines, more than {LINES_MAX}"));
+                violations.push(format!("{name}: does not open with //!"));
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 /// Returns the test code of each file as the file name, the number of lines before the tests, and their text.
 ///
-/// Skips benchmarks with their own harness, and this file, which contains the patterns that it searches for.
+/// Skips benchmarks with their own harness, and these checks, which contain the patterns that they search for.
 fn test_code() -> Vec<(String, usize, String)> {
     let files =
         ["src", "tests", "examples"].into_iter().flat_map(|directory| rust_files(&root().join(directory)));
@@ -270,7 +265,7 @@ fn test_code() -> Vec<(String, usize, String)> {
             let offset = if is_all_tests { 0 } else { without_unit_tests(&text).lines().count() };
             (name, offset, text.lines().skip(offset).collect::<Vec<_>>().join("\n"))
         })
-        .filter(|(name, ..)| !name.starts_with("tests/bench/") && name != "tests/tidy.rs")
+        .filter(|(name, ..)| !name.starts_with("tests/bench/") && !name.starts_with("tests/tidy/"))
         .collect()
 }
 
@@ -278,7 +273,7 @@ fn test_code() -> Vec<(String, usize, String)> {
 fn tests_wait_for_conditions_and_justify_each_use_of_real_time() {
     const SLEEPS: &[&str] = &["sleep(", "sleep_until(", "::sleep", "sleep 0", "sleep 1", "park_timeout("];
     const CLOCKS: &[&str] = &["Instant::now", " pause(", "wait::pause(", "pause_async("];
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, offset, text) in test_code().into_iter().filter(|(file, ..)| file != "tests/support/wait.rs") {
         let lines: Vec<&str> = text.lines().collect();
         for (number, line) in code_lines(&text) {
@@ -286,13 +281,14 @@ fn tests_wait_for_conditions_and_justify_each_use_of_real_time() {
             let is_justified =
                 lines[..number].iter().rev().take(4).any(|line| line.contains("// Real time: "));
             if has(SLEEPS) {
-                offences.push(format!("{file}:{}: sleeps; use support::wait::wait_for", offset + number));
+                violations.push(format!("{file}:{}: sleeps; use support::wait::wait_for", offset + number));
             } else if has(CLOCKS) && !is_justified {
-                offences.push(format!("{file}:{}: needs a `// Real time: REASON` comment", offset + number));
+                violations
+                    .push(format!("{file}:{}: needs a `// Real time: REASON` comment", offset + number));
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 /// `.ci/run` runs every ignored test unless its name starts with one of these prefixes. Each comes with the start of the
@@ -305,41 +301,41 @@ fn ignored_tests_have_a_reason_that_agrees_with_whether_ci_runs_them() {
     let script = fs::read_to_string(root().join(".ci/run")).expect("the CI script");
     let skips: Vec<String> = NOT_IN_CI.iter().map(|(prefix, _)| format!("--skip ::{prefix}")).collect();
     assert!(script.contains(&format!("not_in_ci=({})", skips.join(" "))), ".ci/run skips other tests");
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, _, text) in test_code() {
         for rest in text.split("#[ignore").skip(1) {
             let name =
                 rest.split_once("fn ").and_then(|(_, rest)| rest.split('(').next()).unwrap_or_default();
             let Some(reason) = rest.strip_prefix(" = \"") else {
-                offences.push(format!("{file}: {name} is ignored without a reason"));
+                violations.push(format!("{file}: {name} is ignored without a reason"));
                 continue;
             };
             for (prefix, start) in NOT_IN_CI {
                 if name.starts_with(prefix) != reason.starts_with(start) {
-                    offences
+                    violations
                         .push(format!("{file}: {name}: the prefix {prefix} goes with the reason {start:?}"));
                 }
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 // Clippy denies `unwrap`, `expect`, `panic!` and `todo!` more reliably than a text search could.
 #[test]
 fn sources_contain_no_unfinished_work_markers() {
     let words = ["TODO", "FIXME", "XXX", "HACK"];
-    let mut offences = Vec::new();
+    let mut violations = Vec::new();
     for (file, text) in sources() {
         for (i, line) in text.lines().enumerate() {
             for word in words {
                 if line.contains(word) {
-                    offences.push(format!("{file}:{}: {word}", i + 1));
+                    violations.push(format!("{file}:{}: {word}", i + 1));
                 }
             }
         }
     }
-    assert!(offences.is_empty(), "{}", offences.join("\n"));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]
