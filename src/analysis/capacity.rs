@@ -5,22 +5,23 @@
 //! would be in the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use schedscope_api::hidden::one_line;
 use schedscope_api::objects::{Labels, Pod};
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{run_until_idle, run_with_observer};
 use schedscope_sandbox::simulator::Simulator;
-use schedscope_sandbox::store::object_limit::TooManyObjects;
-use schedscope_scheduler::trace::CycleOutcome;
+
+use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile, scratch_copy};
+use crate::explain::{failure_message, first_and_more};
 
 /// Maximum number of nodes listed in the text report.
 const N_NODES: usize = 20;
 
-/// The parameters of a capacity analysis.
+/// Counts how many more copies of a pod fit. Progress is the number of copies scheduled.
 #[derive(Clone, Debug)]
 pub struct CapacityQuery {
     /// The pod to make copies of.
@@ -28,7 +29,7 @@ pub struct CapacityQuery {
     /// Whether copies may preempt.
     pub may_preempt: bool,
     /// Maximum number of copies to schedule.
-    pub n_max: usize,
+    pub max_replicas: usize,
 }
 
 /// A reason why no more copies fit.
@@ -65,7 +66,7 @@ pub struct CapacityReport {
     /// Whether copies were allowed to preempt.
     pub may_preempt: bool,
     /// Why the analysis stopped early, in which case more copies may fit. `None` if it ran to completion.
-    pub is_cut: Option<&'static str>,
+    pub stopped_early: Option<StopReason>,
     /// The scheduler's message for the first unschedulable copy.
     pub message: String,
     /// The rejection reasons, most frequent first. The first is the limiting constraint.
@@ -81,53 +82,49 @@ pub struct CapacityReport {
 impl CapacityReport {
     /// Formats the report as human-readable text.
     pub fn text(&self) -> String {
-        let report = self;
-        let n = report.n;
+        let n = self.n;
         let fit = if n == 1 { "1 more pod fits".to_owned() } else { format!("{n} more pods fit") };
-        let mut text = one_line(&format!("{fit} like {}", report.pod));
-        text.push_str(match (report.is_cut, report.may_preempt) {
-            (Some(_), _) => " at least",
-            (None, true) => ", with preemption",
-            (None, false) => "",
-        });
-        text.push_str(&report.is_cut.map_or_else(|| ".\n".to_owned(), |why| format!(": {why}.\n")));
-        if report.n_pending_before > 0 {
+        let mut text = one_line(&format!("{fit} like {}", self.pod));
+        match self.stopped_early {
+            Some(reason) => text.push_str(&format!(" at least: {reason}.\n")),
+            None if self.may_preempt => text.push_str(", with preemption.\n"),
+            None => text.push_str(".\n"),
+        }
+        if self.n_pending_before > 0 {
             text.push_str(&format!(
                 "{} pods were already pending and are still unschedulable.\n",
-                report.n_pending_before
+                self.n_pending_before
             ));
         }
-        if !report.evicted.is_empty() {
-            let names: Vec<String> = report.evicted.iter().take(10).map(ToString::to_string).collect();
-            let more = report.evicted.len().saturating_sub(names.len());
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            text.push_str(&format!("Evicted by preemption: {}{more}.\n", one_line(&names.join(", "))));
+        if !self.evicted.is_empty() {
+            let names = first_and_more(self.evicted.iter(), 10);
+            text.push_str(&format!("Evicted by preemption: {}.\n", one_line(&names)));
         }
-        if !report.message.is_empty() {
-            text.push_str(&format!("The next replica is rejected: {}\n", one_line(&report.message)));
+        if !self.message.is_empty() {
+            text.push_str(&format!("The next replica is rejected: {}\n", one_line(&self.message)));
         }
-        if let Some(first) = report.reasons.first() {
+        if let Some(first) = self.reasons.first() {
             text.push_str(&format!(
                 "\nLimiting factor: {} ({}), on {} of {} nodes\n",
                 one_line(&first.reason),
                 first.plugin,
                 first.n_nodes,
-                report.nodes.len()
+                self.nodes.len()
             ));
             text.push_str("  NODES  ALONE  PLUGIN                REASON\n");
-            for reason in &report.reasons {
+            for reason in &self.reasons {
                 let CapacityReason { plugin, reason, n_nodes, n_alone } = reason;
                 text.push_str(&format!("  {n_nodes:>5}  {n_alone:>5}  {plugin:<20}  {}\n", one_line(reason)));
             }
         }
         text.push_str("\nBy node\n");
-        for CapacityNode { node, n, stopped_by } in report.nodes.iter().take(N_NODES) {
+        for CapacityNode { node, n, stopped_by } in self.nodes.iter().take(N_NODES) {
             let reasons: Vec<&str> = stopped_by.iter().map(|(_, reason)| reason.as_str()).collect();
             let stopped =
                 if reasons.is_empty() { String::new() } else { format!("  {}", reasons.join(", ")) };
             text.push_str(&format!("  {n:>5}  {}{}\n", one_line(node), one_line(&stopped)));
         }
-        let rest = report.nodes.len().saturating_sub(N_NODES);
+        let rest = self.nodes.len().saturating_sub(N_NODES);
         if rest > 0 {
             text.push_str(&format!("         {rest} more nodes\n"));
         }
@@ -135,96 +132,64 @@ impl CapacityReport {
     }
 }
 
-/// An error in a capacity analysis.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CapacityError {
-    /// No profile matches the pod's `schedulerName`.
-    #[error("the pod is for another scheduler: its schedulerName is {0:?}")]
-    Ignored(Str),
-    /// The sandbox rejected the creation of the pod.
-    #[error("{0}")]
-    Refused(String),
-    /// The simulation is incomplete.
-    #[error(transparent)]
-    TooManyObjects(#[from] TooManyObjects),
-}
+impl Analysis for CapacityQuery {
+    type Report = CapacityReport;
 
-/// Fills a clone of the sandbox with copies of the pod. `on_progress` receives the number of copies so far and can
-/// stop the analysis.
-///
-/// # Errors
-/// Returns an error if the pod has no profile or cannot be created, or if the sandbox's object limit is
-/// exceeded.
-pub fn capacity(
-    start: &Simulator,
-    question: &CapacityQuery,
-    on_progress: &mut dyn FnMut(usize) -> ControlFlow<()>,
-) -> Result<CapacityReport, CapacityError> {
-    if !start.scheduler().has_profile(&question.pod.spec.scheduler_name) {
-        return Err(CapacityError::Ignored(question.pod.spec.scheduler_name.clone()));
-    }
-    let mut copy = start.clone();
-    copy.fork_recording();
-    // Traces are not needed here.
-    copy.scheduler_mut().set_tracing(false);
-    run_until_idle(&mut copy);
-    let before = assigned(&copy);
-    let n_pending_before = copy.scheduler().n_pending();
-    let mut names = names(&copy, &question.pod);
-    let mut report = CapacityReport {
-        pod: question.pod.key(),
-        n: 0,
-        may_preempt: question.may_preempt,
-        is_cut: None,
-        message: String::new(),
-        reasons: Vec::new(),
-        nodes: Vec::new(),
-        evicted: Vec::new(),
-        n_pending_before,
-    };
-    let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
-    let mut copies: BTreeSet<NamespacedName> = BTreeSet::new();
-    let last = loop {
-        if report.n >= question.n_max {
-            report.is_cut = Some("the replica limit was reached");
-            break None;
-        }
-        if on_progress(report.n).is_break() {
-            report.is_cut = Some("the time limit was reached");
-            break None;
-        }
-        let Some(pod) = names.next().map(|name| copy_of(&question.pod, name, question.may_preempt)) else {
-            break None;
+    fn run(self, base: &Simulator, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
+        require_profile(base, &self.pod)?;
+        let mut simulator = scratch_copy(base);
+        run_until_idle(&mut simulator);
+        let before = assigned(&simulator);
+        let mut report = CapacityReport {
+            pod: self.pod.key(),
+            n: 0,
+            may_preempt: self.may_preempt,
+            stopped_early: None,
+            message: String::new(),
+            reasons: Vec::new(),
+            nodes: Vec::new(),
+            evicted: Vec::new(),
+            n_pending_before: simulator.scheduler().n_pending(),
         };
-        let key = pod.key();
-        let created = copy.apply_external_change(|api, now| api.create(pod.into(), now));
-        copy.api().quota.check()?;
-        created.map_err(|error| CapacityError::Refused(error.to_string()))?;
-        settle(&mut copy, &key, question.may_preempt);
-        let Some(pod) = copy.api().objects().pods.get(&key).cloned() else { break None };
-        if !pod.is_assigned() {
-            break Some(pod);
-        }
-        *by_node.entry(pod.spec.node_name.clone()).or_default() += 1;
-        copies.insert(key);
-        report.n += 1;
-    };
-    copy.api().quota.check()?;
-    if question.may_preempt {
-        let now = assigned(&copy);
-        // Do not count copies that were later preempted.
-        let lost = copies.iter().filter(|key| !now.contains(*key)).count();
-        report.n -= lost;
-        report.evicted = before.difference(&now).cloned().collect();
-        by_node.clear();
-        for pod in copies.iter().filter_map(|key| copy.api().objects().pods.get(key)) {
-            if pod.is_assigned() {
-                *by_node.entry(pod.spec.node_name.clone()).or_default() += 1;
+        let mut copies: BTreeMap<NamespacedName, Str> = BTreeMap::new();
+        let mut rejected = None;
+        for name in unused_names(&simulator, &self.pod) {
+            if copies.len() >= self.max_replicas {
+                report.stopped_early = Some(StopReason::ReplicaLimit);
+                break;
             }
+            if job.report(copies.len(), 0).is_err() {
+                report.stopped_early = Some(StopReason::Canceled);
+                break;
+            }
+            let pod = replica(&self.pod, name, self.may_preempt);
+            let key = pod.key();
+            let created = simulator.apply_external_change(|api, now| api.create(pod.into(), now));
+            simulator.api().quota.check()?;
+            created.map_err(|error| AnalysisError::CreatePod(error.into()))?;
+            settle(&mut simulator, &key, self.may_preempt);
+            let Some(pod) = simulator.api().objects().pods.get(&key) else { break };
+            if !pod.is_assigned() {
+                rejected = Some(Arc::clone(pod));
+                break;
+            }
+            copies.insert(key, pod.spec.node_name.clone());
         }
+        simulator.api().quota.check()?;
+        if self.may_preempt {
+            let after = assigned(&simulator);
+            // Do not count copies that were later preempted.
+            copies.retain(|key, _| after.contains(key));
+            report.evicted = before.difference(&after).cloned().collect();
+        }
+        report.n = copies.len();
+        let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
+        for node in copies.into_values() {
+            *by_node.entry(node).or_default() += 1;
+        }
+        add_node_results(&simulator, rejected.as_ref(), by_node, &mut report);
+        Ok(report)
     }
-    why(&copy, last.as_ref(), &mut by_node, &mut report);
-    Ok(report)
 }
 
 /// Runs scheduling cycles until the pod's outcome is decided.
@@ -256,8 +221,7 @@ fn assigned(simulator: &Simulator) -> BTreeSet<NamespacedName> {
     pods.filter(|(_, pod)| pod.is_assigned() && !pod.is_terminating()).map(|(key, _)| key.clone()).collect()
 }
 
-/// Generates unused pod names.
-fn names(simulator: &Simulator, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
+fn unused_names(simulator: &Simulator, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
     let taken: BTreeSet<Str> = simulator
         .api()
         .objects()
@@ -270,7 +234,7 @@ fn names(simulator: &Simulator, pod: &Pod) -> impl Iterator<Item = Str> + use<> 
     (1..u64::MAX).map(move |n| Str::from(format!("{base}-{n}"))).filter(move |name| !taken.contains(name))
 }
 
-fn copy_of(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
+fn replica(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
     let mut copy = fresh_copy(pod, name);
     copy.metadata.annotations = Labels::default();
     if !may_preempt {
@@ -280,27 +244,24 @@ fn copy_of(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
 }
 
 /// Adds the per-node results and rejection reasons to the report.
-fn why(
+fn add_node_results(
     simulator: &Simulator,
-    last: Option<&Arc<Pod>>,
-    by_node: &mut BTreeMap<Str, usize>,
+    rejected: Option<&Arc<Pod>>,
+    mut by_node: BTreeMap<Str, usize>,
     report: &mut CapacityReport,
 ) {
-    let reading = last.and_then(|pod| simulator.scheduler().read(pod, None));
+    let evaluation = rejected.and_then(|pod| simulator.scheduler().read(pod, None));
     let mut reasons: BTreeMap<(String, String), (usize, usize)> = BTreeMap::new();
-    if let (Some(reading), Some(pod)) = (&reading, last) {
-        report.message = match &reading.trace.outcome {
-            CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message.clone(),
-            _ => simulator.scheduler().last_message(pod.uid()).map(ToString::to_string).unwrap_or_default(),
-        };
-        for node in &reading.nodes {
+    if let (Some(evaluation), Some(pod)) = (&evaluation, rejected) {
+        report.message = failure_message(simulator.scheduler(), pod, &evaluation.trace);
+        for node in &evaluation.nodes {
             let mut stopped_by = Vec::new();
-            for refusal in &node.refusals {
-                for reason in refusal.status.reasons() {
-                    let key = (refusal.plugin.to_owned(), reason.clone());
+            for rejection in &node.refusals {
+                for reason in rejection.status.reasons() {
+                    let key = (rejection.plugin.to_owned(), reason.clone());
                     let (n, alone) = reasons.entry(key.clone()).or_default();
                     *n += 1;
-                    *alone += usize::from(node.refusals.len() == 1 && refusal.status.reasons().len() == 1);
+                    *alone += usize::from(node.refusals.len() == 1 && rejection.status.reasons().len() == 1);
                     stopped_by.push(key);
                 }
             }
@@ -308,7 +269,7 @@ fn why(
             report.nodes.push(CapacityNode { node: node.node.clone(), n, stopped_by });
         }
     }
-    let rest = std::mem::take(by_node).into_iter();
+    let rest = by_node.into_iter();
     report.nodes.extend(rest.map(|(node, n)| CapacityNode { node, n, stopped_by: Vec::new() }));
     report.nodes.sort_by(|a, b| b.n.cmp(&a.n).then_with(|| a.node.cmp(&b.node)));
     report.reasons = reasons

@@ -9,7 +9,8 @@ use schedscope_scheduler::pod_log::{Attempt, AttemptTrigger, NodeVerdicts, PodLo
 use schedscope_scheduler::trace::{CycleOutcome, PoppedFrom};
 use schedscope_scheduler::{HintResult, PluginHint, QueueMove, QueueName, QueueingStrategy};
 
-use super::{counted, hint_reason, listed};
+use super::registered_events::hint_reason;
+use super::text::{counted, first_and_more, listed};
 
 /// Maximum number of nodes listed when verdicts are compared.
 const N_NODES_NAMED: usize = 6;
@@ -26,7 +27,7 @@ pub struct EventLine {
     /// Whether the event moved the pod to another queue.
     pub has_moved: bool,
     /// The queueing hint of each plugin that had rejected the pod: plugin, hint, reason.
-    pub answers: Vec<(Str, &'static str, String)>,
+    pub hints: Vec<(Str, &'static str, String)>,
 }
 
 /// Describes the events since a pod's last attempt, oldest first.
@@ -39,7 +40,7 @@ pub fn since_last_attempt(log: &PodLog) -> Vec<EventLine> {
                 at: moved.at,
                 text: entered(*queue, *event),
                 has_moved: *event != ClusterEvent::SCHEDULE_ATTEMPT_FAILURE,
-                answers: Vec::new(),
+                hints: Vec::new(),
             },
             QueueMove::Judged { event, object, in_flight, answers, strategy, .. } => {
                 let has_moved = *strategy != QueueingStrategy::Skip;
@@ -63,12 +64,12 @@ pub fn since_last_attempt(log: &PodLog) -> Vec<EventLine> {
                 let times =
                     if moved.times > 1 { format!(" {} times, last", moved.times) } else { String::new() };
                 let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
-                let meanwhile = if *in_flight { " during the attempt" } else { "" };
+                let during = if *in_flight { " during the attempt" } else { "" };
                 EventLine {
                     at: moved.at,
-                    text: format!("{}{times}{object}{meanwhile}: {to}", event.label()),
+                    text: format!("{}{times}{object}{during}: {to}", event.label()),
                     has_moved,
-                    answers: answers.iter().map(|answer| of_answer(*event, answer)).collect(),
+                    hints: answers.iter().map(|hint| describe_hint(*event, hint)).collect(),
                 }
             }
         };
@@ -77,12 +78,12 @@ pub fn since_last_attempt(log: &PodLog) -> Vec<EventLine> {
     lines
 }
 
-fn of_answer(event: ClusterEvent, answer: &PluginHint) -> (Str, &'static str, String) {
-    let said = match &answer.result {
+fn describe_hint(event: ClusterEvent, hint: &PluginHint) -> (Str, &'static str, String) {
+    let result = match &hint.result {
         HintResult::Skip => "Skip",
         HintResult::Queue | HintResult::Error(_) => "Queue",
     };
-    (answer.plugin.into(), said, hint_reason(answer.plugin, event, &answer.result))
+    (hint.plugin.into(), result, hint_reason(hint.plugin, event, &hint.result))
 }
 
 const fn queue_name(queue: QueueName) -> &'static str {
@@ -112,9 +113,9 @@ fn entered(queue: QueueName, event: ClusterEvent) -> String {
 }
 
 /// Describes what triggered an attempt.
-pub fn triggered_by(wake: &AttemptTrigger) -> String {
-    let event = wake.event;
-    if event == ClusterEvent::UNSCHEDULED_POD_ADD && wake.answers.is_empty() {
+pub fn triggered_by(trigger: &AttemptTrigger) -> String {
+    let event = trigger.event;
+    if event == ClusterEvent::UNSCHEDULED_POD_ADD && trigger.answers.is_empty() {
         return "pod creation".to_owned();
     }
     if event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE {
@@ -123,47 +124,57 @@ pub fn triggered_by(wake: &AttemptTrigger) -> String {
     if event == ClusterEvent::UNSCHEDULABLE_TIMEOUT {
         return "the unschedulablePods timeout".to_owned();
     }
-    let object = wake.object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
-    let helps: Vec<&str> = wake
+    let object = trigger.object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
+    let plugins: Vec<&str> = trigger
         .answers
         .iter()
-        .filter(|answer| answer.result != HintResult::Skip)
-        .map(|answer| answer.plugin)
+        .filter(|hint| hint.result != HintResult::Skip)
+        .map(|hint| hint.plugin)
         .collect();
-    let who = if helps.is_empty() { String::new() } else { format!(" (Queue by {})", listed(&helps, 3)) };
-    format!("{}{object}{who}", event.label())
+    let suffix =
+        if plugins.is_empty() { String::new() } else { format!(" (Queue by {})", listed(&plugins, 3)) };
+    format!("{}{object}{suffix}", event.label())
 }
 
 /// A short summary of a pod's scheduling attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttemptDescription {
     /// What triggered the attempt.
-    pub why: String,
+    pub trigger: String,
     /// A one-line summary of the node verdicts, or empty if they are unknown.
     pub verdicts: String,
-    /// Differences from the previous attempt, one per line. Empty if there is no previous attempt.
-    pub differences: Vec<String>,
+    /// Differences from the previous attempt. Empty if there is no previous attempt.
+    pub differences: Vec<Difference>,
+}
+
+/// A difference between the node verdicts of two attempts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// A one-line description.
+    pub text: String,
+    /// Whether the nodes became feasible.
+    pub is_now_feasible: bool,
 }
 
 /// Summarizes an attempt and its differences from the previous one.
 pub fn describe_attempt(attempt: &Attempt, before: Option<&Attempt>) -> AttemptDescription {
-    let why = match (&attempt.triggered_by, attempt.popped_from) {
-        (Some(wake), PoppedFrom::ActiveQ) => triggered_by(wake),
-        (Some(wake), PoppedFrom::BackoffQ) => {
-            format!("{}; popped from backoffQ, since activeQ was empty", triggered_by(wake))
+    let trigger = match (&attempt.triggered_by, attempt.popped_from) {
+        (Some(trigger), PoppedFrom::ActiveQ) => triggered_by(trigger),
+        (Some(trigger), PoppedFrom::BackoffQ) => {
+            format!("{}; popped from backoffQ, since activeQ was empty", triggered_by(trigger))
         }
         (None, from) => format!("popped from {}", from.as_str()),
     };
     let verdicts = attempt.verdicts.as_ref().map(verdict_counts).unwrap_or_default();
     AttemptDescription {
-        why,
+        trigger,
         verdicts,
         differences: before.map_or_else(Vec::new, |before| differences(before, attempt)),
     }
 }
 
 /// Formats the number of nodes per verdict on one line.
-pub fn verdict_counts(verdicts: &NodeVerdicts) -> String {
+fn verdict_counts(verdicts: &NodeVerdicts) -> String {
     let counts = verdicts.counts();
     let mut parts: Vec<String> = counts
         .iter()
@@ -192,85 +203,46 @@ pub fn verdict(class: &VerdictClass) -> String {
     }
 }
 
-/// A set of nodes with the same change of verdict.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Flip {
-    /// The verdict before.
-    pub from: VerdictClass,
-    /// The verdict after.
-    pub to: VerdictClass,
-    /// The nodes, in the order of the later attempt.
-    pub nodes: Vec<Str>,
-}
-
-/// The differences between the node verdicts of two attempts.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct VerdictDiff {
-    /// The changes of verdict: those to feasible first, then by descending number of nodes.
-    pub flips: Vec<Flip>,
-    /// Nodes that exist only in the later attempt.
-    pub added_nodes: Vec<Str>,
-    /// Nodes that exist only in the earlier attempt.
-    pub removed_nodes: Vec<Str>,
-}
-
-/// Compares the verdicts of two attempts node by node.
-pub fn compare_verdicts(before: &NodeVerdicts, after: &NodeVerdicts) -> VerdictDiff {
-    let mut known: BTreeMap<&Str, &VerdictClass> = before.iter().collect();
-    let mut flips: BTreeMap<(&VerdictClass, &VerdictClass), Vec<Str>> = BTreeMap::new();
-    let mut added_nodes = Vec::new();
-    for (node, to) in after.iter() {
-        match known.remove(node) {
-            None => added_nodes.push(node.clone()),
+/// Describes the differences between two attempts of a pod, node by node.
+fn differences(before: &Attempt, after: &Attempt) -> Vec<Difference> {
+    let other = |text: String| Difference { text, is_now_feasible: false };
+    let (Some(earlier), Some(later)) = (&before.verdicts, &after.verdicts) else {
+        let missing = if before.verdicts.is_none() { before } else { after };
+        return vec![other(match missing.outcome {
+            CycleOutcome::Skipped { .. } => format!("attempt {} was skipped", missing.number),
+            _ => format!("the verdicts of attempt {} are not available", missing.number),
+        })];
+    };
+    let mut unmatched: BTreeMap<&Str, &VerdictClass> = earlier.iter().collect();
+    let mut changed: BTreeMap<(&VerdictClass, &VerdictClass), Vec<&Str>> = BTreeMap::new();
+    let mut added = Vec::new();
+    for (node, to) in later.iter() {
+        match unmatched.remove(node) {
+            None => added.push((node, to)),
             Some(from) if from == to => {}
-            Some(from) => flips.entry((from, to)).or_default().push(node.clone()),
+            Some(from) => changed.entry((from, to)).or_default().push(node),
         }
     }
-    let removed_nodes =
-        before.iter().map(|(node, _)| node).filter(|node| known.contains_key(node)).cloned().collect();
-    let mut flips: Vec<Flip> = flips
-        .into_iter()
-        .map(|((from, to), nodes)| Flip { from: from.clone(), to: to.clone(), nodes })
-        .collect();
-    let is_feasible = |flip: &Flip| flip.to == VerdictClass::Feasible;
-    flips.sort_by(|a, b| is_feasible(b).cmp(&is_feasible(a)).then_with(|| b.nodes.len().cmp(&a.nodes.len())));
-    VerdictDiff { flips, added_nodes, removed_nodes }
-}
-
-/// Describes the differences between two attempts of a pod, one per line.
-pub fn differences(before: &Attempt, after: &Attempt) -> Vec<String> {
-    let (Some(earlier), Some(later)) = (&before.verdicts, &after.verdicts) else {
-        let missing = |attempt: &Attempt| match (&attempt.verdicts, &attempt.outcome) {
-            (Some(_), _) => None,
-            (None, CycleOutcome::Skipped { .. }) => Some(format!("attempt {} was skipped", attempt.number)),
-            (None, _) => Some(format!("the verdicts of attempt {} are not available", attempt.number)),
-        };
-        return [missing(before), missing(after)].into_iter().flatten().take(1).collect();
-    };
-    let diff = compare_verdicts(earlier, later);
-    let nodes = |nodes: &[Str]| format!("{}: {}", counted(nodes.len(), "node"), listed(nodes, N_NODES_NAMED));
-    let mut lines: Vec<String> = diff
-        .flips
-        .iter()
-        .map(|flip| format!("{} {} -> {}", nodes(&flip.nodes), verdict(&flip.from), verdict(&flip.to)))
-        .collect();
-    if !diff.added_nodes.is_empty() {
+    let mut changed: Vec<_> = changed.into_iter().collect();
+    changed.sort_by_key(|((_, to), nodes)| (**to != VerdictClass::Feasible, std::cmp::Reverse(nodes.len())));
+    let list = |nodes: &[&Str]| format!("{}: {}", counted(nodes.len(), "node"), listed(nodes, N_NODES_NAMED));
+    let changed = changed.into_iter().map(|((from, to), nodes)| Difference {
+        text: format!("{} {} -> {}", list(&nodes), verdict(from), verdict(to)),
+        is_now_feasible: *to == VerdictClass::Feasible,
+    });
+    let mut lines: Vec<Difference> = changed.collect();
+    if !added.is_empty() {
         // List new nodes with their verdicts, because those affect the outcome.
-        let of_new: Vec<String> = later
-            .iter()
-            .filter(|(node, _)| diff.added_nodes.contains(node))
-            .take(N_NODES_NAMED)
-            .map(|(node, class)| format!("{node} {}", verdict(class)))
-            .collect();
-        let rest = diff.added_nodes.len() - of_new.len();
-        let more = if rest > 0 { format!(" and {rest} more") } else { String::new() };
-        lines.push(format!("new: {}{more}", of_new.join(", ")));
+        let added = added.iter().map(|(node, class)| format!("{node} {}", verdict(class)));
+        lines.push(other(format!("new: {}", first_and_more(added, N_NODES_NAMED))));
     }
-    if !diff.removed_nodes.is_empty() {
-        lines.push(format!("gone: {}", nodes(&diff.removed_nodes)));
+    let removed: Vec<&Str> =
+        earlier.iter().map(|(node, _)| node).filter(|node| unmatched.contains_key(node)).collect();
+    if !removed.is_empty() {
+        lines.push(other(format!("gone: {}", list(&removed))));
     }
     if lines.is_empty() {
-        lines.push("no node's result changed".to_owned());
+        lines.push(other("no node's result changed".to_owned()));
     }
     lines
 }

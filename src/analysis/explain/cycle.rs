@@ -7,15 +7,26 @@ use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, SelectionReason, SelectionTrace,
 };
 
-use super::{counted, listed};
+use super::text::{counted, listed};
 
 /// Maximum number of victims listed in a sentence.
 const N_VICTIMS_NAMED: usize = 3;
 
+/// Whether a scheduler's decisions take effect, which determines how a binding is described.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// The binding is written.
+    Applied,
+    /// The scheduler only observes a cluster, so the binding is a prediction.
+    Predicted,
+}
+
 /// Summarizes the cycle's result so far on one line.
-pub fn cycle_status_line(trace: &CycleTrace) -> String {
+pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
+    let is_predicted = decision == Decision::Predicted;
+    let bound = if is_predicted { "would bind" } else { "bound" };
     match &trace.outcome {
-        CycleOutcome::InProgress => so_far(trace),
+        CycleOutcome::InProgress => progress_text(trace),
         CycleOutcome::Tried { node } if trace.pod_info.pod.pod_group_name().is_none() => {
             format!("fits on {node}")
         }
@@ -33,16 +44,19 @@ pub fn cycle_status_line(trace: &CycleTrace) -> String {
                 holders => format!("placed on {node}; held at Permit by {}", listed(holders, 3)),
             }
         }
+        CycleOutcome::Binding { node } if is_predicted => {
+            format!("would bind to {node}; the cluster has not decided")
+        }
         CycleOutcome::Binding { node } => format!("placed on {node}; the binding cycle runs"),
         CycleOutcome::Bound { node } => match &trace.selection {
-            Some(selection) => format!("bound to {node}: {}", selection_text(selection, node)),
-            None => format!("bound to {node}"),
+            Some(selection) => format!("{bound} to {node}: {}", selection_text(selection, node)),
+            None => format!("{bound} to {node}"),
         },
         CycleOutcome::Unschedulable { message, nominated_node } => {
-            let why = why_unschedulable(trace).unwrap_or_else(|| message.clone());
+            let cause = why_unschedulable(trace).unwrap_or_else(|| message.clone());
             match nominated_node {
-                Some(node) => format!("nominated to {node}; {why}"),
-                None => why,
+                Some(node) => format!("nominated to {node}; {cause}"),
+                None => cause,
             }
         }
         CycleOutcome::Error { message } => format!("failed, will be retried: {message}"),
@@ -50,7 +64,7 @@ pub fn cycle_status_line(trace: &CycleTrace) -> String {
     }
 }
 
-fn so_far(trace: &CycleTrace) -> String {
+fn progress_text(trace: &CycleTrace) -> String {
     if let Some(text) = selection(trace) {
         return text;
     }
@@ -97,9 +111,9 @@ fn filtered(filter: &FilterTrace) -> String {
         return format!("none of {n_nodes} fits{}", reasons(filter));
     }
     let fit = if n_feasible == 1 { "fits" } else { "fit" };
-    let is_cut = filter.verdicts.contains(&NodeVerdict::NotEvaluated);
-    let cut = if is_cut { "; enough, so the search ended" } else { "" };
-    format!("{n_feasible} of {n_nodes} {fit}{cut}")
+    let stopped_early = filter.verdicts.contains(&NodeVerdict::NotEvaluated);
+    let suffix = if stopped_early { "; enough, so the search ended" } else { "" };
+    format!("{n_feasible} of {n_nodes} {fit}{suffix}")
 }
 
 /// Lists each plugin's most frequent rejection reason, by descending count: `: 7 Insufficient cpu, 2

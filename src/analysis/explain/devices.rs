@@ -11,10 +11,11 @@ use schedscope_scheduler::plugins::dynamic_resources::evidence::{
     AllocationEvidence, ClaimEvidence, DeviceEvidence, DevicesEvidence, RequestEvidence,
 };
 use schedscope_scheduler::plugins::helper::devices::DeviceId;
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
-use super::{counted, listed, names};
+use super::text::{counted, listed};
 
 /// Maximum number of devices listed per request.
 const DEVICES_LISTED: usize = 40;
@@ -116,13 +117,13 @@ fn claim(evidence: &ClaimEvidence) -> ClaimEvaluation {
     let headline = match &evidence.allocation {
         AllocationEvidence::Allocated { devices, is_available } => {
             let devices: Vec<String> = devices.iter().map(ToString::to_string).collect();
-            let what = if devices.is_empty() {
+            let status = if devices.is_empty() {
                 "is allocated".to_owned()
             } else {
                 format!("has {}", listed(&devices, 4))
             };
-            let here = if *is_available { "which this node can use" } else { "which this node cannot use" };
-            format!("Claim {name} {what}, {here}.")
+            let access = if *is_available { "which this node can use" } else { "which this node cannot use" };
+            format!("Claim {name} {status}, {access}.")
         }
         AllocationEvidence::Needed => format!("Claim {name} needs devices."),
     };
@@ -131,12 +132,12 @@ fn claim(evidence: &ClaimEvidence) -> ClaimEvaluation {
 
 fn request(evidence: &RequestEvidence) -> RequestEvaluation {
     let n_usable = evidence.devices.iter().filter(|device| device.is_usable).count();
-    let wants = match evidence.mode.as_ref() {
+    let requested = match evidence.mode.as_ref() {
         "All" => "all devices".to_owned(),
         _ => counted(usize::try_from(evidence.count).unwrap_or_default(), "device"),
     };
     let headline = format!(
-        "Request {}: {wants} of class {}; {n_usable} of {} eligible.",
+        "Request {}: {requested} of class {}; {n_usable} of {} eligible.",
         evidence.name,
         evidence.class,
         counted(evidence.devices.len(), "device"),
@@ -144,8 +145,8 @@ fn request(evidence: &RequestEvidence) -> RequestEvaluation {
     let first = evidence.devices.first();
     let selectors = first.map_or(&[][..], |device| device.selectors.as_slice()).iter().zip('a'..='z');
     let selectors = selectors.map(|(selector, letter)| {
-        let whose = if selector.is_of_class { "class" } else { "request" };
-        (letter, format!("{} ({whose})", selector.expression))
+        let source = if selector.is_of_class { "class" } else { "request" };
+        (letter, format!("{} ({source})", selector.expression))
     });
     let mut devices: Vec<&DeviceEvidence> = evidence.devices.iter().collect();
     devices.sort_by_key(|device| !device.is_usable);

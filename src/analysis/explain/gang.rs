@@ -4,7 +4,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::view::{QueueRow, View};
 
-use super::listed;
+use super::text::listed;
 
 /// The scheduling state of a gang member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ pub struct GangMember {
     /// The pod.
     pub pod: NamespacedName,
     /// The pod's scheduling state.
-    pub place: GangMemberState,
+    pub state: GangMemberState,
 }
 
 /// A pod's group with all its known members.
@@ -53,7 +53,7 @@ pub struct Gang {
 impl Gang {
     /// Returns the number of members that are reserved or bound.
     pub fn n_placed(&self) -> usize {
-        self.members.iter().filter(|member| member.place.counts_toward_quorum()).count()
+        self.members.iter().filter(|member| member.state.counts_toward_quorum()).count()
     }
 }
 
@@ -66,10 +66,10 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
             && other.spec.scheduling_group.as_ref().is_some_and(|other| other.pod_group_name == *group)
     };
     let mut members: Vec<GangMember> = Vec::new();
-    let mut add = |pod: &Pod, place: GangMemberState| {
+    let mut add = |pod: &Pod, state: GangMemberState| {
         let pod = pod.key();
-        if members.iter().all(|known| known.pod != pod) {
-            members.push(GangMember { pod, place });
+        if members.iter().all(|member| member.pod != pod) {
+            members.push(GangMember { pod, state });
         }
     };
     for row in view.waiting.iter().filter(|row| is_member(&row.pod)) {
@@ -90,12 +90,12 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
         }
     }
     for row in view.unschedulable_pods.iter().filter(|row| is_member(&row.pod)) {
-        add(&row.pod, GangMemberState::Pending(why(row)));
+        add(&row.pod, GangMemberState::Pending(pending_reason(row)));
     }
     for pod in view.in_flight.iter().filter(|pod| is_member(pod)) {
         add(pod, GangMemberState::InCycle);
     }
-    members.sort_by(|a, b| (&a.place, &a.pod).cmp(&(&b.place, &b.pod)));
+    members.sort_by(|a, b| (&a.state, &a.pod).cmp(&(&b.state, &b.pod)));
     let object = view
         .pod_groups
         .iter()
@@ -108,7 +108,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
     })
 }
 
-fn why(row: &QueueRow) -> String {
+fn pending_reason(row: &QueueRow) -> String {
     if let Some(gate) = &row.gated_by {
         return format!("gated by {gate}");
     }
@@ -131,18 +131,18 @@ pub fn gang_headline(gang: &Gang) -> String {
         return format!("Group {name} is not a gang: its pods are bound individually.");
     };
     let needed = usize::try_from(min).unwrap_or_default();
-    let known = gang.members.len();
+    let n_members = gang.members.len();
     if n_placed >= needed {
         return format!("Gang {name} has its quorum: {n_placed} reserved, minCount {min}.");
     }
     let has = format!("Gang {name}: {n_placed} of {min} pods reserved");
-    if known < needed {
-        return format!("{has}; only {known} of its pods exist, {} more needed.", needed - known);
+    if n_members < needed {
+        return format!("{has}; only {n_members} of its pods exist, {} more needed.", needed - n_members);
     }
     let blocking: Vec<String> = gang
         .members
         .iter()
-        .filter(|member| !member.place.counts_toward_quorum())
+        .filter(|member| !member.state.counts_toward_quorum())
         .map(|member| member.pod.name.to_string())
         .collect();
     format!("{has}; waiting for {} more: {}.", needed - n_placed, listed(&blocking, 4))

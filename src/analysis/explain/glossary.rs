@@ -34,7 +34,7 @@ impl TermKind {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Plugin => "plugin",
-            Self::OutOfTreePlugin => "plugin of this program",
+            Self::OutOfTreePlugin => "out-of-tree plugin",
             Self::ExtensionPoint => "extension point",
             Self::Step => "step",
             Self::Code => "status code",
@@ -46,9 +46,9 @@ impl TermKind {
 
 /// A term and its definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Entry {
+pub struct GlossaryEntry {
     /// The term, as spelled in Kubernetes.
-    pub word: &'static str,
+    pub term: &'static str,
     /// The term's category.
     pub kind: TermKind,
     /// The definition, in two sentences.
@@ -57,46 +57,46 @@ pub struct Entry {
     pub see: &'static str,
 }
 
-impl Entry {
+impl GlossaryEntry {
     /// Returns the definition and the references as two paragraphs.
     pub fn body(&self) -> String {
         if self.see.is_empty() {
             return self.text.to_owned();
         }
-        let is_ours = self.kind == TermKind::OutOfTreePlugin || self.see.starts_with("KEP-");
-        let site = if is_ours { "" } else { "kubernetes.io/docs: " };
+        let is_complete = self.kind == TermKind::OutOfTreePlugin || self.see.starts_with("KEP-");
+        let site = if is_complete { "" } else { "kubernetes.io/docs: " };
         format!("{}\n\nMore: {site}{}", self.text, self.see)
     }
 }
 
 /// Looks up a term, ignoring case, spaces and punctuation.
-pub fn entry(word: &str) -> Option<&'static Entry> {
-    let wanted = folded(word);
+pub fn entry(term: &str) -> Option<&'static GlossaryEntry> {
+    let key = folded(term);
     // Some terms differ only in case, such as the status code Unschedulable and the queue.
-    let exact = ENTRIES.iter().find(|entry| entry.word == word);
-    exact.or_else(|| ENTRIES.iter().find(|entry| folded(entry.word) == wanted))
+    let exact = ENTRIES.iter().find(|entry| entry.term == term);
+    exact.or_else(|| ENTRIES.iter().find(|entry| folded(entry.term) == key))
 }
 
 /// Builds the entry for an out-of-tree plugin from its own description.
-fn out_of_tree_entry(plugin: &OutOfTreePlugin) -> Entry {
+fn out_of_tree_entry(plugin: &OutOfTreePlugin) -> GlossaryEntry {
     const EMPTY_ABOUT: About = About {
         text: "An out-of-tree plugin that provides no description. See the plugin's own documentation.",
         see: "",
     };
     let about = plugin.about.unwrap_or(EMPTY_ABOUT);
-    Entry { word: plugin.name, kind: TermKind::OutOfTreePlugin, text: about.text, see: about.see }
+    GlossaryEntry { term: plugin.name, kind: TermKind::OutOfTreePlugin, text: about.text, see: about.see }
 }
 
 /// Returns the entries for a session's out-of-tree plugins, followed by all built-in entries.
-pub fn entries_of(view: &View) -> impl Iterator<Item = Entry> {
+pub fn entries_of(view: &View) -> impl Iterator<Item = GlossaryEntry> {
     view.out_of_tree_plugins.iter().map(out_of_tree_entry).chain(ENTRIES.iter().copied())
 }
 
 /// Looks up a term, including the session's out-of-tree plugins. Ignores case, spaces and punctuation.
-pub fn entry_of(view: &View, word: &str) -> Option<Entry> {
-    let wanted = folded(word);
-    let own = view.out_of_tree_plugins.iter().find(|plugin| folded(plugin.name) == wanted);
-    own.map(out_of_tree_entry).or_else(|| entry(word).copied())
+pub fn entry_of(view: &View, term: &str) -> Option<GlossaryEntry> {
+    let key = folded(term);
+    let custom = view.out_of_tree_plugins.iter().find(|plugin| folded(plugin.name) == key);
+    custom.map(out_of_tree_entry).or_else(|| entry(term).copied())
 }
 
 /// Returns whether an in-tree plugin or a plugin of the session has exactly this name.
@@ -107,24 +107,24 @@ pub fn is_plugin(view: &View, name: &str) -> bool {
 /// Returns the most informative phase for a plugin: Filter or Score, or else the first phase in which it
 /// runs.
 pub fn first_phase(view: &View, plugin: &str) -> Phase {
-    if let Some(own) = view.out_of_tree_plugins.iter().find(|own| own.name == plugin) {
-        return if own.scores && !own.filters { Phase::Score } else { Phase::Filter };
+    if let Some(custom) = view.out_of_tree_plugins.iter().find(|custom| custom.name == plugin) {
+        return if custom.scores && !custom.filters { Phase::Score } else { Phase::Filter };
     }
     let points = plugin_names::in_tree_points(plugin).unwrap_or(&[]);
     let is_at = |phase: &Phase| points.iter().any(|point| point.as_str() == phase.as_str());
     [Phase::Filter, Phase::Score].into_iter().chain(Phase::ALL).find(is_at).unwrap_or(Phase::Filter)
 }
 
-/// Returns only the letters and digits of `word`, in lowercase.
-fn folded(word: &str) -> String {
-    word.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+/// Returns only the letters and digits of `term`, in lowercase.
+fn folded(term: &str) -> String {
+    term.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 macro_rules! entries {
-    ($($kind:ident { $($word:literal: $text:literal, $see:literal;)+ })+) => {
+    ($($kind:ident { $($term:literal: $text:literal, $see:literal;)+ })+) => {
         /// All built-in entries, grouped by category.
-        pub const ENTRIES: &[Entry] = &[$($(
-            Entry { word: $word, kind: TermKind::$kind, text: $text, see: $see },
+        pub const ENTRIES: &[GlossaryEntry] = &[$($(
+            GlossaryEntry { term: $term, kind: TermKind::$kind, text: $text, see: $see },
         )+)+];
     };
 }
@@ -304,8 +304,8 @@ entries! {
             "KEP-4247 (queueing hints)";
     }
     Field {
-        "attempt": "One scheduling cycle for one pod, from Pop to Permit, followed by asynchronous binding. `try 3` \
-            marks the pod's third attempt.",
+        "attempt": "One scheduling cycle for one pod, from Pop to Permit, followed by asynchronous binding. Each \
+            pod's attempts are numbered from 1.",
             "Scheduling, Preemption and Eviction / Scheduling Framework (Scheduling cycle & binding cycle)";
         "priority": "The value of the pod's PriorityClass: higher-priority pods are scheduled first and can preempt \
             lower-priority pods. Without a class, it is the value of the global default class, or 0.",
@@ -401,8 +401,8 @@ mod tests {
     use schedscope_scheduler::config::ExtensionPoint;
     use schedscope_scheduler::framework::Code;
 
-    fn kind_of(word: &str) -> Option<TermKind> {
-        entry(word).map(|entry| entry.kind)
+    fn kind_of(term: &str) -> Option<TermKind> {
+        entry(term).map(|entry| entry.kind)
     }
 
     #[test]
@@ -422,7 +422,7 @@ mod tests {
         }
         use Code::{Error, Pending, Skip, Success, Unschedulable, UnschedulableAndUnresolvable, Wait};
         for code in [Success, Error, Unschedulable, UnschedulableAndUnresolvable, Wait, Skip, Pending] {
-            assert!(ENTRIES.iter().any(|entry| entry.kind == TermKind::Code && entry.word == code.as_str()));
+            assert!(ENTRIES.iter().any(|entry| entry.kind == TermKind::Code && entry.term == code.as_str()));
         }
     }
 
@@ -431,16 +431,16 @@ mod tests {
         for queue in ["activeQ", "backoffQ", "waiting", "binding", "in-flight"] {
             assert_eq!(kind_of(queue), Some(TermKind::Queue), "{queue}");
         }
-        assert!(ENTRIES.iter().any(|entry| entry.kind == TermKind::Queue && entry.word == "unschedulable"));
+        assert!(ENTRIES.iter().any(|entry| entry.kind == TermKind::Queue && entry.term == "unschedulable"));
     }
 
     #[test]
     fn every_entry_has_two_sentences_and_a_reference() {
         for entry in ENTRIES {
             let n_ends = entry.text.matches(". ").count() + usize::from(entry.text.ends_with('.'));
-            assert_eq!(n_ends, 2, "{}: {}", entry.word, entry.text);
-            assert!(!entry.text.contains("  ") && !entry.see.contains("  "), "{}", entry.word);
-            assert!(entry.see.contains(" / ") || entry.see.contains("KEP-"), "{}: {}", entry.word, entry.see);
+            assert_eq!(n_ends, 2, "{}: {}", entry.term, entry.text);
+            assert!(!entry.text.contains("  ") && !entry.see.contains("  "), "{}", entry.term);
+            assert!(entry.see.contains(" / ") || entry.see.contains("KEP-"), "{}: {}", entry.term, entry.see);
         }
     }
 
@@ -448,10 +448,10 @@ mod tests {
     fn terms_are_unique_except_for_two_pairs_that_differ_in_case() {
         let mut seen = BTreeSet::new();
         let twice: Vec<&str> =
-            ENTRIES.iter().filter(|entry| !seen.insert(folded(entry.word))).map(|entry| entry.word).collect();
+            ENTRIES.iter().filter(|entry| !seen.insert(folded(entry.term))).map(|entry| entry.term).collect();
         assert_eq!(twice, ["unschedulable", "schedulingGates"]);
-        for word in ["unschedulable", "Unschedulable", "schedulingGates", "SchedulingGates"] {
-            assert_eq!(entry(word).map(|entry| entry.word), Some(word));
+        for term in ["unschedulable", "Unschedulable", "schedulingGates", "SchedulingGates"] {
+            assert_eq!(entry(term).map(|entry| entry.term), Some(term));
         }
     }
 
@@ -476,8 +476,8 @@ mod tests {
 
     #[test]
     fn lookup_ignores_case_and_punctuation() {
-        assert_eq!(entry("node-resources-fit").map(|entry| entry.word), Some("NodeResourcesFit"));
-        assert_eq!(entry("QUEUEING HINT").map(|entry| entry.word), Some("queueing hint"));
+        assert_eq!(entry("node-resources-fit").map(|entry| entry.term), Some("NodeResourcesFit"));
+        assert_eq!(entry("QUEUEING HINT").map(|entry| entry.term), Some("queueing hint"));
         assert!(entry("bananas").is_none());
     }
 }

@@ -7,7 +7,7 @@ use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::view::View;
 
 use super::amount::{comparable, percent, short};
-use super::{counted, listed};
+use super::text::{counted, listed};
 
 /// The requested and allocatable amounts of one resource on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub struct ResourceUse {
 }
 
 impl ResourceUse {
-    const fn of((resource, requested, allocatable): (&'static str, i64, i64)) -> Self {
+    const fn new((resource, requested, allocatable): (&'static str, i64, i64)) -> Self {
         Self { resource: Cow::Borrowed(resource), requested, allocatable }
     }
 
@@ -44,22 +44,22 @@ pub fn resource_uses(node: &NodeInfo) -> Vec<ResourceUse> {
 
 /// Returns the usage of the resources that every node has: CPU, memory and pods.
 pub fn main_uses(node: &NodeInfo) -> [ResourceUse; 3] {
-    let (used, there) = (node.requested(), node.allocatable());
+    let (used, allocatable) = (node.requested(), node.allocatable());
     let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
     [
-        (resources::CPU, used.milli_cpu, there.milli_cpu),
-        (resources::MEMORY, used.memory, there.memory),
-        (resources::PODS, n_pods, there.allowed_pod_number),
+        (resources::CPU, used.milli_cpu, allocatable.milli_cpu),
+        (resources::MEMORY, used.memory, allocatable.memory),
+        (resources::PODS, n_pods, allocatable.allowed_pod_number),
     ]
-    .map(ResourceUse::of)
+    .map(ResourceUse::new)
 }
 
 /// Returns the usage of ephemeral storage, if requested, and of extended resources.
 pub(super) fn other_uses(node: &NodeInfo) -> impl Iterator<Item = ResourceUse> {
-    let (used, there) = (node.requested(), node.allocatable());
-    let storage = (resources::EPHEMERAL_STORAGE, used.ephemeral_storage, there.ephemeral_storage);
-    let storage = (used.ephemeral_storage > 0).then(|| ResourceUse::of(storage));
-    let extended = there.scalar_resources.iter().filter(|(_, amount)| **amount > 0);
+    let (used, allocatable) = (node.requested(), node.allocatable());
+    let storage = (resources::EPHEMERAL_STORAGE, used.ephemeral_storage, allocatable.ephemeral_storage);
+    let storage = (used.ephemeral_storage > 0).then(|| ResourceUse::new(storage));
+    let extended = allocatable.scalar_resources.iter().filter(|(_, amount)| **amount > 0);
     storage.into_iter().chain(extended.map(|(name, amount)| ResourceUse {
         resource: Cow::Owned(name.to_string()),
         requested: used.scalar_resources.get(name).copied().unwrap_or_default(),
@@ -73,14 +73,14 @@ pub struct NodeSummary {
     /// The scarcest resource.
     pub headline: String,
     /// What restricts scheduling on the node, one line each: cordon, taints, free capacity and host ports.
-    pub refusals: Vec<String>,
+    pub restrictions: Vec<String>,
 }
 
 /// Summarizes a node, or returns `None` if it does not exist.
-pub fn node(view: &View, name: &str) -> Option<NodeSummary> {
+pub fn node_summary(view: &View, name: &str) -> Option<NodeSummary> {
     let index = view.nodes.binary_search_by(|node| node.name().as_ref().cmp(name)).ok()?;
     let info = view.nodes.get(index)?;
-    Some(NodeSummary { headline: scarcest(info), refusals: refusals(info) })
+    Some(NodeSummary { headline: scarcest(info), restrictions: restrictions(info) })
 }
 
 fn scarcest(info: &NodeInfo) -> String {
@@ -100,7 +100,7 @@ fn scarcest(info: &NodeInfo) -> String {
     format!("{} is the scarcest: {free} free of {allocatable}, {taken}% requested.", scarcest.resource)
 }
 
-fn refusals(info: &NodeInfo) -> Vec<String> {
+fn restrictions(info: &NodeInfo) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(node) = info.node() {
         if node.spec.unschedulable {
@@ -115,17 +115,17 @@ fn refusals(info: &NodeInfo) -> Vec<String> {
         }
     }
     let uses = resource_uses(info);
-    let room: Vec<String> = uses
+    let free: Vec<String> = uses
         .iter()
         .filter(|used| used.resource != resources::PODS)
         .map(|used| format!("{} {}", used.resource, short(&used.resource, used.free().max(0))))
         .collect();
-    let places = uses.iter().find(|used| used.resource == resources::PODS).map_or(0, ResourceUse::free);
-    if places <= 0 {
+    let pod_slots = uses.iter().find(|used| used.resource == resources::PODS).map_or(0, ResourceUse::free);
+    if pod_slots <= 0 {
         lines.push(String::from("Full: rejects every pod (too many pods)."));
     } else {
-        let places = counted(usize::try_from(places).unwrap_or(usize::MAX), "more pod");
-        lines.push(format!("Capacity for {places}, with total requests of up to {}.", listed(&room, 6)));
+        let pod_slots = counted(usize::try_from(pod_slots).unwrap_or(usize::MAX), "more pod");
+        lines.push(format!("Capacity for {pod_slots}, with total requests of up to {}.", listed(&free, 6)));
     }
     if !info.used_ports().is_empty() {
         let ports: Vec<String> =

@@ -11,8 +11,8 @@ use schedscope_api::objects::{
 use schedscope_api::store::{Kind, Object, ObjectStore};
 use schedscope_api::{NamespacedName, Quantity, Str};
 
-use super::counted;
 use super::selectors::describe_term;
+use super::text::counted;
 
 /// The annotation that records the node selected for a claim.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
@@ -38,36 +38,36 @@ pub struct ObjectDescription {
     /// The object's current effect on scheduling.
     pub headline: String,
     /// The object's fields, as labels and values.
-    pub facts: Vec<(&'static str, String)>,
+    pub fields: Vec<(&'static str, String)>,
     /// The objects that it references or is referenced by.
-    pub named: Vec<RelatedObject>,
+    pub related: Vec<RelatedObject>,
 }
 
 /// Describes an object, or returns `None` if it is not in `store`. The store must also hold the related
 /// objects.
 pub fn describe_object(store: &ObjectStore, kind: Kind, key: &NamespacedName) -> Option<ObjectDescription> {
-    let teller = ObjectDescriber { store };
+    let describer = ObjectDescriber { store };
     Some(match store.get(kind, key)? {
-        Object::PersistentVolumeClaim(claim) => teller.claim(&claim),
-        Object::PersistentVolume(volume) => teller.volume(&volume),
-        Object::StorageClass(class) => teller.class(&class),
-        Object::PodDisruptionBudget(budget) => teller.budget(&budget),
-        Object::PodGroup(group) => teller.group(&group),
-        Object::ResourceClaim(claim) => teller.device_claim(&claim),
-        Object::ResourceSlice(slice) => teller.slice(&slice),
-        Object::DeviceClass(class) => teller.device_class(&class),
-        Object::CSIDriver(driver) => teller.driver(&driver),
-        Object::CSINode(node) => teller.csi_node(&node),
+        Object::PersistentVolumeClaim(claim) => describer.claim(&claim),
+        Object::PersistentVolume(volume) => describer.volume(&volume),
+        Object::StorageClass(class) => describer.class(&class),
+        Object::PodDisruptionBudget(budget) => describer.budget(&budget),
+        Object::PodGroup(group) => describer.group(&group),
+        Object::ResourceClaim(claim) => describer.device_claim(&claim),
+        Object::ResourceSlice(slice) => describer.slice(&slice),
+        Object::DeviceClass(class) => describer.device_class(&class),
+        Object::CSIDriver(driver) => describer.driver(&driver),
+        Object::CSINode(node) => describer.csi_node(&node),
         other => ObjectDescription {
             headline: format!("{} is one of the objects that the scheduler reads.", other.kind()),
-            named: teller.pods("used by"),
+            related: describer.pods("used by"),
             ..ObjectDescription::default()
         },
     })
 }
 
 /// Returns the display name of a kind.
-pub const fn kind_word(kind: Kind) -> &'static str {
+pub const fn kind_label(kind: Kind) -> &'static str {
     match kind {
         Kind::PersistentVolumeClaim => "claim",
         Kind::PersistentVolume => "volume",
@@ -89,7 +89,7 @@ struct ObjectDescriber<'a> {
 }
 
 impl ObjectDescriber<'_> {
-    fn named(
+    fn link(
         &self,
         label: &'static str,
         kind: Kind,
@@ -101,21 +101,27 @@ impl ObjectDescriber<'_> {
         RelatedObject { label, kind, key, note: note.into(), exists }
     }
 
+    /// Returns a reference to a cluster-scoped object.
+    fn link_to(&self, label: &'static str, kind: Kind, name: &str) -> RelatedObject {
+        self.link(label, kind, NamespacedName::cluster(name), "")
+    }
+
     fn pods(&self, label: &'static str) -> Vec<RelatedObject> {
-        let place = |node: &Str| if node.is_empty() { "pending".to_owned() } else { format!("on {node}") };
+        let location = |node: &Str| if node.is_empty() { "pending".to_owned() } else { format!("on {node}") };
         let pods = self.store.pods.values();
-        pods.map(|pod| self.named(label, Kind::Pod, pod.key(), place(&pod.spec.node_name))).collect()
+        pods.map(|pod| self.link(label, Kind::Pod, pod.key(), location(&pod.spec.node_name))).collect()
     }
 
     fn claim(&self, claim: &PersistentVolumeClaim) -> ObjectDescription {
         let volume = &claim.spec.volume_name;
         let class = claim.class();
         let mode = self.store.storage_classes.get(&NamespacedName::cluster(class));
+        let selected_node = claim.metadata.annotations.get(SELECTED_NODE);
         let waits = mode.is_some_and(|class| waits_for_consumer(class));
         let headline = match (claim.metadata.deletion_timestamp.is_some(), volume.is_empty(), waits) {
             (true, ..) => "It is being deleted: VolumeBinding rejects pods that use it.".to_owned(),
             (false, false, _) => format!("It is bound to volume {volume}: its pods can run only where that volume is accessible."),
-            (false, true, true) => match claim.metadata.annotations.get(SELECTED_NODE) {
+            (false, true, true) => match selected_node {
                 Some(node) => format!("Node {node} was selected, and the volume is being provisioned for it."),
                 None => "It is unbound until its first pod is scheduled: VolumeBinding looks for a volume that is \
                          accessible from the pod's node, or for capacity to provision one."
@@ -131,70 +137,59 @@ impl ObjectDescriber<'_> {
                 "It is unbound, and its class uses Immediate binding: its pods are rejected until it is bound.".to_owned()
             }
         };
-        let mut named = Vec::new();
+        let mut related = Vec::new();
         if !volume.is_empty() {
-            named.push(self.named(
-                "volume",
-                Kind::PersistentVolume,
-                NamespacedName::cluster(volume.clone()),
-                "",
-            ));
+            related.push(self.link_to("volume", Kind::PersistentVolume, volume));
         }
         if !class.is_empty() {
             let note = mode.map(|class| binding_mode(class).to_owned()).unwrap_or_default();
-            named.push(self.named("class", Kind::StorageClass, NamespacedName::cluster(class), note));
+            related.push(self.link("class", Kind::StorageClass, NamespacedName::cluster(class), note));
         }
-        named.extend(self.pods("used by"));
-        let facts = vec![
+        related.extend(self.pods("used by"));
+        let fields = vec![
             ("phase", claim.status.phase.clone()),
             ("requests", claim.request().map(|size| size.to_string()).unwrap_or_default()),
             ("access", claim.spec.access_modes.join(", ")),
             ("mode", claim.spec.volume_mode.clone().unwrap_or_default()),
-            (
-                "node",
-                claim.metadata.annotations.get(SELECTED_NODE).map(ToString::to_string).unwrap_or_default(),
-            ),
+            ("node", selected_node.map(ToString::to_string).unwrap_or_default()),
         ];
-        ObjectDescription { headline, facts, named }
+        ObjectDescription { headline, fields, related }
     }
 
     fn volume(&self, volume: &PersistentVolume) -> ObjectDescription {
         let required = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
-        let place = required.map(describe_node_selector);
-        let headline = match (&volume.spec.claim_ref, &place) {
-            (Some(claim), Some(place)) => {
-                format!("It belongs to claim {}, whose pods can run only where {place}.", claim.key())
+        let location = required.map(describe_node_selector);
+        let headline = match (&volume.spec.claim_ref, &location) {
+            (Some(claim), Some(location)) => {
+                format!("It belongs to claim {}, whose pods can run only where {location}.", claim.key())
             }
             (Some(claim), None) => {
                 format!("It belongs to claim {} and is accessible from any node.", claim.key())
             }
-            (None, Some(place)) => {
-                format!("It is available to a claim of at most its size, on nodes where {place}.")
+            (None, Some(location)) => {
+                format!("It is available to a claim of at most its size, on nodes where {location}.")
             }
             (None, None) => "It is available to a claim of at most its size, on any node.".to_owned(),
         };
-        let mut named = Vec::new();
+        let mut related = Vec::new();
         if let Some(claim) = &volume.spec.claim_ref {
-            named.push(self.named("claim", Kind::PersistentVolumeClaim, claim.key(), ""));
+            related.push(self.link("claim", Kind::PersistentVolumeClaim, claim.key(), ""));
         }
         if !volume.class().is_empty() {
-            let class = NamespacedName::cluster(volume.class().clone());
-            named.push(self.named("class", Kind::StorageClass, class, ""));
+            related.push(self.link_to("class", Kind::StorageClass, volume.class()));
         }
         if let Some(csi) = &volume.spec.csi {
-            named.push(RelatedObject {
-                exists: true,
-                ..self.named("driver", Kind::CSIDriver, NamespacedName::cluster(csi.driver.clone()), "")
-            });
+            related
+                .push(RelatedObject { exists: true, ..self.link_to("driver", Kind::CSIDriver, &csi.driver) });
         }
-        let facts = vec![
+        let fields = vec![
             ("phase", volume.status.phase.clone()),
             ("size", volume.size().map(|size: Quantity| size.to_string()).unwrap_or_default()),
             ("access", volume.spec.access_modes.join(", ")),
-            ("where", place.unwrap_or_else(|| "any node".to_owned())),
+            ("where", location.unwrap_or_else(|| "any node".to_owned())),
             ("reclaim", volume.spec.persistent_volume_reclaim_policy.clone()),
         ];
-        ObjectDescription { headline, facts, named }
+        ObjectDescription { headline, fields, related }
     }
 
     fn class(&self, class: &StorageClass) -> ObjectDescription {
@@ -203,24 +198,23 @@ impl ObjectDescriber<'_> {
         } else {
             "Its volumes are bound immediately: pods wait for the binding, then run where the volume is accessible."
         };
-        let facts = vec![
+        let fields = vec![
             ("binding", binding_mode(class).to_owned()),
             ("reclaim", class.reclaim_policy.clone().unwrap_or_default()),
             ("topologies", counted_or_none(class.allowed_topologies.len(), "term")),
             ("capacity", counted_or_none(self.store.csi_storage_capacities.len(), "report")),
         ];
-        let driver = NamespacedName::cluster(class.provisioner.clone());
-        let mut named = vec![self.named("driver", Kind::CSIDriver, driver, "")];
+        let mut related = vec![self.link_to("driver", Kind::CSIDriver, &class.provisioner)];
         let claims = self.store.persistent_volume_claims.values();
-        named.extend(claims.map(|claim| {
-            self.named("claim", Kind::PersistentVolumeClaim, claim.key(), claim.status.phase.clone())
+        related.extend(claims.map(|claim| {
+            self.link("claim", Kind::PersistentVolumeClaim, claim.key(), claim.status.phase.clone())
         }));
         let volumes = self.store.persistent_volumes.values();
-        named.extend(volumes.map(|volume| {
+        related.extend(volumes.map(|volume| {
             let key = NamespacedName::cluster(volume.name().clone());
-            self.named("volume", Kind::PersistentVolume, key, volume.status.phase.clone())
+            self.link("volume", Kind::PersistentVolume, key, volume.status.phase.clone())
         }));
-        ObjectDescription { headline: headline.to_owned(), facts, named }
+        ObjectDescription { headline: headline.to_owned(), fields, related }
     }
 
     fn budget(&self, budget: &PodDisruptionBudget) -> ObjectDescription {
@@ -234,26 +228,19 @@ impl ObjectDescriber<'_> {
                 "No pod of its {n} may be evicted now: preemption selects them last, and violates the budget only if necessary."
             )
         };
-        let of = |value: &Option<IntOrString>| {
-            value.as_ref().map(|value| match value {
-                IntOrString::Int(n) => n.to_string(),
-                IntOrString::String(text) => text.clone(),
-            })
+        let bound = |prefix: &str, value: &Option<IntOrString>| match value {
+            Some(IntOrString::Int(n)) => format!("{prefix} {n}"),
+            Some(IntOrString::String(text)) => format!("{prefix} {text}"),
+            None => String::new(),
         };
-        let facts = vec![
+        let fields = vec![
             ("allowed", counted(usize::try_from(allowed).unwrap_or_default(), "disruption")),
-            (
-                "available",
-                of(&budget.spec.min_available).map(|n| format!("at least {n}")).unwrap_or_default(),
-            ),
-            (
-                "unavailable",
-                of(&budget.spec.max_unavailable).map(|n| format!("at most {n}")).unwrap_or_default(),
-            ),
+            ("available", bound("at least", &budget.spec.min_available)),
+            ("unavailable", bound("at most", &budget.spec.max_unavailable)),
             ("selects", budget.spec.selector.as_ref().map(describe_selector).unwrap_or_default()),
             ("disrupted", counted_or_none(budget.status.disrupted_pods.len(), "pod")),
         ];
-        ObjectDescription { headline, facts, named: self.pods("covers") }
+        ObjectDescription { headline, fields, related: self.pods("covers") }
     }
 
     fn group(&self, group: &PodGroup) -> ObjectDescription {
@@ -273,13 +260,13 @@ impl ObjectDescriber<'_> {
             .iter()
             .map(|condition| format!("{}={} {}", condition.type_, condition.status, condition.reason))
             .collect();
-        let facts = vec![
+        let fields = vec![
             ("priority", group.priority().to_string()),
             ("topology", group.topology_key().map(ToString::to_string).unwrap_or_default()),
             ("disrupted", if group.is_disrupted_as_one() { "together" } else { "individually" }.to_owned()),
             ("conditions", conditions.join(", ")),
         ];
-        ObjectDescription { headline, facts, named: self.pods("member") }
+        ObjectDescription { headline, fields, related: self.pods("member") }
     }
 
     fn device_claim(&self, claim: &ResourceClaim) -> ObjectDescription {
@@ -298,9 +285,9 @@ impl ObjectDescriber<'_> {
                 format!("It has {}, reserved for {}.", counted(results.len(), "device"), counted(n, "pod"))
             }
         };
-        let mut facts: Vec<(&'static str, String)> = Vec::new();
+        let mut fields: Vec<(&'static str, String)> = Vec::new();
         for request in &claim.spec.devices.requests {
-            let wants = match &request.exactly {
+            let requested = match &request.exactly {
                 Some(exactly) if &*exactly.allocation_mode == "All" => {
                     format!("all of class {}", exactly.device_class_name)
                 }
@@ -314,85 +301,64 @@ impl ObjectDescriber<'_> {
                     format!("the first available of {}", first.join(", "))
                 }
             };
-            facts.push(("requests", format!("{}: {wants}", request.name)));
+            fields.push(("requests", format!("{}: {requested}", request.name)));
         }
-        for device in &results {
-            facts.push((
-                "has",
-                format!(
-                    "{} of pool {}, driver {}, for {}",
-                    device.device, device.pool, device.driver, device.request
-                ),
-            ));
+        for result in &results {
+            let (device, pool, driver) = (&result.device, &result.pool, &result.driver);
+            fields.push(("has", format!("{device} of pool {pool}, driver {driver}, for {}", result.request)));
         }
-        let place = claim.status.allocation.as_ref().and_then(|allocation| allocation.node_selector.as_ref());
-        facts.push(("where", place.map(describe_node_selector).unwrap_or_default()));
-        let mut named: Vec<RelatedObject> = Vec::new();
+        let location =
+            claim.status.allocation.as_ref().and_then(|allocation| allocation.node_selector.as_ref());
+        fields.push(("where", location.map(describe_node_selector).unwrap_or_default()));
+        let mut related: Vec<RelatedObject> = Vec::new();
         let classes = self.store.device_classes.keys();
-        named.extend(classes.map(|key| self.named("class", Kind::DeviceClass, key.clone(), "")));
+        related.extend(classes.map(|key| self.link("class", Kind::DeviceClass, key.clone(), "")));
         let slices = self.store.resource_slices.values();
-        named.extend(slices.map(|slice| {
+        related.extend(slices.map(|slice| {
             let node = slice.spec.node_name.as_ref().map(|node| format!("on {node}")).unwrap_or_default();
-            self.named("slice", Kind::ResourceSlice, slice.metadata.key(), node)
+            self.link("slice", Kind::ResourceSlice, slice.metadata.key(), node)
         }));
-        named.extend(self.pods("used by"));
-        ObjectDescription { headline, facts, named }
+        related.extend(self.pods("used by"));
+        ObjectDescription { headline, fields, related }
     }
 
     fn slice(&self, slice: &ResourceSlice) -> ObjectDescription {
         let spec = &slice.spec;
-        let is_taken = |device: &Str| {
+        let is_allocated = |device: &Str| {
             self.store.resource_claims.values().any(|claim| {
                 let results =
                     claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results);
                 results.into_iter().any(|it| it.device == *device && it.pool == spec.pool.name)
             })
         };
-        let n_taken = spec.devices.iter().filter(|device| is_taken(&device.name)).count();
+        let n_allocated = spec.devices.iter().filter(|device| is_allocated(&device.name)).count();
         let headline = format!(
-            "{} of pool {}, {n_taken} of them allocated to claims.",
+            "{} of pool {}, {n_allocated} of them allocated to claims.",
             counted(spec.devices.len(), "device"),
             spec.pool.name
         );
-        let place = match (&spec.node_name, &spec.node_selector, spec.all_nodes) {
+        let location = match (&spec.node_name, &spec.node_selector, spec.all_nodes) {
             (Some(node), ..) => format!("node {node}"),
             (None, Some(selector), _) => describe_node_selector(selector),
             (None, None, Some(true)) => "every node".to_owned(),
             (None, None, _) => "set per device".to_owned(),
         };
-        let devices: Vec<String> = spec
-            .devices
-            .iter()
-            .take(40)
-            .map(|device| {
-                if is_taken(&device.name) {
-                    format!("{} (allocated)", device.name)
-                } else {
-                    device.name.to_string()
-                }
-            })
-            .collect();
-        let facts = vec![
+        let suffix = |device: &Str| if is_allocated(device) { " (allocated)" } else { "" };
+        let devices =
+            spec.devices.iter().take(40).map(|device| format!("{}{}", device.name, suffix(&device.name)));
+        let devices: Vec<String> = devices.collect();
+        let slices = counted(usize::try_from(spec.pool.resource_slice_count).unwrap_or_default(), "slice");
+        let fields = vec![
             ("driver", spec.driver.to_string()),
-            (
-                "pool",
-                format!(
-                    "{}, generation {}, {} in all",
-                    spec.pool.name,
-                    spec.pool.generation,
-                    counted(usize::try_from(spec.pool.resource_slice_count).unwrap_or_default(), "slice")
-                ),
-            ),
-            ("where", place),
+            ("pool", format!("{}, generation {}, {slices} in all", spec.pool.name, spec.pool.generation)),
+            ("where", location),
             ("devices", devices.join(", ")),
         ];
-        let mut named = Vec::new();
-        if let Some(node) = &spec.node_name {
-            named.push(self.named("node", Kind::Node, NamespacedName::cluster(node.clone()), ""));
-        }
+        let mut related: Vec<_> =
+            spec.node_name.iter().map(|node| self.link_to("node", Kind::Node, node)).collect();
         let claims = self.store.resource_claims.keys();
-        named.extend(claims.map(|key| self.named("used by", Kind::ResourceClaim, key.clone(), "")));
-        ObjectDescription { headline, facts, named }
+        related.extend(claims.map(|key| self.link("used by", Kind::ResourceClaim, key.clone(), "")));
+        ObjectDescription { headline, fields, related }
     }
 
     fn device_class(&self, class: &DeviceClass) -> ObjectDescription {
@@ -411,13 +377,13 @@ impl ObjectDescriber<'_> {
                 if selectors.len() == 1 { "this is true" } else { "all of these are true" }
             )
         };
-        let mut facts: Vec<(&'static str, String)> =
+        let mut fields: Vec<(&'static str, String)> =
             selectors.into_iter().map(|expression| ("selects", expression)).collect();
-        facts.push(("resource", class.spec.extended_resource_name.clone().unwrap_or_default()));
+        fields.push(("resource", class.spec.extended_resource_name.clone().unwrap_or_default()));
         let claims = self.store.resource_claims.keys();
-        let named =
-            claims.map(|key| self.named("requested by", Kind::ResourceClaim, key.clone(), "")).collect();
-        ObjectDescription { headline, facts, named }
+        let related =
+            claims.map(|key| self.link("requested by", Kind::ResourceClaim, key.clone(), "")).collect();
+        ObjectDescription { headline, fields, related }
     }
 
     fn driver(&self, driver: &CSIDriver) -> ObjectDescription {
@@ -428,19 +394,19 @@ impl ObjectDescriber<'_> {
             }
             _ => "It does not report storage capacity: VolumeBinding assumes that there is enough.",
         };
-        let facts = vec![
+        let fields = vec![
             ("attaches", yes(driver.spec.attach_required).unwrap_or_default()),
             ("capacity", yes(driver.spec.storage_capacity).unwrap_or_default()),
         ];
         let classes = self.store.storage_classes.keys();
-        let named = classes.map(|key| self.named("class", Kind::StorageClass, key.clone(), "")).collect();
-        ObjectDescription { headline: headline.to_owned(), facts, named }
+        let related = classes.map(|key| self.link("class", Kind::StorageClass, key.clone(), "")).collect();
+        ObjectDescription { headline: headline.to_owned(), fields, related }
     }
 
     fn csi_node(&self, node: &CSINode) -> ObjectDescription {
         let drivers = &node.spec.drivers;
         let headline = format!("CSI drivers on this node: {}.", drivers.len());
-        let facts = drivers
+        let fields = drivers
             .iter()
             .map(|driver| {
                 let count = driver.allocatable.as_ref().and_then(|allocatable| allocatable.count);
@@ -448,9 +414,8 @@ impl ObjectDescriber<'_> {
                 ("driver", format!("{}: {limit}", driver.name))
             })
             .collect();
-        let key = NamespacedName::cluster(node.metadata.name.clone());
-        let named = vec![self.named("node", Kind::Node, key, "")];
-        ObjectDescription { headline, facts, named }
+        let related = vec![self.link_to("node", Kind::Node, &node.metadata.name)];
+        ObjectDescription { headline, fields, related }
     }
 }
 
@@ -473,8 +438,8 @@ fn describe_selector(selector: &LabelSelector) -> String {
     if all.is_empty() { "every pod of its namespace".to_owned() } else { all.join(", ") }
 }
 
-fn counted_or_none(n: usize, what: &str) -> String {
-    if n == 0 { String::new() } else { counted(n, what) }
+fn counted_or_none(n: usize, noun: &str) -> String {
+    if n == 0 { String::new() } else { counted(n, noun) }
 }
 
 fn waits_for_consumer(class: &StorageClass) -> bool {

@@ -5,8 +5,7 @@ use schedscope_scheduler::framework::{NodeInfo, Resource};
 use schedscope_scheduler::view::View;
 
 use super::amount::short;
-use super::node::other_uses;
-use super::{ResourceUse, main_uses};
+use super::node::{ResourceUse, main_uses, other_uses};
 
 /// The usage in percent at which a resource counts as exhausted.
 const EXHAUSTED_THRESHOLD: i64 = 95;
@@ -14,9 +13,6 @@ const EXHAUSTED_THRESHOLD: i64 = 95;
 const SIZES: [(i64, i64); 5] =
     [(500, GI), (1_000, 2 * GI), (2_000, 4 * GI), (4_000, 8 * GI), (8_000, 16 * GI)];
 const GI: i64 = 1 << 30;
-
-/// The cluster-wide usage of a resource.
-pub type Usage = ResourceUse;
 
 /// How many pods of one size still fit.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +24,7 @@ pub struct SizeCapacity {
     /// Number of nodes on which at least one fits.
     pub n_nodes: usize,
     /// Whether this is the size of the queried pod.
-    pub is_wanted: bool,
+    pub is_queried: bool,
     /// Number of pods that would fit if all free capacity were on one node.
     pub n_if_consolidated: i64,
 }
@@ -37,9 +33,9 @@ pub struct SizeCapacity {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Packing {
     /// The usage of each resource.
-    pub usage: Vec<Usage>,
+    pub usage: Vec<ResourceUse>,
     /// Free capacity for several pod sizes. Considers only requests, not taints or other constraints.
-    pub room: Vec<SizeCapacity>,
+    pub capacity: Vec<SizeCapacity>,
     /// The most free CPU on a single node, and that node's free memory, in millicores and bytes.
     pub largest: Option<(i64, i64)>,
     /// Free CPU on nodes without memory or pod slots, and free memory on nodes without CPU or pod slots.
@@ -48,33 +44,28 @@ pub struct Packing {
 
 /// Returns a node's free CPU, memory and pod slots, none of them negative.
 fn free(node: &NodeInfo) -> (i64, i64, i64) {
-    let (used, there) = (node.requested(), node.allocatable());
-    let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
-    (
-        there.milli_cpu.saturating_sub(used.milli_cpu).max(0),
-        there.memory.saturating_sub(used.memory).max(0),
-        there.allowed_pod_number.saturating_sub(n_pods).max(0),
-    )
+    main_uses(node).map(|used| used.free().max(0)).into()
 }
 
 fn fits(cpu: i64, memory: i64, free: (i64, i64, i64)) -> i64 {
-    let by = |free: i64, wanted: i64| if wanted > 0 { free / wanted } else { i64::MAX };
+    let by = |free: i64, request: i64| if request > 0 { free / request } else { i64::MAX };
     by(free.0, cpu).min(by(free.1, memory)).min(free.2)
 }
 
 /// Returns the free CPU and memory that are unusable because another resource of the node is exhausted.
 pub fn stranded(node: &NodeInfo) -> (i64, i64) {
     let (cpu, memory, _) = free(node);
-    let [no_cpu, no_memory, no_places] =
+    let [no_cpu, no_memory, no_pod_slots] =
         main_uses(node).map(|used| used.percent().is_some_and(|percent| percent >= EXHAUSTED_THRESHOLD));
-    (if no_memory || no_places { cpu } else { 0 }, if no_cpu || no_places { memory } else { 0 })
+    (if no_memory || no_pod_slots { cpu } else { 0 }, if no_cpu || no_pod_slots { memory } else { 0 })
 }
 
-/// Summarizes the cluster. Cordoned nodes have no free capacity. `wanted` is an additional pod size to
+/// Summarizes the cluster. Cordoned nodes have no free capacity. `queried` is an additional pod size to
 /// report.
-pub fn packing(view: &View, wanted: Option<&Resource>) -> Packing {
-    let wanted = wanted.map(|wanted| (wanted.milli_cpu, wanted.memory)).filter(|wanted| *wanted != (0, 0));
-    let sizes = wanted.into_iter().chain(SIZES.into_iter().filter(|size| Some(*size) != wanted));
+pub fn packing(view: &View, queried: Option<&Resource>) -> Packing {
+    let queried =
+        queried.map(|queried| (queried.milli_cpu, queried.memory)).filter(|queried| *queried != (0, 0));
+    let sizes = queried.into_iter().chain(SIZES.into_iter().filter(|size| Some(*size) != queried));
     // For each size: the number of pods that fit, and the number of nodes.
     let mut fitting: Vec<((i64, i64), i64, usize)> = sizes.map(|size| (size, 0, 0)).collect();
     let mut packing = Packing::default();
@@ -110,13 +101,13 @@ pub fn packing(view: &View, wanted: Option<&Resource>) -> Packing {
             *n_nodes += usize::from(fit > 0);
         }
     }
-    let room = fitting.into_iter().map(|((cpu, memory), n, n_nodes)| SizeCapacity {
+    let capacity = fitting.into_iter().map(|((cpu, memory), n, n_nodes)| SizeCapacity {
         size: format!("{} cpu, {}", short(resources::CPU, cpu), short(resources::MEMORY, memory)),
         n,
         n_nodes,
-        is_wanted: wanted == Some((cpu, memory)),
+        is_queried: queried == Some((cpu, memory)),
         n_if_consolidated: fits(cpu, memory, all_free),
     });
-    packing.room = room.collect();
+    packing.capacity = capacity.collect();
     packing
 }

@@ -9,10 +9,10 @@ use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::HintResult;
 use schedscope_scheduler::framework::{ActionType, ClusterEvent, EventResource};
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::view::{QueueRow, View};
 
-use super::names;
-use super::selectors::describe_term;
+use super::selectors::{describe_term, required_terms};
 
 /// The registered events of a plugin that rejected a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,15 +20,15 @@ pub struct RegisteredEvents {
     /// The plugin.
     pub plugin: Str,
     /// A short description, or `None` if none of the plugin's events can occur.
-    pub words: Option<String>,
+    pub description: Option<String>,
     /// The registered events as spelled upstream, one entry per resource.
     pub events: Vec<String>,
 }
 
 /// Returns the events that could requeue a pod, for each plugin that rejected or gates it.
 pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
-    let nothing = BTreeMap::new();
-    let of_profile = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&nothing);
+    let no_plugins = BTreeMap::new();
+    let of_profile = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&no_plugins);
     let rejectors: Vec<&Str> = match &row.gated_by {
         Some(gate) => vec![gate],
         None => row.unschedulable_plugins.iter().chain(&row.pending_plugins).collect(),
@@ -36,14 +36,14 @@ pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
     let registration = |plugin: &Str| {
         let events = of_profile.get(plugin).map_or(&[][..], Vec::as_slice);
         // A manually constructed view has no registered events.
-        let is_known = !view.listeners.is_empty();
+        let has_registrations = !view.listeners.is_empty();
         let events = by_resource(events);
-        let words = match &**plugin {
-            _ if is_known && events.is_empty() => None,
+        let description = match &**plugin {
+            _ if has_registrations && events.is_empty() => None,
             names::NODE_AFFINITY => Some(describe_required_labels(&row.pod)),
-            _ => words(plugin, &events),
+            _ => describe_events(plugin, &events),
         };
-        RegisteredEvents { plugin: plugin.clone(), words, events }
+        RegisteredEvents { plugin: plugin.clone(), description, events }
     };
     rejectors.into_iter().map(registration).collect()
 }
@@ -74,47 +74,44 @@ fn actions_of(actions: ActionType) -> String {
         return actions.to_string();
     }
     let others = [ActionType::ADD, ActionType::DELETE].into_iter().filter(|action| actions.contains(*action));
-    let words: Vec<String> = others.chain([ActionType::UPDATE]).map(|action| action.to_string()).collect();
-    words.join("|")
+    let parts: Vec<String> = others.chain([ActionType::UPDATE]).map(|action| action.to_string()).collect();
+    parts.join("|")
 }
 
 /// Describes the node labels that a pod requires, listing them if they are short enough.
 fn describe_required_labels(pod: &Pod) -> String {
     const MAX_LABELS_LEN: usize = 60;
-    let mut wanted: Vec<String> =
+    let mut required: Vec<String> =
         pod.spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
-    let terms = affinity.and_then(|affinity| affinity.required.as_ref());
-    let terms: Vec<String> =
-        terms.into_iter().flat_map(|terms| &terms.node_selector_terms).map(describe_term).collect();
+    let terms: Vec<String> = required_terms(pod).iter().map(describe_term).collect();
     if !terms.is_empty() {
-        wanted.push(terms.join(" or "));
+        required.push(terms.join(" or "));
     }
-    let all = wanted.join(" and ");
+    let all = required.join(" and ");
     if all.is_empty() || all.len() > MAX_LABELS_LEN {
         return "a node with the required labels".to_owned();
     }
     format!("a node with {all}")
 }
 
-fn words(plugin: &str, events: &[String]) -> Option<String> {
+fn describe_events(plugin: &str, events: &[String]) -> Option<String> {
     let text = match plugin {
         "" => return None,
-        names::FIT => "deletion of a scheduled pod, a new or larger node, a smaller request",
+        names::NODE_RESOURCES_FIT => "deletion of a scheduled pod, a new or larger node, a smaller request",
         names::TAINT_TOLERATION => "a node without the taint, a new toleration",
         names::NODE_NAME => "the node in spec.nodeName",
         names::NODE_PORTS => "a pod that releases the port, a new node",
         names::NODE_UNSCHEDULABLE => "a new or uncordoned node, a new toleration",
-        "PodTopologySpread" => "a pod or node change that reduces the skew",
-        "InterPodAffinity" => "a pod or node change that affects its (anti-)affinity",
+        names::POD_TOPOLOGY_SPREAD => "a pod or node change that reduces the skew",
+        names::INTER_POD_AFFINITY => "a pod or node change that affects its (anti-)affinity",
         names::SCHEDULING_GATES => "removal of its scheduling gates",
         names::DEFAULT_PREEMPTION => "deletion of its victims",
         names::VOLUME_BINDING => "any PersistentVolume, its own claim, a new or relabeled node",
-        "VolumeZone" => "a PersistentVolume in another zone, its own claim, a new or relabeled node",
-        "VolumeRestrictions" => "a pod that releases its volume, its own claim, a new node",
-        "NodeVolumeLimits" => "a deleted pod with volumes, a detached volume, a higher limit",
+        names::VOLUME_ZONE => "a PersistentVolume in another zone, its own claim, a new or relabeled node",
+        names::VOLUME_RESTRICTIONS => "a pod that releases its volume, its own claim, a new node",
+        names::NODE_VOLUME_LIMITS => "a deleted pod with volumes, a detached volume, a higher limit",
         names::DYNAMIC_RESOURCES => "a deallocated claim, its own claim, a new ResourceSlice or DeviceClass",
-        "NodeDeclaredFeatures" => "a new node, a newly declared feature, fewer required features",
+        names::NODE_DECLARED_FEATURES => "a new node, a newly declared feature, fewer required features",
         "Extender" => "any change",
         _ if events.is_empty() => return Some(format!("an event registered by {plugin}")),
         _ => return Some(format!("{} (for {plugin})", events.join(", "))),
@@ -123,8 +120,8 @@ fn words(plugin: &str, events: &[String]) -> Option<String> {
 }
 
 /// Explains a plugin's queueing hint for an event, as far as it can be inferred from the result.
-pub fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> String {
-    let helps = match result {
+pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> String {
+    let requeues = match result {
         HintResult::Queue => true,
         HintResult::Skip => false,
         HintResult::Error(error) => return format!("the hint failed, which counts as Queue: {error}"),
@@ -135,23 +132,25 @@ pub fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> St
         event.resource,
         EventResource::Pod | EventResource::AssignedPod | EventResource::UnschedulablePod
     );
-    let either = |queue: &'static str, skip: &'static str| if helps { queue } else { skip };
-    let words = match plugin {
-        names::FIT if is(EventResource::Node) && has(ActionType::ADD) => {
+    let either = |queue: &'static str, skip: &'static str| if requeues { queue } else { skip };
+    let reason = match plugin {
+        names::NODE_RESOURCES_FIT if is(EventResource::Node) && has(ActionType::ADD) => {
             either("the node's allocatable covers the requests", "the requests exceed the node's allocatable")
         }
-        names::FIT if is(EventResource::Node) && has(ActionType::UPDATE_NODE_ALLOCATABLE) => either(
-            "the node's allocatable increased for a requested resource and covers the requests",
-            "the requests exceed the node's allocatable, or no requested resource increased",
-        ),
-        names::FIT if is_pod && has(ActionType::DELETE) => {
+        names::NODE_RESOURCES_FIT if is(EventResource::Node) && has(ActionType::UPDATE_NODE_ALLOCATABLE) => {
+            either(
+                "the node's allocatable increased for a requested resource and covers the requests",
+                "the requests exceed the node's allocatable, or no requested resource increased",
+            )
+        }
+        names::NODE_RESOURCES_FIT if is_pod && has(ActionType::DELETE) => {
             either("a scheduled pod was deleted, freeing its resources", "the deleted pod was not scheduled")
         }
-        names::FIT if is_pod => either(
+        names::NODE_RESOURCES_FIT if is_pod => either(
             "the pod's requests decreased, or a scheduled pod released a requested resource",
             "no requested resource was released",
         ),
-        names::FIT if is(EventResource::DeviceClass) => either(
+        names::NODE_RESOURCES_FIT if is(EventResource::DeviceClass) => either(
             "the class provides a resource that the pod requests",
             "the class provides no resource that the pod requests",
         ),
@@ -186,18 +185,21 @@ pub fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> St
             "the deleted pod used a requested host port",
             "the deleted pod used no requested host port",
         ),
-        "VolumeRestrictions" if is_pod => {
+        names::VOLUME_RESTRICTIONS if is_pod => {
             either("the deleted pod used a required volume", "the deleted pod used no required volume")
         }
-        names::VOLUME_BINDING | "VolumeZone" | "VolumeRestrictions" | "NodeVolumeLimits"
+        names::VOLUME_BINDING
+        | names::VOLUME_ZONE
+        | names::VOLUME_RESTRICTIONS
+        | names::NODE_VOLUME_LIMITS
             if is(EventResource::PersistentVolumeClaim) =>
         {
             either("the pod uses the claim", "the pod does not use the claim")
         }
-        "VolumeZone" if is(EventResource::PersistentVolume) => {
+        names::VOLUME_ZONE if is(EventResource::PersistentVolume) => {
             either("the volume is new, or its zone changed", "the volume's zone is unchanged")
         }
-        "VolumeZone" if is(EventResource::StorageClass) => {
+        names::VOLUME_ZONE if is(EventResource::StorageClass) => {
             either("the class waits for the first consumer", "the class does not wait for the first consumer")
         }
         names::VOLUME_BINDING if is(EventResource::StorageClass) => either(
@@ -215,33 +217,35 @@ pub fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> St
             "the pod's driver no longer tracks storage capacity",
             "the driver still tracks storage capacity, or the pod does not use it",
         ),
-        "NodeVolumeLimits" if is_pod => either(
+        names::NODE_VOLUME_LIMITS if is_pod => either(
             "a scheduled pod with volumes was deleted",
             "the deleted pod was not scheduled, or had no attachable volumes",
         ),
-        "NodeVolumeLimits" if is(EventResource::VolumeAttachment) => either(
+        names::NODE_VOLUME_LIMITS if is(EventResource::VolumeAttachment) => either(
             "a volume was detached, and the pod has attachable volumes",
             "the detached volume has a driver that the pod does not use",
         ),
-        "NodeVolumeLimits" if is(EventResource::CsiNode) => either(
+        names::NODE_VOLUME_LIMITS if is(EventResource::CsiNode) => either(
             "the limit of a driver is higher, or the CSINode is new",
             "no driver's limit is higher than before",
         ),
-        "PodTopologySpread" if is_pod => {
+        names::POD_TOPOLOGY_SPREAD if is_pod => {
             either("the pod matches a constraint, or no longer does", "the pod still matches no constraint")
         }
-        "PodTopologySpread" if is(EventResource::Node) => either(
+        names::POD_TOPOLOGY_SPREAD if is(EventResource::Node) => either(
             "the node changes the domains of a constraint",
             "the node changes no domain of a constraint",
         ),
-        "InterPodAffinity" if is_pod => either(
+        names::INTER_POD_AFFINITY if is_pod => either(
             "the pod matches the affinity, or no longer matches the anti-affinity",
             "the pod is not scheduled, or matches no (anti-)affinity term",
         ),
-        "InterPodAffinity" if is(EventResource::Node) && !has(ActionType::UPDATE_NODE_TAINT) => either(
-            "the node changes the domains of an (anti-)affinity",
-            "the node changes no domain of an (anti-)affinity",
-        ),
+        names::INTER_POD_AFFINITY if is(EventResource::Node) && !has(ActionType::UPDATE_NODE_TAINT) => {
+            either(
+                "the node changes the domains of an (anti-)affinity",
+                "the node changes no domain of an (anti-)affinity",
+            )
+        }
         names::DEFAULT_PREEMPTION => either(
             "the event ungates the pod",
             "the event may ungate the pod; the other plugins determine whether it is requeued",
@@ -253,16 +257,16 @@ pub fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult) -> St
         names::DYNAMIC_RESOURCES if is_pod => {
             either("the pod's claims now exist", "it is another pod, or one of its claims is still missing")
         }
-        "NodeDeclaredFeatures" => either(
+        names::NODE_DECLARED_FEATURES => either(
             "the declared or required features changed",
             "the declared and required features are unchanged",
         ),
-        _ if helps && is(EventResource::Node) && has(ActionType::UPDATE_NODE_TAINT) => {
+        _ if requeues && is(EventResource::Node) && has(ActionType::UPDATE_NODE_TAINT) => {
             "a plugin registered for Node Add also receives taint updates, and the pod is requeued"
         }
         _ => either("the plugin requeues on every such event", "the event cannot make the pod schedulable"),
     };
-    words.to_owned()
+    reason.to_owned()
 }
 
 #[cfg(test)]

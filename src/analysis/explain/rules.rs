@@ -3,7 +3,7 @@
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::framework::host_ports;
 
-use super::filter::describe_port;
+use super::filter_results::describe_port;
 use super::selectors::{describe_term, describe_toleration};
 
 /// A scheduling constraint, formatted for display.

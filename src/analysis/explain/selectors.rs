@@ -1,9 +1,10 @@
 //! Determines which node selector requirement a node fails and which toleration matches a taint.
 //!
-//! Mirrors `k8s.io/component-helpers/scheduling/corev1/nodeaffinity` and `Toleration.ToleratesTaint`. The
+//! Mirrors `k8s.io/component-helpers/scheduling/corev1/nodeaffinity`. The
 //! plugins make the decision. This module only describes what they compared.
 
-use schedscope_api::objects::{Node, NodeSelectorRequirement, NodeSelectorTerm, Taint, Toleration};
+use schedscope_api::objects::{Node, NodeSelectorRequirement, NodeSelectorTerm, Pod, Taint, Toleration};
+use schedscope_scheduler::plugins::helper::taints;
 
 /// The field that `matchFields` can name.
 const METADATA_NAME: &str = "metadata.name";
@@ -36,14 +37,14 @@ pub(super) fn first_mismatch(term: &NodeSelectorTerm, node: &Node) -> Option<Mis
     })
 }
 
-fn mismatch(requirement: &NodeSelectorRequirement, value: Option<&str>, what: &str) -> Option<Mismatch> {
+fn mismatch(requirement: &NodeSelectorRequirement, value: Option<&str>, source: &str) -> Option<Mismatch> {
     if is_met(requirement, value) {
         return None;
     }
     let key = &requirement.key;
     let found = match value {
-        None => format!("the node has no {what} {key}"),
-        Some("") => format!("the node's {what} {key} is empty"),
+        None => format!("the node has no {source} {key}"),
+        Some("") => format!("the node's {source} {key} is empty"),
         Some(value) => format!("the node has {key}={value}"),
     };
     Some(Mismatch { requirement: describe(requirement), found })
@@ -51,7 +52,7 @@ fn mismatch(requirement: &NodeSelectorRequirement, value: Option<&str>, what: &s
 
 /// Returns whether a value meets a requirement. `value` is `None` if the node lacks the label.
 fn is_met(requirement: &NodeSelectorRequirement, value: Option<&str>) -> bool {
-    let is_listed = |value: &str| requirement.values.iter().any(|wanted| wanted == value);
+    let is_listed = |value: &str| requirement.values.iter().any(|listed| listed == value);
     match requirement.operator.as_str() {
         "In" => value.is_some_and(is_listed),
         "NotIn" => !value.is_some_and(is_listed),
@@ -69,7 +70,7 @@ fn compared(requirement: &NodeSelectorRequirement, value: Option<&str>) -> Optio
 }
 
 /// Formats a requirement: `zone In [a, b]`, `disk Exists`.
-pub(super) fn describe(requirement: &NodeSelectorRequirement) -> String {
+fn describe(requirement: &NodeSelectorRequirement) -> String {
     let NodeSelectorRequirement { key, operator, values } = requirement;
     match operator.as_str() {
         "Exists" | "DoesNotExist" => format!("{key} {operator}"),
@@ -88,14 +89,7 @@ pub(super) fn describe_term(term: &NodeSelectorTerm) -> String {
 /// Returns whether a toleration matches a taint. Ignores the comparison operators, which are disabled by
 /// default.
 pub(super) fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
-    let same_effect = toleration.effect.is_empty() || toleration.effect == taint.effect.as_str();
-    let same_key = toleration.key.is_empty() || toleration.key == taint.key;
-    let same_value = match toleration.operator.as_str() {
-        "" | "Equal" => toleration.value == taint.value,
-        "Exists" => true,
-        _ => false,
-    };
-    same_effect && same_key && same_value
+    taints::tolerates(toleration, &taint.key, &taint.value, &taint.effect, false)
 }
 
 /// Formats a toleration: `gpu=true:NoSchedule`, `spot (any value)`, `everything`.
@@ -108,6 +102,12 @@ pub(super) fn describe_toleration(toleration: &Toleration) -> String {
         ("" | "Equal", _) => format!("{key}={}{effect}", toleration.value),
         (operator, _) => format!("{key} {operator} {}{effect}", toleration.value),
     }
+}
+
+/// Returns the terms of a pod's required node affinity.
+pub(super) fn required_terms(pod: &Pod) -> &[NodeSelectorTerm] {
+    let required = pod.spec.affinity.as_ref().and_then(|all| all.node_affinity.as_ref()?.required.as_ref());
+    required.map_or(&[], |required| &required.node_selector_terms)
 }
 
 #[cfg(test)]

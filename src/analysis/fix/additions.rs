@@ -13,9 +13,10 @@ use schedscope_sandbox::edit::{Edit, cluster as sandbox_changes};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::reading::Probe;
 
-use super::change::{Change, ChangeKind, apply_command, put};
+use super::change::{Change, ChangeKind, apply_command, patched, put};
+use super::context::Context;
 use super::patch::PatchOp;
-use super::remedies::{Cx, claim_key, shortages};
+use crate::explain::shortages;
 
 /// Maximum number of priorities tried.
 const N_PRIORITIES: usize = 6;
@@ -23,19 +24,19 @@ const N_PRIORITIES: usize = 6;
 const PRIORITY_MAX: i32 = 1_000_000_000;
 
 /// Proposes adding an empty copy of a node. Returns `None` if the pod would not fit on it.
-pub(super) fn clone_node(cx: &Cx<'_>, like: &NodeInfo) -> Option<Change> {
-    let old = like.node()?;
+pub(super) fn clone_node(cx: &Context<'_>, template: &NodeInfo) -> Option<Change> {
+    let old = template.node()?;
     let name: Str = unused_name(cx.objects, &format!("{}-copy", old.name())).into();
     let objects = sandbox_changes::clone_node(cx.objects, old, &name);
     let Some(Object::Node(node)) = objects.first() else { return None };
-    if !shortages(cx.info(), &NodeInfo::with_node(Arc::clone(node))).is_empty() {
+    if !shortages(&cx.trace.pod_info, &NodeInfo::with_node(Arc::clone(node))).is_empty() {
         return None;
     }
     let edits: Option<Vec<Edit>> = objects.iter().map(put).collect();
     let edits = edits?;
-    let what = format!("add a node like {} ({name})", old.name());
+    let description = format!("add a node like {} ({name})", old.name());
     let command = ShellCommand::comment("# add one node to the node group of").arg(old.name());
-    Some(Change::of_cluster(ChangeKind::AddNode, what, 10, edits, vec![command]))
+    Some(Change::of_cluster(ChangeKind::AddNode, description, 10, edits, vec![command]))
 }
 
 fn unused_name(objects: &ObjectStore, name: &str) -> String {
@@ -54,12 +55,13 @@ pub(super) fn shape(node: &NodeInfo) -> String {
 }
 
 /// Proposes PersistentVolumes for the pod's unbound claims.
-pub(super) fn volumes(cx: &Cx<'_>) -> Option<Change> {
+pub(super) fn volumes(cx: &Context<'_>) -> Option<Change> {
     let mut edits = Vec::new();
     let mut commands = Vec::new();
-    let mut said = Vec::new();
+    let mut claims = Vec::new();
     for name in cx.pod.claim_names() {
-        let claim = cx.objects.persistent_volume_claims.get(&claim_key(cx.pod, name))?;
+        let key = NamespacedName::new(cx.pod.metadata.namespace.clone(), name);
+        let claim = cx.objects.persistent_volume_claims.get(&key)?;
         if !claim.spec.volume_name.is_empty() {
             continue;
         }
@@ -80,13 +82,13 @@ pub(super) fn volumes(cx: &Cx<'_>) -> Option<Change> {
         let object = Object::from(volume);
         edits.push(put(&object)?);
         commands.extend(apply_command(&object));
-        said.push(name.to_owned());
+        claims.push(name.to_owned());
     }
     if edits.is_empty() {
         return None;
     }
-    let what = format!("add a volume for {}", said.join(", "));
-    Some(Change::of_cluster(ChangeKind::AddVolumes, what, 8, edits, commands))
+    let description = format!("add a volume for {}", claims.join(", "));
+    Some(Change::of_cluster(ChangeKind::AddVolumes, description, 8, edits, commands))
 }
 
 /// Proposes removing all scheduling gates.
@@ -95,13 +97,18 @@ pub(super) fn remove_gates(pod: &Pod) -> Option<Change> {
     if names.is_empty() {
         return None;
     }
-    let what =
+    let description =
         format!("remove the scheduling gate{} {}", if names.len() > 1 { "s" } else { "" }, names.join(", "));
-    Some(Change::of_pod(ChangeKind::RemoveGates, what, 1, vec![PatchOp::remove("/spec/schedulingGates")]))
+    Some(Change::of_pod(
+        ChangeKind::RemoveGates,
+        description,
+        1,
+        vec![PatchOp::remove("/spec/schedulingGates")],
+    ))
 }
 
 /// Proposes changes that let a gang reach its `minCount`.
-pub(super) fn quorum(cx: &Cx<'_>) -> Vec<Change> {
+pub(super) fn quorum(cx: &Context<'_>) -> Vec<Change> {
     let Some(name) = cx.pod.pod_group_name() else { return Vec::new() };
     let key = NamespacedName::new(cx.pod.metadata.namespace.clone(), name.clone());
     let Some(group) = cx.objects.pod_groups.get(&key) else { return Vec::new() };
@@ -123,9 +130,9 @@ pub(super) fn quorum(cx: &Cx<'_>) -> Vec<Change> {
             .flag("--type", "merge")
             .flag("-p", &patch.to_string());
         let edits = put(&Object::from(smaller)).into_iter().collect();
-        let what = format!("lower minCount of gang {name} from {needed} to {to}");
+        let description = format!("lower minCount of gang {name} from {needed} to {to}");
         let cost = 3 + u32::try_from(needed - to).unwrap_or(1);
-        changes.push(Change::of_cluster(ChangeKind::LowerMinCount, what, cost, edits, vec![command]));
+        changes.push(Change::of_cluster(ChangeKind::LowerMinCount, description, cost, edits, vec![command]));
     };
     if n < needed && n > 0 {
         lower(n);
@@ -133,13 +140,13 @@ pub(super) fn quorum(cx: &Cx<'_>) -> Vec<Change> {
         let copies: Option<Vec<_>> =
             (1..=missing.min(50)).map(|i| member(cx.pod, i)).map(|pod| put(&pod.into())).collect();
         if let Some(edits) = copies.filter(|_| missing <= 50) {
-            let what = format!("add {missing} more to gang {name}, like {}", cx.pod.metadata.name);
+            let description = format!("add {missing} more to gang {name}, like {}", cx.pod.metadata.name);
             let command = ShellCommand::comment("# scale up the workload of PodGroup")
                 .arg(name)
                 .arg("by")
                 .arg(&missing.to_string());
             let cost = 4 + u32::try_from(missing).unwrap_or(50);
-            changes.push(Change::of_cluster(ChangeKind::AddMembers, what, cost, edits, vec![command]));
+            changes.push(Change::of_cluster(ChangeKind::AddMembers, description, cost, edits, vec![command]));
         }
     } else if needed > 1 {
         // Enough members exist, but they do not all fit.
@@ -155,62 +162,62 @@ fn member(pod: &Pod, i: i32) -> Pod {
 }
 
 /// Proposes the lowest priority at which the pod can preempt successfully.
-pub(super) fn priority(cx: &Cx<'_>, probe: &Probe) -> Option<Change> {
-    let own = cx.pod.priority();
-    let of = |info: &Arc<PodInfo>| info.pod.priority();
+pub(super) fn priority(cx: &Context<'_>, probe: &Probe) -> Option<Change> {
+    let current = cx.pod.priority();
+    let priority_of = |info: &Arc<PodInfo>| info.pod.priority();
     let nodes = cx.trace.nodes().iter();
-    let there: std::collections::BTreeSet<i32> = nodes.flat_map(|node| node.pods().iter().map(of)).collect();
+    let priorities: std::collections::BTreeSet<i32> =
+        nodes.flat_map(|node| node.pods().iter().map(priority_of)).collect();
     let is_never = cx.pod.spec.preemption_policy.as_deref() == Some("Never");
     let allow = || PatchOp::add("/spec/preemptionPolicy", "PreemptLowerPriority");
-    let makes_room = |ops: &[PatchOp]| {
+    let can_preempt = |ops: &[PatchOp]| {
         let change = Change::of_pod(ChangeKind::RaisePriority, "", 0, ops.to_vec());
-        let pod = super::change::patched(cx.pod, [&change])?;
+        let pod = patched(cx.pod, [&change])?;
         let trace = probe.attempt(&pod.into())?;
         trace.post_filter?.nominated_node.map(drop)
     };
-    if is_never && there.iter().any(|priority| *priority < own) {
+    if is_never && priorities.iter().any(|priority| *priority < current) {
         let ops = vec![allow()];
-        if makes_room(&ops).is_some() {
-            let what = "allow the pod to preempt (preemptionPolicy PreemptLowerPriority)";
-            return Some(Change::of_pod(ChangeKind::AllowPreemption, what, 5, ops));
+        if can_preempt(&ops).is_some() {
+            let description = "allow the pod to preempt (preemptionPolicy PreemptLowerPriority)";
+            return Some(Change::of_pod(ChangeKind::AllowPreemption, description, 5, ops));
         }
     }
-    let above = there.into_iter().filter(|priority| *priority >= own && *priority < PRIORITY_MAX);
+    let above = priorities.into_iter().filter(|priority| *priority >= current && *priority < PRIORITY_MAX);
     for priority in above.take(N_PRIORITIES) {
-        let wanted = priority + 1;
-        let class = class_of(cx.objects, wanted);
-        let value = class.as_ref().map_or(wanted, |(_, value)| *value);
+        let minimum = priority + 1;
+        let class = lowest_class(cx.objects, minimum);
+        let value = class.as_ref().map_or(minimum, |(_, value)| *value);
         let mut ops = vec![PatchOp::add("/spec/priority", value)];
-        let what = match &class {
+        let description = match &class {
             Some((name, value)) => {
                 ops.push(PatchOp::add("/spec/priorityClassName", name.as_str()));
-                format!("raise the priority from {own} to {value} (class {name})")
-            }
-            None if cx.pod.spec.priority_class_name.is_empty() => {
-                format!("raise the priority from {own} to {value} (with a new PriorityClass)")
+                format!("raise the priority from {current} to {value} (class {name})")
             }
             None => {
-                ops.push(PatchOp::remove("/spec/priorityClassName"));
-                format!("raise the priority from {own} to {value} (with a new PriorityClass)")
+                if !cx.pod.spec.priority_class_name.is_empty() {
+                    ops.push(PatchOp::remove("/spec/priorityClassName"));
+                }
+                format!("raise the priority from {current} to {value} (with a new PriorityClass)")
             }
         };
         if is_never {
             ops.push(allow());
         }
-        if makes_room(&ops).is_some() {
-            return Some(Change::of_pod(ChangeKind::RaisePriority, what, 6, ops));
+        if can_preempt(&ops).is_some() {
+            return Some(Change::of_pod(ChangeKind::RaisePriority, description, 6, ops));
         }
     }
     None
 }
 
-/// Returns the lowest PriorityClass with a value of at least `wanted` that allows preemption.
-fn class_of(objects: &ObjectStore, wanted: i32) -> Option<(String, i32)> {
+/// Returns the lowest PriorityClass with a value of at least `minimum` that allows preemption.
+fn lowest_class(objects: &ObjectStore, minimum: i32) -> Option<(String, i32)> {
     let classes = objects
         .priority_classes
         .values()
-        .filter(|class| class.value >= wanted && class.value <= PRIORITY_MAX)
+        .filter(|class| class.value >= minimum && class.value <= PRIORITY_MAX)
         .filter(|class| class.preemption_policy.as_deref() != Some("Never"));
-    let least = classes.min_by_key(|class| (class.value, class.metadata.name.clone()))?;
-    Some((least.metadata.name.to_string(), least.value))
+    let lowest = classes.min_by_key(|class| (class.value, class.metadata.name.clone()))?;
+    Some((lowest.metadata.name.to_string(), lowest.value))
 }

@@ -104,7 +104,7 @@ pub struct Change {
     /// The kind of change.
     pub kind: ChangeKind,
     /// A short description.
-    pub what: String,
+    pub description: String,
     /// The cost according to the model in docs/fix.md.
     pub cost: u32,
     /// How the change is applied.
@@ -115,21 +115,32 @@ pub struct Change {
 
 impl Change {
     /// Creates a change to the pod.
-    pub fn of_pod(kind: ChangeKind, what: impl Into<String>, cost: u32, ops: Vec<PatchOp>) -> Self {
-        Self { kind, what: what.into(), cost, remediation: Remediation::PatchPod(ops), evicts: Vec::new() }
+    pub(super) fn of_pod(
+        kind: ChangeKind,
+        description: impl Into<String>,
+        cost: u32,
+        ops: Vec<PatchOp>,
+    ) -> Self {
+        Self {
+            kind,
+            description: description.into(),
+            cost,
+            remediation: Remediation::PatchPod(ops),
+            evicts: Vec::new(),
+        }
     }
 
     /// Creates a change to the cluster.
-    pub fn of_cluster(
+    pub(super) fn of_cluster(
         kind: ChangeKind,
-        what: impl Into<String>,
+        description: impl Into<String>,
         cost: u32,
         edits: Vec<Edit>,
         commands: Vec<ShellCommand>,
     ) -> Self {
         Self {
             kind,
-            what: what.into(),
+            description: description.into(),
             cost,
             remediation: Remediation::Cluster(edits, commands),
             evicts: Vec::new(),
@@ -146,7 +157,7 @@ impl Change {
 }
 
 /// Serializes an object as a JSON manifest.
-pub fn manifest(object: &Object) -> Option<String> {
+fn manifest(object: &Object) -> Option<String> {
     let mut fields = object.serialize_fields(serde_json::value::Serializer).ok()?;
     let map = fields.as_object_mut()?;
     map.insert("apiVersion".into(), object.kind().api_version().into());
@@ -155,12 +166,12 @@ pub fn manifest(object: &Object) -> Option<String> {
 }
 
 /// Returns an edit that creates or replaces an object.
-pub fn put(object: &Object) -> Option<Edit> {
+pub(super) fn put(object: &Object) -> Option<Edit> {
     Some(Edit::Apply { source: "fix".to_owned(), text: manifest(object)? })
 }
 
 /// Returns the pod with the changes applied, or `None` if one of them does not apply.
-pub fn patched<'a>(pod: &Pod, changes: impl IntoIterator<Item = &'a Change>) -> Option<Pod> {
+pub(super) fn patched<'a>(pod: &Pod, changes: impl IntoIterator<Item = &'a Change>) -> Option<Pod> {
     let mut document = serde_json::to_value(pod).ok()?;
     for op in changes.into_iter().flat_map(Change::ops) {
         op.apply(&mut document).ok()?;
@@ -170,7 +181,7 @@ pub fn patched<'a>(pod: &Pod, changes: impl IntoIterator<Item = &'a Change>) -> 
 
 /// Returns the edits for the changes in order: the cluster edits, the patched pod, and the pod's activation.
 /// Returns `None` if a change does not apply to the pod.
-pub fn edits(pod: &Pod, changes: &[Change]) -> Option<Vec<Edit>> {
+pub(super) fn edits(pod: &Pod, changes: &[Change]) -> Option<Vec<Edit>> {
     let mut edits: Vec<Edit> = Vec::new();
     for change in changes {
         if let Remediation::Cluster(own, _) = &change.remediation {
@@ -193,7 +204,7 @@ fn is_mutable(op: &PatchOp) -> bool {
 }
 
 /// Returns the commands that apply the changes to a cluster, in order.
-pub fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
+pub(super) fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
     let mut commands: Vec<ShellCommand> = Vec::new();
     for change in changes {
         if let Remediation::Cluster(_, own) = &change.remediation {
@@ -213,9 +224,9 @@ pub fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
     let with_ops = |patch: ShellCommand, ops: &[PatchOp]| {
         patch.flag("--type", "json").flag("-p", &json!(ops).to_string())
     };
-    let mut own = to_manifest_ops(pod, &ops, &mut commands);
+    let mut manifest_ops = to_manifest_ops(pod, &ops, &mut commands);
     if ops.iter().all(|op| is_mutable(op)) {
-        commands.push(with_ops(patch().object("pod", name).namespace(namespace), &own));
+        commands.push(with_ops(patch().object("pod", name).namespace(namespace), &manifest_ops));
         return commands;
     }
     match pod.metadata.controller().map(|owner| (owner, template_of(owner, pod))) {
@@ -229,18 +240,19 @@ pub fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
                     "# the template of a Job is immutable: recreate the Job with this patch",
                 ));
             }
-            let below: Vec<PatchOp> =
-                of_template(pod, own).iter().map(|op| op.below("/spec/template")).collect();
-            commands.push(with_ops(patch().object(kind, owner).namespace(namespace), &below));
+            let template_ops: Vec<PatchOp> =
+                for_template(pod, manifest_ops).iter().map(|op| op.below("/spec/template")).collect();
+            commands.push(with_ops(patch().object(kind, owner).namespace(namespace), &template_ops));
         }
         None => {
             let get =
                 ShellCommand::kubectl("get").object("pod", name).namespace(namespace).flag("-o", "yaml");
-            if own.iter().any(|op| op.path() == PRIORITY_CLASS_NAME) {
+            if manifest_ops.iter().any(|op| op.path() == PRIORITY_CLASS_NAME) {
                 // Admission rejects a pod in which these differ from its class, and by then the old pod is deleted.
-                own.extend([PRIORITY, PREEMPTION_POLICY].map(|path| PatchOp::add(path, Value::Null)));
+                manifest_ops
+                    .extend([PRIORITY, PREEMPTION_POLICY].map(|path| PatchOp::add(path, Value::Null)));
             }
-            let edit = with_ops(patch().flag("-f", "-").switch("--local"), &own).flag("-o", "yaml");
+            let edit = with_ops(patch().flag("-f", "-").switch("--local"), &manifest_ops).flag("-o", "yaml");
             let replace = ShellCommand::kubectl("replace").switch("--force").flag("-f", "-");
             commands.push(get.pipe(edit).pipe(replace));
         }
@@ -250,7 +262,7 @@ pub fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
 
 /// The default `tolerationSeconds` for not-ready and unreachable nodes, unless the pod or the cluster's flags
 /// override it.
-const ADMITTED_SECONDS: i64 = 300;
+const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 
 /// Returns whether the DefaultTolerationSeconds admission plugin adds this toleration, so that it is not in
 /// the template.
@@ -259,7 +271,7 @@ fn is_added_by_admission(toleration: &Toleration) -> bool {
     keys.contains(&&*toleration.key)
         && toleration.effect == "NoExecute"
         && toleration.operator == "Exists"
-        && toleration.toleration_seconds == Some(ADMITTED_SECONDS)
+        && toleration.toleration_seconds == Some(DEFAULT_TOLERATION_SECONDS)
 }
 
 /// Returns whether the DaemonSet controller adds this toleration to its pods
@@ -273,12 +285,12 @@ fn is_added_by_daemon_set(toleration: &Toleration) -> bool {
 /// Adapts a pod's patch operations to its template. If all of the pod's tolerations were injected, the
 /// template has no list to append to, so the list is created. Any such tolerations that this overwrites are
 /// injected into the next pod again.
-fn of_template(pod: &Pod, ops: Vec<PatchOp>) -> Vec<PatchOp> {
+fn for_template(pod: &Pod, ops: Vec<PatchOp>) -> Vec<PatchOp> {
     const APPEND_TOLERATION_PATH: &str = "/spec/tolerations/-";
     let is_of_daemon_set = pod.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet");
-    let is_given =
-        |own: &Toleration| is_added_by_admission(own) || (is_of_daemon_set && is_added_by_daemon_set(own));
-    if !pod.spec.tolerations.iter().all(is_given) {
+    let is_injected =
+        |t: &Toleration| is_added_by_admission(t) || (is_of_daemon_set && is_added_by_daemon_set(t));
+    if !pod.spec.tolerations.iter().all(is_injected) {
         return ops;
     }
     let Some(at) = ops.iter().position(|op| op.path() == APPEND_TOLERATION_PATH) else { return ops };
@@ -338,30 +350,7 @@ fn template_of<'a>(owner: &'a OwnerReference, pod: &Pod) -> Option<(&'static str
 }
 
 /// Returns the command that creates or updates an object.
-pub fn apply_command(object: &Object) -> Option<ShellCommand> {
+pub(super) fn apply_command(object: &Object) -> Option<ShellCommand> {
     let print = ShellCommand::new("printf").arg("%s").arg(&manifest(object)?);
     Some(print.pipe(ShellCommand::kubectl("apply").flag("-f", "-")))
-}
-
-/// Returns a change that evicts pods.
-pub fn evict(pods: &[&Pod], cost: u32) -> Change {
-    let keys: Vec<NamespacedName> = pods.iter().map(|pod| pod.key()).collect();
-    let names: Vec<String> = keys.iter().map(ToString::to_string).collect();
-    let delete = |key: &NamespacedName| {
-        ShellCommand::kubectl("delete").object("pod", &key.name).namespace(&key.namespace)
-    };
-    let commands = keys.iter().map(delete).collect();
-    let node = pods.first().map(|pod| pod.spec.node_name.to_string()).unwrap_or_default();
-    let edits = keys.iter().cloned().map(Edit::DeletePod).collect();
-    let what = format!("evict {} from {node}", names.join(", "));
-    Change { evicts: keys, ..Change::of_cluster(ChangeKind::EvictPods, what, cost, edits, commands) }
-}
-
-/// Returns the toleration for a taint as JSON.
-pub fn toleration(key: &str, value: &str, effect: &str) -> Value {
-    if value.is_empty() {
-        json!({"key": key, "operator": "Exists", "effect": effect})
-    } else {
-        json!({"key": key, "operator": "Equal", "value": value, "effect": effect})
-    }
 }

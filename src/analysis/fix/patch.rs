@@ -86,7 +86,7 @@ impl PatchOp {
 }
 
 /// Escapes a map key for use in a JSON pointer (RFC 6901).
-pub fn key(name: &str) -> String {
+pub(super) fn key(name: &str) -> String {
     Token::new(name).encoded().to_owned()
 }
 

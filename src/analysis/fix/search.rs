@@ -1,202 +1,168 @@
 //! The fix search: orders candidate change sets by cost, checks them against the plugins, and simulates them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::ShellCommand;
-use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_api::{Duration, Str};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::evaluation::{PodEvaluation, Probe, Refusal};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::plugins::names;
-use schedscope_scheduler::reading::{PodEvaluation, Probe, Refusal};
-use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::weights::deciding_weights;
 
+use super::additions;
+use super::candidates::{changes_for, format_quantity, is_resolved_by_empty_node, pin_to};
 use super::change::{Change, ChangeKind, edits, patched};
-use super::outcome::effects;
-use super::remedies::{Cx, Short, format_quantity, is_resolved_by_empty_node, pin_to, remedies, shortages};
-use super::{Fix, FixError, FixProgress, FixQuery, FixReport, additions};
+use super::context::Context;
+use super::report::{Fix, FixQuery, FixReport, SearchCounts};
+use super::side_effects::side_effects;
+use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile, scratch_copy};
+use crate::explain::{Demand, failure_message, shortages};
 
-/// The stop reason when the caller cancels the search.
-const TIMED_OUT: &str = "the time limit was reached";
-/// The stop reason when the simulation of a candidate is incomplete.
-const TOO_MANY_OBJECTS: &str = "a simulation exceeded --max-objects";
-/// The stop reason instead of [`TIMED_OUT`] when the baseline run is canceled.
-const BASELINE_TIMED_OUT: &str = "the time limit was reached before the other pending pods settled";
 /// Maximum number of rejecting plugins for which a node is still considered.
-const N_REFUSALS: usize = 3;
+const MAX_REJECTIONS: usize = 3;
 /// Maximum number of candidates kept per combination of change kinds.
 const MAX_CANDIDATES_PER_KIND: usize = 4;
 /// Maximum number of verified fixes kept per combination of change kinds.
 const MAX_VERIFIED_PER_KIND: usize = 2;
 
-/// Searches for fixes that make the pod schedulable. `on_progress` receives the progress at every step and can
-/// cancel the search; the fixes verified until then are returned.
-///
-/// # Errors
-/// Returns an error if the pod or target node does not exist, the pod has no profile or is already bound, or
-/// the baseline run exceeds the object limit.
-pub fn find(
-    start: &Simulator,
-    question: &FixQuery,
-    on_progress: &mut dyn FnMut(&FixProgress) -> ControlFlow<()>,
-) -> Result<FixReport, FixError> {
-    let pod = known(start.scheduler(), question)?;
-    let start = &copy_of(start);
-    let mut base = start.clone();
-    let progress = FixProgress { n_runs: 1, ..FixProgress::default() };
-    let is_settled =
-        run_with_observer(&mut base, Duration::ZERO, &mut |_, _| on_progress(&progress).is_continue());
-    base.api().quota.check()?;
-    let mut report = FixReport {
-        question: question.clone(),
-        already_fits_on: None,
-        message: String::new(),
-        fixes: Vec::new(),
-        progress,
-        cut: None,
-        tried: Vec::new(),
-        unanswered: Vec::new(),
-        too_large: Vec::new(),
-    };
-    if !is_settled {
-        report.cut = Some(BASELINE_TIMED_OUT);
+impl Analysis for FixQuery {
+    type Report = FixReport;
+
+    fn run(self, base: &Simulator, job: &JobHandle) -> Result<FixReport, AnalysisError> {
+        let pod = validate(base, &self)?;
+        let start = &scratch_copy(base);
+        let mut baseline = start.clone();
+        let is_settled =
+            run_with_observer(&mut baseline, Duration::ZERO, &mut |_, _| job.report(0, 0).is_ok());
+        baseline.api().quota.check()?;
+        let mut report = FixReport {
+            query: self.clone(),
+            already_fits_on: None,
+            message: String::new(),
+            fixes: Vec::new(),
+            counts: SearchCounts { n_runs: 1, ..SearchCounts::default() },
+            stopped_early: (!is_settled).then_some(StopReason::CanceledInBaseline),
+            candidate_kinds: Vec::new(),
+            unfixable: Vec::new(),
+            too_large: Vec::new(),
+        };
+        let Some(settled) = baseline.api().objects().pods.get(&self.pod) else {
+            return Err(AnalysisError::PodNotFound(self.pod));
+        };
+        let is_on_target = self.target_node.as_ref().is_none_or(|node| settled.spec.node_name == *node);
+        if settled.is_assigned() && is_on_target {
+            report.already_fits_on = Some(settled.spec.node_name.clone());
+            return Ok(report);
+        }
+        // If the pod was scheduled on a node other than the target, evaluate it in the initial state.
+        let (state, subject) = if settled.is_assigned() { (start, pod) } else { (&baseline, settled) };
+        let probe = state.scheduler().probe(subject);
+        let mut search = Search { start, baseline: &baseline, query: &self, pod, probe, report, job };
+        let mut candidates = search.generate(state.scheduler(), subject);
+        candidates.sort_by(Candidate::compare);
+        search.report.counts.n_candidates = candidates.len();
+        if is_settled {
+            search.report.stopped_early = search.verify_all(&candidates).err();
+        }
+        let mut report = search.report;
+        report.fixes.sort_by_key(|fix| (fix.cost, fix.changes.len(), fix.title()));
+        Ok(report)
     }
-    let Some(at_rest) = base.api().objects().pods.get(&question.pod).cloned() else {
-        return Err(FixError::NoPod(question.pod.clone()));
-    };
-    let is_where_wanted = question.onto.as_ref().is_none_or(|onto| at_rest.spec.node_name == *onto);
-    if at_rest.is_assigned() && is_where_wanted {
-        report.already_fits_on = Some(at_rest.spec.node_name.clone());
-        return Ok(report);
-    }
-    // If the pod was scheduled on a node other than the target, evaluate it in the initial state.
-    let asked = if at_rest.is_assigned() { start } else { &base };
-    let subject = if at_rest.is_assigned() { Arc::clone(&pod) } else { at_rest };
-    let mut search = Search {
-        start,
-        base: &base,
-        question,
-        pod: &pod,
-        probe: asked.scheduler().probe(&subject),
-        report,
-        on_progress,
-    };
-    let mut sets = search.sets(asked.scheduler(), &subject);
-    sets.sort();
-    search.report.progress.n_candidates = sets.len();
-    if is_settled {
-        search.try_all(sets);
-    }
-    let mut report = search.report;
-    report.fixes.sort_by_key(|fix| (fix.cost, fix.changes.len(), fix.title()));
-    Ok(report)
 }
 
-fn known(scheduler: &Scheduler, question: &FixQuery) -> Result<Arc<Pod>, FixError> {
-    let pod = scheduler.objects().pods.get(&question.pod);
-    let pod = pod.ok_or_else(|| FixError::NoPod(question.pod.clone()))?;
-    if let Some(onto) = question.onto.as_ref().filter(|onto| !scheduler.is_node_cached(onto)) {
-        return Err(FixError::NoNode(onto.clone()));
+/// Returns the query's pod, if a fix can be searched for it.
+fn validate<'a>(base: &'a Simulator, query: &FixQuery) -> Result<&'a Arc<Pod>, AnalysisError> {
+    let pod = base.scheduler().objects().pods.get(&query.pod);
+    let pod = pod.ok_or_else(|| AnalysisError::PodNotFound(query.pod.clone()))?;
+    if let Some(node) = query.target_node.as_ref().filter(|node| !base.scheduler().is_node_cached(node)) {
+        return Err(AnalysisError::NodeNotFound(node.clone()));
     }
-    if !scheduler.has_profile(&pod.spec.scheduler_name) {
-        return Err(FixError::Ignored(question.pod.clone(), pod.spec.scheduler_name.clone()));
+    require_profile(base, pod)?;
+    if pod.is_assigned() && query.target_node.as_ref().is_none_or(|node| pod.spec.node_name != *node) {
+        return Err(AnalysisError::AlreadyBound { pod: pod.key(), node: pod.spec.node_name.clone() });
     }
-    if pod.is_assigned() && question.onto.as_ref().is_none_or(|onto| pod.spec.node_name != *onto) {
-        return Err(FixError::Placed(question.pod.clone(), pod.spec.node_name.clone()));
-    }
-    Ok(Arc::clone(pod))
-}
-
-/// Returns a throwaway clone with tracing disabled.
-fn copy_of(simulator: &Simulator) -> Simulator {
-    let mut copy = simulator.clone();
-    copy.fork_recording();
-    copy.scheduler_mut().set_tracing(false);
-    copy
+    Ok(pod)
 }
 
 /// A candidate set of changes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Set {
+struct Candidate {
     cost: u32,
     changes: Vec<Change>,
     /// The node that the candidate targets. Empty for any node.
     node: Str,
-    n_alike: usize,
+    n_other_nodes: usize,
 }
 
-impl Set {
-    fn of(changes: Vec<Change>, node: &Str) -> Self {
+impl Candidate {
+    fn new(changes: impl IntoIterator<Item = Change>, node: &str) -> Self {
         // Remove duplicate changes.
-        let mut own: Vec<Change> = Vec::new();
+        let mut unique: Vec<Change> = Vec::new();
         for change in changes {
-            if !own.contains(&change) {
-                own.push(change);
+            if !unique.contains(&change) {
+                unique.push(change);
             }
         }
-        let cost = own.iter().map(|change| change.cost).sum();
-        Self { cost, changes: own, node: node.clone(), n_alike: 0 }
+        let cost = unique.iter().map(|change| change.cost).sum();
+        Self { cost, changes: unique, node: node.into(), n_other_nodes: 0 }
     }
 
-    fn sorts(&self) -> Vec<ChangeKind> {
-        let mut sorts: Vec<ChangeKind> = self.changes.iter().map(|change| change.kind).collect();
-        sorts.sort_unstable();
-        sorts
+    fn kinds(&self) -> Vec<ChangeKind> {
+        let mut kinds: Vec<ChangeKind> = self.changes.iter().map(|change| change.kind).collect();
+        kinds.sort_unstable();
+        kinds
     }
 
     /// Returns the descriptions of the changes, which identify the candidate regardless of its node.
-    fn texts(&self) -> BTreeSet<&str> {
-        self.changes.iter().map(|change| change.what.as_str()).collect()
+    fn descriptions(&self) -> BTreeSet<&str> {
+        self.changes.iter().map(|change| change.description.as_str()).collect()
     }
-}
 
-impl PartialOrd for Set {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for Set {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        let key = |set: &Self| (set.cost, set.changes.len());
+    /// Orders candidates cheapest first.
+    fn compare(&self, other: &Self) -> std::cmp::Ordering {
+        let key = |candidate: &Self| (candidate.cost, candidate.changes.len());
         key(self)
             .cmp(&key(other))
-            .then_with(|| self.changes.iter().map(|c| &c.what).cmp(other.changes.iter().map(|c| &c.what)))
+            .then_with(|| {
+                self.changes.iter().map(|c| &c.description).cmp(other.changes.iter().map(|c| &c.description))
+            })
             .then_with(|| self.node.cmp(&other.node))
     }
 }
 
 /// The cheapest candidates for each combination of change kinds.
 #[derive(Default)]
-struct Sets {
-    by_kinds: BTreeMap<Vec<ChangeKind>, Vec<Set>>,
+struct Candidates {
+    by_kinds: BTreeMap<Vec<ChangeKind>, Vec<Candidate>>,
     n_by_kinds: BTreeMap<Vec<ChangeKind>, usize>,
-    /// Rejections with no known remedy, with their node counts.
-    unanswered: BTreeMap<String, usize>,
+    /// Rejections with no automatic fix, with their node counts.
+    unfixable: BTreeMap<String, usize>,
 }
 
-impl Sets {
-    fn record_no_remedy(&mut self, what: String) {
-        *self.unanswered.entry(what).or_default() += 1;
+impl Candidates {
+    fn record_unfixable(&mut self, reason: String) {
+        *self.unfixable.entry(reason).or_default() += 1;
     }
 
-    fn add(&mut self, set: Set) {
-        let kept = self.by_kinds.entry(set.sorts()).or_default();
-        if let Some(known) = kept.iter_mut().find(|known| known.texts() == set.texts()) {
+    fn add(&mut self, candidate: Candidate) {
+        let kept = self.by_kinds.entry(candidate.kinds()).or_default();
+        if let Some(existing) =
+            kept.iter_mut().find(|existing| existing.descriptions() == candidate.descriptions())
+        {
             // The same changes help on several nodes.
-            known.n_alike += 1;
+            existing.n_other_nodes += 1;
             return;
         }
-        *self.n_by_kinds.entry(set.sorts()).or_default() += 1;
-        let at = kept.partition_point(|known| *known < set);
+        *self.n_by_kinds.entry(candidate.kinds()).or_default() += 1;
+        let at = kept.partition_point(|existing| existing.compare(&candidate).is_lt());
         if at < MAX_CANDIDATES_PER_KIND {
-            kept.insert(at, set);
+            kept.insert(at, candidate);
             kept.truncate(MAX_CANDIDATES_PER_KIND);
         }
     }
@@ -205,117 +171,131 @@ impl Sets {
 struct Search<'a> {
     start: &'a Simulator,
     /// The baseline: `start` run until idle without any change.
-    base: &'a Simulator,
-    question: &'a FixQuery,
+    baseline: &'a Simulator,
+    query: &'a FixQuery,
     /// The pod in its initial state.
     pod: &'a Arc<Pod>,
     probe: Probe,
     report: FixReport,
-    on_progress: &'a mut dyn FnMut(&FixProgress) -> ControlFlow<()>,
+    job: &'a JobHandle,
 }
 
 impl Search<'_> {
     /// Generates all candidates.
-    fn sets(&mut self, scheduler: &Scheduler, subject: &Arc<Pod>) -> Vec<Set> {
-        let Some(reading) = scheduler.read_with_post_filter(subject) else { return Vec::new() };
-        self.report.message = match &reading.trace.outcome {
-            CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message.clone(),
-            _ => scheduler.last_message(subject.uid()).map(ToString::to_string).unwrap_or_default(),
-        };
-        let cx = Cx {
-            trace: &reading.trace,
+    fn generate(&mut self, scheduler: &Scheduler, subject: &Arc<Pod>) -> Vec<Candidate> {
+        let Some(evaluation) = scheduler.read_with_post_filter(subject) else { return Vec::new() };
+        self.report.message = failure_message(scheduler, subject, &evaluation.trace);
+        let cx = Context {
+            trace: &evaluation.trace,
             pod: subject,
             start: self.start.scheduler().objects(),
             objects: scheduler.objects(),
         };
-        let mut sets = Sets::default();
+        let mut candidates = Candidates::default();
         // Every candidate must remove the scheduling gates, because a gated pod is never scheduled.
-        let first: Vec<Change> = additions::remove_gates(subject).into_iter().collect();
-        if !first.is_empty() {
+        let prerequisites: Vec<Change> = additions::remove_gates(subject).into_iter().collect();
+        if !prerequisites.is_empty() {
             self.report.message = "the pod has scheduling gates".to_owned();
-            sets.add(Set::of(first.clone(), &Str::from("")));
+            candidates.add(Candidate::new(prerequisites.clone(), ""));
         }
         for change in additions::quorum(&cx) {
-            sets.add(Set::of(first.iter().cloned().chain([change]).collect(), &Str::from("")));
+            candidates.add(Candidate::new(prerequisites.iter().cloned().chain([change]), ""));
         }
-        if self.question.onto.is_some() {
-            for set in self.weight_candidates(scheduler, subject, &reading) {
-                sets.add(set);
+        if self.query.target_node.is_some() {
+            for candidate in self.weight_candidates(scheduler, subject, &evaluation) {
+                candidates.add(candidate);
             }
         }
-        self.by_node(&cx, &reading, &first, &mut sets);
-        if self.question.onto.is_none() && may_preemption_help(&reading) {
+        self.add_for_nodes(&cx, &evaluation, &prerequisites, &mut candidates);
+        if self.query.target_node.is_none() && may_preemption_help(&evaluation) {
             let change = additions::priority(&cx, &self.probe);
-            sets.by_kinds.entry(vec![ChangeKind::RaisePriority]).or_default().extend(
-                change.map(|change| Set::of(first.iter().cloned().chain([change]).collect(), &Str::from(""))),
+            candidates.by_kinds.entry(vec![ChangeKind::RaisePriority]).or_default().extend(
+                change.map(|change| Candidate::new(prerequisites.iter().cloned().chain([change]), "")),
             );
         }
         let names =
-            |sorts: &Vec<ChangeKind>| sorts.iter().map(|sort| sort.code()).collect::<Vec<_>>().join(" + ");
-        let mut unanswered: Vec<(String, usize)> = std::mem::take(&mut sets.unanswered).into_iter().collect();
-        unanswered.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
-        self.report.unanswered = unanswered;
+            |kinds: &Vec<ChangeKind>| kinds.iter().map(|kind| kind.code()).collect::<Vec<_>>().join(" + ");
+        let mut unfixable: Vec<(String, usize)> =
+            std::mem::take(&mut candidates.unfixable).into_iter().collect();
+        unfixable.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
+        self.report.unfixable = unfixable;
         self.report.too_large = too_large(&cx);
-        self.report.tried = sets.n_by_kinds.iter().map(|(sorts, n)| (names(sorts), *n)).collect();
-        sets.by_kinds.into_values().flatten().collect()
+        self.report.candidate_kinds =
+            candidates.n_by_kinds.iter().map(|(kinds, n)| (names(kinds), *n)).collect();
+        candidates.by_kinds.into_values().flatten().collect()
     }
 
-    fn by_node(&self, cx: &Cx<'_>, reading: &PodEvaluation, first: &[Change], sets: &mut Sets) {
+    fn add_for_nodes(
+        &self,
+        cx: &Context<'_>,
+        evaluation: &PodEvaluation,
+        prerequisites: &[Change],
+        candidates: &mut Candidates,
+    ) {
         let mut shapes: BTreeSet<String> = BTreeSet::new();
-        for node in &reading.nodes {
-            if self.question.onto.as_ref().is_some_and(|onto| *onto != node.node) {
+        for node in &evaluation.nodes {
+            if self.query.target_node.as_ref().is_some_and(|target_node| *target_node != node.node) {
                 continue;
             }
-            let Some(info) = reading.trace.snapshot.get(&node.node) else { continue };
-            let pin = self.question.onto.as_ref().and_then(|_| pin_to(cx.pod, info));
-            if node.refusals.len() > N_REFUSALS {
-                sets.record_no_remedy(format!("nodes rejected by more than {N_REFUSALS} plugins"));
+            let Some(info) = evaluation.trace.snapshot.get(&node.node) else { continue };
+            let pin = self.query.target_node.as_ref().and_then(|_| pin_to(cx.pod, info));
+            if node.refusals.len() > MAX_REJECTIONS {
+                candidates.record_unfixable(format!("nodes rejected by more than {MAX_REJECTIONS} plugins"));
             }
-            if node.refusals.len() <= N_REFUSALS && !node.refusals.is_empty() {
-                let ways: Vec<Vec<Change>> =
-                    node.refusals.iter().map(|refusal| remedies(cx, info, refusal)).collect();
-                for (refusal, _) in node.refusals.iter().zip(&ways).filter(|(_, way)| way.is_empty()) {
-                    let reasons = refusal.status.reasons().join(", ");
-                    sets.record_no_remedy(format!("{}: {reasons}", refusal.plugin));
+            if node.refusals.len() <= MAX_REJECTIONS && !node.refusals.is_empty() {
+                let options: Vec<Vec<Change>> =
+                    node.refusals.iter().map(|rejection| changes_for(cx, info, rejection)).collect();
+                for (rejection, _) in
+                    node.refusals.iter().zip(&options).filter(|(_, changes)| changes.is_empty())
+                {
+                    let reasons = rejection.status.reasons().join(", ");
+                    candidates.record_unfixable(format!("{}: {reasons}", rejection.plugin));
                 }
-                for changes in combinations(&ways) {
-                    let changes: Vec<Change> = first.iter().cloned().chain(changes).collect();
+                for changes in combinations(&options) {
+                    let changes: Vec<Change> = prerequisites.iter().cloned().chain(changes).collect();
                     if let Some(pin) = &pin {
-                        let pinned = changes.iter().cloned().chain([pin.clone()]).collect();
-                        sets.add(Set::of(pinned, &node.node));
+                        let pinned = changes.iter().cloned().chain([pin.clone()]);
+                        candidates.add(Candidate::new(pinned, &node.node));
                     }
-                    sets.add(Set::of(changes, &node.node));
+                    candidates.add(Candidate::new(changes, &node.node));
                 }
             } else if node.refusals.is_empty()
                 && let Some(pin) = pin
             {
-                sets.add(Set::of(first.iter().cloned().chain([pin]).collect(), &node.node));
+                candidates.add(Candidate::new(prerequisites.iter().cloned().chain([pin]), &node.node));
             }
-            if self.question.onto.is_none()
+            if self.query.target_node.is_none()
                 && !node.refusals.is_empty()
                 && shapes.insert(additions::shape(info))
             {
-                self.by_copy(cx, info, &node.refusals, first, sets);
+                self.add_for_node_copy(cx, info, &node.refusals, prerequisites, candidates);
             }
         }
     }
 
     /// Adds candidates that create a copy of the node and change the pod to resolve the remaining rejections.
-    fn by_copy(&self, cx: &Cx<'_>, info: &NodeInfo, refusals: &[Refusal], first: &[Change], sets: &mut Sets) {
-        let left: Vec<&Refusal> =
-            refusals.iter().filter(|refusal| !is_resolved_by_empty_node(refusal)).collect();
-        if left.len() >= N_REFUSALS {
+    fn add_for_node_copy(
+        &self,
+        cx: &Context<'_>,
+        info: &NodeInfo,
+        rejections: &[Refusal],
+        prerequisites: &[Change],
+        candidates: &mut Candidates,
+    ) {
+        let remaining: Vec<&Refusal> =
+            rejections.iter().filter(|rejection| !is_resolved_by_empty_node(rejection)).collect();
+        if remaining.len() >= MAX_REJECTIONS {
             return;
         }
         let Some(copy) = additions::clone_node(cx, info) else { return };
-        let of_pod = |refusal: &&Refusal| -> Vec<Change> {
-            let all = remedies(cx, info, refusal);
+        let pod_changes = |rejection: &&Refusal| -> Vec<Change> {
+            let all = changes_for(cx, info, rejection);
             all.into_iter().filter(|change| !change.ops().is_empty()).collect()
         };
-        let ways: Vec<Vec<Change>> = left.iter().map(of_pod).collect();
-        for changes in combinations(&ways) {
-            let changes = first.iter().cloned().chain([copy.clone()]).chain(changes).collect();
-            sets.add(Set::of(changes, &Str::from("")));
+        let options: Vec<Vec<Change>> = remaining.iter().map(pod_changes).collect();
+        for changes in combinations(&options) {
+            let changes = prerequisites.iter().cloned().chain([copy.clone()]).chain(changes);
+            candidates.add(Candidate::new(changes, ""));
         }
     }
 
@@ -324,152 +304,159 @@ impl Search<'_> {
         &self,
         scheduler: &Scheduler,
         subject: &Arc<Pod>,
-        reading: &PodEvaluation,
-    ) -> Vec<Set> {
-        let Some(onto) = &self.question.onto else { return Vec::new() };
-        let Some(Ok(scores)) = scheduler.read(subject, Some(onto)).and_then(|pair| pair.scores) else {
+        evaluation: &PodEvaluation,
+    ) -> Vec<Candidate> {
+        let Some(target_node) = &self.query.target_node else { return Vec::new() };
+        let Some(Ok(scores)) = scheduler.read(subject, Some(target_node)).and_then(|pair| pair.scores) else {
             return Vec::new();
         };
-        let fits = reading.nodes.iter().any(|node| node.node == *onto && node.refusals.is_empty());
+        let fits = evaluation.nodes.iter().any(|node| node.node == *target_node && node.refusals.is_empty());
         if !fits {
             return Vec::new();
         }
         let weights = deciding_weights(&scores.outcome, scores.at);
-        let sets = weights.into_iter().filter(|(_, _, then)| *then > 0).map(|(plugin, now, then)| {
-            let edits = vec![Edit::Weight { plugin: plugin.into(), weight: then }];
-            let command = ShellCommand::comment("# in the KubeSchedulerConfiguration, set the weight of")
-                .arg(plugin)
-                .arg("to")
-                .arg(&then.to_string());
-            let what = format!("change the weight of {plugin} from {now} to {then}");
-            Set::of(vec![Change::of_cluster(ChangeKind::SetWeight, what, 5, edits, vec![command])], onto)
-        });
-        sets.collect()
-    }
-
-    fn report_progress(&mut self) -> bool {
-        if (self.on_progress)(&self.report.progress).is_break() {
-            self.report.cut = Some(TIMED_OUT);
-        }
-        self.report.cut.is_some()
-    }
-
-    fn try_all(&mut self, sets: Vec<Set>) {
-        let mut n_by_kinds: BTreeMap<Vec<ChangeKind>, usize> = BTreeMap::new();
-        for set in sets {
-            if self.report.fixes.len() >= self.question.max_fixes {
-                return;
-            }
-            if self.report.progress.n_runs >= self.question.n_runs_max {
-                self.report.cut = Some("the simulation limit was reached");
-                return;
-            }
-            if self.report_progress() {
-                return;
-            }
-            let has_smaller = self.report.fixes.iter().any(|fix| {
-                fix.changes.iter().all(|change| set.changes.iter().any(|own| own.what == change.what))
+        let candidates =
+            weights.into_iter().filter(|(_, _, weight)| *weight > 0).map(|(plugin, current, weight)| {
+                let edits = vec![Edit::Weight { plugin: plugin.into(), weight }];
+                let command = ShellCommand::comment("# in the KubeSchedulerConfiguration, set the weight of")
+                    .arg(plugin)
+                    .arg("to")
+                    .arg(&weight.to_string());
+                let description = format!("change the weight of {plugin} from {current} to {weight}");
+                Candidate::new(
+                    vec![Change::of_cluster(ChangeKind::SetWeight, description, 5, edits, vec![command])],
+                    target_node,
+                )
             });
-            if has_smaller || n_by_kinds.get(&set.sorts()).is_some_and(|n| *n >= MAX_VERIFIED_PER_KIND) {
+        candidates.collect()
+    }
+
+    /// Verifies candidates in order until there are enough fixes.
+    fn verify_all(&mut self, candidates: &[Candidate]) -> Result<(), StopReason> {
+        let mut n_by_kinds: BTreeMap<Vec<ChangeKind>, usize> = BTreeMap::new();
+        for candidate in candidates {
+            if self.report.fixes.len() >= self.query.max_fixes {
+                break;
+            }
+            if self.report.counts.n_runs >= self.query.max_runs {
+                return Err(StopReason::SimulationLimit);
+            }
+            let (job, n_done) = (self.job, self.report.counts.n_checked);
+            let report_progress = || job.report(n_done, candidates.len());
+            report_progress().map_err(|_| StopReason::Canceled)?;
+            let has_smaller = self.report.fixes.iter().any(|fix| {
+                fix.changes
+                    .iter()
+                    .all(|change| candidate.changes.iter().any(|own| own.description == change.description))
+            });
+            if has_smaller || n_by_kinds.get(&candidate.kinds()).is_some_and(|n| *n >= MAX_VERIFIED_PER_KIND)
+            {
                 continue;
             }
-            self.report.progress.n_asked += 1;
-            if !self.is_promising(&set) {
+            self.report.counts.n_checked += 1;
+            if !self.is_promising(candidate) {
                 continue;
             }
-            self.report.progress.n_runs += 1;
-            if let Some(fix) = self.prove(&set) {
-                *n_by_kinds.entry(set.sorts()).or_default() += 1;
-                self.report.progress.n_verified += 1;
+            self.report.counts.n_runs += 1;
+            let Some((mut copy, edits)) = self.apply(candidate) else { continue };
+            if !run_with_observer(&mut copy, Duration::ZERO, &mut |_, _| report_progress().is_ok()) {
+                copy.api().quota.check().map_err(|_| StopReason::ObjectLimit)?;
+                return Err(StopReason::Canceled);
+            }
+            if let Some(fix) = self.to_fix(candidate, &copy, edits) {
+                *n_by_kinds.entry(candidate.kinds()).or_default() += 1;
                 self.report.fixes.push(fix);
             }
         }
+        Ok(())
     }
 
     /// Checks the patched pod against the plugins, if the candidate changes only the pod and targets a node.
     /// Other candidates pass.
-    fn is_promising(&self, set: &Set) -> bool {
-        let is_pod_alone = set.changes.iter().all(|change| !change.ops().is_empty());
-        if !is_pod_alone || set.node.is_empty() {
+    fn is_promising(&self, candidate: &Candidate) -> bool {
+        let is_pod_alone = candidate.changes.iter().all(|change| !change.ops().is_empty());
+        if !is_pod_alone || candidate.node.is_empty() {
             return true;
         }
-        let Some(pod) = patched(self.pod, &set.changes) else { return false };
-        self.probe.ask(&Arc::new(pod), &set.node).is_some_and(|refusals| refusals.is_empty())
+        let Some(pod) = patched(self.pod, &candidate.changes) else { return false };
+        self.probe.ask(&Arc::new(pod), &candidate.node).is_some_and(|rejections| rejections.is_empty())
     }
 
-    /// Verifies a candidate by applying it to a clone of the sandbox and running that until idle.
-    fn prove(&mut self, set: &Set) -> Option<Fix> {
-        let edits = edits(self.pod, &set.changes)?;
+    /// Applies a candidate to a copy of the sandbox. Returns `None` if one of its edits fails.
+    fn apply(&self, candidate: &Candidate) -> Option<(Simulator, Vec<Edit>)> {
+        let edits = edits(self.pod, &candidate.changes)?;
         let mut copy = self.start.clone();
         for edit in &edits {
             copy.edit(edit).ok()?;
         }
-        let (on_progress, progress) = (&mut self.on_progress, &self.report.progress);
-        if !run_with_observer(&mut copy, Duration::ZERO, &mut |_, _| on_progress(progress).is_continue()) {
-            self.report.cut =
-                Some(if copy.api().quota.check().is_ok() { TIMED_OUT } else { TOO_MANY_OBJECTS });
+        Some((copy, edits))
+    }
+
+    /// Returns the fix for a candidate, if the pod is on an acceptable node at the end of its simulation.
+    fn to_fix(&self, candidate: &Candidate, copy: &Simulator, edits: Vec<Edit>) -> Option<Fix> {
+        let pod = copy.api().objects().pods.get(&self.query.pod).filter(|pod| pod.is_assigned())?;
+        let node = pod.spec.node_name.clone();
+        if self.query.target_node.as_ref().is_some_and(|target_node| *target_node != node) {
             return None;
         }
-        let node = node_of(&copy, &self.question.pod)?;
-        if self.question.onto.as_ref().is_some_and(|onto| *onto != node) {
-            return None;
-        }
-        let effects = effects(self.start, self.base, &copy, &self.question.pod);
-        let n_asked: usize = set.changes.iter().map(|change| change.evicts.len()).sum();
-        let cost = set.cost.saturating_add(effects.cost(n_asked));
-        Some(Fix { changes: set.changes.clone(), cost, node, effects, edits, n_alike: set.n_alike })
+        let effects = side_effects(self.start, self.baseline, copy, &self.query.pod);
+        let n_evictions: usize = candidate.changes.iter().map(|change| change.evicts.len()).sum();
+        let cost = candidate.cost.saturating_add(effects.cost(n_evictions));
+        Some(Fix {
+            changes: candidate.changes.clone(),
+            cost,
+            node,
+            effects,
+            edits,
+            n_other_nodes: candidate.n_other_nodes,
+        })
     }
 }
 
 /// Returns a message for each resource of which the pod requests more than any node has.
-fn too_large(cx: &Cx<'_>) -> Vec<String> {
+fn too_large(cx: &Context<'_>) -> Vec<String> {
     let empty = |node: &Arc<NodeInfo>| node.node().map(|node| NodeInfo::with_node(Arc::clone(node)));
-    let nodes: Vec<Vec<Short>> =
-        cx.trace.nodes().iter().filter_map(empty).map(|node| shortages(cx.info(), &node)).collect();
-    let Some(first) = nodes.first() else { return Vec::new() };
-    let description = first.iter().filter_map(|short| {
-        let most = nodes.iter().map(|node| {
-            let of_node = node.iter().find(|other| other.resource == short.resource);
+    let nodes: Vec<Vec<Demand>> =
+        cx.trace.nodes().iter().filter_map(empty).map(|node| shortages(&cx.trace.pod_info, &node)).collect();
+    let Some(of_first_node) = nodes.first() else { return Vec::new() };
+    let messages = of_first_node.iter().filter_map(|demand| {
+        let largest = nodes.iter().map(|node| {
+            let of_node = node.iter().find(|other| other.resource == demand.resource);
             of_node.map(|other| other.allocatable)
         });
         // A node without a shortage has enough.
-        let most = most.collect::<Option<Vec<i64>>>()?.into_iter().max()?;
-        let resource = &short.resource;
-        let most = if most > 0 {
-            format!("more than {}", format_quantity(resource, most))
+        let largest = largest.collect::<Option<Vec<i64>>>()?.into_iter().max()?;
+        let resource = &demand.resource;
+        let largest = if largest > 0 {
+            format!("more than {}", format_quantity(resource, largest))
         } else {
             "any".to_owned()
         };
         Some(format!(
-            "The pod requests {resource} {}, and no node has {most}",
-            format_quantity(resource, short.requested)
+            "The pod requests {resource} {}, and no node has {largest}",
+            format_quantity(resource, demand.requested)
         ))
     });
-    description.collect()
+    messages.collect()
 }
 
-fn node_of(simulator: &Simulator, pod: &NamespacedName) -> Option<Str> {
-    let pod = simulator.api().objects().pods.get(pod)?;
-    pod.is_assigned().then(|| pod.spec.node_name.clone())
-}
-
-fn may_preemption_help(reading: &PodEvaluation) -> bool {
+fn may_preemption_help(evaluation: &PodEvaluation) -> bool {
     let is_in_profile = |plugin: &str| plugin == names::DEFAULT_PREEMPTION;
-    reading
+    evaluation
         .trace
         .post_filter
         .as_ref()
         .is_some_and(|post_filter| post_filter.verdicts.iter().any(|verdict| is_in_profile(verdict.plugin)))
 }
 
-/// Returns the Cartesian product of `ways`.
-fn combinations(ways: &[Vec<Change>]) -> Vec<Vec<Change>> {
+/// Returns the Cartesian product of `options`.
+fn combinations(options: &[Vec<Change>]) -> Vec<Vec<Change>> {
     let mut all: Vec<Vec<Change>> = vec![Vec::new()];
-    for way in ways {
+    for changes in options {
         all = all
             .iter()
-            .flat_map(|set| {
-                way.iter().map(move |change| set.iter().cloned().chain([change.clone()]).collect())
+            .flat_map(|candidate| {
+                changes.iter().map(move |change| candidate.iter().cloned().chain([change.clone()]).collect())
             })
             .collect();
     }

@@ -1,22 +1,23 @@
 //! Tests for capacity analysis, which schedules copies of a pod so that every constraint applies.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use schedscope_analysis::capacity::{CapacityQuery, CapacityReport, capacity};
+use schedscope_analysis::capacity::{CapacityQuery, CapacityReport};
+use schedscope_analysis::{Analysis, StopReason};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::generate::{GenerateOptions, manifests};
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{api_of, apply, node, pod, pod_of, sandbox};
 
-fn count(cluster: &str, like: &str, may_preempt: bool) -> CapacityReport {
-    let simulator = sandbox(&(cluster.to_owned() + like));
+fn count(cluster: &str, template: &str, may_preempt: bool) -> CapacityReport {
+    let simulator = sandbox(&(cluster.to_owned() + template));
     let pod: Arc<Pod> = simulator.api().objects().pods[&NamespacedName::new("default", "web")].clone();
-    let question = CapacityQuery { pod, may_preempt, n_max: 50 };
-    capacity(&simulator, &question, &mut |_| ControlFlow::Continue(())).unwrap()
+    let query = CapacityQuery { pod, may_preempt, max_replicas: 50 };
+    query.run(&simulator, &JobHandle::default()).unwrap()
 }
 
 #[test]
@@ -59,17 +60,17 @@ fn copies_preempt_only_if_allowed() {
 #[test]
 fn truncated_count_is_reported() {
     let report = count(&node("a", "100"), &pod("web", "1", "", ""), false);
-    assert_eq!((report.n, report.is_cut), (50, Some("the replica limit was reached")));
+    assert_eq!((report.n, report.stopped_early), (50, Some(StopReason::ReplicaLimit)));
 }
 
 /// Applies copies as manifests one at a time, running to quiescence with full tracing after each. Returns the
 /// count per node.
-fn one_by_one(simulator: &Simulator, like: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
+fn one_by_one(simulator: &Simulator, template: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
     let mut simulator = simulator.clone();
     run_until_idle(&mut simulator);
     let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
     for number in 1.. {
-        apply(&mut simulator, &like(number));
+        apply(&mut simulator, &template(number));
         run_until_idle(&mut simulator);
         let pod = pod_of(&simulator, &format!("web-{number}")).unwrap();
         if !pod.is_assigned() {
@@ -91,11 +92,11 @@ fn capacity_placements_match_applying_copies_one_by_one() {
             |name: &str| pod(name, "2", ", labels: {app: web}", &format!(", preemptionPolicy: Never{spec}"));
         let expected = one_by_one(&simulator, &|number| text(&format!("web-{number}")));
         let pod = api_of(&text("web")).objects().pods[&NamespacedName::new("default", "web")].clone();
-        let question = CapacityQuery { pod, may_preempt: false, n_max: 1_000 };
-        let report = capacity(&simulator, &question, &mut |_| ControlFlow::Continue(())).unwrap();
+        let query = CapacityQuery { pod, may_preempt: false, max_replicas: 1_000 };
+        let report = query.run(&simulator, &JobHandle::default()).unwrap();
         let nodes = report.nodes.iter().filter(|node| node.n > 0);
         let by_node: BTreeMap<Str, usize> = nodes.map(|node| (node.node.clone(), node.n)).collect();
-        assert!(expected.len() > 2, "the test means nothing");
+        assert!(expected.len() > 2, "too few nodes are used for a meaningful comparison");
         assert_eq!((report.n, by_node), (expected.values().sum(), expected), "seed {seed}");
     }
 }

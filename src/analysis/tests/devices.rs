@@ -270,14 +270,14 @@ fn binding_reports_pending_devices_and_its_deadline() {
 }
 
 #[test]
-fn cell_explains_why_each_device_does_not_match_the_claim() {
+fn result_explains_why_each_device_does_not_match_the_claim() {
     let devices = "{name: g0, attributes: {model: {string: big}}}, {name: g1, attributes: {model: {string: small}}}, \
                    {name: g2, attributes: {model: {string: big}}, taints: [{key: broken, value: 'yes', effect: \
                    NoSchedule}]}, {name: g3}";
     let selector =
         "selectors: [{cel: {expression: 'device.attributes[\"gpu.example.com\"].model == \"big\"'}}], ";
-    let wanting = claim("wanting", 1).replace("count:", &format!("{selector}count:"));
-    let manifest = node("a", "4") + CLASS + &slice("a", devices) + &claim("first", 1) + &wanting;
+    let pending = claim("wanting", 1).replace("count:", &format!("{selector}count:"));
+    let manifest = node("a", "4") + CLASS + &slice("a", devices) + &claim("first", 1) + &pending;
     let mut simulator = sandbox(&(manifest + &pod_with("p1", "first") + &pod_with("p2", "wanting")));
     assert!(simulator.step_cycle() && simulator.step_cycle());
     let view = simulator.scheduler().view();

@@ -1,13 +1,13 @@
 //! Tests that the expected fixes are proposed and that each one works on a fresh copy of the cluster.
 
-use std::ops::ControlFlow;
-
 use proptest::prelude::*;
 
-use schedscope_analysis::fix::{ChangeKind, FixError, FixQuery, FixReport, find};
+use schedscope_analysis::fix::{ChangeKind, FixQuery, FixReport};
+use schedscope_analysis::{Analysis, AnalysisError, StopReason};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
@@ -16,25 +16,25 @@ fn key(name: &str) -> NamespacedName {
     NamespacedName::new("default", name)
 }
 
-fn look(simulator: &Simulator, question: &FixQuery) -> FixReport {
-    let report = find(simulator, question, &mut |_| ControlFlow::Continue(())).unwrap();
+fn search(simulator: &Simulator, query: &FixQuery) -> FixReport {
+    let report = query.clone().run(simulator, &JobHandle::default()).unwrap();
     for fix in &report.fixes {
-        holds(simulator, question, &fix.edit(), &fix.node);
+        assert_schedules(simulator, query, &fix.edit(), &fix.node);
     }
     report
 }
 
 /// Asserts that applying `edit` to a fresh copy schedules the pod on `node`.
-fn holds(simulator: &Simulator, question: &FixQuery, edit: &Edit, node: &str) {
+fn assert_schedules(simulator: &Simulator, query: &FixQuery, edit: &Edit, node: &str) {
     let mut copy = simulator.clone();
     copy.edit(edit).unwrap_or_else(|error| panic!("{edit:?}: {error}"));
     run_until_idle(&mut copy);
-    assert_eq!(node_of(&copy, &question.pod.name), node, "{edit:?}");
+    assert_eq!(node_of(&copy, &query.pod.name), node, "{edit:?}");
 }
 
 fn fixes(manifest: &str) -> Vec<(String, String)> {
     let simulator = sandbox(manifest);
-    let report = look(&simulator, &FixQuery::any(key("web")));
+    let report = search(&simulator, &FixQuery::any(key("web")));
     report.fixes.iter().map(|fix| (fix.title(), fix.node.to_string())).collect()
 }
 
@@ -77,7 +77,7 @@ fn raising_priority_preempts_other_pods() {
     let manifest =
         node("n1", "2") + &pod("other", "2", "", ", priority: 5, nodeName: n1") + &pod("web", "2", "", "");
     let simulator = sandbox(&manifest);
-    let report = look(&simulator, &FixQuery::any(key("web")));
+    let report = search(&simulator, &FixQuery::any(key("web")));
     let raised = report.fixes.iter().find(|fix| fix.changes[0].kind == ChangeKind::RaisePriority).unwrap();
     assert_eq!(raised.title(), "raise the priority from 0 to 6 (with a new PriorityClass)");
     assert_eq!(raised.effects.evicted, [key("other")]);
@@ -91,7 +91,7 @@ fn non_preempting_priority_class_is_not_proposed() {
         + &node("n1", "2")
         + &pod("other", "2", "", ", priority: 5, nodeName: n1")
         + &pod("web", "2", "", "");
-    let report = look(&sandbox(&manifest), &FixQuery::any(key("web")));
+    let report = search(&sandbox(&manifest), &FixQuery::any(key("web")));
     let raised = report.fixes.iter().find(|fix| fix.changes[0].kind == ChangeKind::RaisePriority).unwrap();
     assert_eq!(raised.title(), "raise the priority from 0 to 6 (with a new PriorityClass)");
 }
@@ -148,8 +148,8 @@ fn spread_and_anti_affinity_are_relaxed() {
 fn fixes_target_the_requested_node() {
     let manifest = node("a", "4") + &node("b", "2") + &pod("web", "1", "", "");
     let simulator = sandbox(&manifest);
-    let question = FixQuery { onto: Some(Str::from("b")), ..FixQuery::any(key("web")) };
-    let report = look(&simulator, &question);
+    let query = FixQuery { target_node: Some(Str::from("b")), ..FixQuery::any(key("web")) };
+    let report = search(&simulator, &query);
     assert!(report.fixes.iter().all(|fix| &*fix.node == "b"));
     assert_eq!(report.fixes[0].title(), "pin the pod to b");
 }
@@ -157,51 +157,53 @@ fn fixes_target_the_requested_node() {
 #[test]
 fn report_covers_pods_that_need_no_fix_or_have_none() {
     let simulator = sandbox(&(node("n1", "4") + &pod("web", "1", "", "")));
-    let report = look(&simulator, &FixQuery::any(key("web")));
+    let report = search(&simulator, &FixQuery::any(key("web")));
     assert_eq!(report.already_fits_on.as_deref(), Some("n1"));
     // No node has this extended resource, and the request cannot be lowered below 1.
     let manifest = node("n1", "4")
         + "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: c, image: i, resources: \
            {requests: {example.com/tpu: '1'}, limits: {example.com/tpu: '1'}}}]}\n---\n";
-    let report = look(&sandbox(&manifest), &FixQuery::any(key("web")));
+    let report = search(&sandbox(&manifest), &FixQuery::any(key("web")));
     assert_eq!((report.fixes.len(), report.already_fits_on), (0, None));
     assert!(report.message.contains("1 Insufficient example.com/tpu"), "{}", report.message);
     assert_eq!(report.too_large, ["The pod requests example.com/tpu 1, and no node has any"]);
-    assert_eq!(report.unanswered, [("NodeResourcesFit: Insufficient example.com/tpu".to_owned(), 1)]);
+    assert_eq!(report.unfixable, [("NodeResourcesFit: Insufficient example.com/tpu".to_owned(), 1)]);
     let manifest = node("n1", "4") + &node("n2", "8") + &pod("web", "500", "", "");
-    let report = look(&sandbox(&manifest), &FixQuery::any(key("web")));
-    assert_eq!((report.fixes.len(), report.tried.len()), (0, 0));
+    let report = search(&sandbox(&manifest), &FixQuery::any(key("web")));
+    assert_eq!((report.fixes.len(), report.candidate_kinds.len()), (0, 0));
     assert_eq!(report.too_large, ["The pod requests cpu 500, and no node has more than 8"]);
-    assert_eq!(report.unanswered, [("NodeResourcesFit: Insufficient cpu".to_owned(), 2)]);
-    let lost = find(&simulator, &FixQuery::any(key("wep")), &mut |_| ControlFlow::Continue(()));
-    assert_eq!(lost, Err(FixError::NoPod(key("wep"))));
+    assert_eq!(report.unfixable, [("NodeResourcesFit: Insufficient cpu".to_owned(), 2)]);
+    let result = FixQuery::any(key("wep")).run(&simulator, &JobHandle::default());
+    assert!(matches!(result, Err(AnalysisError::PodNotFound(pod)) if pod == key("wep")));
 }
 
 #[test]
 fn canceled_search_keeps_verified_fixes() {
     let manifest = node("n1", "4") + &pod("other", "2", "", ", nodeName: n1") + &pod("web", "2500m", "", "");
     let simulator = sandbox(&manifest);
-    let report = find(&simulator, &FixQuery::any(key("web")), &mut |progress| {
-        if progress.n_verified > 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    })
-    .unwrap();
+    let after_first_candidate = JobHandle::cancel_when(|done| done > 0);
+    let report = FixQuery::any(key("web")).run(&simulator, &after_first_candidate).unwrap();
     assert_eq!(report.fixes.len(), 1);
-    assert_eq!(report.cut, Some("the time limit was reached"));
-    let bounded = FixQuery { n_runs_max: 1, ..FixQuery::any(key("web")) };
-    let report = look(&simulator, &bounded);
-    assert_eq!((report.fixes.len(), report.cut), (0, Some("the simulation limit was reached")));
+    assert_eq!(report.stopped_early, Some(StopReason::Canceled));
+    let bounded = FixQuery { max_runs: 1, ..FixQuery::any(key("web")) };
+    let report = search(&simulator, &bounded);
+    assert_eq!((report.fixes.len(), report.stopped_early), (0, Some(StopReason::SimulationLimit)));
 }
 
 #[test]
 fn search_canceled_immediately_reports_its_candidates() {
     let manifest = node("n1", "4") + &pod("other", "2", "", ", nodeName: n1") + &pod("web", "2500m", "", "");
-    let question = FixQuery::any(key("web"));
-    let report = find(&sandbox(&manifest), &question, &mut |_| ControlFlow::Break(())).unwrap();
+    let query = FixQuery::any(key("web"));
+    let report = query.run(&sandbox(&manifest), &JobHandle::cancel_when(|_| true)).unwrap();
     assert_eq!((report.fixes.len(), report.already_fits_on.as_ref()), (0, None));
     assert!(report.message.starts_with("0/1 nodes are available: 1 Insufficient cpu."), "{}", report.message);
-    assert!(report.tried.contains(&("lowerRequests".to_owned(), 1)), "{:?}", report.tried);
-    let said = report.not_found().concat();
-    assert!(said.contains("the time limit was reached before the other pending pods settled"), "{said}");
+    assert!(
+        report.candidate_kinds.contains(&("lowerRequests".to_owned(), 1)),
+        "{:?}",
+        report.candidate_kinds
+    );
+    let text = report.not_found().concat();
+    assert!(text.contains("the time limit was reached before the other pending pods settled"), "{text}");
 }
 
 #[test]
@@ -227,7 +229,7 @@ fn kubectl_commands_target_the_owner_of_the_pod() {
         (owned, admitted, template),
     ] {
         let simulator = sandbox(&(tainted.clone() + &pod("web", "1", metadata, spec)));
-        let report = look(&simulator, &FixQuery { max_fixes: 20, ..FixQuery::any(key("web")) });
+        let report = search(&simulator, &FixQuery { max_fixes: 20, ..FixQuery::any(key("web")) });
         let object = simulator.scheduler().objects().pods[&key("web")].clone();
         let connection = ConnectionFlags(vec![("--context", "c".to_owned())]);
         let lines: Vec<String> =
@@ -247,7 +249,7 @@ fn a_pod_that_is_recreated_with_another_class_leaves_priority_and_policy_to_admi
         let manifest =
             [class, &node("n1", "4"), &pod("old", "4", "", ", nodeName: n1"), &pod("web", "4", "", spec)];
         let simulator = sandbox(&manifest.concat());
-        let report = look(&simulator, &FixQuery { max_fixes: 20, ..FixQuery::any(key("web")) });
+        let report = search(&simulator, &FixQuery { max_fixes: 20, ..FixQuery::any(key("web")) });
         let fix = report.fixes.iter().find(|fix| fix.changes[0].kind == kind).unwrap();
         let lines = fix
             .commands(&simulator.scheduler().objects().pods[&key("web")], &ConnectionFlags::default())
@@ -266,7 +268,7 @@ fn a_pod_that_is_recreated_with_another_class_leaves_priority_and_policy_to_admi
 fn batch_edit_is_atomic() {
     let mut simulator = sandbox(&(node("n1", "4") + &pod("web", "1", "", "")));
     let edits = vec![Edit::Cordon("n1".into()), Edit::Uncordon("lost".into())];
-    let error = simulator.edit(&Edit::Several { what: "both".into(), edits });
+    let error = simulator.edit(&Edit::Batch { description: "both".into(), edits });
     assert!(error.is_err());
     assert!(!simulator.api().objects().nodes.values().any(|node| node.spec.unschedulable));
 }
@@ -316,9 +318,9 @@ proptest! {
         web in any_pod(),
     ) {
         let simulator = sandbox(&(nodes.concat() + &web));
-        let question = FixQuery { max_fixes: 4, n_runs_max: 12, ..FixQuery::any(key("web")) };
-        // `look` applies and verifies each fix.
-        let report = look(&simulator, &question);
+        let query = FixQuery { max_fixes: 4, max_runs: 12, ..FixQuery::any(key("web")) };
+        // `search` applies and verifies each fix.
+        let report = search(&simulator, &query);
         prop_assert!(report.fixes.windows(2).all(|pair| pair[0].cost <= pair[1].cost));
     }
 }

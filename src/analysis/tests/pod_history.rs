@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::EventLine;
+use schedscope_analysis::explain::{Decision, EventLine};
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::simulator::Simulator;
@@ -34,8 +34,8 @@ fn last(simulator: &Simulator, name: &str) -> EventLine {
 }
 
 /// Returns each plugin's queueing hint as `plugin hint: reason`.
-fn answers(line: &EventLine) -> Vec<String> {
-    line.answers.iter().map(|(plugin, answer, reason)| format!("{plugin} {answer}: {reason}")).collect()
+fn hints(line: &EventLine) -> Vec<String> {
+    line.hints.iter().map(|(plugin, hint, reason)| format!("{plugin} {hint}: {reason}")).collect()
 }
 
 fn delete(simulator: &mut Simulator, name: &str) {
@@ -52,16 +52,22 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let manifest = node("a", "1") + &placed("filler", "1", "a") + &pod("p", "1", "", "");
     let mut simulator = sandbox(&manifest);
     drain(&mut simulator);
-    let story = explain::pod_story(&view(&simulator), &NamespacedName::new("default", "p")).unwrap();
-    assert!(story.next.starts_with("Can be requeued by: deletion of a scheduled pod"), "{}", story.next);
-    assert!(story.next.contains("the flush in"), "{}", story.next);
+    let description =
+        explain::describe_pod(&view(&simulator), &NamespacedName::new("default", "p"), Decision::Applied)
+            .unwrap();
+    assert!(
+        description.next.starts_with("Can be requeued by: deletion of a scheduled pod"),
+        "{}",
+        description.next
+    );
+    assert!(description.next.contains("the flush in"), "{}", description.next);
     assert_eq!(last(&simulator, "p").text, "back to unschedulablePods after the attempt");
 
     // This node is too small even when empty.
     apply(&mut simulator, &node("small", "500m"));
     let line = last(&simulator, "p");
     assert_eq!((line.text.as_str(), line.has_moved), ("NodeAdd small: stayed", false));
-    assert_eq!(answers(&line), ["NodeResourcesFit Skip: the requests exceed the node's allocatable"]);
+    assert_eq!(hints(&line), ["NodeResourcesFit Skip: the requests exceed the node's allocatable"]);
     // Consecutive events of the same kind are merged.
     apply(&mut simulator, &node("smaller", "400m"));
     assert_eq!(last(&simulator, "p").text, "NodeAdd 2 times, last smaller: stayed");
@@ -72,10 +78,7 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
         (line.text.as_str(), line.has_moved),
         ("AssignedPodDelete default/filler: moved to backoffQ", true)
     );
-    assert_eq!(
-        answers(&line),
-        ["NodeResourcesFit Queue: a scheduled pod was deleted, freeing its resources"]
-    );
+    assert_eq!(hints(&line), ["NodeResourcesFit Queue: a scheduled pod was deleted, freeing its resources"]);
 
     drain(&mut simulator);
     assert_eq!(node_of(&simulator, "p"), "a");
@@ -83,16 +86,23 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let numbers: Vec<u64> = log.attempts.iter().map(|attempt| attempt.number).collect();
     assert_eq!(numbers, [1, 2]);
     let (attempt, before) = explain::attempt_of(&log, 2).expect("the second attempt");
-    let story = explain::describe_attempt(attempt, before);
+    let description = explain::describe_attempt(attempt, before);
     assert_eq!(
-        story.why,
+        description.trigger,
         "AssignedPodDelete default/filler (Queue by NodeResourcesFit); popped from backoffQ, since activeQ was empty"
     );
     assert_eq!(
-        story.differences,
+        description
+            .differences
+            .iter()
+            .map(|difference| (&*difference.text, difference.is_now_feasible))
+            .collect::<Vec<_>>(),
         [
-            "1 node: a Insufficient cpu (NodeResourcesFit) -> fits",
-            "new: small Insufficient cpu (NodeResourcesFit), smaller Insufficient cpu (NodeResourcesFit)",
+            ("1 node: a Insufficient cpu (NodeResourcesFit) -> fits", true),
+            (
+                "new: small Insufficient cpu (NodeResourcesFit), smaller Insufficient cpu (NodeResourcesFit)",
+                false
+            ),
         ]
     );
 }
@@ -127,15 +137,15 @@ fn in_flight_event_is_labeled_as_such() {
     assert_eq!(line.text, "AssignedPodDelete default/filler during the attempt: moved to backoffQ");
     drain(&mut simulator);
     let log = log(&simulator, "p");
-    let wake = log.attempts.back().and_then(|attempt| attempt.triggered_by.clone()).expect("a cause");
-    assert_eq!(wake.object, Some(NamespacedName::new("default", "filler")));
+    let trigger = log.attempts.back().and_then(|attempt| attempt.triggered_by.clone()).expect("a cause");
+    assert_eq!(trigger.object, Some(NamespacedName::new("default", "filler")));
 }
 
 #[test]
 fn pod_log_requires_tracing_and_is_dropped_with_the_pod() {
     let manifest = node("a", "1") + &pod("p", "2", "", "");
-    let blind = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
-    let mut simulator = build(&manifest, None, &Calls::default(), blind);
+    let untraced = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
+    let mut simulator = build(&manifest, None, &Calls::default(), untraced);
     drain(&mut simulator);
     assert!(view(&simulator).pod_logs.is_empty());
     let mut simulator = sandbox(&manifest);

@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_sandbox::controllers::manager::disruption::{counted_status, covers, refusal};
+use schedscope_sandbox::controllers::manager::disruption::counted_status;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
-use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::edit::cluster::{Change, pods_on};
+use schedscope_sandbox::edit::cluster::pods_on;
+use schedscope_sandbox::edit::{DrainMode, Edit};
 use schedscope_sandbox::store::SandboxApi;
+use schedscope_sandbox::store::eviction::{self, covers};
 
 /// A PodDisruptionBudget and the evicted pods that it covers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Budget {
+pub struct BudgetViolation {
     /// Namespace and name of the budget.
     pub budget: NamespacedName,
     /// Number of disruptions allowed.
@@ -24,7 +25,7 @@ pub struct Budget {
 
 /// A pod whose eviction from a drained node is blocked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct BlockedEviction {
     /// Namespace and name of the pod.
     pub pod: NamespacedName,
     /// The node that the pod runs on.
@@ -34,36 +35,36 @@ pub struct Held {
 }
 
 /// Returns the budgets that allow fewer disruptions than they have pods in `evicted`.
-pub fn violated(api: &SandboxApi, evicted: &[Arc<Pod>]) -> Vec<Budget> {
+pub(super) fn violations(api: &SandboxApi, evicted: &[Arc<Pod>]) -> Vec<BudgetViolation> {
     let mut violated = Vec::new();
     for (key, budget) in &api.objects().pod_disruption_budgets {
-        let is_its = covers(budget);
+        let is_covered = covers(budget);
         let mut names: Vec<NamespacedName> =
-            evicted.iter().filter(|pod| is_its(pod)).map(|pod| pod.key()).collect();
+            evicted.iter().filter(|pod| is_covered(pod)).map(|pod| pod.key()).collect();
         if names.is_empty() {
             continue;
         }
         let allowed = counted_status(api, budget).disruptions_allowed;
         if i32::try_from(names.len()).unwrap_or(i32::MAX) > allowed {
             names.sort();
-            violated.push(Budget { budget: key.clone(), allowed, evicted: names });
+            violated.push(BudgetViolation { budget: key.clone(), allowed, evicted: names });
         }
     }
     violated
 }
 
-/// Returns the pods whose eviction a budget blocks on the nodes that `changes` drain.
-pub fn held(api: &SandboxApi, changes: &[Edit]) -> Vec<Held> {
-    let mut held = Vec::new();
-    for change in changes {
-        let Edit::Change(Change::Drain(node)) = change else { continue };
+/// Returns the pods whose eviction a budget blocks on the nodes that `edits` drain.
+pub(super) fn blocked_evictions(api: &SandboxApi, edits: &[Edit]) -> Vec<BlockedEviction> {
+    let mut blocked = Vec::new();
+    for edit in edits {
+        let Edit::Drain { node, mode: DrainMode::ForceAndReplace } = edit else { continue };
         for pod in pods_on(api, node).iter().filter(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound)
         {
-            let refusal = refusal(api, pod).map(|refusal| refusal.cause());
-            held.extend(refusal.map(|cause| Held { pod: pod.key(), node: node.clone(), cause }));
+            let cause = eviction::check(api, pod).err().map(|error| error.cause());
+            blocked.extend(cause.map(|cause| BlockedEviction { pod: pod.key(), node: node.clone(), cause }));
         }
     }
-    held.sort_by(|a, b| a.pod.cmp(&b.pod));
-    held.dedup();
-    held
+    blocked.sort_by(|a, b| a.pod.cmp(&b.pod));
+    blocked.dedup();
+    blocked
 }

@@ -14,6 +14,25 @@ use schedscope_scheduler::framework::resource::names;
 /// Utilization, in thousandths, at which a resource counts as exhausted.
 const EXHAUSTED_THRESHOLD: u64 = 950;
 
+/// Summary statistics of a simulation or a recording.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Totals {
+    /// Number of pods bound to a node.
+    pub placed: usize,
+    /// Number of pending pods.
+    pub pending: usize,
+    /// Number of preempted pods.
+    pub preempted: usize,
+    /// Total and failed scheduling cycles.
+    pub attempts: (u64, u64),
+    /// Time that pods waited to be scheduled.
+    pub waits: Waits,
+    /// Node metrics at the end of the run.
+    pub measures: Measures,
+    /// Elapsed simulated time.
+    pub simulated: Duration,
+}
+
 /// Utilization of one resource across the nodes that provide it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResourceMeasure {
@@ -48,7 +67,7 @@ pub struct Waits {
 
 impl Waits {
     /// Computes the percentiles of `waits`.
-    pub fn of(mut waits: Vec<Duration>) -> Self {
+    pub fn new(mut waits: Vec<Duration>) -> Self {
         waits.sort_unstable();
         let at = |percent: usize| {
             let rank = (waits.len() * percent).div_ceil(100).saturating_sub(1);
@@ -92,7 +111,7 @@ impl Measures {
     }
 }
 
-fn whole(number: i64) -> u64 {
+fn non_negative(number: i64) -> u64 {
     u64::try_from(number).unwrap_or(0)
 }
 
@@ -103,16 +122,18 @@ fn share(requested: u64, allocatable: u64) -> u64 {
 /// Returns a node's `(resource, requested, allocatable)` for CPU, memory, pods and then its extended
 /// resources.
 fn uses(node: &NodeInfo) -> Vec<(Str, u64, u64)> {
-    let (used, there) = (node.requested(), node.allocatable());
+    let (used, allocatable) = (node.requested(), node.allocatable());
     let mut uses = vec![
-        (Str::from(names::CPU), whole(used.milli_cpu), whole(there.milli_cpu)),
-        (Str::from(names::MEMORY), whole(used.memory), whole(there.memory)),
-        (Str::from(names::PODS), node.pods().len() as u64, whole(there.allowed_pod_number)),
+        (Str::from(names::CPU), non_negative(used.milli_cpu), non_negative(allocatable.milli_cpu)),
+        (Str::from(names::MEMORY), non_negative(used.memory), non_negative(allocatable.memory)),
+        (Str::from(names::PODS), node.pods().len() as u64, non_negative(allocatable.allowed_pod_number)),
     ];
-    uses.extend(there.scalar_resources.iter().filter(|(_, amount)| **amount > 0).map(|(name, amount)| {
-        let used = used.scalar_resources.get(name).copied().unwrap_or_default();
-        (Str::from(name.to_string()), whole(used), whole(*amount))
-    }));
+    uses.extend(allocatable.scalar_resources.iter().filter(|(_, amount)| **amount > 0).map(
+        |(name, amount)| {
+            let used = used.scalar_resources.get(name).copied().unwrap_or_default();
+            (Str::from(name.to_string()), non_negative(used), non_negative(*amount))
+        },
+    ));
     uses
 }
 
@@ -121,33 +142,35 @@ fn is_empty(node: &NodeInfo) -> bool {
 }
 
 /// Computes the metrics for `nodes`.
-pub fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
+pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
     let mut shares: BTreeMap<Str, Vec<u64>> = BTreeMap::new();
     let mut sums: BTreeMap<Str, (u64, u64)> = BTreeMap::new();
     for node in nodes {
         measures.empty_nodes += usize::from(is_empty(node));
         let uses = uses(node);
-        let left = |at: usize| uses.get(at).map_or(0, |(_, used, there)| there.saturating_sub(*used));
-        let is_used_up = |at: usize| {
-            uses.get(at).is_some_and(|(_, used, there)| share(*used, *there) >= EXHAUSTED_THRESHOLD)
+        let free =
+            |at: usize| uses.get(at).map_or(0, |(_, used, allocatable)| allocatable.saturating_sub(*used));
+        let is_exhausted = |at: usize| {
+            uses.get(at)
+                .is_some_and(|(_, used, allocatable)| share(*used, *allocatable) >= EXHAUSTED_THRESHOLD)
         };
-        let (cpu, memory, places) = (left(0), left(1), left(2));
+        let (cpu, memory, pod_slots) = (free(0), free(1), free(2));
         measures.free.0 += cpu;
         measures.free.1 += memory;
-        if places > 0 && measures.largest_free.is_none_or(|largest| (cpu, memory) > largest) {
+        if pod_slots > 0 && measures.largest_free.is_none_or(|largest| (cpu, memory) > largest) {
             measures.largest_free = Some((cpu, memory));
         }
-        if is_used_up(1) || is_used_up(2) {
+        if is_exhausted(1) || is_exhausted(2) {
             measures.stranded.0 += cpu;
         }
-        if is_used_up(0) || is_used_up(2) {
+        if is_exhausted(0) || is_exhausted(2) {
             measures.stranded.1 += memory;
         }
-        for (resource, used, there) in uses.iter().filter(|(.., there)| *there > 0) {
-            shares.entry(resource.clone()).or_default().push(share(*used, *there));
+        for (resource, used, allocatable) in uses.iter().filter(|(.., allocatable)| *allocatable > 0) {
+            shares.entry(resource.clone()).or_default().push(share(*used, *allocatable));
             let sum = sums.entry(resource.clone()).or_default();
-            *sum = (sum.0.saturating_add(*used), sum.1.saturating_add(*there));
+            *sum = (sum.0.saturating_add(*used), sum.1.saturating_add(*allocatable));
         }
     }
     let mut resources: Vec<ResourceMeasure> = shares
@@ -185,21 +208,21 @@ mod tests {
 
     #[test]
     fn percentiles_use_nearest_rank() {
-        let waits = Waits::of((1..=200).map(Duration::from_secs).collect());
+        let waits = Waits::new((1..=200).map(Duration::from_secs).collect());
         assert_eq!((waits.n, waits.p50.as_secs(), waits.p90.as_secs()), (200, 100, 180));
         assert_eq!((waits.p99.as_secs(), waits.max.as_secs()), (198, 200));
-        assert_eq!(Waits::of(Vec::new()), Waits::default());
+        assert_eq!(Waits::new(Vec::new()), Waits::default());
     }
 
     #[test]
     fn free_capacity_on_one_node_is_not_fragmented() {
-        let of = |largest: u64, free: u64| Measures {
+        let with_free_cpu = |largest: u64, free: u64| Measures {
             largest_free: Some((largest, 0)),
             free: (free, 0),
             ..Measures::default()
         };
-        assert_eq!(of(4_000, 4_000).fragmentation(), 0);
-        assert_eq!(of(1_000, 4_000).fragmentation(), 750);
-        assert_eq!(of(0, 0).fragmentation(), 0);
+        assert_eq!(with_free_cpu(4_000, 4_000).fragmentation(), 0);
+        assert_eq!(with_free_cpu(1_000, 4_000).fragmentation(), 750);
+        assert_eq!(with_free_cpu(0, 0).fragmentation(), 0);
     }
 }

@@ -7,21 +7,23 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::reading::{NodeEvaluation, PodEvaluation, Refusal};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 use schedscope_scheduler::view::View;
 
-use super::codes::{EXTENDER, code_of};
-use super::pair::{against, choice};
-use super::{
-    AttemptReport, CandidateReport, ExplainError, Explanation, NodeReport, OneChangeReport, PodStatus,
-    PreFilterReport, PreemptionObstacle, PreemptionReport, QueueReport, ReasonCount, RejectionReport,
-    RejectorReport, SCHEMA, Shortfall, VictimReport,
+use super::codes::code_of;
+use super::comparison::{against, choice};
+use super::model::{
+    AttemptReport, CandidateReport, Explanation, NodeReport, OneChangeReport, PodStatus, PreFilterReport,
+    PreemptionObstacle, PreemptionReport, QueueReport, ReasonCount, RejectionReport, RejectorReport, SCHEMA,
+    Shortfall, VictimReport,
 };
-use crate::explain::cell::of_answer;
+use crate::analysis::AnalysisError;
+use crate::explain::plugin_result::explain_filter_result;
 use crate::explain::{
-    PodLocation, cycle_status_line, filter, gang, gang_headline, listed, names, one_change_away, place_of,
-    pod_story, preemption, rejection_counts, requests,
+    Decision, PodLocation, cycle_status_line, describe_pod, gang, gang_headline, listed, locate_pod,
+    one_change_away, preemption, rejection_counts, requests, shortages,
 };
 
 /// Maximum number of example nodes per reason.
@@ -39,21 +41,22 @@ pub fn explain(
     scheduler: &Scheduler,
     pod: &NamespacedName,
     node: Option<&Str>,
-) -> Result<Explanation, ExplainError> {
-    let object = scheduler.objects().pods.get(pod).ok_or_else(|| ExplainError::NoPod(pod.to_string()))?;
+) -> Result<Explanation, AnalysisError> {
+    let object = scheduler.objects().pods.get(pod).ok_or_else(|| AnalysisError::PodNotFound(pod.clone()))?;
     if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
-        return Err(ExplainError::NoNode(node.to_string()));
+        return Err(AnalysisError::NodeNotFound(node.clone()));
     }
     let view = scheduler.view();
-    let Some(reading) = scheduler.read_with_post_filter(object) else {
+    let Some(evaluation) = scheduler.read_with_post_filter(object) else {
         return Ok(ignored(object, scheduler));
     };
-    let pair = node.and_then(|node| scheduler.read(object, Some(node)));
-    let place = place_of(&view, pod);
-    let status = status(place.as_ref(), &reading);
-    let story = pod_story(&view, pod).filter(|_| reading.assigned_to.is_none());
+    let on_node = node.and_then(|node| scheduler.read(object, Some(node)));
+    let location = locate_pod(&view, pod);
+    let status = status(location.as_ref(), &evaluation);
+    let description =
+        describe_pod(&view, pod, Decision::Applied).filter(|_| evaluation.assigned_to.is_none());
     let mut notes = Vec::new();
-    if let Some(on) = &reading.assigned_to {
+    if let Some(on) = &evaluation.assigned_to {
         notes.push(format!(
             "The pod is on {on}. This report evaluates it as if it were pending \
              now; the original decision may have had different reasons."
@@ -70,17 +73,17 @@ pub fn explain(
         pod: pod.to_string(),
         profile: object.spec.scheduler_name.to_string(),
         priority: object.priority(),
-        requests: requests(&reading.trace.pod_info),
+        requests: requests(&evaluation.trace.pod_info),
         status,
-        headline: headline(object, status, &reading),
-        next: story.map(|story| story.next).unwrap_or_default(),
+        headline: headline(object, status, &evaluation),
+        next: description.map(|description| description.next).unwrap_or_default(),
         is_hypothetical: false,
-        assigned_to: reading.assigned_to.as_ref().map(ToString::to_string),
-        queue: place.as_ref().and_then(|place| queue(&view, place)),
-        attempt: Some(attempt(&reading)),
-        reasons: reasons(&reading.trace),
-        pre_filter: pre_filter(&reading),
-        refusers: rejection_counts(&reading)
+        assigned_to: evaluation.assigned_to.as_ref().map(ToString::to_string),
+        queue: location.as_ref().and_then(|location| queue(&view, location)),
+        attempt: Some(attempt(&evaluation)),
+        reasons: reasons(&evaluation.trace),
+        pre_filter: pre_filter(&evaluation),
+        refusers: rejection_counts(&evaluation)
             .into_iter()
             .map(|count| RejectorReport {
                 plugin: count.plugin,
@@ -89,19 +92,20 @@ pub fn explain(
                 reason: count.reason,
             })
             .collect(),
-        one_change_away: changes(&reading),
-        choice: choice(&reading.trace),
-        against: pair.as_ref().and_then(|pair| against(&reading, pair)),
-        preemption: preemption_report(&reading.trace, scheduler),
+        one_change_away: changes(&evaluation),
+        choice: choice(&evaluation.trace),
+        against: on_node.as_ref().and_then(|on_node| against(&evaluation, on_node)),
+        preemption: preemption_report(&evaluation.trace, scheduler),
         gang: gang(&view, object).map(|gang| gang_headline(&gang)),
-        nodes: nodes(&reading),
+        nodes: nodes(&evaluation),
         notes,
     })
 }
 
 /// Builds the report for a pod whose `schedulerName` matches no profile.
 fn ignored(pod: &Arc<Pod>, scheduler: &Scheduler) -> Explanation {
-    let known: Vec<String> = scheduler.profiles().map(|profile| profile.profile_name.to_string()).collect();
+    let profiles: Vec<String> =
+        scheduler.profiles().map(|profile| profile.profile_name.to_string()).collect();
     let name = &pod.spec.scheduler_name;
     Explanation {
         schema: SCHEMA,
@@ -113,7 +117,7 @@ fn ignored(pod: &Arc<Pod>, scheduler: &Scheduler) -> Explanation {
         headline: format!(
             "Pod {} is for another scheduler: its schedulerName is {name:?}; the configured profiles are {}.",
             pod.key(),
-            listed(&known, 6)
+            listed(&profiles, 6)
         ),
         next: String::new(),
         is_hypothetical: false,
@@ -133,13 +137,13 @@ fn ignored(pod: &Arc<Pod>, scheduler: &Scheduler) -> Explanation {
     }
 }
 
-fn status(place: Option<&PodLocation<'_>>, reading: &PodEvaluation) -> PodStatus {
-    match place {
+fn status(location: Option<&PodLocation<'_>>, evaluation: &PodEvaluation) -> PodStatus {
+    match location {
         Some(PodLocation::Waiting(_)) => PodStatus::WaitingAtPermit,
         Some(PodLocation::Assigned(..) | PodLocation::Binding(_)) => PodStatus::Placed,
         Some(PodLocation::Unschedulable(row)) if row.gated_by.is_some() => PodStatus::Gated,
-        _ if reading.assigned_to.is_some() => PodStatus::Placed,
-        _ => match &reading.trace.outcome {
+        _ if evaluation.assigned_to.is_some() => PodStatus::Placed,
+        _ => match &evaluation.trace.outcome {
             CycleOutcome::Tried { .. } => PodStatus::WouldBePlaced,
             CycleOutcome::Error { .. } => PodStatus::Error,
             _ => PodStatus::Pending,
@@ -147,44 +151,46 @@ fn status(place: Option<&PodLocation<'_>>, reading: &PodEvaluation) -> PodStatus
     }
 }
 
-fn headline(pod: &Pod, status: PodStatus, reading: &PodEvaluation) -> String {
+fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String {
     let key = pod.key();
-    let found = match &reading.trace.outcome {
-        CycleOutcome::Tried { node } => match &reading.assigned_to {
+    let found = match &evaluation.trace.outcome {
+        CycleOutcome::Tried { node } => match &evaluation.assigned_to {
             Some(on) if on == node => format!("it would be placed on {node} again now"),
             _ => format!("it would be placed on {node} now"),
         },
         CycleOutcome::Error { message } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
-        _ => cycle_status_line(&reading.trace),
+        _ => cycle_status_line(&evaluation.trace, Decision::Applied),
     };
     match status {
         PodStatus::Placed => {
-            let on = reading.assigned_to.as_deref().unwrap_or_default();
+            let on = evaluation.assigned_to.as_deref().unwrap_or_default();
             let on = if on.is_empty() { String::from("is scheduled") } else { format!("is on {on}") };
-            format!("Pod {key} {on}; {found}{}", end(&found))
+            format!("Pod {key} {on}; {found}{}", final_period(&found))
         }
         PodStatus::WaitingAtPermit => format!("Pod {key} has a reserved node and is waiting at Permit."),
         PodStatus::Gated => {
             let gates: Vec<&str> = pod.spec.scheduling_gates.iter().map(|gate| gate.name.as_str()).collect();
             let by = if gates.is_empty() { String::new() } else { format!(" by {}", listed(&gates, 4)) };
-            format!("Pod {key} is gated{by}. If it were not, {found}{}", end(&found))
+            format!("Pod {key} is gated{by}. If it were not, {found}{}", final_period(&found))
         }
-        PodStatus::WouldBePlaced => match &reading.trace.outcome {
+        PodStatus::WouldBePlaced => match &evaluation.trace.outcome {
             CycleOutcome::Tried { node } => format!("Pod {key} would be placed on {node}."),
             _ => format!("Pod {key} would be placed."),
         },
-        PodStatus::Pending => format!("Pod {key} is pending: {found}{}", end(&found)),
-        PodStatus::Error => format!("Scheduling pod {key} fails with an error: {found}{}", end(&found)),
+        PodStatus::Pending => format!("Pod {key} is pending: {found}{}", final_period(&found)),
+        PodStatus::Error => {
+            format!("Scheduling pod {key} fails with an error: {found}{}", final_period(&found))
+        }
         PodStatus::Ignored => format!("Pod {key} is for another scheduler."),
     }
 }
 
-fn end(sentence: &str) -> &'static str {
+fn final_period(sentence: &str) -> &'static str {
     if sentence.ends_with(['.', ':']) { "" } else { "." }
 }
 
-fn queue(view: &View, place: &PodLocation<'_>) -> Option<QueueReport> {
-    let name = match place {
+fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
+    let name = match location {
         PodLocation::Active(..) => "activeQ",
         PodLocation::Backoff(_) => "backoffQ",
         PodLocation::Unschedulable(_) => "unschedulablePods",
@@ -209,7 +215,7 @@ fn queue(view: &View, place: &PodLocation<'_>) -> Option<QueueReport> {
         let named = plugins.iter().filter(|plugin| !plugin.is_empty());
         named.map(ToString::to_string).collect()
     };
-    Some(match (place.queue_row(), place) {
+    Some(match (location.queue_row(), location) {
         (Some(row), _) => QueueReport {
             attempts: row.attempts,
             seconds: seconds(row.since),
@@ -233,24 +239,24 @@ fn queue(view: &View, place: &PodLocation<'_>) -> Option<QueueReport> {
     })
 }
 
-fn attempt(reading: &PodEvaluation) -> AttemptReport {
-    let (outcome, message) = match &reading.trace.outcome {
+fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
+    let (outcome, message) = match &evaluation.trace.outcome {
         CycleOutcome::Unschedulable { message, .. } => ("unschedulable", message.clone()),
         CycleOutcome::Error { message } => ("error", message.clone()),
         CycleOutcome::Skipped { reason } => ("error", reason.clone()),
         _ => ("fits", String::new()),
     };
-    let feasible = reading.trace.filter.as_ref().map_or(0, |filter| filter.n_feasible());
-    AttemptReport { outcome, message, nodes: reading.trace.nodes().len(), feasible }
+    let feasible = evaluation.trace.filter.as_ref().map_or(0, |filter| filter.n_feasible());
+    AttemptReport { outcome, message, nodes: evaluation.trace.nodes().len(), feasible }
 }
 
 /// Counts rejections by plugin and reason as `FitError.Error` does, most frequent first.
-pub fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
+fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
     let mut counts: Vec<ReasonCount> = Vec::new();
     let mut add = |plugin: &str, status: &Status, reason: &str, nodes: &mut dyn Iterator<Item = &Str>| {
-        let known = counts.iter().position(|count| count.plugin == plugin && count.reason == reason);
-        let at = known.unwrap_or(counts.len());
-        if known.is_none() {
+        let existing = counts.iter().position(|count| count.plugin == plugin && count.reason == reason);
+        let at = existing.unwrap_or(counts.len());
+        if existing.is_none() {
             counts.push(ReasonCount {
                 code: code_of(plugin, reason),
                 plugin: plugin.to_owned(),
@@ -270,8 +276,8 @@ pub fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
     };
     let all = || trace.nodes().iter().map(|node| node.name());
     let Some(found) = &trace.filter else {
-        let refused = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected());
-        if let Some(verdict) = refused {
+        let rejection = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected());
+        if let Some(verdict) = rejection {
             add(verdict.plugin, &verdict.status, &verdict.status.message(), &mut all());
         }
         return counts;
@@ -310,58 +316,34 @@ fn excluded_by(trace: &CycleTrace) -> (String, String) {
     (plugins.first().copied().unwrap_or_default().to_owned(), reason)
 }
 
-fn pre_filter(reading: &PodEvaluation) -> Vec<PreFilterReport> {
-    let reported = reading.pre_filter.iter().filter(|answer| {
-        (!answer.status.is_success() && !answer.status.is_skip()) || answer.node_names.is_some()
+fn pre_filter(evaluation: &PodEvaluation) -> Vec<PreFilterReport> {
+    let reported = evaluation.pre_filter.iter().filter(|verdict| {
+        (!verdict.status.is_success() && !verdict.status.is_skip()) || verdict.node_names.is_some()
     });
     reported
-        .map(|answer| {
-            let message = answer.status.message();
+        .map(|verdict| {
+            let message = verdict.status.message();
             PreFilterReport {
-                plugin: answer.plugin,
-                code: answer.status.code().as_str(),
-                reason_code: (!answer.status.is_success()).then(|| code_of(answer.plugin, &message)),
+                plugin: verdict.plugin,
+                code: verdict.status.code().as_str(),
+                reason_code: (!verdict.status.is_success()).then(|| code_of(verdict.plugin, &message)),
                 message,
-                nodes: answer.node_names.iter().flatten().map(ToString::to_string).collect(),
+                nodes: verdict.node_names.iter().flatten().map(ToString::to_string).collect(),
             }
         })
         .collect()
 }
 
-/// Builds the report of a rejection without a detailed explanation.
-pub(super) fn refusal(refusal: &Refusal) -> RejectionReport {
-    refused(refusal.plugin, &refusal.status, refusal.is_for_nominated)
-}
-
-fn refused(plugin: &str, status: &Status, is_for_nominated: bool) -> RejectionReport {
-    let plugin = if plugin.is_empty() { EXTENDER } else { plugin };
-    RejectionReport {
-        plugin: plugin.to_owned(),
-        status: status.code().as_str(),
-        codes: status.reasons().iter().map(|reason| code_of(plugin, reason)).collect(),
-        reasons: status.reasons().to_vec(),
-        why: String::new(),
-        arithmetic: Vec::new(),
-        is_for_nominated,
-    }
-}
-
-/// Builds the report of a rejection with a detailed explanation.
-pub(super) fn refusal_with_why(trace: &CycleTrace, node: &NodeInfo, by: &Refusal) -> RejectionReport {
-    let found = of_answer(trace, node, by.plugin, Some(&by.status));
-    RejectionReport { why: found.text(), arithmetic: found.arithmetic, ..refusal(by) }
-}
-
-fn changes(reading: &PodEvaluation) -> Vec<OneChangeReport> {
+fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
     let by_node: BTreeMap<&Str, &NodeEvaluation> =
-        reading.nodes.iter().map(|node| (&node.node, node)).collect();
-    let away = one_change_away(reading).into_iter().enumerate();
+        evaluation.nodes.iter().map(|node| (&node.node, node)).collect();
+    let away = one_change_away(evaluation).into_iter().enumerate();
     away.map(|(i, change)| {
-        let info = reading.trace.snapshot.get(&change.node);
+        let info = evaluation.trace.snapshot.get(&change.node);
         let only = by_node.get(&change.node).and_then(|node| node.refusals.first());
         let why = match (info, only) {
             (Some(info), Some(only)) if i < MAX_DETAILED_NODES => {
-                of_answer(&reading.trace, info, only.plugin, Some(&only.status)).text()
+                explain_filter_result(&evaluation.trace, info, only.plugin, Some(&only.status)).text()
             }
             _ => String::new(),
         };
@@ -370,10 +352,12 @@ fn changes(reading: &PodEvaluation) -> Vec<OneChangeReport> {
             node: change.node.to_string(),
             plugin: change.plugin,
             code: code_of(change.plugin, reason.map_or("", String::as_str)),
-            what: change.what,
+            what: change.reason,
             why,
             shortfalls: match info {
-                Some(info) if change.plugin == names::FIT => shortfalls(&reading.trace.pod_info, info),
+                Some(info) if change.plugin == names::NODE_RESOURCES_FIT => {
+                    shortfalls(&evaluation.trace.pod_info, info)
+                }
                 _ => Vec::new(),
             },
         }
@@ -383,23 +367,18 @@ fn changes(reading: &PodEvaluation) -> Vec<OneChangeReport> {
 
 /// Returns the resources that are insufficient on a node.
 fn shortfalls(pod: &PodInfo, node: &NodeInfo) -> Vec<Shortfall> {
-    let demands = filter::demands(pod, node);
-    let short = demands.into_iter().filter_map(|demand| {
-        let free = demand.allocatable.saturating_sub(demand.used);
-        let short = demand.requested.saturating_sub(free);
-        (short > 0).then_some(Shortfall {
-            resource: demand.resource,
-            requested: demand.requested,
-            free,
-            allocatable: demand.allocatable,
-            short,
-        })
+    let shortfalls = shortages(pod, node).into_iter().map(|demand| Shortfall {
+        requested: demand.requested,
+        free: demand.free(),
+        allocatable: demand.allocatable,
+        short: demand.shortfall(),
+        resource: demand.resource,
     });
-    short.collect()
+    shortfalls.collect()
 }
 
-fn nodes(reading: &PodEvaluation) -> Vec<NodeReport> {
-    let trace = &reading.trace;
+fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
+    let trace = &evaluation.trace;
     let totals: BTreeMap<&Str, i64> = trace
         .score
         .iter()
@@ -407,21 +386,24 @@ fn nodes(reading: &PodEvaluation) -> Vec<NodeReport> {
         .collect();
     let excluded = excluded_by(trace);
     let rejected_all = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected());
-    let reports = reading.nodes.iter().enumerate().map(|(i, node)| {
+    let report = |by: &Refusal| RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
+    let reports = evaluation.nodes.iter().enumerate().map(|(i, node)| {
         let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(i));
         let (verdict, refused_by) = match (verdict, rejected_all) {
             (Some(NodeVerdict::Feasible), _) => ("feasible", None),
             (Some(NodeVerdict::Rejected(status)), _) => {
-                let first = node.refusals.iter().find(|refusal| refusal.plugin == status.plugin());
+                let first = node.refusals.iter().find(|rejection| rejection.plugin == status.plugin());
                 let is_for_nominated = first.is_some_and(|first| first.is_for_nominated);
-                ("refused", Some(refused(status.plugin(), status, is_for_nominated)))
+                ("refused", Some(RejectionReport::new(status.plugin(), status, is_for_nominated)))
             }
             (Some(NodeVerdict::Excluded), _) => {
                 let (plugin, reason) = &excluded;
-                ("excluded", Some(refused(plugin, &Status::unresolvable(reason.clone()), false)))
+                ("excluded", Some(RejectionReport::new(plugin, &Status::unresolvable(reason.clone()), false)))
             }
             (Some(NodeVerdict::NotEvaluated), _) => ("notEvaluated", None),
-            (None, Some(verdict)) => ("refused", Some(refused(verdict.plugin, &verdict.status, false))),
+            (None, Some(verdict)) => {
+                ("refused", Some(RejectionReport::new(verdict.plugin, &verdict.status, false)))
+            }
             (None, None) => ("notEvaluated", None),
         };
         NodeReport {
@@ -429,7 +411,7 @@ fn nodes(reading: &PodEvaluation) -> Vec<NodeReport> {
             verdict,
             total: totals.get(&node.node).copied(),
             refused_by,
-            all_refusals: node.refusals.iter().map(refusal).collect(),
+            all_refusals: node.refusals.iter().map(report).collect(),
         }
     });
     reports.collect()
@@ -462,27 +444,28 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         return Some(empty("notInProfile", sentence, String::new()));
     }
     let post_filter = trace.post_filter.as_ref();
-    let answer = post_filter.and_then(|post_filter| {
+    let verdict = post_filter.and_then(|post_filter| {
         post_filter.verdicts.iter().find(|verdict| verdict.plugin == names::DEFAULT_PREEMPTION)
     });
-    let Some(answer) = answer else {
+    let Some(verdict) = verdict else {
         let sentence = "Preemption did not run: an earlier PostFilter plugin ended the cycle.".to_owned();
         let message =
             post_filter.iter().flat_map(|post_filter| &post_filter.verdicts).map(|v| v.status.message());
         return Some(empty("notEligible", sentence, message.collect::<Vec<_>>().join(" ")));
     };
-    let message = answer.status.message();
+    let message = verdict.status.message();
     let Some(evidence) = post_filter.and_then(|post_filter| post_filter.evidence.as_ref()) else {
-        let outcome = if answer.status.is_error() { "failed" } else { "notEligible" };
+        let outcome = if verdict.status.is_error() { "failed" } else { "notEligible" };
         return Some(empty(outcome, format!("Preemption does not help: {message}"), message));
     };
     let selected =
         evidence.candidates.iter().find(|candidate| Some(&candidate.node_name) == evidence.selected.as_ref());
     let mut no_help: Vec<PreemptionObstacle> = Vec::new();
-    let mut count = |reason: &str, n: usize| match no_help.iter_mut().find(|known| known.reason == reason) {
-        Some(known) => known.nodes += n,
-        None => no_help.push(PreemptionObstacle { reason: reason.to_owned(), nodes: n }),
-    };
+    let mut count =
+        |reason: &str, n: usize| match no_help.iter_mut().find(|existing| existing.reason == reason) {
+            Some(existing) => existing.nodes += n,
+            None => no_help.push(PreemptionObstacle { reason: reason.to_owned(), nodes: n }),
+        };
     for (_, reason) in &evidence.rejected {
         count(reason, 1);
     }
@@ -519,5 +502,5 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
 fn sentence_case(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default();
-    format!("{first}{}{}", chars.as_str(), end(text))
+    format!("{first}{}{}", chars.as_str(), final_period(text))
 }

@@ -2,14 +2,14 @@
 
 use schedscope_api::hidden::one_line;
 
-use super::{
-    ChoiceReport, Explanation, NodeComparisonReport, PluginScorePair, PreemptionReport, QueueReport,
+use super::model::{
+    ChoiceReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport, QueueReport,
 };
 use crate::explain::{counted, listed};
 
 /// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub enum TextFormat {
     /// Plain text.
     Text,
     /// Markdown.
@@ -26,8 +26,8 @@ const N_RANKED: usize = 5;
 const N_CANDIDATES: usize = 5;
 
 /// Renders the report. Names from the cluster are not sanitized, so the caller must do that before printing.
-pub fn render(explanation: &Explanation, form: Form) -> String {
-    let mut page = Page { form, text: String::new() };
+pub fn render(explanation: &Explanation, format: TextFormat) -> String {
+    let mut page = Page { format, text: String::new() };
     page.title(&explanation.headline);
     if !explanation.requests.is_empty() {
         page.line(&format!(
@@ -51,7 +51,7 @@ pub fn render(explanation: &Explanation, form: Form) -> String {
         page.heading("Gang");
         page.line(gang);
     }
-    why_not(&mut page, explanation);
+    render_rejections(&mut page, explanation);
     if let Some(choice) = &explanation.choice {
         render_selection(&mut page, choice);
     }
@@ -59,48 +59,41 @@ pub fn render(explanation: &Explanation, form: Form) -> String {
         render_comparison(&mut page, against);
     }
     if let Some(preemption) = &explanation.preemption {
-        preemption_text(&mut page, preemption);
+        render_preemption(&mut page, preemption);
     }
     page.text
 }
 
 struct Page {
-    form: Form,
+    format: TextFormat,
     text: String,
 }
 
 impl Page {
     const fn is_markdown(&self) -> bool {
-        matches!(self.form, Form::Markdown)
+        matches!(self.format, TextFormat::Markdown)
+    }
+
+    /// Appends a line: between the two `markdown` delimiters in Markdown, and after `indent` in plain text.
+    fn push(&mut self, text: &str, markdown: (&str, &str), indent: &str) {
+        self.text.push_str(&match self.format {
+            TextFormat::Markdown => format!("{}{}{}\n", markdown.0, escape_markdown(text), markdown.1),
+            TextFormat::Text => format!("{indent}{}\n", one_line(text)),
+        });
     }
 
     fn title(&mut self, text: &str) {
-        let line = if self.is_markdown() {
-            format!("## {}\n\n", escape_markdown(text))
-        } else {
-            format!("{}\n", one_line(text))
-        };
-        self.text.push_str(&line);
+        self.push(text, ("## ", "\n"), "");
     }
 
     fn heading(&mut self, text: &str) {
-        let line = if self.is_markdown() {
-            format!("\n### {}\n\n", escape_markdown(text))
-        } else {
-            format!("\n{}\n", one_line(text))
-        };
-        self.text.push_str(&line);
+        self.push(text, ("\n### ", "\n"), "\n");
     }
 
     /// Appends a paragraph.
     fn line(&mut self, text: &str) {
         self.end_list();
-        let line = if self.is_markdown() {
-            format!("{}\n\n", escape_markdown(text))
-        } else {
-            format!("  {}\n", one_line(text))
-        };
-        self.text.push_str(&line);
+        self.push(text, ("", "\n"), "  ");
     }
 
     /// Ends a Markdown list or table with a blank line.
@@ -111,21 +104,11 @@ impl Page {
     }
 
     fn item(&mut self, text: &str) {
-        let line = if self.is_markdown() {
-            format!("- {}\n", escape_markdown(text))
-        } else {
-            format!("  {}\n", one_line(text))
-        };
-        self.text.push_str(&line);
+        self.push(text, ("- ", ""), "  ");
     }
 
-    fn under(&mut self, text: &str) {
-        let line = if self.is_markdown() {
-            format!("  - {}\n", escape_markdown(text))
-        } else {
-            format!("    {}\n", one_line(text))
-        };
-        self.text.push_str(&line);
+    fn subitem(&mut self, text: &str) {
+        self.push(text, ("  - ", ""), "    ");
     }
 
     /// Appends a table. Columns whose name ends in `>` are right-aligned.
@@ -195,7 +178,7 @@ fn queue_text(queue: &QueueReport) -> String {
     text
 }
 
-fn why_not(page: &mut Page, explanation: &Explanation) {
+fn render_rejections(page: &mut Page, explanation: &Explanation) {
     if !explanation.reasons.is_empty() {
         let n_nodes = explanation.attempt.as_ref().map_or(0, |attempt| attempt.nodes);
         let n_fit = explanation.attempt.as_ref().map_or(0, |attempt| attempt.feasible);
@@ -220,25 +203,23 @@ fn why_not(page: &mut Page, explanation: &Explanation) {
             .collect();
         page.table(&["NODES>", "PLUGIN", "REASON", "CODE", "WHERE"], &rows);
     }
-    for answer in explanation.pre_filter.iter().filter(|answer| !answer.message.is_empty()) {
+    for result in explanation.pre_filter.iter().filter(|result| !result.message.is_empty()) {
         page.line(&format!(
             "{} rejects the pod before any node is evaluated: {}",
-            answer.plugin, answer.message
+            result.plugin, result.message
         ));
     }
-    let several: Vec<_> =
-        explanation.refusers.iter().filter(|refuser| refuser.alone < refuser.nodes).collect();
-    if !several.is_empty() {
+    if explanation.refusers.iter().any(|rejector| rejector.alone < rejector.nodes) {
         page.heading("Each plugin evaluated independently");
         let rows: Vec<Vec<String>> = explanation
             .refusers
             .iter()
-            .map(|refuser| {
+            .map(|rejector| {
                 vec![
-                    refuser.nodes.to_string(),
-                    refuser.alone.to_string(),
-                    refuser.plugin.to_owned(),
-                    refuser.reason.clone(),
+                    rejector.nodes.to_string(),
+                    rejector.alone.to_string(),
+                    rejector.plugin.to_owned(),
+                    rejector.reason.clone(),
                 ]
             })
             .collect();
@@ -249,7 +230,7 @@ fn why_not(page: &mut Page, explanation: &Explanation) {
         for (i, change) in explanation.one_change_away.iter().take(N_CHANGES).enumerate() {
             page.item(&format!("{}: {}: {}", change.node, change.plugin, change.what));
             if i < MAX_DETAILED_NODES && !change.why.is_empty() {
-                page.under(&change.why);
+                page.subitem(&change.why);
             }
         }
         let rest = explanation.one_change_away.len().saturating_sub(N_CHANGES);
@@ -290,11 +271,11 @@ fn render_comparison(page: &mut Page, against: &NodeComparisonReport) {
     for line in &against.lines {
         page.line(line);
     }
-    for refusal in &against.refusals {
-        page.item(&format!("{}: {}", refusal.plugin, refusal.reasons.join(", ")));
-        page.under(&refusal.why);
-        for line in &refusal.arithmetic {
-            page.under(line);
+    for rejection in &against.refusals {
+        page.item(&format!("{}: {}", rejection.plugin, rejection.reasons.join(", ")));
+        page.subitem(&rejection.why);
+        for line in &rejection.arithmetic {
+            page.subitem(line);
         }
     }
     if let (Some(other), [_, ..]) = (&against.compared_with, against.points.as_slice()) {
@@ -309,14 +290,14 @@ fn score_table(page: &mut Page, first: &str, second: &str, points: &[PluginScore
     if points.is_empty() {
         return;
     }
-    let (apart, alike): (Vec<&PluginScorePair>, Vec<&PluginScorePair>) =
+    let (different, equal): (Vec<&PluginScorePair>, Vec<&PluginScorePair>) =
         points.iter().partition(|pair| pair.difference != 0 || pair.first != pair.second);
-    if apart.is_empty() {
+    if different.is_empty() {
         page.line(&format!("All {} plugins give {first} and {second} the same score.", points.len()));
         return;
     }
-    let show = |points: super::Points| format!("{} ({} raw)", points.normalized, points.raw);
-    let rows: Vec<Vec<String>> = apart
+    let show = |points: Points| format!("{} ({} raw)", points.normalized, points.raw);
+    let rows: Vec<Vec<String>> = different
         .iter()
         .map(|pair| {
             vec![
@@ -330,13 +311,13 @@ fn score_table(page: &mut Page, first: &str, second: &str, points: &[PluginScore
         .collect();
     let (first, second) = (format!("{first}>"), format!("{second}>"));
     page.table(&["PLUGIN", "WEIGHT>", &first, &second, "POINTS>"], &rows);
-    if !alike.is_empty() {
-        let names: Vec<&str> = alike.iter().map(|pair| pair.plugin.as_str()).collect();
+    if !equal.is_empty() {
+        let names: Vec<&str> = equal.iter().map(|pair| pair.plugin.as_str()).collect();
         page.line(&format!("Equal scores from {}.", listed(&names, 9)));
     }
 }
 
-fn preemption_text(page: &mut Page, preemption: &PreemptionReport) {
+fn render_preemption(page: &mut Page, preemption: &PreemptionReport) {
     page.heading("Preemption");
     page.line(&preemption.sentence);
     let others =

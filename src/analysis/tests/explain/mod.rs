@@ -1,30 +1,30 @@
 //! Tests the exact wording of explanations of scheduling decisions.
 
+mod evaluation;
+mod node_outcome;
 mod objects;
-mod placement;
 mod report;
-mod to_win;
+mod topology;
 mod volumes;
-mod why;
 
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{CellExplanation, CellPoint};
+use schedscope_analysis::explain::{Decision, ResultExplanation, ResultPhase};
 use schedscope_api::objects::{NodeSelector, NodeSelectorTerm, TaintEffect, Toleration};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
-use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, SelectionReason};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, SelectionReason};
 use schedscope_scheduler::view::View;
 
 use crate::fixture::*;
 
-fn filter_cell(stage: Stage, node: &str, plugin: &str) -> CellExplanation {
-    explain::cell(&trace(stage), CellPoint::Filter, node, plugin)
+fn filter_result(stage: Stage, node: &str, plugin: &str) -> ResultExplanation {
+    explain::plugin_result(&trace(stage), ResultPhase::Filter, node, plugin)
 }
 
-fn score_cell(node: &str, plugin: &str) -> CellExplanation {
-    explain::cell(&trace(Stage::Scored), CellPoint::Score, node, plugin)
+fn score_result(node: &str, plugin: &str) -> ResultExplanation {
+    explain::plugin_result(&trace(Stage::Scored), ResultPhase::Score, node, plugin)
 }
 
 /// Returns the trace of a cycle in which `plugin` rejects the only node for `pod`.
@@ -38,20 +38,20 @@ fn rejected(pod: Arc<PodInfo>, node: NodeInfo, plugin: &str, code: Code, reason:
     trace
 }
 
-fn explained(trace: &CycleTrace, plugin: &str) -> CellExplanation {
-    explain::cell(trace, CellPoint::Filter, trace.nodes()[0].name(), plugin)
+fn explained(trace: &CycleTrace, plugin: &str) -> ResultExplanation {
+    explain::plugin_result(trace, ResultPhase::Filter, trace.nodes()[0].name(), plugin)
 }
 
 #[test]
 fn a_shortage_names_request_free_allocatable_and_users() {
-    let cell = filter_cell(Stage::Filtered, "a-1", FIT);
+    let result = filter_result(Stage::Filtered, "a-1", FIT);
     assert_eq!(
-        cell.text(),
+        result.text(),
         "cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods). Insufficient cpu. Preemption may help."
     );
-    assert_eq!(cell.code, Some(Code::Unschedulable));
+    assert_eq!(result.code, Some(Code::Unschedulable));
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "pods: 1 <= 30 - 9 = 21",
             "cpu: 1500m > 4000m - 2800m = 1200m, short by 300m",
@@ -62,23 +62,23 @@ fn a_shortage_names_request_free_allocatable_and_users() {
 
 #[test]
 fn request_above_allocatable_cannot_be_resolved_by_preemption() {
-    let wanting = pod("db/pg-2").asks(9000, 20 * GI).info();
-    let node = with_pods(node("a-1", 4, 16), [pod("x/y-1").asks(500, GI).on("a-1").info()]);
-    let trace = filtered(popped(wanting, vec![Arc::new(node)]));
-    let cell = explained(&trace, FIT);
+    let large = pod("db/pg-2").requests(9000, 20 * GI).info();
+    let node = with_pods(node("a-1", 4, 16), [pod("x/y-1").requests(500, GI).on("a-1").info()]);
+    let trace = filtered(popped(large, vec![Arc::new(node)]));
+    let result = explained(&trace, FIT);
     assert_eq!(
-        cell.text(),
+        result.text(),
         "cpu 9000m requested, 3500m free of 4000m (500m requested by 1 pod); memory 20Gi requested, 15Gi free of \
          16Gi (1Gi requested by 1 pod). Insufficient cpu, Insufficient memory. Preemption cannot help: the request \
          exceeds allocatable."
     );
-    assert_eq!(cell.code, Some(Code::UnschedulableAndUnresolvable));
+    assert_eq!(result.code, Some(Code::UnschedulableAndUnresolvable));
 }
 
 #[test]
 fn a_resource_that_the_node_lacks_is_named() {
-    let wanting = pod("ml/gpu-9").asks(500, GI).extended("example.com/gpu", 1).info();
-    let trace = filtered(popped(wanting, vec![Arc::new(with_pods(node("a-1", 4, 16), []))]));
+    let large = pod("ml/gpu-9").requests(500, GI).extended("example.com/gpu", 1).info();
+    let trace = filtered(popped(large, vec![Arc::new(with_pods(node("a-1", 4, 16), []))]));
     assert_eq!(
         explained(&trace, FIT).text(),
         "example.com/gpu 1 requested, and the node has none. Insufficient example.com/gpu. Preemption cannot help: \
@@ -98,8 +98,8 @@ fn a_full_node_counts_its_pods() {
 
 #[test]
 fn nominated_pods_are_mentioned_when_the_node_otherwise_fits() {
-    let roomy = with_pods(node("a-1", 4, 16), []);
-    let trace = rejected(star(), roomy, FIT, Code::Unschedulable, "Insufficient cpu");
+    let empty = with_pods(node("a-1", 4, 16), []);
+    let trace = rejected(scheduled_pod(), empty, FIT, Code::Unschedulable, "Insufficient cpu");
     assert_eq!(
         explained(&trace, FIT).sentence,
         "Insufficient cpu. The node has enough free capacity (30 pod slots of 30 left, cpu 1500m of 4000m free, memory 2Gi of \
@@ -109,19 +109,19 @@ fn nominated_pods_are_mentioned_when_the_node_otherwise_fits() {
 
 #[test]
 fn fitting_node_reports_its_free_capacity() {
-    let cell = filter_cell(Stage::Filtered, "b-1", FIT);
+    let result = filter_result(Stage::Filtered, "b-1", FIT);
     assert_eq!(
-        cell.text(),
+        result.text(),
         "The node has enough resources: 26 pod slots of 30 left, cpu 1500m of 2400m free, memory 2Gi of 12Gi free."
     );
-    assert_eq!(cell.code, Some(Code::Success));
+    assert_eq!(result.code, Some(Code::Success));
 }
 
 #[test]
 fn untolerated_taint_is_shown_with_the_tolerations_compared() {
-    let cell = filter_cell(Stage::Filtered, "a-3", TAINTS);
+    let result = filter_result(Stage::Filtered, "a-3", TAINTS);
     assert_eq!(
-        cell.text(),
+        result.text(),
         "Taint gpu=true:NoSchedule is not tolerated: the pod has no toleration. Preemption cannot help: the pod needs \
          a toleration, or the taint must be removed."
     );
@@ -142,13 +142,13 @@ fn untolerated_taint_is_shown_with_the_tolerations_compared() {
         Code::UnschedulableAndUnresolvable,
         "node(s) had untolerated taint(s)",
     );
-    let cell = explained(&trace, TAINTS);
+    let result = explained(&trace, TAINTS);
     assert_eq!(
-        cell.sentence,
+        result.sentence,
         "Taint team=ml:NoExecute is not tolerated: the pod's only toleration does not match it."
     );
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "gpu=true:NoSchedule: tolerated by gpu (any value)",
             "team=ml:NoExecute: not tolerated by gpu (any value)"
@@ -159,7 +159,7 @@ fn untolerated_taint_is_shown_with_the_tolerations_compared() {
 #[test]
 fn node_affinity_mismatch_shows_required_and_actual_label() {
     let reason = "node(s) didn't match Pod's node affinity/selector";
-    let picky = pod("x/y-1").spec(|pod| {
+    let constrained = pod("x/y-1").spec(|pod| {
         node_affinity(pod).required = Some(NodeSelector {
             node_selector_terms: vec![NodeSelectorTerm {
                 match_expressions: vec![requirement(
@@ -172,7 +172,7 @@ fn node_affinity_mismatch_shows_required_and_actual_label() {
         });
     });
     let trace = rejected(
-        picky.info(),
+        constrained.info(),
         with_pods(node("a-1", 4, 16), []),
         AFFINITY,
         Code::UnschedulableAndUnresolvable,
@@ -217,7 +217,7 @@ fn host_port_conflict_names_the_pod_using_the_port() {
 #[test]
 fn cordoned_node_and_node_name_mismatch_are_explained() {
     assert_eq!(
-        filter_cell(Stage::Filtered, "c-4", CORDON).text(),
+        filter_result(Stage::Filtered, "c-4", CORDON).text(),
         "The node is cordoned, and the pod does not tolerate node.kubernetes.io/unschedulable:NoSchedule. Uncordon the \
          node, or choose another."
     );
@@ -235,7 +235,7 @@ fn cordoned_node_and_node_name_mismatch_are_explained() {
 #[test]
 fn custom_plugin_is_explained_by_its_own_status() {
     let trace = rejected(
-        star(),
+        scheduled_pod(),
         with_pods(node("a-1", 4, 16), []),
         "EvenNames",
         Code::Unschedulable,
@@ -252,15 +252,15 @@ fn custom_plugin_is_explained_by_its_own_status() {
 }
 
 #[test]
-fn unevaluated_filter_cells_explain_why() {
-    let said = |stage, node, plugin| filter_cell(stage, node, plugin).sentence;
-    assert_eq!(said(Stage::Popped, "a-1", FIT), "Filter has not run yet.");
+fn unevaluated_filter_results_explain_why() {
+    let sentence = |stage, node, plugin| filter_result(stage, node, plugin).sentence;
+    assert_eq!(sentence(Stage::Popped, "a-1", FIT), "Filter has not run yet.");
     assert_eq!(
-        said(Stage::Filtered, "a-1", AFFINITY),
+        sentence(Stage::Filtered, "a-1", AFFINITY),
         "NodeAffinity skipped: the pod has no node affinity and the profile adds none."
     );
-    assert_eq!(said(Stage::Filtered, "a-3", FIT), "Not run: TaintToleration had rejected the node.");
-    assert_eq!(said(Stage::Filtered, "z-9", FIT), "Node z-9 did not exist when this attempt began.");
+    assert_eq!(sentence(Stage::Filtered, "a-3", FIT), "Not run: TaintToleration had rejected the node.");
+    assert_eq!(sentence(Stage::Filtered, "z-9", FIT), "Node z-9 did not exist when this attempt began.");
     let mut trace = trace(Stage::Filtered);
     if let Some(filter) = &mut trace.filter {
         filter.verdicts[11] = NodeVerdict::NotEvaluated;
@@ -270,17 +270,20 @@ fn unevaluated_filter_cells_explain_why() {
     if let Some(verdicts) = &mut trace.pre_filter {
         verdicts[0].node_names = Some([Str::from("a-1"), Str::from("b-1")].into());
     }
-    let said = |node| explain::cell(&trace, CellPoint::Filter, node, FIT).sentence;
-    assert_eq!(said("c-4"), "Not evaluated: the search ends at 3 feasible nodes (percentageOfNodesToScore).");
-    assert_eq!(said("c-3"), "Excluded: NodeAffinity narrowed the search to 2 nodes at PreFilter.");
+    let sentence = |node| explain::plugin_result(&trace, ResultPhase::Filter, node, FIT).sentence;
+    assert_eq!(
+        sentence("c-4"),
+        "Not evaluated: the search ends at 3 feasible nodes (percentageOfNodesToScore)."
+    );
+    assert_eq!(sentence("c-3"), "Excluded: NodeAffinity narrowed the search to 2 nodes at PreFilter.");
 }
 
 #[test]
 fn score_shows_its_formula_when_it_reproduces_the_plugin_result() {
-    let cell = score_cell("b-1", FIT);
-    assert_eq!(cell.text(), "42 of 100, times weight 1 = 42 points. b-4 scores highest: 50.");
+    let result = score_result("b-1", FIT);
+    assert_eq!(result.text(), "42 of 100, times weight 1 = 42 points. b-4 scores highest: 50.");
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "cpu: (4000m - 3100m) x 100 / 4000m = 22",
             "memory: (16Gi - 6Gi) x 100 / 16Gi = 62",
@@ -296,15 +299,15 @@ fn score_omits_the_formula_when_it_does_not_match() {
         score.scores.plugins[1].raw[0] += 1;
         score.scores.plugins[1].normalized[0] += 1;
     }
-    let cell = explain::cell(&trace, CellPoint::Score, "b-1", FIT);
-    assert_eq!(cell.arithmetic, Vec::<String>::new());
+    let result = explain::plugin_result(&trace, ResultPhase::Score, "b-1", FIT);
+    assert_eq!(result.arithmetic, Vec::<String>::new());
 }
 
 #[test]
 fn balance_compares_the_node_with_and_without_the_pod() {
-    let cell = score_cell("b-1", BALANCED);
+    let result = score_result("b-1", BALANCED);
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "with the pod: cpu 77.5%, memory 37.5%; 100 - half the distance = 80",
             "without it: cpu 40.0%, memory 25.0%; 100 - half the distance = 92",
@@ -315,10 +318,10 @@ fn balance_compares_the_node_with_and_without_the_pod() {
 
 #[test]
 fn prefer_no_schedule_taints_are_counted_and_reverse_normalized() {
-    let cell = score_cell("b-4", TAINTS);
-    assert_eq!(cell.text(), "1 raw, 0 of 100, times weight 3 = 0 points. 2 nodes score highest: 300.");
+    let result = score_result("b-4", TAINTS);
+    assert_eq!(result.text(), "1 raw, 0 of 100, times weight 3 = 0 points. 2 nodes score highest: 300.");
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "spot=true:PreferNoSchedule is not tolerated: counts 1",
             "normalized: 100 - 100 x 1 / 1 (the highest raw score) = 0",
@@ -328,32 +331,32 @@ fn prefer_no_schedule_taints_are_counted_and_reverse_normalized() {
 
 #[test]
 fn images_on_few_nodes_count_for_less() {
-    let cell = score_cell("b-1", IMAGES);
+    let result = score_result("b-1", IMAGES);
     assert_eq!(
-        cell.arithmetic,
+        result.arithmetic,
         [
             "registry.example.com/shop/cart:2.3: 640Mi x 2 of 12 nodes = 106Mi",
             "0 up to 23Mi, 100 from 1000Mi: 8",
         ]
     );
-    assert_eq!(cell.text(), "8 of 100, times weight 1 = 8 points. Tied for highest with 1 other node.");
+    assert_eq!(result.text(), "8 of 100, times weight 1 = 8 points. Tied for highest with 1 other node.");
 }
 
 #[test]
 fn missing_scores_explain_why() {
-    assert_eq!(score_cell("a-1", FIT).sentence, "Not scored: the node did not pass the filters.");
+    assert_eq!(score_result("a-1", FIT).sentence, "Not scored: the node did not pass the filters.");
     assert_eq!(
-        score_cell("b-1", AFFINITY).sentence,
+        score_result("b-1", AFFINITY).sentence,
         "NodeAffinity skipped: neither the pod nor the profile has a preferred node affinity."
     );
-    let said = |stage| explain::cell(&trace(stage), CellPoint::Score, "b-1", FIT).sentence;
-    assert_eq!(said(Stage::Filtered), "Score has not run yet.");
-    assert_eq!(said(Stage::NoRoom), "Not scored: no node passed the filters.");
+    let sentence = |stage| explain::plugin_result(&trace(stage), ResultPhase::Score, "b-1", FIT).sentence;
+    assert_eq!(sentence(Stage::Filtered), "Score has not run yet.");
+    assert_eq!(sentence(Stage::NoCandidate), "Not scored: no node passed the filters.");
 }
 
 #[test]
 fn verdict_is_updated_after_each_phase() {
-    let verdict = |stage| explain::cycle_status_line(&trace(stage));
+    let verdict = |stage| explain::cycle_status_line(&trace(stage), Decision::Applied);
     assert_eq!(verdict(Stage::Popped), "popped from activeQ after 400ms; 12 nodes to evaluate");
     assert_eq!(verdict(Stage::PreFiltered), "all 12 nodes will be evaluated");
     assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
@@ -372,19 +375,28 @@ fn verdict_is_updated_after_each_phase() {
 }
 
 #[test]
+fn prediction_is_never_described_as_bound() {
+    let mut trace = trace(Stage::Bound);
+    let line = |trace: &CycleTrace| explain::cycle_status_line(trace, Decision::Predicted);
+    assert_eq!(line(&trace), "would bind to b-1: it wins by 11 points over c-2");
+    trace.outcome = CycleOutcome::Binding { node: "b-1".into() };
+    assert_eq!(line(&trace), "would bind to b-1; the cluster has not decided");
+}
+
+#[test]
 fn node_selection_is_explained() {
-    let said = |trace: &CycleTrace| explain::selection(trace).unwrap_or_default();
+    let sentence = |trace: &CycleTrace| explain::selection(trace).unwrap_or_default();
     assert_eq!(explain::selection(&trace(Stage::Scored)), None);
-    assert_eq!(said(&trace(Stage::Tied)), "2 nodes tie at 419; b-1 was chosen at random (seeded)");
+    assert_eq!(sentence(&trace(Stage::Tied)), "2 nodes tie at 419; b-1 was chosen at random (seeded)");
     let mut trace = trace(Stage::Selected);
     if let Some(selection) = &mut trace.selection {
         selection.reason = SelectionReason::OnlyFeasible;
     }
-    assert_eq!(said(&trace), "only b-1 fits, so nothing is scored");
+    assert_eq!(sentence(&trace), "only b-1 fits, so nothing is scored");
     if let Some(selection) = &mut trace.selection {
         selection.reason = SelectionReason::Nominated;
     }
-    assert_eq!(said(&trace), "b-1 passes and the pod is nominated to it, so nothing is scored");
+    assert_eq!(sentence(&trace), "b-1 passes and the pod is nominated to it, so nothing is scored");
 }
 
 #[test]
@@ -400,17 +412,17 @@ fn preemption_lists_victims_and_the_deciding_criterion() {
     assert_eq!(explain::preemption(&none), "preemption helps on none of 2 nodes");
 }
 
-fn story(view: &View, key: &str) -> (String, String) {
+fn describe(view: &View, key: &str) -> (String, String) {
     let (namespace, name) = key.split_once('/').unwrap_or_default();
-    let story = explain::pod_story(view, &NamespacedName::new(namespace, name));
-    story.map(|story| (story.headline, story.next)).unwrap_or_default()
+    let description = explain::describe_pod(view, &NamespacedName::new(namespace, name), Decision::Applied);
+    description.map(|description| (description.headline, description.next)).unwrap_or_default()
 }
 
 #[test]
 fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
     let view = scheduler(Stage::Filtered);
     let message = |key, headline: &str, next: &str| {
-        assert_eq!(story(&view, key), (headline.to_owned(), next.to_owned()), "{key}");
+        assert_eq!(describe(&view, key), (headline.to_owned(), next.to_owned()), "{key}");
     };
     message(
         "shop/search-1",
@@ -441,19 +453,19 @@ fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
     );
     message(
         "ml/gang-0",
-        "It has a place on c-3 and is held at Permit by Coscheduling.",
+        "It is reserved on c-3 and is held at Permit by Coscheduling.",
         "Each plugin must allow it; the first times out in 18s.",
     );
     message("shop/cart-5", "Being scheduled; Filter is done.", "The remaining phases determine the result.");
     message("shop/web-a-1-0", "Scheduled on a-1.", "");
-    assert_eq!(explain::pod_story(&view, &NamespacedName::new("no", "body")), None);
+    assert_eq!(explain::describe_pod(&view, &NamespacedName::new("no", "such-pod"), Decision::Applied), None);
 }
 
 #[test]
 fn pod_without_rejecting_plugins_waits_for_the_flush() {
     let mut view = empty_view();
     view.unschedulable_pods = vec![unschedulable_row(pod("x/y-1").pod(), &[""], 200_000)];
-    let (headline, next) = story(&view, "x/y-1");
+    let (headline, next) = describe(&view, "x/y-1");
     assert_eq!(headline, "Unschedulable for 3m20s; no rejecting plugin was recorded.");
     assert_eq!(next, "Only the flush in 2m10s can requeue it.");
 }
@@ -473,23 +485,23 @@ fn head_of_active_q_is_explained() {
 fn node_summary_shows_scarcest_resource_and_rejected_pods() {
     let view = scheduler(Stage::Filtered);
     let summary = |name: &str| {
-        explain::node(&view, name).map(|node| (node.headline, node.refusals)).unwrap_or_default()
+        explain::node_summary(&view, name).map(|node| (node.headline, node.restrictions)).unwrap_or_default()
     };
-    let (headline, refusals) = summary("c-1");
+    let (headline, restrictions) = summary("c-1");
     assert_eq!(headline, "cpu is the scarcest: 100m free of 4000m, 97% requested.");
     assert_eq!(
-        refusals,
+        restrictions,
         ["Capacity for 22 more pods, with total requests of up to cpu 100m and memory 1Gi."]
     );
-    let (headline, refusals) = summary("a-3");
+    let (headline, restrictions) = summary("a-3");
     assert_eq!(headline, "example.com/gpu is exhausted: all of 2 is requested.");
     assert_eq!(
-        refusals,
+        restrictions,
         [
             "Taint gpu=true:NoSchedule: rejects pods without a toleration.",
             "Capacity for 29 more pods, with total requests of up to cpu 6, memory 24Gi and example.com/gpu 0.",
         ]
     );
     assert_eq!(summary("c-4").1[0], "Cordoned: rejects every pod that does not tolerate it.");
-    assert_eq!(explain::node(&view, "z-9"), None);
+    assert_eq!(explain::node_summary(&view, "z-9"), None);
 }

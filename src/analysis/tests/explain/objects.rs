@@ -12,7 +12,7 @@ const OBJECTS: &str = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetada
     apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: web}\n\
     spec: {selector: {matchLabels: {app: web}}, minAvailable: 1}\nstatus: {disruptionsAllowed: 0}\n---\n";
 
-fn story(kind: Kind, key: &NamespacedName) -> Option<ObjectDescription> {
+fn describe(kind: Kind, key: &NamespacedName) -> Option<ObjectDescription> {
     let claims = ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]";
     let manifest = [node("a-1", "4"), OBJECTS.to_owned(), pod("web", "1", "", claims)].concat();
     let simulator = sandbox(&manifest);
@@ -20,33 +20,38 @@ fn story(kind: Kind, key: &NamespacedName) -> Option<ObjectDescription> {
     describe_object(&store, kind, key)
 }
 
-fn named(story: &ObjectDescription) -> Vec<(&'static str, Kind, String, bool)> {
-    story.named.iter().map(|named| (named.label, named.kind, named.key.to_string(), named.exists)).collect()
+fn links(description: &ObjectDescription) -> Vec<(&'static str, Kind, String, bool)> {
+    description
+        .related
+        .iter()
+        .map(|links| (links.label, links.kind, links.key.to_string(), links.exists))
+        .collect()
 }
 
 #[test]
 fn pending_claim_is_explained_and_links_to_its_class_and_pods() {
-    let story = story(Kind::PersistentVolumeClaim, &NamespacedName::new("default", "data")).expect("a claim");
+    let description =
+        describe(Kind::PersistentVolumeClaim, &NamespacedName::new("default", "data")).expect("a claim");
     assert!(
-        story.headline.starts_with("It is unbound until its first pod is scheduled"),
+        description.headline.starts_with("It is unbound until its first pod is scheduled"),
         "{}",
-        story.headline
+        description.headline
     );
     assert_eq!(
-        named(&story),
+        links(&description),
         [
             ("class", Kind::StorageClass, "local".to_owned(), true),
             ("used by", Kind::Pod, "default/web".to_owned(), true),
         ]
     );
-    assert!(story.facts.contains(&("requests", "5Gi".to_owned())), "{:?}", story.facts);
+    assert!(description.fields.contains(&("requests", "5Gi".to_owned())), "{:?}", description.fields);
 }
 
 #[test]
 fn storage_class_links_to_its_claims_and_reports_a_missing_driver() {
-    let story = story(Kind::StorageClass, &NamespacedName::cluster("local")).expect("a class");
+    let description = describe(Kind::StorageClass, &NamespacedName::cluster("local")).expect("a class");
     assert_eq!(
-        named(&story),
+        links(&description),
         [
             ("driver", Kind::CSIDriver, "kubernetes.io/no-provisioner".to_owned(), false),
             ("claim", Kind::PersistentVolumeClaim, "default/data".to_owned(), true),
@@ -56,13 +61,14 @@ fn storage_class_links_to_its_claims_and_reports_a_missing_driver() {
 
 #[test]
 fn disruption_budget_shows_allowed_evictions() {
-    let story = story(Kind::PodDisruptionBudget, &NamespacedName::new("default", "web")).expect("a budget");
-    assert!(story.headline.contains("may be evicted now"), "{}", story.headline);
-    assert!(story.facts.contains(&("selects", "app=web".to_owned())), "{:?}", story.facts);
-    assert!(story.facts.contains(&("available", "at least 1".to_owned())), "{:?}", story.facts);
+    let description =
+        describe(Kind::PodDisruptionBudget, &NamespacedName::new("default", "web")).expect("a budget");
+    assert!(description.headline.contains("may be evicted now"), "{}", description.headline);
+    assert!(description.fields.contains(&("selects", "app=web".to_owned())), "{:?}", description.fields);
+    assert!(description.fields.contains(&("available", "at least 1".to_owned())), "{:?}", description.fields);
 }
 
 #[test]
 fn missing_object_has_no_summary() {
-    assert_eq!(story(Kind::PersistentVolume, &NamespacedName::cluster("gone")), None);
+    assert_eq!(describe(Kind::PersistentVolume, &NamespacedName::cluster("gone")), None);
 }

@@ -1,6 +1,7 @@
 //! Tests for `explain` reports in text and JSON.
 
-use schedscope_analysis::explain::report::{ExplainError, Form, PodStatus, explain, render};
+use schedscope_analysis::AnalysisError;
+use schedscope_analysis::explain::report::{PodStatus, TextFormat, explain, render};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 
@@ -40,7 +41,7 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     let short = &explanation.one_change_away[1].shortfalls[0];
     assert_eq!((short.requested, short.free, short.allocatable, short.short), (3000, 2000, 2000, 1000));
     assert_eq!(explanation.queue.as_ref().unwrap().place, "unschedulablePods");
-    let text = render(&explanation, Form::Text);
+    let text = render(&explanation, TextFormat::Text);
     assert!(text.starts_with(&format!("Pod default/web is pending: {message}\n")), "{text}");
     assert!(text.contains("One change away: 3 nodes"), "{text}");
 }
@@ -96,7 +97,8 @@ fn preemption_report_lists_victims() {
 fn unknown_pod_or_node_is_an_error() {
     let simulator = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
     let scheduler = simulator.scheduler();
-    assert_eq!(explain(scheduler, &key("wep"), None), Err(ExplainError::NoPod("default/wep".into())));
-    let lost = Str::from("z");
-    assert_eq!(explain(scheduler, &key("web"), Some(&lost)), Err(ExplainError::NoNode("z".into())));
+    let result = explain(scheduler, &key("wep"), None);
+    assert!(matches!(result, Err(AnalysisError::PodNotFound(pod)) if pod == key("wep")));
+    let result = explain(scheduler, &key("web"), Some(&Str::from("z")));
+    assert!(matches!(result, Err(AnalysisError::NodeNotFound(node)) if &*node == "z"));
 }

@@ -1,7 +1,7 @@
 //! Tests for explanations of the volume plugins.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::CellPoint;
+use schedscope_analysis::explain::ResultPhase;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::framework::Code;
 
@@ -20,7 +20,7 @@ const CLAIM: &str = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata
     accessModes: [ReadWriteOnce], resources: {requests: {storage: 5Gi}}}\n---\n";
 
 #[test]
-fn volume_binding_cell_lists_candidates_and_why_each_was_not_chosen() {
+fn volume_binding_result_lists_candidates_and_why_each_was_not_chosen() {
     let claims = ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]";
     let mut simulator = sandbox(
         &[
@@ -38,9 +38,9 @@ fn volume_binding_cell_lists_candidates_and_why_each_was_not_chosen() {
     simulator.step_cycle();
     let view = simulator.scheduler().view();
     let trace = view.cycle.as_deref().expect("a trace");
-    let cell = |node: &str| explain::cell(trace, CellPoint::Filter, node, "VolumeBinding");
+    let result = |node: &str| explain::plugin_result(trace, ResultPhase::Filter, node, "VolumeBinding");
     assert_eq!(
-        cell("a-1").arithmetic,
+        result("a-1").arithmetic,
         [
             "default/data gets disk-3.",
             "  disk-3 (6Gi) is selected",
@@ -49,15 +49,15 @@ fn volume_binding_cell_lists_candidates_and_why_each_was_not_chosen() {
             "  disk-4 (1Gi) has 1Gi, the claim requests 5Gi",
         ]
     );
-    let refused = cell("b-1");
-    assert_eq!(refused.code, Some(Code::UnschedulableAndUnresolvable));
+    let rejected = result("b-1");
+    assert_eq!(rejected.code, Some(Code::UnschedulableAndUnresolvable));
     assert_eq!(
-        refused.text(),
+        rejected.text(),
         "VolumeBinding returned UnschedulableAndUnresolvable: node(s) didn't find available persistent volumes to \
          bind. Preemption cannot help."
     );
     assert_eq!(
-        refused.arithmetic[..2],
+        rejected.arithmetic[..2],
         [
             "default/data gets no volume: none of its class will do, and the class has no provisioner.",
             "  disk-2 (8Gi) cannot be reached from this node",
@@ -96,20 +96,20 @@ fn claiming(claims: &[&str]) -> String {
 }
 
 /// Runs one cycle and returns the status code and detail lines of the plugin's Filter cell for each node.
-fn cells(objects: &[String], plugin: &str, nodes: &[&str]) -> Vec<(Option<Code>, Vec<String>)> {
+fn results(objects: &[String], plugin: &str, nodes: &[&str]) -> Vec<(Option<Code>, Vec<String>)> {
     let mut simulator = sandbox(&objects.concat());
     simulator.step_cycle();
     let view = simulator.scheduler().view();
     let trace = view.cycle.as_deref().expect("a trace");
-    let cell = |node: &&str| {
-        let cell = explain::cell(trace, CellPoint::Filter, node, plugin);
-        (cell.code, cell.arithmetic)
+    let result = |node: &&str| {
+        let result = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
+        (result.code, result.arithmetic)
     };
-    nodes.iter().map(cell).collect()
+    nodes.iter().map(result).collect()
 }
 
 #[test]
-fn volume_zone_cell_compares_volume_and_node_labels() {
+fn volume_zone_result_compares_volume_and_node_labels() {
     let objects = [
         zoned("a-1", "a"),
         zoned("b-1", "b"),
@@ -119,29 +119,30 @@ fn volume_zone_cell_compares_volume_and_node_labels() {
         bound("logs", "ReadWriteOnce", "failure-domain.beta.kubernetes.io/zone: a"),
         pod("web", "1", "", &claiming(&["data", "logs"])),
     ];
-    let line = |claim: &str, key: &str, wanted: &str, found: &str| {
-        format!("Claim default/{claim}, volume pv-{claim}: {key} must be {wanted}; {found}.")
+    let line = |claim: &str, key: &str, required: &str, found: &str| {
+        format!("Claim default/{claim}, volume pv-{claim}: {key} must be {required}; {found}.")
     };
     let (zone, old) = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone");
-    let of = |data: &str, logs: &str| vec![line("data", zone, "a or c", data), line("logs", old, "a", logs)];
-    let refused = Some(Code::UnschedulableAndUnresolvable);
+    let lines =
+        |data: &str, logs: &str| vec![line("data", zone, "a or c", data), line("logs", old, "a", logs)];
+    let rejected = Some(Code::UnschedulableAndUnresolvable);
     let missing = "the node does not have that label";
     assert_eq!(
-        cells(&objects, "VolumeZone", &["a-1", "b-1", "c-1", "d-1"]),
+        results(&objects, "VolumeZone", &["a-1", "b-1", "c-1", "d-1"]),
         [
-            (Some(Code::Success), of("the node has a", "the node has topology.kubernetes.io/zone=a")),
-            (refused, of("the node has b", "the node has topology.kubernetes.io/zone=b")),
+            (Some(Code::Success), lines("the node has a", "the node has topology.kubernetes.io/zone=a")),
+            (rejected, lines("the node has b", "the node has topology.kubernetes.io/zone=b")),
             (
                 Some(Code::Success),
                 vec!["The node has no zone or region label, so any volume matches.".to_owned()]
             ),
-            (refused, of(missing, missing)),
+            (rejected, lines(missing, missing)),
         ]
     );
 }
 
 #[test]
-fn node_volume_limits_cell_sums_volumes_per_driver() {
+fn node_volume_limits_result_sums_volumes_per_driver() {
     let csi_node = |name: &str, count: &str| {
         format!(
             "apiVersion: storage.k8s.io/v1\nkind: CSINode\nmetadata: {{name: {name}}}\nspec: {{drivers: [{{name: \
@@ -168,9 +169,9 @@ fn node_volume_limits_cell_sums_volumes_per_driver() {
     ];
     let allows = |node: &str| format!("the limit of CSINode {node}");
     let new = |handle: &str| format!("  new: h-{handle}");
-    let said = cells(&objects, "NodeVolumeLimits", &["a-1", "b-1", "c-1"]);
+    let results = results(&objects, "NodeVolumeLimits", &["a-1", "b-1", "c-1"]);
     assert_eq!(
-        said[0],
+        results[0],
         (
             Some(Code::Unschedulable),
             vec![
@@ -182,7 +183,7 @@ fn node_volume_limits_cell_sums_volumes_per_driver() {
         )
     );
     assert_eq!(
-        said[1],
+        results[1],
         (
             Some(Code::Success),
             vec![
@@ -194,13 +195,13 @@ fn node_volume_limits_cell_sums_volumes_per_driver() {
         )
     );
     assert_eq!(
-        said[2].1,
+        results[2].1,
         ["disk.example.com: CSINode c-1 sets no limit, and the pod adds 3 volumes".to_owned()]
     );
 }
 
 #[test]
-fn volume_restrictions_cell_names_the_pod_using_the_claim_or_disk() {
+fn volume_restrictions_result_names_the_pod_using_the_claim_or_disk() {
     let objects = [
         node("a-1", "4"),
         node("b-1", "4"),
@@ -209,8 +210,8 @@ fn volume_restrictions_cell_names_the_pod_using_the_claim_or_disk() {
         pod("web", "1", "", &claiming(&["data"])),
     ];
     let taken = "Claim default/data is ReadWriteOncePod: pod default/old on a-1 uses it.".to_owned();
-    let refused = (Some(Code::Unschedulable), vec![taken]);
-    assert_eq!(cells(&objects, "VolumeRestrictions", &["a-1", "b-1"]), [refused.clone(), refused]);
+    let rejected = (Some(Code::Unschedulable), vec![taken]);
+    assert_eq!(results(&objects, "VolumeRestrictions", &["a-1", "b-1"]), [rejected.clone(), rejected]);
 
     let disk = |more: &str| format!(", volumes: [{{name: d, rbd: {{monitors: [m], image: img{more}}}}}]");
     let objects = [
@@ -220,7 +221,7 @@ fn volume_restrictions_cell_names_the_pod_using_the_claim_or_disk() {
         pod("web", "1", "", &disk(", readOnly: true")),
     ];
     assert_eq!(
-        cells(&objects, "VolumeRestrictions", &["a-1", "b-1"]),
+        results(&objects, "VolumeRestrictions", &["a-1", "b-1"]),
         [
             (
                 Some(Code::Unschedulable),

@@ -6,11 +6,15 @@ use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str, Uid};
 use schedscope_scheduler::framework::NodeInfo;
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::pod_group_trace::MemberVerdict;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{BindingRow, QueueRow, View, WaitingRow};
 
-use super::{group_status_line, listed, member_verdict, names, registered_events};
+use super::cycle::Decision;
+use super::pod_group_cycle::{group_status_line, member_verdict};
+use super::registered_events::registered_events;
+use super::text::listed;
 
 /// The location of a pod in the scheduler.
 #[derive(Clone, Copy, Debug)]
@@ -44,43 +48,44 @@ impl<'a> PodLocation<'a> {
         }
     }
 
+    /// Returns whether the pod is assumed on or bound to a node.
+    pub const fn is_on_node(&self) -> bool {
+        matches!(self, Self::Waiting(_) | Self::Binding(_) | Self::Assigned(..))
+    }
+
     /// Returns the pod's queue row, if it is in a queue.
     pub const fn queue_row(&self) -> Option<&'a QueueRow> {
         match self {
             Self::Active(_, row) | Self::Backoff(row) | Self::Unschedulable(row) => Some(row),
-            Self::InCycle(_)
-            | Self::InGroup(_)
-            | Self::Waiting(_)
-            | Self::Binding(_)
-            | Self::Assigned(..) => None,
+            _ => None,
         }
     }
 }
 
 /// Locates a pod, or returns `None` if the scheduler does not track it.
-pub fn place_of<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocation<'a>> {
-    let is_it = |pod: &Pod| pod.metadata.name == key.name && pod.metadata.namespace == key.namespace;
+pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocation<'a>> {
+    let is_match = |pod: &Pod| pod.metadata.name == key.name && pod.metadata.namespace == key.namespace;
     // A pod has only one location, and there can be many pods, so try the cheap lookups first.
     if let Some(row) = unschedulable_row(view, key) {
         return Some(PodLocation::Unschedulable(row));
     }
-    if let Some(row) = view.waiting.iter().find(|row| is_it(&row.pod)) {
+    if let Some(row) = view.waiting.iter().find(|row| is_match(&row.pod)) {
         return Some(PodLocation::Waiting(row));
     }
-    if let Some(row) = view.binding.iter().find(|row| is_it(&row.pod)) {
+    if let Some(row) = view.binding.iter().find(|row| is_match(&row.pod)) {
         return Some(PodLocation::Binding(row));
     }
     let cycle = view.cycle.as_ref().filter(|cycle| !cycle.outcome.is_final());
-    if let Some(cycle) = cycle.filter(|cycle| is_it(&cycle.pod_info.pod)) {
+    if let Some(cycle) = cycle.filter(|cycle| is_match(&cycle.pod_info.pod)) {
         return Some(PodLocation::InCycle(&cycle.pod_info.pod));
     }
     let is_member =
         |uid: &Uid| view.group.as_ref().is_some_and(|group| group.members.iter().any(|m| m.uid == *uid));
-    if let Some(pod) = view.in_flight.iter().find(|pod| is_it(pod)).filter(|pod| is_member(pod.uid())) {
+    if let Some(pod) = view.in_flight.iter().find(|pod| is_match(pod)).filter(|pod| is_member(pod.uid())) {
         return Some(PodLocation::InGroup(pod));
     }
     let on_node = |node: &'a Arc<NodeInfo>| {
-        let info = node.pods().iter().find(|info| is_it(&info.pod))?;
+        let info = node.pods().iter().find(|info| is_match(&info.pod))?;
         Some(PodLocation::Assigned(&info.pod, node.name()))
     };
     let on_node_named = |name: &Str| {
@@ -97,15 +102,15 @@ pub fn place_of<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocation<
         .or_else(|| on_node_named(bound?))
         // The queue usually holds the same allocation, and comparing pointers avoids dereferencing each pod.
         .or_else(|| locate_in_queues(view, |pod| Arc::ptr_eq(pod, reported)))
-        .or_else(|| locate_in_queues(view, |pod| is_it(pod)))
+        .or_else(|| locate_in_queues(view, |pod| is_match(pod)))
         .or_else(|| view.nodes.iter().find_map(on_node))
 }
 
 /// Locates a pod in backoffQ or activeQ.
-fn locate_in_queues(view: &View, is_it: impl Fn(&Arc<Pod>) -> bool) -> Option<PodLocation<'_>> {
-    view.backoff_q.iter().find(|row| is_it(&row.pod)).map(PodLocation::Backoff).or_else(|| {
-        let (row, place) = view.active_q.iter().zip(1..).find(|(row, _)| is_it(&row.pod))?;
-        Some(PodLocation::Active(place, row))
+fn locate_in_queues(view: &View, is_match: impl Fn(&Arc<Pod>) -> bool) -> Option<PodLocation<'_>> {
+    view.backoff_q.iter().find(|row| is_match(&row.pod)).map(PodLocation::Backoff).or_else(|| {
+        let (row, position) = view.active_q.iter().zip(1..).find(|(row, _)| is_match(&row.pod))?;
+        Some(PodLocation::Active(position, row))
     })
 }
 
@@ -123,11 +128,6 @@ fn unschedulable_row<'a>(view: &'a View, key: &NamespacedName) -> Option<&'a Que
     rows.get(found?)
 }
 
-/// Returns whether the pod is assumed on or bound to a node.
-pub const fn is_on_node(place: &PodLocation<'_>) -> bool {
-    matches!(place, PodLocation::Waiting(_) | PodLocation::Binding(_) | PodLocation::Assigned(..))
-}
-
 /// A description of a pod's state and of what would change it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PodDescription {
@@ -138,8 +138,8 @@ pub struct PodDescription {
 }
 
 /// Describes a pod's state, or returns `None` if the scheduler does not track it.
-pub fn pod_story(view: &View, key: &NamespacedName) -> Option<PodDescription> {
-    let story = match place_of(view, key)? {
+pub fn describe_pod(view: &View, key: &NamespacedName, decision: Decision) -> Option<PodDescription> {
+    let description = match locate_pod(view, key)? {
         PodLocation::Active(position, row) => active(view, position, row),
         PodLocation::Backoff(row) => backoff(view, row),
         PodLocation::Unschedulable(row) => unschedulable(view, row),
@@ -152,9 +152,16 @@ pub fn pod_story(view: &View, key: &NamespacedName) -> Option<PodDescription> {
         }
         PodLocation::InGroup(_) => in_group(view, key),
         PodLocation::Waiting(row) => waiting(view, row),
+        PodLocation::Binding(row) if decision == Decision::Predicted => PodDescription {
+            headline: format!(
+                "It would be bound to {} by this scheduler's choice; the cluster has not decided.",
+                row.node
+            ),
+            next: String::from("This is a prediction: nothing is written."),
+        },
         PodLocation::Binding(row) => PodDescription {
-            headline: format!("It has a place on {} and is being bound: {}.", row.node, row.phase),
-            next: String::from("A failure would bring it back into the queue."),
+            headline: format!("It is reserved on {} and is being bound: {}.", row.node, row.phase),
+            next: String::from("If binding fails, the pod is requeued."),
         },
         PodLocation::Assigned(pod, node) if pod.is_terminating() => {
             PodDescription { headline: format!("Terminating on {node}."), next: String::new() }
@@ -163,7 +170,7 @@ pub fn pod_story(view: &View, key: &NamespacedName) -> Option<PodDescription> {
             PodDescription { headline: format!("Scheduled on {node}."), next: String::new() }
         }
     };
-    Some(story)
+    Some(description)
 }
 
 /// Describes a pod whose group is currently trying another member.
@@ -173,7 +180,7 @@ fn in_group(view: &View, key: &NamespacedName) -> PodDescription {
     };
     let placement = group.schedule_run().and_then(|run| run.placements.last());
     let trial = placement.and_then(|placement| placement.members.iter().find(|member| member.pod == *key));
-    let so_far = match (trial.map(|trial| &trial.verdict), placement) {
+    let progress = match (trial.map(|trial| &trial.verdict), placement) {
         (Some(MemberVerdict::Rejected { message } | MemberVerdict::Error { message }), _) => {
             format!("it was rejected ({message})")
         }
@@ -184,7 +191,7 @@ fn in_group(view: &View, key: &NamespacedName) -> PodDescription {
         (None, _) => String::from("not evaluated yet"),
     };
     PodDescription {
-        headline: format!("Being scheduled with its group {}: {so_far}.", group.group),
+        headline: format!("Being scheduled with its group {}: {progress}.", group.group),
         next: format!("The group: {}.", group_status_line(group)),
     }
 }
@@ -213,8 +220,8 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
 
 fn backoff(view: &View, row: &QueueRow) -> PodDescription {
     let left = row.backoff_expiration.map(|end| human_duration(end.saturating_since(view.now)));
-    let why = if row.is_error_backoff { "an error" } else { "a rejection" };
-    let headline = format!("In backoff after {why} at attempt {}{}.", row.attempts, by_plugins(row));
+    let cause = if row.is_error_backoff { "an error" } else { "a rejection" };
+    let headline = format!("In backoff after {cause} at attempt {}{}.", row.attempts, by_plugins(row));
     let when = match left {
         Some(left) => format!("Back in activeQ in {left}"),
         None => String::from("Back in activeQ when its backoff ends"),
@@ -241,8 +248,10 @@ fn unschedulable(view: &View, row: &QueueRow) -> PodDescription {
         None => headline,
     };
     let flush = row.flush_at.map(|at| human_duration(at.saturating_since(view.now)));
-    let mut registered_events: Vec<String> =
-        registered_events(view, row).into_iter().filter_map(|registration| registration.words).collect();
+    let mut registered_events: Vec<String> = registered_events(view, row)
+        .into_iter()
+        .filter_map(|registration| registration.description)
+        .collect();
     registered_events.dedup();
     let next = match (registered_events.as_slice(), flush) {
         ([], Some(flush)) => format!("Only the flush in {flush} can requeue it."),
@@ -269,7 +278,8 @@ fn gated(view: &View, row: &QueueRow, plugin: &str) -> PodDescription {
     }
     PodDescription {
         headline: format!("Blocked by {plugin} at PreEnqueue."),
-        next: match registered_events(view, row).into_iter().find_map(|registration| registration.words) {
+        next: match registered_events(view, row).into_iter().find_map(|registration| registration.description)
+        {
             Some(registration) => format!("Can be requeued by: {registration}."),
             None => format!("{plugin} must allow it."),
         },
@@ -280,7 +290,7 @@ fn waiting(view: &View, row: &WaitingRow) -> PodDescription {
     let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
     let deadline = row.plugins.iter().map(|(_, deadline)| *deadline).min();
     let headline =
-        format!("It has a place on {} and is held at Permit by {}.", row.node, listed(&plugins, 4));
+        format!("It is reserved on {} and is held at Permit by {}.", row.node, listed(&plugins, 4));
     let next = match deadline {
         Some(at) => format!(
             "Each plugin must allow it; the first times out in {}.",

@@ -4,9 +4,9 @@ use schedscope_scheduler::framework::runtime::ScoreOutcome;
 use schedscope_scheduler::reading::PodEvaluation;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
-use super::build::refusal_with_why;
-use super::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked};
-use crate::explain::{NodeOutcome, pair_headline, score_comparison, selection, to_win};
+use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
+use crate::explain::plugin_result::explain_filter_result;
+use crate::explain::{NodeOutcome, node_headline, node_outcome, score_comparison, selection};
 
 /// Maximum number of nodes in the ranking.
 const N_RANKED: usize = 10;
@@ -64,11 +64,11 @@ fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<Plu
     let (Some(a), Some(b)) = (at(first), at(second)) else { return Vec::new() };
     let mut points = score_pairs_by_index(&score.scores, a, b);
     for (extender, added) in &score.extenders {
-        let given = |at: usize| {
+        let extender_score = |at: usize| {
             let weighted = added.get(at).copied().unwrap_or_default();
             Points { raw: weighted, normalized: weighted, weighted }
         };
-        points.push(pair_of(extender.to_string(), 1, given(a), given(b)));
+        points.push(pair_of(extender.to_string(), 1, extender_score(a), extender_score(b)));
     }
     points
 }
@@ -78,7 +78,7 @@ fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> V
         .plugins
         .iter()
         .map(|plugin| {
-            let of = |at: usize| {
+            let plugin_score = |at: usize| {
                 let normalized = plugin.normalized.get(at).copied().unwrap_or_default();
                 Points {
                     raw: plugin.raw.get(at).copied().unwrap_or_default(),
@@ -86,7 +86,7 @@ fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> V
                     weighted: normalized.saturating_mul(plugin.weight),
                 }
             };
-            pair_of(plugin.plugin.to_owned(), plugin.weight, of(first), of(second))
+            pair_of(plugin.plugin.to_owned(), plugin.weight, plugin_score(first), plugin_score(second))
         })
         .collect();
     points.sort_by_key(|pair| std::cmp::Reverse(pair.difference.saturating_abs()));
@@ -98,15 +98,19 @@ const fn pair_of(plugin: String, weight: i64, first: Points, second: Points) -> 
     PluginScorePair { plugin, weight, first, second, difference }
 }
 
-/// Explains the result for the single node evaluated in `pair`.
-pub(super) fn against(reading: &PodEvaluation, pair: &PodEvaluation) -> Option<NodeComparisonReport> {
-    let trace = &reading.trace;
-    let node = pair.nodes.first()?;
-    let info = pair.trace.snapshot.get(&node.node)?;
-    let refusals = node.refusals.iter().map(|refusal| refusal_with_why(&pair.trace, info, refusal)).collect();
-    let answer = to_win(trace, &node.node);
+/// Explains the result for the single node evaluated in `on_node`.
+pub(super) fn against(evaluation: &PodEvaluation, on_node: &PodEvaluation) -> Option<NodeComparisonReport> {
+    let trace = &evaluation.trace;
+    let node = on_node.nodes.first()?;
+    let info = on_node.trace.snapshot.get(&node.node)?;
+    let rejections = node.refusals.iter().map(|by| {
+        let explanation = explain_filter_result(&on_node.trace, info, by.plugin, Some(&by.status));
+        let report = RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
+        RejectionReport { why: explanation.text(), arithmetic: explanation.arithmetic, ..report }
+    });
+    let outcome = node_outcome(trace, &node.node);
     let is_feasible = node.refusals.is_empty();
-    let verdict = match &answer {
+    let verdict = match &outcome {
         _ if !is_feasible => "refused",
         Some(NodeOutcome::Chosen) => "chosen",
         Some(NodeOutcome::Tie { .. }) => "tie",
@@ -114,10 +118,10 @@ pub(super) fn against(reading: &PodEvaluation, pair: &PodEvaluation) -> Option<N
         Some(NodeOutcome::Rejected { .. }) => "refused",
         Some(NodeOutcome::NotConsidered(_)) | None => "notScored",
     };
-    let mut lines = answer.as_ref().map(NodeOutcome::lines).unwrap_or_default();
+    let mut lines = outcome.as_ref().map(NodeOutcome::lines).unwrap_or_default();
     let headline = match is_feasible && !lines.is_empty() {
         true => lines.remove(0),
-        false => pair_headline(pair),
+        false => node_headline(on_node),
     };
     if !is_feasible {
         // The rejections and their reasons are listed separately.
@@ -129,13 +133,13 @@ pub(super) fn against(reading: &PodEvaluation, pair: &PodEvaluation) -> Option<N
         verdict,
         headline,
         lines,
-        refusals,
+        refusals: rejections.collect(),
         compared_with: None,
         totals: None,
         decisive: None,
         points: Vec::new(),
     };
-    if let Some(Ok(scores)) = &pair.scores {
+    if let Some(Ok(scores)) = &on_node.scores {
         if !is_feasible {
             report.lines.push(score_comparison(scores, false));
         }

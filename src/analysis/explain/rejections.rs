@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str};
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::pod_log::{NodeVerdicts, VerdictClass};
 use schedscope_scheduler::view::{QueueRow, View};
 use schedscope_scheduler::{HintResult, QueueMove};
 
-use super::names;
 use super::registered_events::by_resource;
 
 /// Maximum number of pending pods examined.
@@ -41,12 +41,12 @@ fn last_verdicts<'v>(view: &'v View, row: &QueueRow) -> Option<&'v NodeVerdicts>
 /// Returns a function that looks up the node's verdict in a pod's last attempt.
 fn last_verdict_on<'v>(view: &'v View, node: &str) -> impl FnMut(&QueueRow) -> Option<&'v VerdictClass> {
     // Most attempts share their node list, so search for the node only when the list changes.
-    let mut place: Option<(&Arc<[Str]>, Option<usize>)> = None;
+    let mut cached: Option<(&Arc<[Str]>, Option<usize>)> = None;
     move |row| {
         let verdicts = last_verdicts(view, row)?;
-        place.take_if(|(nodes, _)| !Arc::ptr_eq(nodes, &verdicts.nodes));
+        cached.take_if(|(nodes, _)| !Arc::ptr_eq(nodes, &verdicts.nodes));
         let find = || (&verdicts.nodes, verdicts.nodes.iter().position(|name| **name == *node));
-        verdicts.at(place.get_or_insert_with(find).1?)
+        verdicts.at(cached.get_or_insert_with(find).1?)
     }
 }
 
@@ -63,7 +63,7 @@ pub fn first_resolvable<'r>(view: &View, node: &str, pods: Vec<&'r QueueRow>) ->
 }
 
 /// Aggregates a node's verdicts in the last attempts of pending pods.
-pub fn node_refusals(view: &View, node: &str) -> NodeRejections {
+pub fn node_rejections(view: &View, node: &str) -> NodeRejections {
     let mut found = NodeRejections::default();
     let mut by_reason: BTreeMap<(Str, Str), Vec<NamespacedName>> = BTreeMap::new();
     let mut verdict = last_verdict_on(view, node);
@@ -96,41 +96,41 @@ pub struct PluginActivity {
     /// The plugin's registered events, by profile.
     pub events: Vec<(Str, Vec<String>)>,
     /// The plugin's latest queueing hints, newest first: time, pod, and the event with its hint.
-    pub answers: Vec<(schedscope_api::Time, NamespacedName, String)>,
+    pub hints: Vec<(schedscope_api::Time, NamespacedName, String)>,
     /// Number of pending pods skipped because of the limit.
     pub n_left_out: usize,
 }
 
 /// Maximum number of queueing hints shown.
-const N_ANSWERS: usize = 8;
+const N_HINTS: usize = 8;
 
 /// Summarizes which pending pods a plugin currently blocks.
 pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
-    let mut now = PluginActivity::default();
+    let mut activity = PluginActivity::default();
     let mut nodes: BTreeMap<Str, usize> = BTreeMap::new();
-    let is_it = |name: &Str| **name == *plugin;
+    let is_plugin = |name: &Str| **name == *plugin;
     for row in pending(view).take(N_PODS) {
-        let has = row.unschedulable_plugins.iter().chain(&row.pending_plugins).any(is_it);
-        let gates = row.gated_by.as_ref().is_some_and(is_it);
-        if has || gates {
+        let rejects = row.unschedulable_plugins.iter().chain(&row.pending_plugins).any(is_plugin);
+        let gates = row.gated_by.as_ref().is_some_and(is_plugin);
+        if rejects || gates {
             let is_alone = row.unschedulable_plugins.len() + row.pending_plugins.len() <= 1;
-            now.pods.push((row.pod.key(), is_alone));
+            activity.pods.push((row.pod.key(), is_alone));
         }
-        if let Some(verdicts) = last_verdicts(view, row).filter(|_| has) {
+        if let Some(verdicts) = last_verdicts(view, row).filter(|_| rejects) {
             for (class, n) in verdicts.counts() {
                 if let VerdictClass::Rejected { plugin, reason } = class
-                    && is_it(plugin)
+                    && is_plugin(plugin)
                 {
                     *nodes.entry(reason.clone()).or_default() += n;
                 }
             }
         }
     }
-    now.n_left_out = pending(view).count().saturating_sub(N_PODS);
-    now.pods.sort_by_key(|(_, is_alone)| !is_alone);
-    now.nodes = nodes.into_iter().collect();
-    now.nodes.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
-    now.events = view
+    activity.n_left_out = pending(view).count().saturating_sub(N_PODS);
+    activity.pods.sort_by_key(|(_, is_alone)| !is_alone);
+    activity.nodes = nodes.into_iter().collect();
+    activity.nodes.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
+    activity.events = view
         .listeners
         .iter()
         .filter_map(|(profile, plugins)| {
@@ -138,22 +138,22 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
             Some((profile.clone(), by_resource(events)))
         })
         .collect();
-    now.answers = view
+    activity.hints = view
         .moves
         .iter()
         .rev()
         .filter_map(|line| {
             let QueueMove::Judged { event, object, answers, pod, .. } = &line.entry else { return None };
-            let answer = answers.iter().find(|answer| answer.plugin == plugin)?;
-            let said = match &answer.result {
+            let hint = answers.iter().find(|hint| hint.plugin == plugin)?;
+            let result = match &hint.result {
                 HintResult::Skip => "Skip".to_owned(),
                 HintResult::Queue => "Queue".to_owned(),
                 HintResult::Error(error) => format!("Queue ({error})"),
             };
             let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
-            Some((line.at, pod.clone(), format!("{}{object}: {said}", event.label())))
+            Some((line.at, pod.clone(), format!("{}{object}: {result}", event.label())))
         })
-        .take(N_ANSWERS)
+        .take(N_HINTS)
         .collect();
-    now
+    activity
 }

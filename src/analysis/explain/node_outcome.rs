@@ -9,8 +9,8 @@ use schedscope_scheduler::framework::{MAX_NODE_SCORE, Status};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, ScoreTrace, SelectionReason};
 use schedscope_scheduler::weights::deciding_weights;
 
-use super::cell::{CellPoint, cell, excluded, not_evaluated};
-use super::{counted, listed};
+use super::plugin_result::{ResultPhase, excluded, not_evaluated, plugin_result};
+use super::text::{counted, listed};
 
 /// The reason why a node was or was not selected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +81,7 @@ impl Behind {
 
 /// Returns what would have to change for `node` to be selected, or `None` if Filter has not run or the node
 /// does not exist.
-pub fn to_win(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
+pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
     let position = trace.snapshot.position(node)?;
     let filter = trace.filter.as_ref()?;
     let selection = trace.selection.as_ref();
@@ -125,7 +125,7 @@ fn rejected(trace: &CycleTrace, filter: &FilterTrace, node: &str, status: &Statu
         plugin: if plugin.is_empty() { String::from("an extender") } else { plugin.to_owned() },
         reasons: status.reasons().to_vec(),
         sentence: match at {
-            Some(_) => cell(trace, CellPoint::Filter, node, plugin).text(),
+            Some(_) => plugin_result(trace, ResultPhase::Filter, node, plugin).text(),
             None => String::new(),
         },
         not_called,
@@ -157,9 +157,9 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
             let pair = (*scores.normalized.get(best)?, *scores.normalized.get(own)?);
             let points = pair.0.saturating_sub(pair.1).saturating_mul(scores.weight);
             // A plugin that scores every node 0 does not apply to this pod.
-            let can_give = scores.weight > 0 && scores.normalized.iter().any(|score| *score > 0);
+            let applies = scores.weight > 0 && scores.normalized.iter().any(|score| *score > 0);
             // Winning takes one point more than a tie.
-            let steps = if can_give { Some(distance / scores.weight + 1) } else { None };
+            let steps = if applies { Some(distance / scores.weight + 1) } else { None };
             let needed = steps.map(|steps| pair.1.saturating_add(steps));
             Some(Gap {
                 plugin: scores.plugin,
@@ -193,7 +193,7 @@ impl NodeOutcome {
                     "Tie: {n} have the highest total; one is selected at random. One more point would win."
                 )]
             }
-            Self::NotConsidered(why) => vec![why.clone()],
+            Self::NotConsidered(reason) => vec![reason.clone()],
             Self::Rejected { plugin, reasons, sentence, not_called } => {
                 rejected_lines(plugin, reasons, sentence, not_called)
             }
@@ -203,14 +203,14 @@ impl NodeOutcome {
 }
 
 fn rejected_lines(plugin: &str, reasons: &[String], sentence: &str, not_called: &[&str]) -> Vec<String> {
-    let said = match reasons {
+    let summary = match reasons {
         [] => format!("{plugin} must stop rejecting it."),
         [only] => format!("{plugin} must stop rejecting it: {only}."),
         several => {
             format!("{plugin} must stop rejecting it for all of: {}.", several.join(", "))
         }
     };
-    let mut lines = vec![said];
+    let mut lines = vec![summary];
     if !sentence.is_empty() {
         lines.push(sentence.to_owned());
     }
@@ -247,8 +247,10 @@ impl Behind {
         if self.by_extenders != 0 {
             lines.push(format!("extenders: {:+}", self.by_extenders));
         }
-        for (plugin, now, then) in &self.weights {
-            lines.push(format!("Or {plugin} with weight {then} instead of {now}, with the same scores."));
+        for (plugin, current, needed) in &self.weights {
+            lines.push(format!(
+                "Or {plugin} with weight {needed} instead of {current}, with the same scores."
+            ));
         }
         lines
     }

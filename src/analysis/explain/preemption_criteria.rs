@@ -8,9 +8,10 @@ use std::sync::Arc;
 
 use schedscope_api::Time;
 use schedscope_api::objects::PodDisruptionBudget;
-use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
+use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence, Reprieve};
 
-use super::{CandidateNumbers, budgets_of, candidate_numbers, counted};
+use super::preemption_victims::{CandidateNumbers, budgets_of, candidate_numbers};
+use super::text::counted;
 
 /// The result of applying one criterion.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub struct CriterionResult {
     pub criterion: Criterion,
     /// Whether this criterion decided. Earlier ones left several candidates, and later ones were not
     /// evaluated.
-    pub standing: CriterionRole,
+    pub role: CriterionRole,
     /// A sentence with the values, or empty if the criterion was not evaluated.
     pub text: String,
 }
@@ -36,7 +37,7 @@ pub enum CriterionRole {
 }
 
 /// The criteria in order of precedence.
-const RULES: [Criterion; 5] = [
+const CRITERIA: [Criterion; 5] = [
     Criterion::MinPdbViolations,
     Criterion::MinHighestPriority,
     Criterion::MinSumPriorities,
@@ -49,42 +50,45 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
     let Some(decided) = evidence.criterion else { return Vec::new() };
     let numbered =
         |candidate: &Candidate| Some((candidate.node_name.to_string(), candidate_numbers(candidate)?));
-    let mut left: Vec<(String, CandidateNumbers)> = evidence.candidates.iter().filter_map(numbered).collect();
-    let mut stories = Vec::new();
-    let mut is_over = decided == Criterion::OnlyCandidate;
-    for criterion in RULES {
-        if is_over {
-            stories.push(CriterionResult {
+    let mut remaining: Vec<(String, CandidateNumbers)> =
+        evidence.candidates.iter().filter_map(numbered).collect();
+    let mut results = Vec::new();
+    let mut is_decided = decided == Criterion::OnlyCandidate;
+    for criterion in CRITERIA {
+        if is_decided {
+            results.push(CriterionResult {
                 criterion,
-                standing: CriterionRole::NotEvaluated,
+                role: CriterionRole::NotEvaluated,
                 text: String::new(),
             });
             continue;
         }
         let value = |numbers: &CandidateNumbers| value(criterion, numbers);
-        let Some(best) = left.iter().map(|(_, numbers)| value(numbers)).max() else { break };
-        let n_before = left.len();
-        let next = left
+        let Some(best) = remaining.iter().map(|(_, numbers)| value(numbers)).max() else { break };
+        let n_before = remaining.len();
+        let next = remaining
             .iter()
             .filter(|(_, numbers)| value(numbers) < best)
             .max_by_key(|(_, numbers)| value(numbers))
             .cloned();
-        left.retain(|(_, numbers)| value(numbers) == best);
-        is_over = criterion == decided;
-        let shown = left.first().map(|(_, numbers)| shown(criterion, numbers)).unwrap_or_default();
-        let text = match (&next, is_over) {
+        remaining.retain(|(_, numbers)| value(numbers) == best);
+        is_decided = criterion == decided;
+        let shown = remaining.first().map(|(_, numbers)| shown(criterion, numbers)).unwrap_or_default();
+        let text = match (&next, is_decided) {
             (None, _) => format!("{shown} on all {n_before} remaining"),
             (Some((node, numbers)), true) => format!(
                 "{shown} on {}; the next is {node} with {}",
-                left.first().map(|(node, _)| node.as_str()).unwrap_or_default(),
+                remaining.first().map(|(node, _)| node.as_str()).unwrap_or_default(),
                 self::shown(criterion, numbers)
             ),
-            (Some(_), false) => format!("{shown} on {} of {n_before}; the others are eliminated", left.len()),
+            (Some(_), false) => {
+                format!("{shown} on {} of {n_before}; the others are eliminated", remaining.len())
+            }
         };
-        let standing = if is_over { CriterionRole::Decided } else { CriterionRole::Inconclusive };
-        stories.push(CriterionResult { criterion, standing, text });
+        let role = if is_decided { CriterionRole::Decided } else { CriterionRole::Inconclusive };
+        results.push(CriterionResult { criterion, role, text });
     }
-    stories
+    results
 }
 
 /// Returns a candidate's value for a criterion. Higher is better. Priorities are offset to be non-negative,
@@ -122,15 +126,15 @@ fn shown(criterion: Criterion, numbers: &CandidateNumbers) -> String {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReprieveLine {
     /// Whether the pod was reprieved.
-    pub stays: bool,
+    pub is_reprieved: bool,
     /// The pod, its priority, its budgets and the result.
     pub text: String,
 }
 
 /// Describes a candidate's lower-priority pods in the order in which they were considered for reprieve.
 pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Vec<ReprieveLine> {
-    let line = |(at, tried): (usize, &schedscope_scheduler::framework::preemption::Reprieve)| {
-        let pod = &tried.pod.pod;
+    let line = |(at, reprieve): (usize, &Reprieve)| {
+        let pod = &reprieve.pod.pod;
         let budgets: Vec<String> = budgets_of(pdbs, pod)
             .iter()
             .map(|(name, allowed)| {
@@ -141,14 +145,14 @@ pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Ve
         if !budgets.is_empty() {
             text.push_str(&format!(", {}", budgets.join(", ")));
         }
-        if tried.violates_budget {
+        if reprieve.violates_budget {
             text.push_str(", eviction would violate the budget");
         }
-        match &tried.refusal {
+        match &reprieve.refusal {
             None => text.push_str(": reprieved, the pod still fits"),
-            Some(refusal) => text.push_str(&format!(": victim, otherwise {}", refusal.message())),
+            Some(rejection) => text.push_str(&format!(": victim, otherwise {}", rejection.message())),
         }
-        ReprieveLine { stays: tried.refusal.is_none(), text }
+        ReprieveLine { is_reprieved: reprieve.refusal.is_none(), text }
     };
     candidate.victims.tried.iter().enumerate().map(line).collect()
 }
@@ -182,9 +186,9 @@ mod tests {
             criterion: Some(Criterion::MinHighestPriority),
             rejected: Vec::new(),
         };
-        let stories = criterion_results(&evidence);
+        let results = criterion_results(&evidence);
         let reported: Vec<(CriterionRole, &str)> =
-            stories.iter().map(|story| (story.standing, story.text.as_str())).collect();
+            results.iter().map(|result| (result.role, result.text.as_str())).collect();
         assert_eq!(
             reported,
             [

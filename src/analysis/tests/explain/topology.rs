@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{CellExplanation, CellPoint};
+use schedscope_analysis::explain::{ResultExplanation, ResultPhase};
 use schedscope_sandbox::testkit::sandboxes::sandbox;
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::trace::CycleTrace;
@@ -44,8 +44,8 @@ fn attempt(spec: &str) -> Arc<CycleTrace> {
     simulator.scheduler().view().cycle.unwrap()
 }
 
-fn cell(trace: &CycleTrace, point: CellPoint, node: &str, plugin: &str) -> CellExplanation {
-    explain::cell(trace, point, node, plugin)
+fn result(trace: &CycleTrace, point: ResultPhase, node: &str, plugin: &str) -> ResultExplanation {
+    explain::plugin_result(trace, point, node, plugin)
 }
 
 fn spread(when: &str) -> String {
@@ -56,18 +56,18 @@ fn spread(when: &str) -> String {
 }
 
 #[test]
-fn a_spread_cell_shows_domain_counts_and_skew() {
+fn a_spread_result_shows_domain_counts_and_skew() {
     let trace = attempt(&spread("DoNotSchedule"));
-    let refused = cell(&trace, CellPoint::Filter, "a-2", "PodTopologySpread");
-    assert_eq!(refused.code, Some(Code::Unschedulable));
+    let rejected = result(&trace, ResultPhase::Filter, "a-2", "PodTopologySpread");
+    assert_eq!(rejected.code, Some(Code::Unschedulable));
     assert_eq!(
-        refused.arithmetic,
+        rejected.arithmetic,
         [
             "zone=a: 3 matching + 1 (the pod itself) - 1 (minimum, in b) = 3 > maxSkew 2",
             "matching pods in 2 domains: a 3, b 1",
         ]
     );
-    let passed = cell(&trace, CellPoint::Filter, "b-1", "PodTopologySpread");
+    let passed = result(&trace, ResultPhase::Filter, "b-1", "PodTopologySpread");
     assert_eq!(
         passed.arithmetic[0],
         "zone=b: 1 matching + 1 (the pod itself) - 1 (minimum, in b) = 1 <= maxSkew 2"
@@ -79,32 +79,32 @@ fn spread_score_shows_pod_weights_and_normalization() {
     let trace = attempt(&spread("ScheduleAnyway"));
     // ln(2 zones + 2) = 1.386; 3 x 1.386 + 1 = 5.16 and 1 x 1.386 + 1 = 2.39.
     assert_eq!(
-        cell(&trace, CellPoint::Score, "a-1", "PodTopologySpread").arithmetic,
+        result(&trace, ResultPhase::Score, "a-1", "PodTopologySpread").arithmetic,
         [
             "zone=a: 3 matching x 1.386 + (maxSkew 2 - 1) = 5.16",
             "raw: 5; lower is better",
             "normalized: 100 x (5 (the highest) + 2 (the lowest) - 5) / 5 = 40",
         ]
     );
-    let best = cell(&trace, CellPoint::Score, "b-1", "PodTopologySpread").arithmetic;
+    let best = result(&trace, ResultPhase::Score, "b-1", "PodTopologySpread").arithmetic;
     assert_eq!(best[2], "normalized: 100 x (5 (the highest) + 2 (the lowest) - 2) / 5 = 100");
 }
 
 #[test]
-fn an_affinity_cell_counts_the_pods_of_each_rule_in_the_nodes_domain() {
+fn an_affinity_result_counts_the_pods_of_each_rule_in_the_nodes_domain() {
     let term = "[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]";
     let required = "requiredDuringSchedulingIgnoredDuringExecution";
     let trace = attempt(&format!("affinity: {{podAntiAffinity: {{{required}: {term}}}}}"));
-    let refused = cell(&trace, CellPoint::Filter, "a-1", "InterPodAffinity");
-    assert_eq!(refused.code, Some(Code::Unschedulable));
+    let rejected = result(&trace, ResultPhase::Filter, "a-1", "InterPodAffinity");
+    assert_eq!(rejected.code, Some(Code::Unschedulable));
     assert_eq!(
-        refused.arithmetic,
+        rejected.arithmetic,
         ["anti-affinity: 2 pods in kubernetes.io/hostname=a-1 match its term; none allowed"]
     );
     let zone = "[{topologyKey: zone, labelSelector: {matchLabels: {app: web}}}]";
     let trace = attempt(&format!("affinity: {{podAffinity: {{{required}: {zone}}}}}"));
     assert_eq!(
-        cell(&trace, CellPoint::Filter, "b-1", "InterPodAffinity").arithmetic,
+        result(&trace, ResultPhase::Filter, "b-1", "InterPodAffinity").arithmetic,
         ["affinity: 1 pod in zone=b match all its terms; 1 is required"]
     );
 }
@@ -115,7 +115,7 @@ fn an_affinity_score_shows_the_sum_of_the_weights() {
                      podAffinityTerm: {topologyKey: zone, labelSelector: {matchLabels: {app: web}}}}]}}";
     let trace = attempt(preferred);
     assert_eq!(
-        cell(&trace, CellPoint::Score, "a-2", "InterPodAffinity").arithmetic,
+        result(&trace, ResultPhase::Score, "a-2", "InterPodAffinity").arithmetic,
         [
             "zone=a: weights of matching terms add up to +30",
             "raw: 30",

@@ -11,14 +11,18 @@ use schedscope_scheduler::plugins::pod_topology_spread::{
 };
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::cell::CellExplanation;
-use super::counted;
+use super::result_explanation::ResultExplanation;
+use super::text::counted;
 
 /// Maximum number of domains listed.
 const N_DOMAINS: usize = 8;
 
 /// Adds the pod counts for each constraint to the explanation of PodTopologySpread.
-pub(super) fn spread(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
+pub(super) fn spread(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let Some(spreads) = explain_spread(&trace.filter_state, &trace.snapshot, node) else {
         return explanation;
     };
@@ -49,33 +53,37 @@ fn spread_lines(spread: &SpreadOnNode) -> Vec<String> {
     let mut lines = vec![format!(
         "{key}={domain}: {n_pods} matching{own} - {fewest} = {skew} {relation} maxSkew {max_skew}"
     )];
-    let message = spread.domains.iter().take(N_DOMAINS).map(|(domain, n)| format!("{domain} {n}"));
-    let message: Vec<String> = message.collect();
-    let n_more = spread.domains.len().saturating_sub(message.len());
+    let counts = spread.domains.iter().take(N_DOMAINS).map(|(domain, n)| format!("{domain} {n}"));
+    let counts: Vec<String> = counts.collect();
+    let n_more = spread.domains.len().saturating_sub(counts.len());
     let more = if n_more > 0 { format!(", {n_more} more domains with matches") } else { String::new() };
     let n_none = n_domains.saturating_sub(spread.domains.len());
     let none = if n_none > 0 { format!(", none in {n_none}") } else { String::new() };
     lines.push(format!(
         "matching pods in {}: {}{more}{none}",
         counted(*n_domains, "domain"),
-        message.join(", ")
+        counts.join(", ")
     ));
     lines
 }
 
 /// Adds the number of matching pods in the node's domains to the explanation of InterPodAffinity.
-pub(super) fn affinity(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
-    let Some(found) = explain_affinity(&trace.filter_state, &trace.snapshot, node) else {
+pub(super) fn affinity(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    explanation: ResultExplanation,
+) -> ResultExplanation {
+    let Some(evidence) = explain_affinity(&trace.filter_state, &trace.snapshot, node) else {
         return explanation;
     };
-    if found.is_kept() != (explanation.code == Some(Code::Success)) {
+    if evidence.is_kept() != (explanation.code == Some(Code::Success)) {
         return explanation;
     }
     let mut lines = Vec::new();
-    for pods in &found.affinity {
+    for pods in &evidence.affinity {
         // A pod that matches all terms is counted once per term with this topology key.
         let n_terms = i64::try_from(pods.n_terms).unwrap_or(1).max(1);
-        let first = match (pods.number, found.may_be_first) {
+        let first = match (pods.number, evidence.may_be_first) {
             (0, true) => " (allowed: no other pod matches, and the pod matches its own terms)",
             _ => "",
         };
@@ -83,25 +91,25 @@ pub(super) fn affinity(trace: &CycleTrace, node: &NodeInfo, explanation: CellExp
             line("affinity", pods, pods.number / n_terms, "match all its terms; 1 is required") + first,
         );
     }
-    for pods in &found.anti_affinity {
-        let what = match pods.n_terms {
+    for pods in &evidence.anti_affinity {
+        let condition = match pods.n_terms {
             0 | 1 => String::from("match its term; none allowed"),
             n => format!("match one of {n} terms with this key; none allowed"),
         };
-        lines.push(line("anti-affinity", pods, pods.number, &what));
+        lines.push(line("anti-affinity", pods, pods.number, &condition));
     }
-    for pods in found.existing_anti_affinity.iter().filter(|pods| pods.domain.is_some()) {
-        let what = "have anti-affinity to this pod; none allowed";
-        lines.push(line("existing pods' anti-affinity", pods, pods.number, what));
+    for pods in evidence.existing_anti_affinity.iter().filter(|pods| pods.domain.is_some()) {
+        let condition = "have anti-affinity to this pod; none allowed";
+        lines.push(line("existing pods' anti-affinity", pods, pods.number, condition));
     }
     explanation.with_arithmetic(lines)
 }
 
-fn line(rule: &str, pods: &PodsInDomain, n_pods: i64, what: &str) -> String {
+fn line(rule: &str, pods: &PodsInDomain, n_pods: i64, condition: &str) -> String {
     match &pods.domain {
         Some(domain) => {
             let n = usize::try_from(n_pods).unwrap_or_default();
-            format!("{rule}: {} in {}={domain} {what}", counted(n, "pod"), pods.key)
+            format!("{rule}: {} in {}={domain} {condition}", counted(n, "pod"), pods.key)
         }
         None => format!("{rule}: the node does not have the label {}", pods.key),
     }
@@ -109,7 +117,11 @@ fn line(rule: &str, pods: &PodsInDomain, n_pods: i64, what: &str) -> String {
 
 /// Adds the required features, and whether the node declares them, to the explanation of
 /// NodeDeclaredFeatures.
-pub(super) fn features(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
+pub(super) fn features(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let Some(features) = explain_features(&trace.filter_state, node) else { return explanation };
     let lines = features.into_iter().map(|(feature, is_declared)| {
         format!("{feature}: needed, {}", if is_declared { "declared" } else { "not declared by the node" })
@@ -119,7 +131,7 @@ pub(super) fn features(trace: &CycleTrace, node: &NodeInfo, explanation: CellExp
 
 /// Breaks down PodTopologySpread's raw score by constraint. Returns `None` if the rounded sum differs from
 /// `raw`.
-#[expect(clippy::cast_possible_truncation, reason = "upstream rounds so")]
+#[expect(clippy::cast_possible_truncation, reason = "upstream rounds the same way")]
 pub(super) fn spread_score(trace: &CycleTrace, node: &NodeInfo, raw: i64) -> Option<Vec<String>> {
     let spreads = explain_spread_score(&trace.cycle_state, &trace.snapshot, node)?;
     let sum: f64 = spreads.iter().map(|spread| spread.points).sum();

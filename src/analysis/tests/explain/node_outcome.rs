@@ -34,7 +34,7 @@ fn random_scores(rng: &mut Rng, score: &mut ScoreTrace) {
 }
 
 fn behind(trace: &CycleTrace, node: &str) -> Option<Behind> {
-    match explain::to_win(trace, node) {
+    match explain::node_outcome(trace, node) {
         Some(NodeOutcome::Behind(behind)) => Some(behind),
         _ => None,
     }
@@ -103,7 +103,7 @@ fn scheduler_selects_the_node_with_the_suggested_weight() {
     let trace = decide(None);
     let host = trace.selection.as_ref().unwrap().host.clone();
     let other = if host.as_ref() == "a-1" { "b-1" } else { "a-1" };
-    assert_eq!(explain::to_win(&trace, &host), Some(NodeOutcome::Chosen));
+    assert_eq!(explain::node_outcome(&trace, &host), Some(NodeOutcome::Chosen));
     let behind = behind(&trace, other).unwrap();
     assert!(!behind.weights.is_empty());
     for (plugin, _, weight) in behind.weights {
@@ -120,7 +120,7 @@ fn rejection_lists_all_reasons_and_the_plugins_not_run() {
     simulator.step_cycle();
     let trace: Arc<CycleTrace> = simulator.scheduler().view().cycle.unwrap();
     let Some(NodeOutcome::Rejected { plugin, reasons, sentence, not_called }) =
-        explain::to_win(&trace, "a-1")
+        explain::node_outcome(&trace, "a-1")
     else {
         unreachable!("the node is too small");
     };
@@ -128,5 +128,5 @@ fn rejection_lists_all_reasons_and_the_plugins_not_run() {
     assert_eq!(reasons, ["Insufficient cpu", "Insufficient memory"]);
     assert!(sentence.contains("cpu 8000m requested"), "{sentence}");
     assert!(!not_called.contains(&"TaintToleration"), "{not_called:?} came before");
-    assert_eq!(explain::to_win(&trace, "b-1"), None);
+    assert_eq!(explain::node_outcome(&trace, "b-1"), None);
 }

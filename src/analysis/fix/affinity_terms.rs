@@ -14,19 +14,19 @@ use super::change::{Change, ChangeKind};
 use super::patch::PatchOp;
 
 /// Returns the JSON pointer to the required terms of an affinity type.
-fn required(which: &str) -> String {
-    format!("/spec/affinity/{which}/requiredDuringSchedulingIgnoredDuringExecution")
+fn required(field: &str) -> String {
+    format!("/spec/affinity/{field}/requiredDuringSchedulingIgnoredDuringExecution")
 }
 
 /// Proposes dropping the failing requirements of each term that the node partly matches. Never empties a
 /// term, because an empty term matches no node.
-pub(super) fn of_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<Change> {
+pub(super) fn relax_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<Change> {
     let mut changes = Vec::new();
     for (at, term) in selector.node_selector_terms.iter().enumerate() {
         let root = format!("{}/nodeSelectorTerms/{at}", required("nodeAffinity"));
-        let is_met = |field: bool, requirement: &NodeSelectorRequirement| {
+        let is_met = |is_field: bool, requirement: &NodeSelectorRequirement| {
             let mut alone = NodeSelectorTerm::default();
-            let list = if field { &mut alone.match_fields } else { &mut alone.match_expressions };
+            let list = if is_field { &mut alone.match_fields } else { &mut alone.match_expressions };
             list.push(requirement.clone());
             let alone = NodeSelector { node_selector_terms: vec![alone] };
             ParsedNodeSelector::lenient(&alone, "").matches(node)
@@ -35,10 +35,10 @@ pub(super) fn of_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<Chan
         let (mut ops, mut texts) = (Vec::new(), Vec::new());
         for (list, requirements) in lists {
             // Remove in reverse order, so that the indices stay valid.
-            for (place, requirement) in requirements.iter().enumerate().rev() {
+            for (index, requirement) in requirements.iter().enumerate().rev() {
                 if !is_met(list == "matchFields", requirement) {
-                    ops.push(PatchOp::remove(format!("{root}/{list}/{place}")));
-                    texts.push(message(requirement));
+                    ops.push(PatchOp::remove(format!("{root}/{list}/{index}")));
+                    texts.push(describe(requirement));
                 }
             }
         }
@@ -46,58 +46,69 @@ pub(super) fn of_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<Chan
             continue;
         }
         texts.reverse();
-        let what = format!("drop {} from the required node affinity", texts.join(", "));
-        changes.push(Change::of_pod(ChangeKind::DropNodeAffinity, what, cost(ops.len()), ops));
+        let description = format!("drop {} from the required node affinity", texts.join(", "));
+        changes.push(Change::of_pod(ChangeKind::DropNodeAffinity, description, cost(ops.len()), ops));
     }
     changes
 }
 
 /// Proposes dropping each required pod affinity term, if there are several. Verification determines which one
 /// blocks the pod.
-pub(super) fn of_pod_affinity(pod: &Pod) -> Vec<Change> {
+pub(super) fn relax_pod_affinity(pod: &Pod) -> Vec<Change> {
     let terms = pod.spec.affinity.as_ref().and_then(|affinity| affinity.pod_affinity.as_ref());
     let terms = terms.map_or(&[][..], |affinity| &affinity.required);
-    let places = (0..terms.len()).filter(|_| terms.len() > 1);
-    places
+    let indices = (0..terms.len()).filter(|_| terms.len() > 1);
+    indices
         .filter_map(|at| {
-            without(ChangeKind::DropPodAffinity, "podAffinity", "required pod affinity", terms, &[at])
+            drop_terms(ChangeKind::DropPodAffinity, "podAffinity", "required pod affinity", terms, &[at])
         })
         .collect()
 }
 
 /// Proposes dropping the required pod anti-affinity terms with these topology keys, individually and
 /// together.
-pub(super) fn of_pod_anti_affinity(pod: &Pod, keys: &[&Str]) -> Vec<Change> {
+pub(super) fn relax_pod_anti_affinity(pod: &Pod, keys: &[&Str]) -> Vec<Change> {
     let terms = pod.spec.affinity.as_ref().and_then(|affinity| affinity.pod_anti_affinity.as_ref());
     let terms = terms.map_or(&[][..], |affinity| &affinity.required);
-    let is_close = |term: &PodAffinityTerm| keys.iter().any(|key| ***key == *term.topology_key);
-    let close: Vec<usize> =
-        terms.iter().enumerate().filter(|(_, term)| is_close(term)).map(|(at, _)| at).collect();
-    let mut sets: Vec<Vec<usize>> = close.iter().map(|at| vec![*at]).collect();
-    if close.len() > 1 {
-        sets.push(close);
+    let has_key = |term: &PodAffinityTerm| keys.iter().any(|key| ***key == *term.topology_key);
+    let matching: Vec<usize> =
+        terms.iter().enumerate().filter(|(_, term)| has_key(term)).map(|(at, _)| at).collect();
+    let mut sets: Vec<Vec<usize>> = matching.iter().map(|at| vec![*at]).collect();
+    if matching.len() > 1 {
+        sets.push(matching);
     }
     sets.retain(|set| set.len() < terms.len());
     let drop = |set: &Vec<usize>| {
-        without(ChangeKind::DropPodAntiAffinity, "podAntiAffinity", "required pod anti-affinity", terms, set)
+        drop_terms(
+            ChangeKind::DropPodAntiAffinity,
+            "podAntiAffinity",
+            "required pod anti-affinity",
+            terms,
+            set,
+        )
     };
     sets.iter().filter_map(drop).collect()
 }
 
-fn without(
+fn drop_terms(
     kind: ChangeKind,
-    which: &str,
-    what: &str,
+    field: &str,
+    description: &str,
     terms: &[PodAffinityTerm],
-    places: &[usize],
+    indices: &[usize],
 ) -> Option<Change> {
-    let root = required(which);
-    let ops: Vec<PatchOp> = places.iter().rev().map(|at| PatchOp::remove(format!("{root}/{at}"))).collect();
-    let texts: Option<Vec<String>> = places
+    let root = required(field);
+    let ops: Vec<PatchOp> = indices.iter().rev().map(|at| PatchOp::remove(format!("{root}/{at}"))).collect();
+    let texts: Option<Vec<String>> = indices
         .iter()
         .map(|at| Some(format!("term {} (over {})", at + 1, terms.get(*at)?.topology_key)))
         .collect();
-    Some(Change::of_pod(kind, format!("drop {} of the {what}", texts?.join(", ")), cost(ops.len()), ops))
+    Some(Change::of_pod(
+        kind,
+        format!("drop {} of the {description}", texts?.join(", ")),
+        cost(ops.len()),
+        ops,
+    ))
 }
 
 /// Returns the cost of dropping `n` items: less than dropping the whole affinity for one, and never more for
@@ -106,7 +117,7 @@ fn cost(n: usize) -> u32 {
     if n == 1 { 4 } else { 5 }
 }
 
-fn message(requirement: &NodeSelectorRequirement) -> String {
+fn describe(requirement: &NodeSelectorRequirement) -> String {
     let NodeSelectorRequirement { key, operator, values } = requirement;
     if values.is_empty() {
         format!("{key} {operator}")

@@ -12,12 +12,14 @@ use schedscope_scheduler::framework::resource::{Resource, names as resources};
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::framework::{Asked, Code, MAX_NODE_SCORE, NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::dynamic_resources::explain_points;
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace};
 
 use super::amount::{bytes_short, for_arithmetic};
-use super::cell::{CellExplanation, asked};
+use super::result_explanation::{ResultExplanation, asked};
 use super::selectors::{describe_term, first_mismatch, tolerates};
-use super::{counted, names, placement, volumes};
+use super::text::counted;
+use super::{topology_results, volume_results};
 
 const MI: i64 = 1 << 20;
 /// The total image size below which the score is 0 (`minThreshold`).
@@ -25,22 +27,20 @@ const IMAGE_MIN: i64 = 23 * MI;
 /// The image size per container above which the score stops increasing (`maxContainerThreshold`).
 const IMAGE_MAX_PER_CONTAINER: i64 = 1000 * MI;
 
-pub(super) fn cell(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> CellExplanation {
-    let Some(score) = &trace.score else { return CellExplanation::not_called(no_scores(trace)) };
+/// Explains a plugin's score for a node.
+pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExplanation {
+    let Some(score) = &trace.score else { return ResultExplanation::not_called(no_scores(trace)) };
     if score.skipped.contains(plugin) {
-        return CellExplanation {
-            code: Some(Code::Skip),
-            ..CellExplanation::not_called(format!("{plugin} skipped: {}.", skip_reason(plugin)))
-        };
+        return ResultExplanation::skipped(format!("{plugin} skipped: {}.", skip_reason(plugin)));
     }
     let Some(scores) = score.scores.plugins.iter().find(|scores| scores.plugin == plugin) else {
-        return CellExplanation::not_called(format!("{plugin} does not score in this profile."));
+        return ResultExplanation::not_called(format!("{plugin} does not score in this profile."));
     };
     let index = score.nodes.iter().position(|name| name == node.name());
     let Some((index, raw, normalized)) = index.and_then(|index| {
         Some((index, scores.raw.get(index).copied()?, scores.normalized.get(index).copied()?))
     }) else {
-        return CellExplanation::not_called("Not scored: the node did not pass the filters.");
+        return ResultExplanation::not_called("Not scored: the node did not pass the filters.");
     };
     let weighted = normalized.saturating_mul(scores.weight);
     let normalizing = if raw == normalized { String::new() } else { format!("{raw} raw, ") };
@@ -52,7 +52,7 @@ pub(super) fn cell(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> CellExp
     );
     let mut arithmetic = formula(trace, score, scores, node);
     arithmetic.extend(normalization(scores, index));
-    CellExplanation::new(Code::Success, sentence).with_arithmetic(arithmetic)
+    ResultExplanation::new(Code::Success, sentence).with_arithmetic(arithmetic)
 }
 
 fn counted_points(points: i64) -> String {
@@ -100,10 +100,12 @@ pub fn no_scores(trace: &CycleTrace) -> String {
 fn skip_reason(plugin: &str) -> &'static str {
     match plugin {
         names::NODE_AFFINITY => "neither the pod nor the profile has a preferred node affinity",
-        names::BALANCED_ALLOCATION => "the pod requests none of the resources that it balances",
-        "InterPodAffinity" => "no preferred pod affinity or anti-affinity applies to the pod",
-        "PodTopologySpread" => "the pod has no ScheduleAnyway constraint",
-        "VolumeBinding" => "the pod has no volume that is scored by capacity",
+        names::NODE_RESOURCES_BALANCED_ALLOCATION => {
+            "the pod requests none of the resources that it balances"
+        }
+        names::INTER_POD_AFFINITY => "no preferred pod affinity or anti-affinity applies to the pod",
+        names::POD_TOPOLOGY_SPREAD => "the pod has no ScheduleAnyway constraint",
+        names::VOLUME_BINDING => "the pod has no volume that is scored by capacity",
         _ => "it does not apply to this pod",
     }
 }
@@ -112,23 +114,23 @@ fn skip_reason(plugin: &str) -> &'static str {
 fn formula(trace: &CycleTrace, score: &ScoreTrace, scores: &PluginScores, node: &NodeInfo) -> Vec<String> {
     let pod = &trace.pod_info;
     let raw = score.nodes.iter().position(|name| name == node.name()).and_then(|at| scores.raw.get(at));
-    if let (Some(own), Some(raw)) = (trace.explainers.get(scores.plugin), raw) {
-        return own.explain_score(&Asked { state: &trace.cycle_state, ..asked(trace, node) }, *raw);
+    if let (Some(custom), Some(raw)) = (trace.explainers.get(scores.plugin), raw) {
+        return custom.explain_score(&Asked { state: &trace.cycle_state, ..asked(trace, node) }, *raw);
     }
     match (scores.plugin, raw) {
         (names::POD_TOPOLOGY_SPREAD, Some(raw)) => {
-            return placement::spread_score(trace, node, *raw).unwrap_or_default();
+            return topology_results::spread_score(trace, node, *raw).unwrap_or_default();
         }
         (names::INTER_POD_AFFINITY, Some(raw)) => {
-            return placement::affinity_score(trace, node, *raw).unwrap_or_default();
+            return topology_results::affinity_score(trace, node, *raw).unwrap_or_default();
         }
-        (names::VOLUME_BINDING, Some(raw)) => return volumes::score(trace, node, *raw),
+        (names::VOLUME_BINDING, Some(raw)) => return volume_results::score(trace, node, *raw),
         (names::DYNAMIC_RESOURCES, Some(raw)) => return alternatives(trace, node, *raw),
         _ => {}
     }
     let candidates: &[Formula] = match scores.plugin {
-        names::FIT => &[least_allocated, most_allocated],
-        names::BALANCED_ALLOCATION => &[balanced_allocation],
+        names::NODE_RESOURCES_FIT => &[least_allocated, most_allocated],
+        names::NODE_RESOURCES_BALANCED_ALLOCATION => &[balanced_allocation],
         names::IMAGE_LOCALITY => &[image_locality],
         names::TAINT_TOLERATION => &[intolerable_taints],
         names::NODE_AFFINITY => &[preferred_terms],
@@ -137,40 +139,37 @@ fn formula(trace: &CycleTrace, score: &ScoreTrace, scores: &PluginScores, node: 
     let reproduces = |formula: &&Formula| {
         let mut nodes = SequentialLookup { trace, next: 0 };
         score.nodes.iter().zip(&scores.raw).all(|(name, raw)| {
-            nodes.get(name).is_some_and(|node| formula(trace, pod, node, &mut Lines::NotWanted) == *raw)
+            nodes.get(name).is_some_and(|node| formula(trace, pod, node, &mut Lines(None)) == *raw)
         })
     };
-    let mut lines = Lines::Wanted(Vec::new());
+    let mut lines = Lines(Some(Vec::new()));
     if let Some(formula) = candidates.iter().find(reproduces) {
         formula(trace, pod, node, &mut lines);
     }
-    match lines {
-        Lines::Wanted(lines) => lines,
-        Lines::NotWanted => Vec::new(),
-    }
+    lines.0.unwrap_or_default()
 }
 
 /// Lists the subrequest selected on the node for each device request, with its score. Empty if the scores do
 /// not add up to `raw`.
 fn alternatives(trace: &CycleTrace, node: &NodeInfo, raw: i64) -> Vec<String> {
-    let Some(given) = explain_points(&trace.cycle_state, node.name()) else { return Vec::new() };
-    if given.iter().map(|given| given.points).sum::<i64>() != raw {
+    let Some(chosen) = explain_points(&trace.cycle_state, node.name()) else { return Vec::new() };
+    if chosen.iter().map(|subrequest| subrequest.points).sum::<i64>() != raw {
         return Vec::new();
     }
-    if given.is_empty() {
+    if chosen.is_empty() {
         return vec!["No request of the pod's claims has alternatives: 0 points on every node.".to_owned()];
     }
-    let mut lines: Vec<String> = given
+    let mut lines: Vec<String> = chosen
         .iter()
-        .map(|given| {
-            let place = given.place + 1;
+        .map(|subrequest| {
+            let rank = subrequest.place + 1;
             format!(
-                "claim {}: {} is alternative {place}, 8 - {} = {}",
-                given.claim, given.request, given.place, given.points
+                "claim {}: {} is alternative {rank}, 8 - {} = {}",
+                subrequest.claim, subrequest.request, subrequest.place, subrequest.points
             )
         })
         .collect();
-    if given.len() > 1 {
+    if chosen.len() > 1 {
         lines.push(format!("total {raw}"));
     }
     lines
@@ -184,9 +183,9 @@ struct SequentialLookup<'t> {
 
 impl<'t> SequentialLookup<'t> {
     fn get(&mut self, name: &str) -> Option<&'t NodeInfo> {
-        const N_TRIED: usize = 16;
+        const LOOKAHEAD: usize = 16;
         let nodes = self.trace.nodes();
-        let near = nodes.iter().skip(self.next).take(N_TRIED).position(|node| node.name().as_ref() == name);
+        let near = nodes.iter().skip(self.next).take(LOOKAHEAD).position(|node| node.name().as_ref() == name);
         let position = match near {
             Some(ahead) => self.next + ahead,
             None => self.trace.snapshot.position(name)?,
@@ -201,14 +200,11 @@ type Formula = fn(&CycleTrace, &Arc<PodInfo>, &NodeInfo, &mut Lines) -> i64;
 
 /// The lines of a calculation. They are built only for the explained node. For the other nodes only the
 /// result is compared.
-enum Lines {
-    NotWanted,
-    Wanted(Vec<String>),
-}
+struct Lines(Option<Vec<String>>);
 
 impl Lines {
     fn add(&mut self, line: impl FnOnce() -> String) {
-        if let Self::Wanted(lines) = self {
+        if let Some(lines) = &mut self.0 {
             lines.push(line());
         }
     }
@@ -232,17 +228,17 @@ fn shares(pod: &PodInfo, node: &NodeInfo, assume_defaults: bool) -> impl Iterato
     } else {
         (requests.milli_cpu, requests.memory)
     };
-    let there = node.allocatable();
+    let allocatable = node.allocatable();
     [
-        (resources::CPU, used.milli_cpu, cpu, there.milli_cpu),
-        (resources::MEMORY, used.memory, memory, there.memory),
+        (resources::CPU, used.milli_cpu, cpu, allocatable.milli_cpu),
+        (resources::MEMORY, used.memory, memory, allocatable.memory),
     ]
     .into_iter()
     .filter(|(.., allocatable)| *allocatable > 0)
-    .map(|(resource, used, wanted, allocatable)| Share {
+    .map(|(resource, used, requested, allocatable)| Share {
         resource,
         without_pod: used,
-        with_pod: used.saturating_add(wanted),
+        with_pod: used.saturating_add(requested),
         allocatable,
     })
 }
@@ -252,8 +248,8 @@ fn least_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
         |share: &Share| scaled(share.allocatable.saturating_sub(share.with_pod).max(0), share.allocatable);
     mean_of_shares("least allocated", shares(pod, node, true), lines, value, |share| {
         let shown = for_arithmetic(share.resource, &[share.allocatable, share.with_pod]);
-        let [there, used] = shown.as_slice() else { return String::new() };
-        format!("{}: ({there} - {used}) x 100 / {there}", share.resource)
+        let [allocatable, used] = shown.as_slice() else { return String::new() };
+        format!("{}: ({allocatable} - {used}) x 100 / {allocatable}", share.resource)
     })
 }
 
@@ -262,8 +258,8 @@ fn most_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &m
     mean_of_shares("most allocated", shares(pod, node, true), lines, value, |share| {
         let shown =
             for_arithmetic(share.resource, &[share.allocatable, share.with_pod.min(share.allocatable)]);
-        let [there, used] = shown.as_slice() else { return String::new() };
-        format!("{}: {used} x 100 / {there}", share.resource)
+        let [allocatable, used] = shown.as_slice() else { return String::new() };
+        format!("{}: {used} x 100 / {allocatable}", share.resource)
     })
 }
 
@@ -272,11 +268,11 @@ fn mean_of_shares(
     shares: impl Iterator<Item = Share> + Clone,
     lines: &mut Lines,
     score: impl Fn(&Share) -> i64,
-    say: impl Fn(&Share) -> String,
+    describe: impl Fn(&Share) -> String,
 ) -> i64 {
     let (mut sum, mut n) = (0_i64, 0_i64);
     for share in shares.clone() {
-        lines.add(|| format!("{} = {}", say(&share), score(&share)));
+        lines.add(|| format!("{} = {}", describe(&share), score(&share)));
         sum = sum.saturating_add(score(&share));
         n += 1;
     }
@@ -331,10 +327,7 @@ const fn as_f64(amount: i64) -> f64 {
     amount as f64
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "upstream cuts off after the point; the value is 0 to 100"
-)]
+#[expect(clippy::cast_possible_truncation, reason = "upstream truncates; the value is 0 to 100")]
 const fn truncated(value: f64) -> i64 {
     value as i64
 }
@@ -353,11 +346,11 @@ fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
         };
         let spread = as_f64(i64::try_from(state.num_nodes).unwrap_or(i64::MAX))
             / as_f64(i64::try_from(n_nodes).unwrap_or(i64::MAX));
-        let counted = truncated(as_f64(state.size) * spread);
-        sum = sum.saturating_add(counted);
+        let scaled_size = truncated(as_f64(state.size) * spread);
+        sum = sum.saturating_add(scaled_size);
         lines.add(|| {
-            let (size, of_nodes) = (bytes_short(state.size), super::counted(n_nodes, "node"));
-            format!("{image}: {size} x {} of {of_nodes} = {}", state.num_nodes, bytes_short(counted))
+            let (size, of_nodes) = (bytes_short(state.size), counted(n_nodes, "node"));
+            format!("{image}: {size} x {} of {of_nodes} = {}", state.num_nodes, bytes_short(scaled_size))
         });
     }
     let n_containers = i64::try_from(spec.init_containers.len() + spec.containers.len()).unwrap_or(1).max(1);
@@ -380,12 +373,12 @@ fn intolerable_taints(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
     let soft = taints.iter().filter(|taint| taint.effect == TaintEffect::PreferNoSchedule);
     let mut value = 0;
     for taint in soft {
-        let is_covered = tolerations.iter().any(|toleration| tolerates(toleration, taint));
-        if !is_covered {
+        let is_tolerated = tolerations.iter().any(|toleration| tolerates(toleration, taint));
+        if !is_tolerated {
             value += 1;
         }
         lines.add(|| {
-            format!("{taint} is {}", if is_covered { "tolerated" } else { "not tolerated: counts 1" })
+            format!("{taint} is {}", if is_tolerated { "tolerated" } else { "not tolerated: counts 1" })
         });
     }
     value

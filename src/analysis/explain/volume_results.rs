@@ -12,16 +12,20 @@ use schedscope_scheduler::plugins::volume_zone::{ZoneMatch, explain_zones};
 use schedscope_scheduler::trace::CycleTrace;
 
 use super::amount::bytes_short;
-use super::cell::CellExplanation;
-use super::counted;
+use super::result_explanation::ResultExplanation;
+use super::text::counted;
 
 /// Maximum number of volumes or capacities listed per claim.
 const LISTED_MAX: usize = 12;
 
 /// Adds the result for each claim to the explanation of VolumeBinding.
-pub(super) fn bound(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
+pub(super) fn bound(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let claims = node.node().and_then(|node| explain_match(&trace.filter_state, node));
-    let lines = claims.unwrap_or_default().iter().flat_map(lines).collect();
+    let lines = claims.unwrap_or_default().iter().flat_map(claim_lines).collect();
     explanation.with_arithmetic(lines)
 }
 
@@ -32,7 +36,11 @@ pub(super) fn unbound(state: &CycleState) -> String {
 }
 
 /// Adds a comparison of the volumes' topology labels with the node's to the explanation of VolumeZone.
-pub(super) fn in_zone(trace: &CycleTrace, node: &NodeInfo, explanation: CellExplanation) -> CellExplanation {
+pub(super) fn in_zone(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let zones = node.node().and_then(|node| explain_zones(&trace.filter_state, node));
     let Some(zones) = zones else { return explanation };
     let passes = zones.iter().all(|zone| zone.is_admitted);
@@ -44,16 +52,16 @@ pub(super) fn in_zone(trace: &CycleTrace, node: &NodeInfo, explanation: CellExpl
     } else {
         let mut lines: Vec<&ZoneMatch> = zones.iter().collect();
         lines.sort_by_key(|zone| zone.is_admitted);
-        first(lines.into_iter().map(zone), zones.len(), "label")
+        truncated(lines.into_iter().map(zone), zones.len(), "label")
     };
     explanation.with_arithmetic(lines)
 }
 
 /// Formats one comparison: `Claim default/data, volume pv-1: topology.kubernetes.io/zone must be a; the node
 /// has b.`
-fn zone(tried: &ZoneMatch) -> String {
-    let ZoneMatch { claim, volume, key, wanted, .. } = tried;
-    let found = match &tried.found {
+fn zone(comparison: &ZoneMatch) -> String {
+    let ZoneMatch { claim, volume, key, wanted, .. } = comparison;
+    let found = match &comparison.found {
         None => "the node does not have that label".to_owned(),
         Some((label, value)) if label == key => format!("the node has {value}"),
         Some((label, value)) => format!("the node has {label}={value}"),
@@ -66,8 +74,8 @@ fn zone(tried: &ZoneMatch) -> String {
 pub(super) fn within_limits(
     trace: &CycleTrace,
     node: &NodeInfo,
-    explanation: CellExplanation,
-) -> CellExplanation {
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let Some(drivers) = explain_limits(&trace.filter_state, node.name()) else { return explanation };
     let passes = !drivers.iter().any(DriverUse::is_exceeded);
     if !agrees_with_plugin(passes, Code::Unschedulable, &explanation) {
@@ -77,15 +85,15 @@ pub(super) fn within_limits(
 }
 
 /// Formats a driver's volume count against the limit in the node's CSINode, and lists the new volumes.
-fn driver_lines(of: &DriverUse, node: &str) -> Vec<String> {
-    let (driver, new) = (&of.driver, of.new.len());
-    let Some(limit) = of.limit else {
+fn driver_lines(usage: &DriverUse, node: &str) -> Vec<String> {
+    let (driver, new) = (&usage.driver, usage.new.len());
+    let Some(limit) = usage.limit else {
         return vec![format!(
             "{driver}: CSINode {node} sets no limit, and the pod adds {}",
             counted(new, "volume")
         )];
     };
-    let relation = match (of.is_exceeded(), new) {
+    let relation = match (usage.is_exceeded(), new) {
         (true, _) => format!("> {limit}, the limit of CSINode {node}"),
         (false, 0) => {
             format!("of {limit} allowed by CSINode {node}; not checked, because the pod adds no volume")
@@ -94,15 +102,15 @@ fn driver_lines(of: &DriverUse, node: &str) -> Vec<String> {
     };
     let mut lines = vec![format!(
         "{driver}: {} in use + {} other attached + {new} new = {} {relation}",
-        of.used,
-        of.attached,
-        of.total()
+        usage.used,
+        usage.attached,
+        usage.total()
     )];
-    if of.shared > 0 {
-        lines.push(format!("  {} of the pod already in use on the node", counted(of.shared, "volume")));
+    if usage.shared > 0 {
+        lines.push(format!("  {} of the pod already in use on the node", counted(usage.shared, "volume")));
     }
-    let news = of.new.iter().map(|volume| format!("  new: {volume}"));
-    lines.extend(first(news, new, "volume"));
+    let new_volumes = usage.new.iter().map(|volume| format!("  new: {volume}"));
+    lines.extend(truncated(new_volumes, new, "volume"));
     lines
 }
 
@@ -110,21 +118,22 @@ fn driver_lines(of: &DriverUse, node: &str) -> Vec<String> {
 pub(super) fn not_in_use(
     trace: &CycleTrace,
     node: &NodeInfo,
-    explanation: CellExplanation,
-) -> CellExplanation {
+    explanation: ResultExplanation,
+) -> ResultExplanation {
     let pod = &trace.pod_info.pod;
     let disks = disk_conflicts(pod, node);
-    let held = exclusive_claims(&trace.filter_state);
+    let exclusive = exclusive_claims(&trace.filter_state);
     let namespace = &pod.metadata.namespace;
-    let users =
-        held.iter().flat_map(|name| users(trace, &NamespacedName::new(namespace.clone(), name.as_str())));
+    let users = exclusive
+        .iter()
+        .flat_map(|name| users(trace, &NamespacedName::new(namespace.clone(), name.as_str())));
     let users: Vec<String> = users.collect();
     if !agrees_with_plugin(disks.is_empty() && users.is_empty(), Code::Unschedulable, &explanation) {
         return explanation;
     }
-    let mut lines = first(disks.iter().map(disk), disks.len(), "disk");
+    let mut lines = truncated(disks.iter().map(disk), disks.len(), "disk");
     let n_users = users.len();
-    lines.extend(first(users.into_iter(), n_users, "pod"));
+    lines.extend(truncated(users.into_iter(), n_users, "pod"));
     explanation.with_arithmetic(lines)
 }
 
@@ -151,32 +160,32 @@ fn users(trace: &CycleTrace, claim: &NamespacedName) -> Vec<String> {
 }
 
 /// Returns whether the recomputed result agrees with the plugin's: Success if `passes`, or else `otherwise`.
-fn agrees_with_plugin(passes: bool, otherwise: Code, explanation: &CellExplanation) -> bool {
+fn agrees_with_plugin(passes: bool, otherwise: Code, explanation: &ResultExplanation) -> bool {
     explanation.code == Some(if passes { Code::Success } else { otherwise })
 }
 
 /// Describes a claim, followed by its candidate volumes, closest match first.
-fn lines(claim: &ClaimExplanation) -> Vec<String> {
+fn claim_lines(claim: &ClaimExplanation) -> Vec<String> {
     let mut lines = vec![format!("{} {}.", claim.claim, claim.outcome)];
-    let mut tried: Vec<_> = claim.tried.iter().collect();
-    tried.sort_by_key(|tried| suitability_rank(tried.mismatch.as_ref()));
+    let mut candidates: Vec<_> = claim.tried.iter().collect();
+    candidates.sort_by_key(|candidate| suitability_rank(candidate.mismatch.as_ref()));
     let size =
         |size: Option<schedscope_api::Quantity>| size.map_or_else(String::new, |size| format!(" ({size})"));
-    let volumes = tried.iter().map(|tried| match &tried.mismatch {
-        Some(mismatch) => format!("  {}{} {mismatch}", tried.volume, size(tried.size)),
-        None => format!("  {}{} is selected", tried.volume, size(tried.size)),
+    let volumes = candidates.iter().map(|candidate| match &candidate.mismatch {
+        Some(mismatch) => format!("  {}{} {mismatch}", candidate.volume, size(candidate.size)),
+        None => format!("  {}{} is selected", candidate.volume, size(candidate.size)),
     });
-    lines.extend(first(volumes, tried.len(), "volume"));
+    lines.extend(truncated(volumes, candidates.len(), "volume"));
     let capacities = claim.capacities.iter().map(|capacity| format!("  {capacity}"));
-    lines.extend(first(capacities, claim.capacities.len(), "capacity object"));
+    lines.extend(truncated(capacities, claim.capacities.len(), "capacity object"));
     lines
 }
 
 /// Returns the first lines, followed by a count of the omitted ones.
-fn first(lines: impl Iterator<Item = String>, count: usize, what: &str) -> Vec<String> {
+fn truncated(lines: impl Iterator<Item = String>, count: usize, noun: &str) -> Vec<String> {
     let mut first: Vec<String> = lines.take(LISTED_MAX).collect();
     if count > first.len() {
-        first.push(format!("  and {} more", counted(count - first.len(), what)));
+        first.push(format!("  and {} more", counted(count - first.len(), noun)));
     }
     first
 }
@@ -210,7 +219,8 @@ pub(super) fn score(trace: &CycleTrace, node: &NodeInfo, raw: i64) -> Vec<String
     if (sum * 2 + n).div_euclid(n * 2) != raw {
         return Vec::new();
     }
-    let points: Vec<String> = shape.iter().map(|(use_, score)| format!("{use_} % gives {score}")).collect();
+    let points: Vec<String> =
+        shape.iter().map(|(utilization, score)| format!("{utilization} % gives {score}")).collect();
     let mut lines = vec![format!("shape: {}, linearly interpolated", points.join(", "))];
     lines.extend(classes.iter().map(|class| {
         let over = if class.requested > class.capacity { ", over capacity" } else { "" };

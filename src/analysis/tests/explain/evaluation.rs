@@ -46,24 +46,24 @@ fn three_nodes() -> Simulator {
 #[test]
 fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
     let simulator = three_nodes();
-    let reading = read(&simulator, "web", None);
-    let refusals: Vec<(String, Vec<&str>)> = reading
+    let evaluation = read(&simulator, "web", None);
+    let rejections: Vec<(String, Vec<&str>)> = evaluation
         .nodes
         .iter()
-        .map(|node| (node.node.to_string(), node.refusals.iter().map(|refusal| refusal.plugin).collect()))
+        .map(|node| (node.node.to_string(), node.refusals.iter().map(|rejection| rejection.plugin).collect()))
         .collect();
     assert_eq!(
-        refusals,
+        rejections,
         [
             ("a".to_owned(), vec!["NodeResourcesFit"]),
             ("b".to_owned(), vec!["TaintToleration"]),
             ("c".to_owned(), vec!["TaintToleration", "NodeResourcesFit"]),
         ]
     );
-    assert_eq!(explain::evaluation_headline(&reading), "None of 3 nodes fits; 2 are one change away.");
-    let away: Vec<(String, &str, String)> = explain::one_change_away(&reading)
+    assert_eq!(explain::evaluation_headline(&evaluation), "None of 3 nodes fits; 2 are one change away.");
+    let away: Vec<(String, &str, String)> = explain::one_change_away(&evaluation)
         .into_iter()
-        .map(|change| (change.node.to_string(), change.plugin, change.what))
+        .map(|change| (change.node.to_string(), change.plugin, change.reason))
         .collect();
     assert_eq!(
         away,
@@ -72,33 +72,33 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
             ("a".to_owned(), "NodeResourcesFit", "cpu 500m short, request exceeds allocatable".to_owned()),
         ]
     );
-    let counts: Vec<(&str, usize, usize)> = explain::rejection_counts(&reading)
+    let counts: Vec<(&str, usize, usize)> = explain::rejection_counts(&evaluation)
         .iter()
         .map(|count| (count.plugin, count.n, count.n_alone))
         .collect();
     assert_eq!(counts, [("NodeResourcesFit", 2, 1), ("TaintToleration", 2, 1)]);
-    assert_eq!(explain::nodes_by_rejections(&reading), [(1, 2), (2, 1)]);
+    assert_eq!(explain::nodes_by_rejections(&evaluation), [(1, 2), (2, 1)]);
 }
 
 #[test]
 fn first_rejection_of_a_full_evaluation_matches_the_cycle_verdict() {
     let mut simulator = three_nodes();
-    let reading = read(&simulator, "web", None);
+    let evaluation = read(&simulator, "web", None);
     let digest = simulator.scheduler().digest();
-    assert_eq!(read(&simulator, "web", None).nodes, reading.nodes, "equal questions have equal answers");
-    assert_eq!(simulator.scheduler().digest(), digest, "a reading changes nothing");
+    assert_eq!(read(&simulator, "web", None).nodes, evaluation.nodes, "an evaluation is deterministic");
+    assert_eq!(simulator.scheduler().digest(), digest, "an evaluation changes nothing");
     simulator.step_cycle();
     let view = simulator.scheduler().view();
     let trace = view.cycle.as_ref().unwrap();
     let verdicts = &trace.filter.as_ref().unwrap().verdicts;
-    for ((info, verdict), node) in trace.nodes().iter().zip(verdicts).zip(&reading.nodes) {
+    for ((info, verdict), node) in trace.nodes().iter().zip(verdicts).zip(&evaluation.nodes) {
         assert_eq!(*info.name(), node.node);
         match (verdict, node.refusals.first()) {
             (NodeVerdict::Rejected(status), Some(first)) => {
                 assert_eq!((status.plugin(), status.message()), (first.plugin, first.status.message()));
             }
             (NodeVerdict::Feasible, None) => {}
-            (verdict, refusal) => assert_eq!(format!("{verdict:?}"), format!("{refusal:?}")),
+            (verdict, rejection) => assert_eq!(format!("{verdict:?}"), format!("{rejection:?}")),
         }
     }
 }
@@ -111,26 +111,26 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
         + &pod("web", "1", "", "");
     let mut simulator = sandbox(&manifest);
     let pairs = ["a", "b", "c"].map(|name| read(&simulator, "web", Some(name)));
-    let totals = pairs.each_ref().map(|reading| {
-        let scores = reading.scores.as_ref().unwrap().as_ref().unwrap();
+    let totals = pairs.each_ref().map(|evaluation| {
+        let scores = evaluation.scores.as_ref().unwrap().as_ref().unwrap();
         scores.outcome.totals[scores.at]
     });
-    assert_eq!(explain::pair_headline(&pairs[0]), "No plugin rejects a: the pod fits.");
-    assert_eq!(explain::pair_headline(&pairs[2]), "Only TaintToleration rejects c: one change away.");
-    let says = explain::pair(&pairs[2]);
-    let taints = says.iter().find(|says| says.plugin == "TaintToleration").unwrap();
+    assert_eq!(explain::node_headline(&pairs[0]), "No plugin rejects a: the pod fits.");
+    assert_eq!(explain::node_headline(&pairs[2]), "Only TaintToleration rejects c: one change away.");
+    let verdicts = explain::plugin_verdicts(&pairs[2]);
+    let taints = verdicts.iter().find(|verdict| verdict.plugin == "TaintToleration").unwrap();
     assert_eq!(
         taints.explanation.sentence,
         "Taint gpu:NoSchedule is not tolerated: the pod has no toleration."
     );
-    let fit = says.iter().find(|says| says.plugin == "NodeResourcesFit").unwrap();
+    let fit = verdicts.iter().find(|verdict| verdict.plugin == "NodeResourcesFit").unwrap();
     assert!(
         fit.explanation.sentence.starts_with("The node has enough resources"),
         "{}",
         fit.explanation.sentence
     );
     let scores = pairs[2].scores.as_ref().unwrap().as_ref().unwrap();
-    assert_eq!(scores.nodes.len(), 3, "the refused node beside both that fit");
+    assert_eq!(scores.nodes.len(), 3, "the rejected node and the two feasible ones");
     assert!(explain::score_comparison(scores, false).starts_with("If it passed all filters, it would have"));
     simulator.step_cycle();
     let view = simulator.scheduler().view();
@@ -142,9 +142,9 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
 fn bound_pod_is_evaluated_as_if_unassigned() {
     let mut simulator = sandbox(&(node("a", "2") + &pod("web", "1500m", "", "")));
     drain(&mut simulator);
-    let reading = read(&simulator, "web", Some("a"));
-    assert_eq!(reading.assigned_to.as_deref(), Some("a"));
-    assert_eq!(reading.n_feasible, 1, "it does not take its own room away");
+    let evaluation = read(&simulator, "web", Some("a"));
+    assert_eq!(evaluation.assigned_to.as_deref(), Some("a"));
+    assert_eq!(evaluation.n_feasible, 1, "its own requests are not counted");
 }
 
 const SPREAD: &str = ", topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: \
@@ -168,16 +168,17 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
         let spreads = explain::spreads(&view.nodes, &object(&simulator, &name));
         let [spread] = spreads.as_slice() else { unreachable!("one constraint") };
         assert_eq!(spread.n_left_out, 1, "the node without the label");
-        let reading = read(&simulator, &name, None);
+        let evaluation = read(&simulator, &name, None);
         for row in &spread.domains {
             for info in &view.nodes {
                 let zone = info.node().and_then(|node| node.metadata.labels.get("zone"));
                 if zone != Some(&row.name) {
                     continue;
                 }
-                let said = reading.nodes.iter().find(|node| node.node == *info.name()).unwrap();
-                let is_refused = said.refusals.iter().any(|refusal| refusal.plugin == "PodTopologySpread");
-                assert_eq!(row.is_allowed, !is_refused, "{name}, {}: {spread:?}", info.name());
+                let evaluated = evaluation.nodes.iter().find(|node| node.node == *info.name()).unwrap();
+                let is_rejected =
+                    evaluated.refusals.iter().any(|rejection| rejection.plugin == "PodTopologySpread");
+                assert_eq!(row.is_allowed, !is_rejected, "{name}, {}: {spread:?}", info.name());
             }
         }
         simulator.step_cycle();
@@ -201,7 +202,7 @@ fn anti_affinity_of_running_pods_is_reported_by_domain() {
     let info = PodInfo::new(object(&simulator, "web-1"));
     let reported: Vec<Summary> = explain::affinities(&view.nodes, &info)
         .into_iter()
-        .map(|view| (view.kind, view.about, view.domains))
+        .map(|view| (view.kind.as_str(), view.pods, view.domains))
         .collect();
     let domain = &reported[0].2[0].0;
     assert_eq!(reported[0], ("avoids", "app in (web)".to_owned(), vec![(domain.clone(), 1)]));
@@ -217,11 +218,11 @@ fn packing_counts_per_node_and_reports_cpu_stranded_by_full_memory() {
     let view = simulator.scheduler().view();
     let packing = explain::packing(&view, None);
     assert_eq!(packing.stranded, (7_000, 0));
-    let two = packing.room.iter().find(|room| room.size == "2 cpu, 4Gi").unwrap();
+    let two = packing.capacity.iter().find(|capacity| capacity.size == "2 cpu, 4Gi").unwrap();
     assert_eq!(
         (two.n, two.n_nodes, two.n_if_consolidated),
         (2, 2, 6),
-        "3 cpu on each of two nodes, 7 where memory is gone"
+        "3 cpu on each of two nodes, and 7 on the node without free memory"
     );
     assert_eq!(packing.largest.map(|(cpu, _)| cpu), Some(7_000));
 }
@@ -242,7 +243,7 @@ fn evictable_pods_are_marked_if_protected_by_a_budget() {
         .map(|pod| (pod.pod.name.to_string(), pod.priority, pod.is_protected()))
         .collect();
     assert_eq!(reported, [("job".to_owned(), 1, false), ("web".to_owned(), 5, true)]);
-    assert_eq!(explain::evictable(&view, &view.nodes[0], 5).len(), 1, "pods below that priority alone");
+    assert_eq!(explain::evictable(&view, &view.nodes[0], 5).len(), 1, "only pods below that priority");
 }
 
 #[test]
@@ -250,28 +251,28 @@ fn node_and_plugin_views_list_recently_rejected_pods() {
     let mut simulator = three_nodes();
     drain(&mut simulator);
     let view = simulator.scheduler().view();
-    let refused = explain::node_refusals(&view, "b");
+    let rejections = explain::node_rejections(&view, "b");
     assert_eq!(
-        refused.by_reason,
+        rejections.by_reason,
         [(
             (Str::from("TaintToleration"), Str::from("node(s) had untolerated taint(s)")),
             vec![NamespacedName::new("default", "web")]
         )]
     );
-    let now = explain::plugin_activity(&view, "TaintToleration");
-    assert_eq!(now.pods, [(NamespacedName::new("default", "web"), false)]);
-    assert_eq!(now.nodes, [(Str::from("node(s) had untolerated taint(s)"), 2)]);
-    assert!(!now.events.is_empty());
+    let activity = explain::plugin_activity(&view, "TaintToleration");
+    assert_eq!(activity.pods, [(NamespacedName::new("default", "web"), false)]);
+    assert_eq!(activity.nodes, [(Str::from("node(s) had untolerated taint(s)"), 2)]);
+    assert!(!activity.events.is_empty());
 }
 
 #[test]
 fn snapshot_lags_the_cache_until_the_next_cycle() {
     let mut simulator = sandbox(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
     simulator.step_cycle();
-    let inside = simulator.scheduler().internals();
-    assert_eq!((inside.cache, inside.snapshot, inside.reported), ((1, 1), (1, 0), (1, 1)));
-    assert_eq!(inside.snapshot_diff.first, [(Str::from("a"), "pods: cache 1, snapshot 0".to_owned())]);
-    assert_eq!(inside.watch_diff.n, 0);
-    let scores = inside.profiles[0].points.iter().find(|(point, _)| *point == "Score").unwrap();
+    let internals = simulator.scheduler().internals();
+    assert_eq!((internals.cache, internals.snapshot, internals.reported), ((1, 1), (1, 0), (1, 1)));
+    assert_eq!(internals.snapshot_diff.first, [(Str::from("a"), "pods: cache 1, snapshot 0".to_owned())]);
+    assert_eq!(internals.watch_diff.n, 0);
+    let scores = internals.profiles[0].points.iter().find(|(point, _)| *point == "Score").unwrap();
     assert!(scores.1.contains(&("TaintToleration", Some(3))));
 }

@@ -1,57 +1,39 @@
 //! Derives candidate changes from a plugin's rejection of a node.
 //!
-//! Each remedy is a heuristic based on the violated rule and the amounts involved. It is verified later, by
+//! Each candidate is a heuristic based on the violated rule and the amounts involved. It is verified later, by
 //! calling the plugins and by simulation.
 
 use serde_json::{Value, json};
 
-use schedscope_api::objects::{Container, Pod, Taint, TaintEffect};
+use schedscope_api::objects::{Container, Pod, Taint};
 use schedscope_api::quantity::Format;
 use schedscope_api::shell::ShellCommand;
-use schedscope_api::{NamespacedName, ObjectStore, Quantity, Str};
-use schedscope_sandbox::controllers::manager::disruption::covers;
+use schedscope_api::{Quantity, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::cluster::{CONDITION_TAINTS, HOSTNAME};
+use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
-use schedscope_scheduler::framework::{NodeInfo, PodInfo, Resource};
-use schedscope_scheduler::plugins::helper::taints::tolerates;
+use schedscope_scheduler::plugins::helper::taints::{any_tolerates, repels};
 use schedscope_scheduler::plugins::inter_pod_affinity::explain_affinity;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::plugins::pod_topology_spread::explain_spread;
 use schedscope_scheduler::reading::Refusal;
-use schedscope_scheduler::trace::CycleTrace;
 
-use super::change::{Change, ChangeKind, Remediation, evict, toleration};
-use super::evictions::{evict_port_holders, evict_resource_holder, evictable, members_of_domain};
-use super::parts;
+use super::change::{Change, ChangeKind, Remediation};
+use super::context::Context;
+use super::evictions::{evict_for_resources, evict_from_domains, evict_port_holders, evict_resource_holder};
 use super::patch::{PatchOp, key};
+use super::{additions, affinity_terms};
+use crate::explain::{Demand, shortages};
 
 /// Maximum increase of `maxSkew`. A larger one would defeat the spread constraint.
 const MAX_SKEW_INCREASE: i32 = 10;
 /// A request is never lowered below `1 / MAX_REDUCTION_FACTOR` of its value.
 const MAX_REDUCTION_FACTOR: i64 = 10;
 
-/// The inputs from which remedies are derived.
-pub(super) struct Cx<'a> {
-    /// The cycle's trace, including the plugins' cycle state.
-    pub trace: &'a CycleTrace,
-    /// The pod.
-    pub pod: &'a Pod,
-    /// All objects before the simulation.
-    pub start: &'a ObjectStore,
-    /// All objects at the time of the evaluation.
-    pub objects: &'a ObjectStore,
-}
-
-impl Cx<'_> {
-    pub fn info(&self) -> &PodInfo {
-        &self.trace.pod_info
-    }
-}
-
-/// Returns the changes that may resolve a plugin's rejection of the node. Empty if no remedy is known.
-pub(super) fn remedies(cx: &Cx<'_>, node: &NodeInfo, refusal: &Refusal) -> Vec<Change> {
-    match refusal.plugin {
+/// Returns the changes that may resolve a plugin's rejection of the node. Empty if there are none.
+pub(super) fn changes_for(cx: &Context<'_>, node: &NodeInfo, rejection: &Refusal) -> Vec<Change> {
+    match rejection.plugin {
         names::TAINT_TOLERATION => taints(cx, node),
         names::NODE_UNSCHEDULABLE => cordoned(node),
         names::NODE_RESOURCES_FIT => fit(cx, node),
@@ -64,20 +46,20 @@ pub(super) fn remedies(cx: &Cx<'_>, node: &NodeInfo, refusal: &Refusal) -> Vec<C
             evict_resource_holder(cx, node, "devices", |pod| !pod.pod.spec.resource_claims.is_empty())
         }
         names::VOLUME_RESTRICTIONS => {
-            let own = &cx.info().claims;
+            let own = &cx.trace.pod_info.claims;
             evict_resource_holder(cx, node, "a claim", |pod| {
                 pod.claims.iter().any(|claim| own.contains(claim))
             })
         }
-        names::VOLUME_BINDING => super::additions::volumes(cx).into_iter().collect(),
+        names::VOLUME_BINDING => additions::volumes(cx).into_iter().collect(),
         _ => Vec::new(),
     }
 }
 
 /// Returns whether an empty copy of the node would avoid this rejection.
-pub(super) fn is_resolved_by_empty_node(refusal: &Refusal) -> bool {
+pub(super) fn is_resolved_by_empty_node(rejection: &Refusal) -> bool {
     matches!(
-        refusal.plugin,
+        rejection.plugin,
         names::NODE_RESOURCES_FIT
             | names::NODE_UNSCHEDULABLE
             | names::NODE_PORTS
@@ -87,28 +69,24 @@ pub(super) fn is_resolved_by_empty_node(refusal: &Refusal) -> bool {
     )
 }
 
-fn taints(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
+fn taints(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let Some(object) = node.node() else { return Vec::new() };
     let tolerations = &cx.pod.spec.tolerations;
-    let unwanted: Vec<&Taint> = object
+    let untolerated: Vec<&Taint> = object
         .spec
         .taints
         .iter()
-        .filter(|taint| matches!(taint.effect, TaintEffect::NoSchedule | TaintEffect::NoExecute))
-        .filter(|taint| {
-            !tolerations.iter().any(|own| tolerates(own, &taint.key, &taint.value, &taint.effect, false))
-        })
+        .filter(|taint| repels(taint) && !any_tolerates(tolerations, taint, false))
         .collect();
-    if unwanted.is_empty() {
+    if untolerated.is_empty() {
         return Vec::new();
     }
     // Tolerating a node condition taint gets the pod scheduled, but on an unhealthy node.
-    let is_condition = unwanted.iter().any(|taint| taint.key.starts_with(CONDITION_TAINTS));
-    let names: Vec<String> = unwanted.iter().map(ToString::to_string).collect();
-    let n = u32::try_from(unwanted.len()).unwrap_or(1);
+    let is_condition = untolerated.iter().any(|taint| taint.key.starts_with(CONDITION_TAINTS));
+    let names: Vec<String> = untolerated.iter().map(ToString::to_string).collect();
+    let n = u32::try_from(untolerated.len()).unwrap_or(1);
     let cost = if is_condition { 8 } else { 1 + n };
-    let values: Vec<Value> =
-        unwanted.iter().map(|taint| toleration(&taint.key, &taint.value, taint.effect.as_str())).collect();
+    let values: Vec<Value> = untolerated.iter().copied().map(toleration).collect();
     let tolerate = Change::of_pod(
         ChangeKind::AddTolerations,
         format!("tolerate {}", names.join(", ")),
@@ -119,14 +97,10 @@ fn taints(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         // Condition taints are re-added while the node is unhealthy, so removing them is no fix.
         return vec![tolerate];
     }
-    let edits = unwanted.iter().map(|taint| Edit::Taint {
-        node: node.name().clone(),
-        taint: format!("{}:{}-", taint.key, taint.effect.as_str()),
-    });
-    let commands = unwanted.iter().map(|taint| {
-        let removal = format!("{}:{}-", taint.key, taint.effect.as_str());
-        ShellCommand::kubectl("taint").object("node", node.name()).arg(&removal)
-    });
+    let removals = || untolerated.iter().map(|taint| format!("{}:{}-", taint.key, taint.effect.as_str()));
+    let edits = removals().map(|taint| Edit::Taint { node: node.name().clone(), taint });
+    let commands =
+        removals().map(|taint| ShellCommand::kubectl("taint").object("node", node.name()).arg(&taint));
     let remove = Change::of_cluster(
         ChangeKind::RemoveTaints,
         format!("remove taint {} from {}", names.join(", "), node.name()),
@@ -135,6 +109,16 @@ fn taints(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         commands.collect(),
     );
     vec![tolerate, remove]
+}
+
+/// Returns the toleration for a taint as JSON.
+fn toleration(taint: &Taint) -> Value {
+    let (key, value, effect) = (&*taint.key, &*taint.value, taint.effect.as_str());
+    if value.is_empty() {
+        json!({"key": key, "operator": "Exists", "effect": effect})
+    } else {
+        json!({"key": key, "operator": "Equal", "value": value, "effect": effect})
+    }
 }
 
 /// Returns the operations that append tolerations to the pod.
@@ -152,78 +136,41 @@ fn cordoned(node: &NodeInfo) -> Vec<Change> {
     vec![Change::of_cluster(ChangeKind::Uncordon, format!("uncordon {name}"), 3, edits, commands)]
 }
 
-/// A shortage of one resource.
-#[derive(Clone, Debug)]
-pub(super) struct Short {
-    pub resource: Str,
-    pub short: i64,
-    pub requested: i64,
-    pub allocatable: i64,
-}
-
-/// Returns the resources that are insufficient on a node for a pod.
-pub(super) fn shortages(pod: &PodInfo, node: &NodeInfo) -> Vec<Short> {
-    let wanted = &pod.resources.requests;
-    let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
-    let allowed = node.allocatable().allowed_pod_number;
-    let mut found = Vec::new();
-    let mut add = |resource: &str, requested: i64, used: i64, allocatable: i64| {
-        let short = requested.saturating_sub(allocatable.saturating_sub(used));
-        if requested > 0 && short > 0 {
-            found.push(Short { resource: resource.into(), short, requested, allocatable });
-        }
-    };
-    add(resources::PODS, 1, n_pods, allowed);
-    type Amount = fn(&Resource) -> i64;
-    let fixed: [(&str, Amount); 3] = [
-        (resources::CPU, |resource| resource.milli_cpu),
-        (resources::MEMORY, |resource| resource.memory),
-        (resources::EPHEMERAL_STORAGE, |resource| resource.ephemeral_storage),
-    ];
-    for (name, amount) in fixed {
-        add(name, amount(wanted), amount(node.requested()), amount(node.allocatable()));
-    }
-    for (name, requested) in &wanted.scalar_resources {
-        let of = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or_default();
-        add(name, *requested, of(node.requested()), of(node.allocatable()));
-    }
-    found
-}
-
-fn fit(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
-    let short = shortages(cx.info(), node);
+fn fit(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
+    let missing = shortages(&cx.trace.pod_info, node);
     let mut changes = Vec::new();
-    changes.extend(lower_requests(cx.pod, &short));
-    if short.iter().all(|short| short.requested <= short.allocatable) {
-        changes.extend(evictable(cx, node, &short));
+    changes.extend(lower_requests(cx.pod, &missing));
+    if missing.iter().all(|demand| demand.requested <= missing.allocatable) {
+        changes.extend(evict_for_resources(cx, node, &missing));
     }
     changes
 }
 
 /// Proposes lowering the pod's requests by the missing amounts.
-fn lower_requests(pod: &Pod, short: &[Short]) -> Option<Change> {
-    if short.is_empty() || short.iter().any(|short| &*short.resource == resources::PODS) {
+fn lower_requests(pod: &Pod, missing: &[Demand]) -> Option<Change> {
+    if missing.is_empty() || missing.iter().any(|demand| demand.resource == resources::PODS) {
         return None;
     }
     let mut ops = Vec::new();
-    let mut said = Vec::new();
+    let mut reductions = Vec::new();
     let mut cost = 3;
-    for Short { resource, short, requested, .. } in short {
-        let left = requested - short;
-        if left < requested / MAX_REDUCTION_FACTOR || left <= 0 {
+    for demand in missing {
+        let (resource, requested, shortfall) = (&demand.resource, demand.requested, demand.shortfall());
+        let remaining = requested - shortfall;
+        if remaining < requested / MAX_REDUCTION_FACTOR || remaining <= 0 {
             return None;
         }
         // Each tenth of the request adds 1 to the cost.
-        cost += u32::try_from((10 * short + requested - 1) / requested).unwrap_or(10);
-        ops.extend(lower(pod, resource, *short)?);
-        said.push(format!(
+        cost += u32::try_from((10 * shortfall + requested - 1) / requested).unwrap_or(10);
+        ops.extend(lower(pod, resource, shortfall)?);
+        reductions.push(format!(
             "{resource} from {} to {}",
-            format_quantity(resource, *requested),
-            format_quantity(resource, left)
+            format_quantity(resource, requested),
+            format_quantity(resource, remaining)
         ));
     }
-    let what = format!("lower requests: {}", said.join(", "));
-    Some(Change::of_pod(ChangeKind::LowerRequests, what, cost, ops))
+    let description = format!("lower requests: {}", reductions.join(", "));
+    Some(Change::of_pod(ChangeKind::LowerRequests, description, cost, ops))
 }
 
 /// Lowers the pod-level request, or else that of the container with the largest request.
@@ -249,13 +196,14 @@ fn lower(pod: &Pod, resource: &str, by: i64) -> Option<Vec<PatchOp>> {
     }
     let request = |container: &Container| container.resources.requests.get(resource).map_or(0, amount);
     let containers = pod.spec.containers.iter().enumerate();
-    let (at, most) = containers.max_by_key(|(at, container)| (request(container), std::cmp::Reverse(*at)))?;
-    let old = request(most);
+    let (at, largest) =
+        containers.max_by_key(|(at, container)| (request(container), std::cmp::Reverse(*at)))?;
+    let old = request(largest);
     (old > by).then(|| {
         lowered(
             old,
             &format!("/spec/containers/{at}/resources"),
-            most.resources.limits.contains_key(resource),
+            largest.resources.limits.contains_key(resource),
         )
     })
 }
@@ -275,9 +223,9 @@ pub(super) fn format_quantity(resource: &str, amount: i64) -> String {
     }
 }
 
-fn affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
+fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let Some(object) = node.node() else { return Vec::new() };
-    let wrong: Vec<(&Str, &Str)> = cx
+    let mismatched: Vec<(&Str, &Str)> = cx
         .pod
         .spec
         .node_selector
@@ -287,14 +235,18 @@ fn affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
     let required =
         cx.pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref()?.required.as_ref());
     let mut changes = Vec::new();
-    let drop_selector: Vec<PatchOp> = if wrong.len() == cx.pod.spec.node_selector.len() && !wrong.is_empty() {
-        vec![PatchOp::remove("/spec/nodeSelector")]
-    } else {
-        wrong.iter().map(|(name, _)| PatchOp::remove(format!("/spec/nodeSelector/{}", key(name)))).collect()
-    };
-    let selector_text: Vec<String> = wrong.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let drop_selector: Vec<PatchOp> =
+        if mismatched.len() == cx.pod.spec.node_selector.len() && !mismatched.is_empty() {
+            vec![PatchOp::remove("/spec/nodeSelector")]
+        } else {
+            mismatched
+                .iter()
+                .map(|(name, _)| PatchOp::remove(format!("/spec/nodeSelector/{}", key(name))))
+                .collect()
+        };
+    let selector_text: Vec<String> = mismatched.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let selector_text = selector_text.join(", ");
-    if !wrong.is_empty() {
+    if !mismatched.is_empty() {
         changes.push(Change::of_pod(
             ChangeKind::DropNodeSelector,
             format!("drop {selector_text} from the node selector"),
@@ -302,18 +254,19 @@ fn affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
             drop_selector.clone(),
         ));
         let labels: Vec<(String, String)> =
-            wrong.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+            mismatched.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
         changes.push(label(node, &labels));
     }
     let Some(required) = required else { return changes };
-    for part in parts::of_node_affinity(required, object) {
+    for part in affinity_terms::relax_node_affinity(required, object) {
         let Remediation::PatchPod(ops) = &part.remediation else { continue };
-        if wrong.is_empty() {
+        if mismatched.is_empty() {
             changes.push(part);
         } else {
-            let what = format!("drop {selector_text} from the node selector, and {}", part.what);
+            let description =
+                format!("drop {selector_text} from the node selector, and {}", part.description);
             let ops = drop_selector.iter().chain(ops).cloned().collect();
-            changes.push(Change::of_pod(part.kind, what, 4 + part.cost, ops));
+            changes.push(Change::of_pod(part.kind, description, 4 + part.cost, ops));
         }
     }
     let at = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
@@ -324,7 +277,7 @@ fn affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         5,
         vec![drop_affinity.clone()],
     ));
-    if !wrong.is_empty() {
+    if !mismatched.is_empty() {
         let mut ops = drop_selector;
         ops.push(drop_affinity);
         changes.push(Change::of_pod(
@@ -336,38 +289,44 @@ fn affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         return changes;
     }
     // A term whose unmet requirements are all `In` can be satisfied by labeling the node.
-    let wanted = required.node_selector_terms.iter().find_map(|term| {
+    let missing_labels = required.node_selector_terms.iter().find_map(|term| {
         let is_plain = term.match_fields.is_empty() && !term.match_expressions.is_empty();
-        let missing = term.match_expressions.iter().filter(|wanted| {
+        let missing = term.match_expressions.iter().filter(|requirement| {
             !object
-                .label(&wanted.key)
-                .is_some_and(|has| wanted.values.iter().any(|value| value.as_str() == has))
+                .label(&requirement.key)
+                .is_some_and(|actual| requirement.values.iter().any(|value| value.as_str() == actual))
         });
         let labels: Option<Vec<(String, String)>> = missing
-            .map(|wanted| {
-                let value = wanted.values.first().filter(|_| wanted.operator == "In")?;
-                Some((wanted.key.to_string(), value.to_string()))
+            .map(|requirement| {
+                let value = requirement.values.first().filter(|_| requirement.operator == "In")?;
+                Some((requirement.key.to_string(), value.to_string()))
             })
             .collect();
         labels.filter(|labels| is_plain && !labels.is_empty())
     });
-    changes.extend(wanted.map(|labels| label(node, &labels)));
+    changes.extend(missing_labels.map(|labels| label(node, &labels)));
     changes
 }
 
 fn label(node: &NodeInfo, labels: &[(String, String)]) -> Change {
     let texts: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
     // Well-known labels describe a node's location or type, which relabeling does not change.
-    let is_fact = labels.iter().any(|(key, _)| key.contains("kubernetes.io/"));
+    let is_well_known = labels.iter().any(|(key, _)| key.contains("kubernetes.io/"));
     let edits =
         texts.iter().map(|label| Edit::Label { node: node.name().clone(), label: label.clone() }).collect();
     let command = ShellCommand::kubectl("label").object("node", node.name()).switch("--overwrite");
     let command = texts.iter().fold(command, |command, label| command.arg(label));
-    let what = format!("label {} with {}", node.name(), texts.join(", "));
-    Change::of_cluster(ChangeKind::LabelNode, what, if is_fact { 9 } else { 3 }, edits, vec![command])
+    let description = format!("label {} with {}", node.name(), texts.join(", "));
+    Change::of_cluster(
+        ChangeKind::LabelNode,
+        description,
+        if is_well_known { 9 } else { 3 },
+        edits,
+        vec![command],
+    )
 }
 
-fn ports(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
+fn ports(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let mut changes: Vec<Change> = evict_port_holders(cx, node).into_iter().collect();
     let containers = cx.pod.spec.containers.iter().enumerate();
     let ops: Vec<PatchOp> = containers
@@ -383,13 +342,13 @@ fn ports(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
     changes
 }
 
-fn spread(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
-    let Some(found) = explain_spread(&cx.trace.filter_state, &cx.trace.snapshot, node) else {
+fn spread(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
+    let Some(evidence) = explain_spread(&cx.trace.filter_state, &cx.trace.snapshot, node) else {
         return Vec::new();
     };
-    let violated: Vec<_> = found.iter().filter(|spread| !spread.is_kept()).collect();
+    let violated: Vec<_> = evidence.iter().filter(|spread| !spread.is_kept()).collect();
     let constraints = &cx.pod.spec.topology_spread_constraints;
-    let place_of = |key: &str| {
+    let index_of = |key: &str| {
         constraints.iter().position(|constraint| {
             *constraint.topology_key == *key && constraint.when_unsatisfiable == "DoNotSchedule"
         })
@@ -397,9 +356,9 @@ fn spread(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
     let (mut relax, mut raise) = (Vec::new(), Vec::new());
     let (mut keys, mut skews) = (Vec::new(), Vec::new());
     let mut can_raise = true;
-    let mut widest = 0;
+    let mut max_increase = 0;
     for spread in &violated {
-        let Some(at) = place_of(&spread.key) else { return Vec::new() };
+        let Some(at) = index_of(&spread.key) else { return Vec::new() };
         let path = format!("/spec/topologySpreadConstraints/{at}");
         relax.push(PatchOp::replace(format!("{path}/whenUnsatisfiable"), "ScheduleAnyway"));
         if constraints.get(at).is_some_and(|constraint| constraint.min_domains.is_some()) {
@@ -409,7 +368,7 @@ fn spread(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         keys.push(spread.key.to_string());
         match (&spread.domain, i32::try_from(spread.skew())) {
             (Some(_), Ok(skew)) => {
-                widest = widest.max(skew - spread.max_skew);
+                max_increase = max_increase.max(skew - spread.max_skew);
                 raise.push(PatchOp::replace(format!("{path}/maxSkew"), skew));
                 skews.push(format!("{} to {skew}", spread.key));
             }
@@ -425,54 +384,59 @@ fn spread(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         4,
         relax,
     )];
-    if can_raise && widest <= MAX_SKEW_INCREASE {
-        let cost = 2 + u32::try_from(widest).unwrap_or(1);
-        let what = format!("allow more skew: maxSkew of {}", skews.join(", "));
-        changes.push(Change::of_pod(ChangeKind::RaiseMaxSkew, what, cost, raise));
+    if can_raise && max_increase <= MAX_SKEW_INCREASE {
+        let cost = 2 + u32::try_from(max_increase).unwrap_or(1);
+        let description = format!("allow more skew: maxSkew of {}", skews.join(", "));
+        changes.push(Change::of_pod(ChangeKind::RaiseMaxSkew, description, cost, raise));
     }
     changes
 }
 
-fn pod_affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
-    let Some(found) = explain_affinity(&cx.trace.filter_state, &cx.trace.snapshot, node) else {
+fn pod_affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
+    let Some(evidence) = explain_affinity(&cx.trace.filter_state, &cx.trace.snapshot, node) else {
         return Vec::new();
     };
-    let is_met =
-        found.affinity.iter().all(|pods| pods.domain.is_some() && (pods.number > 0 || found.may_be_first));
-    let drop = |kind, which: &str, what: &str| {
-        let path = format!("/spec/affinity/{which}/requiredDuringSchedulingIgnoredDuringExecution");
-        Change::of_pod(kind, format!("drop {what}"), 5, vec![PatchOp::remove(path)])
+    let is_met = evidence
+        .affinity
+        .iter()
+        .all(|pods| pods.domain.is_some() && (pods.number > 0 || evidence.may_be_first));
+    let drop = |kind, field: &str, description: &str| {
+        let path = format!("/spec/affinity/{field}/requiredDuringSchedulingIgnoredDuringExecution");
+        Change::of_pod(kind, format!("drop {description}"), 5, vec![PatchOp::remove(path)])
     };
     let mut per_rule: Vec<Vec<Change>> = Vec::new();
     if !is_met {
-        let what = "the required pod affinity";
-        let mut ways = parts::of_pod_affinity(cx.pod);
-        ways.push(drop(ChangeKind::DropPodAffinity, "podAffinity", what));
-        per_rule.push(ways);
+        let description = "the required pod affinity";
+        let mut options = affinity_terms::relax_pod_affinity(cx.pod);
+        options.push(drop(ChangeKind::DropPodAffinity, "podAffinity", description));
+        per_rule.push(options);
     }
-    let close: Vec<(&Str, &Str)> = found
+    let conflicts: Vec<(&Str, &Str)> = evidence
         .anti_affinity
         .iter()
         .filter(|pods| pods.number > 0)
         .filter_map(|pods| Some((&pods.key, pods.domain.as_ref()?)))
         .collect();
-    if !close.is_empty() {
-        let what = "the required pod anti-affinity";
-        let keys: Vec<&Str> = close.iter().map(|(key, _)| *key).collect();
-        let mut ways = parts::of_pod_anti_affinity(cx.pod, &keys);
-        ways.push(drop(ChangeKind::DropPodAntiAffinity, "podAntiAffinity", what));
-        ways.extend(members_of_domain(cx, &close, |own, other, topology| own.repels(other, topology)));
-        per_rule.push(ways);
+    if !conflicts.is_empty() {
+        let description = "the required pod anti-affinity";
+        let keys: Vec<&Str> = conflicts.iter().map(|(key, _)| *key).collect();
+        let mut options = affinity_terms::relax_pod_anti_affinity(cx.pod, &keys);
+        options.push(drop(ChangeKind::DropPodAntiAffinity, "podAntiAffinity", description));
+        options.extend(evict_from_domains(cx, &conflicts, |check, other, topology| {
+            check.pod_excludes(other, topology)
+        }));
+        per_rule.push(options);
     }
-    let others: Vec<(&Str, &Str)> = found
+    let others: Vec<(&Str, &Str)> = evidence
         .existing_anti_affinity
         .iter()
         .filter(|pods| pods.number > 0)
         .filter_map(|pods| Some((&pods.key, pods.domain.as_ref()?)))
         .collect();
     if !others.is_empty() {
-        let evict =
-            members_of_domain(cx, &others, |own, other, topology| own.is_untolerated(other, topology));
+        let evict = evict_from_domains(cx, &others, |check, other, topology| {
+            check.pod_is_excluded_by(other, topology)
+        });
         per_rule.push(evict.into_iter().collect());
     }
     // Skip a node that violates several rules; other nodes may offer a simpler fix.
@@ -480,22 +444,6 @@ fn pod_affinity(cx: &Cx<'_>, node: &NodeInfo) -> Vec<Change> {
         1 => per_rule.into_iter().flatten().collect(),
         _ => Vec::new(),
     }
-}
-
-/// Returns a change that evicts pods, with the sum of their eviction costs.
-pub(super) fn evict_all(cx: &Cx<'_>, pods: &[&Pod]) -> Change {
-    let price = |pod: &&Pod| -> u32 {
-        let above = if pod.priority() >= cx.pod.priority() { 3 } else { 0 };
-        let system = if &*pod.metadata.namespace == "kube-system" { 10 } else { 0 };
-        4 + above + system + if is_blocked_by_pdb(cx.objects, pod) { 5 } else { 0 }
-    };
-    evict(pods, pods.iter().map(price).sum())
-}
-
-/// Returns whether the pod is covered by a PodDisruptionBudget that allows no disruptions.
-fn is_blocked_by_pdb(objects: &ObjectStore, pod: &Pod) -> bool {
-    let mut budgets = objects.pod_disruption_budgets.values();
-    budgets.any(|budget| budget.status.disruptions_allowed <= 0 && covers(budget)(pod))
 }
 
 /// Proposes pinning the pod to a node by its hostname label. Returns `None` if the node lacks that label.
@@ -507,9 +455,4 @@ pub(super) fn pin_to(pod: &Pod, node: &NodeInfo) -> Option<Change> {
         PatchOp::add(format!("/spec/nodeSelector/{}", key(HOSTNAME)), name)
     };
     Some(Change::of_pod(ChangeKind::PinToNode, format!("pin the pod to {}", node.name()), 4, vec![op]))
-}
-
-/// Returns the key of a claim in the pod's namespace.
-pub(super) fn claim_key(pod: &Pod, name: &str) -> NamespacedName {
-    NamespacedName::new(pod.metadata.namespace.clone(), name)
 }

@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::node_selector::RequiredNodeAffinity;
-use schedscope_api::objects::{Labels, Node, Pod, PodAffinityTerm, TaintEffect, TopologySpreadConstraint};
+use schedscope_api::objects::{Labels, Node, Pod, PodAffinityTerm, TopologySpreadConstraint};
 use schedscope_api::{NamespacedName, Selector, Str};
 use schedscope_scheduler::framework::{AffinityTerm, LabelBits, NodeInfo, PodInfo};
+use schedscope_scheduler::plugins::helper::taints::first_untolerated;
 
-use super::selectors::tolerates;
+use super::text::listed;
 
 /// Maximum number of matching pods listed as examples.
 const N_EXAMPLES: usize = 6;
@@ -62,15 +63,43 @@ pub struct SpreadView {
     pub n_left_out: usize,
 }
 
+/// The kind of an inter-pod affinity term.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AffinityKind {
+    /// The pod's required affinity.
+    Required,
+    /// The pod's preferred affinity.
+    Preferred,
+    /// The pod's required anti-affinity.
+    RequiredAnti,
+    /// The pod's preferred anti-affinity.
+    PreferredAnti,
+    /// The required anti-affinity of existing pods.
+    ExistingAnti,
+}
+
+impl AffinityKind {
+    /// Returns the kind as a verb phrase whose subject is the pod.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Required => "requires",
+            Self::Preferred => "prefers",
+            Self::RequiredAnti => "avoids",
+            Self::PreferredAnti => "prefers to avoid",
+            Self::ExistingAnti => "is excluded",
+        }
+    }
+}
+
 /// An affinity or anti-affinity term of the pod, or an anti-affinity term of existing pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AffinityView {
-    /// `requires`, `avoids`, `prefers`, `would rather avoid` or `is kept away`.
-    pub kind: &'static str,
+    /// The kind of term.
+    pub kind: AffinityKind,
     /// The topology key.
     pub key: Str,
     /// A description of the pods that the term refers to.
-    pub about: String,
+    pub pods: String,
     /// The domains that contain such pods, each with their number.
     pub domains: Vec<(Str, usize)>,
     /// The first few of those pods.
@@ -80,35 +109,31 @@ pub struct AffinityView {
 }
 
 struct Constraint<'c> {
-    of: &'c TopologySpreadConstraint,
+    spec: &'c TopologySpreadConstraint,
     selector: Selector,
     /// Labels that matching pods share with the pod (`matchLabelKeys`).
-    own: Labels,
+    shared_labels: Labels,
 }
 
 impl Constraint<'_> {
     fn matches(&self, labels: &Labels) -> bool {
-        self.selector.matches(labels) && self.own.iter().all(|(key, value)| labels.get(key) == Some(value))
+        self.selector.matches(labels)
+            && self.shared_labels.iter().all(|(key, value)| labels.get(key) == Some(value))
     }
 
     fn is_hard(&self) -> bool {
-        self.of.when_unsatisfiable == "DoNotSchedule"
+        self.spec.when_unsatisfiable == "DoNotSchedule"
     }
 
-    fn counts(&self, pod: &Pod, required: &RequiredNodeAffinity, node: &Node) -> bool {
+    fn includes_node(&self, pod: &Pod, required: &RequiredNodeAffinity, node: &Node) -> bool {
         let honors = |policy: &Option<String>, default: bool| {
             policy.as_ref().map_or(default, |policy| policy == "Honor")
         };
-        if honors(&self.of.node_affinity_policy, true) && !required.matches(node) {
+        if honors(&self.spec.node_affinity_policy, true) && !required.matches(node) {
             return false;
         }
-        let repels =
-            |effect: &TaintEffect| matches!(effect, TaintEffect::NoSchedule | TaintEffect::NoExecute);
-        let is_tolerated = || {
-            let mut taints = node.spec.taints.iter().filter(|taint| repels(&taint.effect));
-            taints.all(|taint| pod.spec.tolerations.iter().any(|toleration| tolerates(toleration, taint)))
-        };
-        !honors(&self.of.node_taints_policy, false) || is_tolerated()
+        !honors(&self.spec.node_taints_policy, false)
+            || first_untolerated(&node.spec.taints, &pod.spec.tolerations, false).is_none()
     }
 }
 
@@ -118,13 +143,13 @@ pub fn spreads(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<SpreadView> {
         .spec
         .topology_spread_constraints
         .iter()
-        .filter_map(|of| {
-            let selector = Selector::from_label_selector(of.label_selector.as_ref()).ok()?;
+        .filter_map(|spec| {
+            let selector = Selector::from_label_selector(spec.label_selector.as_ref()).ok()?;
             let labels = &pod.metadata.labels;
-            let own = of.match_label_keys.iter().filter(|_| !selector.is_nothing());
-            let own = own.filter_map(|key| labels.get_key_value(key.as_str()));
-            let own = own.map(|(key, value)| (key.clone(), value.clone())).collect();
-            Some(Constraint { of, selector, own })
+            let shared_labels = spec.match_label_keys.iter().filter(|_| !selector.is_nothing());
+            let shared_labels = shared_labels.filter_map(|key| labels.get_key_value(key.as_str()));
+            let shared_labels = shared_labels.map(|(key, value)| (key.clone(), value.clone())).collect();
+            Some(Constraint { spec, selector, shared_labels })
         })
         .collect();
     parsed.iter().map(|constraint| spread(nodes, pod, constraint, &parsed)).collect()
@@ -136,32 +161,32 @@ fn spread(
     constraint: &Constraint<'_>,
     all: &[Constraint<'_>],
 ) -> SpreadView {
-    let key = constraint.of.topology_key.as_str();
+    let key = constraint.spec.topology_key.as_str();
     let required = RequiredNodeAffinity::of(pod);
     // A node is eligible only if it has the topology keys of all constraints with the same
     // `whenUnsatisfiable`.
-    let beside: Vec<&str> = all
+    let other_keys: Vec<&str> = all
         .iter()
         .filter(|other| other.is_hard() == constraint.is_hard())
-        .map(|other| other.of.topology_key.as_str())
+        .map(|other| other.spec.topology_key.as_str())
         .filter(|other| *other != key)
         .collect();
     let mut examples = Vec::new();
     let mut domains: BTreeMap<&Str, (usize, i64)> = BTreeMap::new();
     let mut n_left_out = 0;
-    let needed = LabelBits::needed_by(constraint.of.label_selector.as_ref());
+    let needed = LabelBits::needed_by(constraint.spec.label_selector.as_ref());
     for info in nodes {
         let Some(node) = info.node() else { continue };
         let value = node.metadata.labels.get(key);
-        let has_all = beside.iter().all(|key| node.metadata.labels.contains_key(*key));
-        let Some(value) = value.filter(|_| has_all && constraint.counts(pod, &required, node)) else {
+        let has_all = other_keys.iter().all(|key| node.metadata.labels.contains_key(*key));
+        let Some(value) = value.filter(|_| has_all && constraint.includes_node(pod, &required, node)) else {
             n_left_out += 1;
             continue;
         };
         let is_counted = |other: &Pod| {
             other.metadata.namespace == pod.metadata.namespace
                 && !other.is_terminating()
-                && (!constraint.selector.is_empty() || !constraint.own.is_empty())
+                && (!constraint.selector.is_empty() || !constraint.shared_labels.is_empty())
                 && constraint.matches(&other.metadata.labels)
         };
         let n_pods =
@@ -170,12 +195,12 @@ fn spread(
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
     }
-    let min_domains = constraint.of.min_domains.unwrap_or(1);
+    let min_domains = constraint.spec.min_domains.unwrap_or(1);
     let is_too_few = domains.len() < usize::try_from(min_domains).unwrap_or_default();
     let fewest = domains.values().map(|(_, pods)| *pods).min().unwrap_or_default();
     let minimum = if is_too_few { 0 } else { fewest };
     let counts_itself = constraint.matches(&pod.metadata.labels);
-    let max_skew = constraint.of.max_skew;
+    let max_skew = constraint.spec.max_skew;
     let domains = domains
         .into_iter()
         .map(|(name, (n_nodes, n_pods))| {
@@ -184,9 +209,12 @@ fn spread(
             DomainRow { name: name.clone(), n_nodes, n_pods, skew, is_allowed }
         })
         .collect();
-    let own = constraint.own.iter().map(|(key, value)| format!("{key}={value}"));
-    let selector: Vec<String> =
-        [constraint.selector.to_string()].into_iter().filter(|text| !text.is_empty()).chain(own).collect();
+    let shared_labels = constraint.shared_labels.iter().map(|(key, value)| format!("{key}={value}"));
+    let selector: Vec<String> = [constraint.selector.to_string()]
+        .into_iter()
+        .filter(|text| !text.is_empty())
+        .chain(shared_labels)
+        .collect();
     SpreadView {
         key: key.into(),
         max_skew,
@@ -211,12 +239,12 @@ pub fn affinities(nodes: &[Arc<NodeInfo>], pod: &PodInfo) -> Vec<AffinityView> {
         }
     };
     if let Some(affinity) = spec.and_then(|affinity| affinity.pod_affinity.as_ref()) {
-        affinity.required.iter().for_each(|term| add("requires", term));
-        affinity.preferred.iter().for_each(|term| add("prefers", &term.pod_affinity_term));
+        affinity.required.iter().for_each(|term| add(AffinityKind::Required, term));
+        affinity.preferred.iter().for_each(|term| add(AffinityKind::Preferred, &term.pod_affinity_term));
     }
     if let Some(affinity) = spec.and_then(|affinity| affinity.pod_anti_affinity.as_ref()) {
-        affinity.required.iter().for_each(|term| add("avoids", term));
-        affinity.preferred.iter().for_each(|term| add("prefers to avoid", &term.pod_affinity_term));
+        affinity.required.iter().for_each(|term| add(AffinityKind::RequiredAnti, term));
+        affinity.preferred.iter().for_each(|term| add(AffinityKind::PreferredAnti, &term.pod_affinity_term));
     }
     views.extend(existing_anti_affinities(nodes, &pod.pod));
     views
@@ -224,11 +252,11 @@ pub fn affinities(nodes: &[Arc<NodeInfo>], pod: &PodInfo) -> Vec<AffinityView> {
 
 fn own_term(
     nodes: &[Arc<NodeInfo>],
-    kind: &'static str,
+    kind: AffinityKind,
     term: &PodAffinityTerm,
     parsed: &AffinityTerm,
 ) -> AffinityView {
-    let nothing = Labels::new();
+    let namespace_labels = Labels::new();
     let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, usize> = BTreeMap::new();
     let needed = LabelBits::needed_by(term.label_selector.as_ref());
@@ -238,20 +266,20 @@ fn own_term(
         };
         let matches = |other: &&Arc<PodInfo>| {
             let metadata = &other.pod.metadata;
-            parsed.matches(&metadata.namespace, &metadata.labels, &nothing)
+            parsed.matches(&metadata.namespace, &metadata.labels, &namespace_labels)
         };
         let n = count(info.pods_that_may_have(needed).filter(matches), &mut examples);
         if n > 0 {
             *domains.entry(value.clone()).or_default() += n;
         }
     }
-    let about = Selector::from_label_selector(term.label_selector.as_ref())
+    let pods = Selector::from_label_selector(term.label_selector.as_ref())
         .map(|selector| selector.to_string())
         .unwrap_or_default();
     AffinityView {
         kind,
         key: parsed.topology_key().clone(),
-        about: if about.is_empty() { String::from("any pod") } else { about },
+        pods: if pods.is_empty() { String::from("any pod") } else { pods },
         domains: domains.into_iter().collect(),
         examples,
         has_namespace_selector: term.namespace_selector.is_some(),
@@ -260,27 +288,29 @@ fn own_term(
 
 /// Returns the domains from which the required anti-affinity of existing pods excludes the pod.
 fn existing_anti_affinities(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityView> {
-    let nothing = Labels::new();
+    let namespace_labels = Labels::new();
     let metadata = &pod.metadata;
     let mut by_key: BTreeMap<Str, (BTreeMap<Str, usize>, BTreeSet<String>)> = BTreeMap::new();
     for info in nodes.iter().filter(|info| info.has_pods_with_affinity()) {
         let Some(node) = info.node() else { continue };
         for other in info.pods().iter().filter(|other| other.affinity.is_some() && other.uid() != pod.uid()) {
             let terms = other.affinity.iter().flat_map(|affinity| &affinity.required_anti_affinity);
-            for term in terms.filter(|term| term.matches(&metadata.namespace, &metadata.labels, &nothing)) {
+            for term in
+                terms.filter(|term| term.matches(&metadata.namespace, &metadata.labels, &namespace_labels))
+            {
                 let Some(value) = node.metadata.labels.get(term.topology_key()) else { continue };
-                let (domains, who) = by_key.entry(term.topology_key().clone()).or_default();
+                let (domains, owners) = by_key.entry(term.topology_key().clone()).or_default();
                 *domains.entry(value.clone()).or_default() += 1;
-                who.insert(other.pod.key().to_string());
+                owners.insert(other.pod.key().to_string());
             }
         }
     }
     by_key
         .into_iter()
-        .map(|(key, (domains, who))| AffinityView {
-            kind: "is excluded",
+        .map(|(key, (domains, owners))| AffinityView {
+            kind: AffinityKind::ExistingAnti,
             key,
-            about: super::listed(&who.into_iter().collect::<Vec<_>>(), 3),
+            pods: listed(&owners.into_iter().collect::<Vec<_>>(), 3),
             domains: domains.into_iter().collect(),
             examples: Vec::new(),
             has_namespace_selector: false,

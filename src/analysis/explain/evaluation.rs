@@ -4,13 +4,18 @@
 use std::collections::BTreeMap;
 
 use schedscope_api::Str;
-use schedscope_api::objects::TaintEffect;
-use schedscope_scheduler::framework::Code;
+use schedscope_api::objects::{Pod, TaintEffect};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::reading::{NodeEvaluation, PairScores, PodEvaluation, Refusal};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
-use super::cell::{CellExplanation, of_answer, skip_reason};
+use super::amount::{exact, percent};
+use super::plugin_result::{explain_filter_result, skip_reason};
+use super::resources::{Demand, shortages};
+use super::result_explanation::ResultExplanation;
 use super::selectors::tolerates;
-use super::{counted, filter, listed, names};
+use super::text::{counted, listed};
 
 /// A node that is one change away from feasible, because exactly one plugin rejects it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +25,7 @@ pub struct OneChange {
     /// The plugin.
     pub plugin: &'static str,
     /// The plugin's reason, or the resource shortfalls.
-    pub what: String,
+    pub reason: String,
     /// The largest shortfall in millionths of the node's allocatable amount, or 0 if resources are not the
     /// cause.
     shortage: i64,
@@ -40,27 +45,29 @@ pub struct RejectionCount {
 }
 
 /// Returns the nodes that exactly one plugin rejects, sorted by shortfall, then by plugin, reason and name.
-pub fn one_change_away(reading: &PodEvaluation) -> Vec<OneChange> {
-    let mut found: Vec<OneChange> = reading
+pub fn one_change_away(evaluation: &PodEvaluation) -> Vec<OneChange> {
+    let mut found: Vec<OneChange> = evaluation
         .nodes
         .iter()
-        .filter_map(|node| Some(one_change(reading, &node.node, sole_rejection(reading, node)?)))
+        .filter_map(|node| Some(one_change(evaluation, &node.node, sole_rejection(evaluation, node)?)))
         .collect();
     let order = |change: &OneChange| (change.shortage, change.plugin);
-    found.sort_by(|a, b| order(a).cmp(&order(b)).then_with(|| (&a.what, &a.node).cmp(&(&b.what, &b.node))));
+    found.sort_by(|a, b| {
+        order(a).cmp(&order(b)).then_with(|| (&a.reason, &a.node).cmp(&(&b.reason, &b.node)))
+    });
     found
 }
 
 /// Returns the only rejection that keeps the pod off a node, if there is one. A cordon and its taint count as
 /// one.
-fn sole_rejection<'r>(reading: &PodEvaluation, node: &'r NodeEvaluation) -> Option<&'r Refusal> {
+fn sole_rejection<'r>(evaluation: &PodEvaluation, node: &'r NodeEvaluation) -> Option<&'r Refusal> {
     match node.refusals.as_slice() {
         [only] => Some(only),
         [cordon, taint]
             if [cordon.plugin, taint.plugin] == [names::NODE_UNSCHEDULABLE, names::TAINT_TOLERATION] =>
         {
-            let tolerations = &reading.trace.pod_info.pod.spec.tolerations;
-            let mut taints = reading.trace.snapshot.get(&node.node)?.node()?.spec.taints.iter();
+            let tolerations = &evaluation.trace.pod_info.pod.spec.tolerations;
+            let mut taints = evaluation.trace.snapshot.get(&node.node)?.node()?.spec.taints.iter();
             let has_no_other = taints.all(|taint| {
                 &*taint.key == "node.kubernetes.io/unschedulable"
                     || taint.effect == TaintEffect::PreferNoSchedule
@@ -73,47 +80,69 @@ fn sole_rejection<'r>(reading: &PodEvaluation, node: &'r NodeEvaluation) -> Opti
 }
 
 /// Returns the first node with the fewest rejections.
-pub fn nearest_node(reading: &PodEvaluation) -> Option<&NodeEvaluation> {
-    reading.nodes.iter().min_by_key(|node| node.refusals.len())
+pub fn nearest_node(evaluation: &PodEvaluation) -> Option<&NodeEvaluation> {
+    evaluation.nodes.iter().min_by_key(|node| node.refusals.len())
 }
 
 /// Explains why a plugin rejects a node, with the relevant label, taint, port or amount. Returns `None` if it
 /// does not.
-pub fn explain_rejection(reading: &PodEvaluation, node: &str, plugin: &str) -> Option<String> {
-    let refusals = &reading.nodes.iter().find(|other| *other.node == *node)?.refusals;
-    let refusal = refusals.iter().find(|refusal| refusal.plugin == plugin)?;
-    Some(of_answer(&reading.trace, reading.trace.snapshot.get(node)?, plugin, Some(&refusal.status)).sentence)
+pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -> Option<String> {
+    let refusals = &evaluation.nodes.iter().find(|other| *other.node == *node)?.refusals;
+    let rejection = refusals.iter().find(|rejection| rejection.plugin == plugin)?;
+    Some(
+        explain_filter_result(
+            &evaluation.trace,
+            evaluation.trace.snapshot.get(node)?,
+            plugin,
+            Some(&rejection.status),
+        )
+        .sentence,
+    )
 }
 
-fn one_change(reading: &PodEvaluation, node: &Str, refusal: &Refusal) -> OneChange {
-    let plugin = refusal.plugin;
-    let missing = match (plugin, reading.trace.snapshot.get(node)) {
-        (names::FIT, Some(info)) => filter::missing(&reading.trace.pod_info, info),
+fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Refusal) -> OneChange {
+    let plugin = rejection.plugin;
+    let missing = match (plugin, evaluation.trace.snapshot.get(node)) {
+        (names::NODE_RESOURCES_FIT, Some(info)) => shortages(&evaluation.trace.pod_info, info),
         _ => Vec::new(),
     };
-    let said = refusal.status.message();
-    let mut what = if missing.is_empty() {
-        if said.is_empty() { refusal.status.code().to_string() } else { said }
+    let message = rejection.status.message();
+    let mut reason = if missing.is_empty() {
+        if message.is_empty() { rejection.status.code().to_string() } else { message }
     } else {
-        let parts: Vec<&str> = missing.iter().map(|(text, _)| text.as_str()).collect();
-        listed(&parts, 4)
+        listed(&missing.iter().map(describe_shortfall).collect::<Vec<_>>(), 4)
     };
-    if refusal.is_for_nominated {
-        what.push_str(" (including nominated pods)");
+    if rejection.is_for_nominated {
+        reason.push_str(" (including nominated pods)");
     }
-    let shortage = missing.iter().map(|(_, share)| *share).max().unwrap_or_default();
-    OneChange { node: node.clone(), plugin, what, shortage }
+    let millionths = |demand: &Demand| percent(demand.shortfall().saturating_mul(10_000), demand.allocatable);
+    let shortage =
+        missing.iter().map(|demand| millionths(demand).unwrap_or(i64::MAX)).max().unwrap_or_default();
+    OneChange { node: node.clone(), plugin, reason, shortage }
+}
+
+fn describe_shortfall(demand: &Demand) -> String {
+    let note = if demand.requested > demand.allocatable { ", request exceeds allocatable" } else { "" };
+    format!("{} {} short{note}", demand.resource, exact(&demand.resource, demand.shortfall()))
+}
+
+/// Returns why a full evaluation failed, or else the message of the pod's last attempt.
+pub(crate) fn failure_message(scheduler: &Scheduler, pod: &Pod, trace: &CycleTrace) -> String {
+    match &trace.outcome {
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message.clone(),
+        _ => scheduler.last_message(pod.uid()).map(ToString::to_string).unwrap_or_default(),
+    }
 }
 
 /// Counts the rejections of each plugin, highest count first.
-pub fn rejection_counts(reading: &PodEvaluation) -> Vec<RejectionCount> {
+pub fn rejection_counts(evaluation: &PodEvaluation) -> Vec<RejectionCount> {
     let mut counts: BTreeMap<&'static str, (usize, usize, BTreeMap<String, usize>)> = BTreeMap::new();
-    for node in &reading.nodes {
-        for refusal in &node.refusals {
-            let (n, n_alone, reasons) = counts.entry(refusal.plugin).or_default();
+    for node in &evaluation.nodes {
+        for rejection in &node.refusals {
+            let (n, n_alone, reasons) = counts.entry(rejection.plugin).or_default();
             *n += 1;
-            *n_alone += usize::from(sole_rejection(reading, node) == Some(refusal));
-            *reasons.entry(refusal.status.message()).or_default() += 1;
+            *n_alone += usize::from(sole_rejection(evaluation, node) == Some(rejection));
+            *reasons.entry(rejection.status.message()).or_default() += 1;
         }
     }
     let mut all: Vec<RejectionCount> = counts
@@ -128,24 +157,24 @@ pub fn rejection_counts(reading: &PodEvaluation) -> Vec<RejectionCount> {
 }
 
 /// Returns pairs of a rejection count and the number of nodes with that count, in ascending order.
-pub fn nodes_by_rejections(reading: &PodEvaluation) -> Vec<(usize, usize)> {
+pub fn nodes_by_rejections(evaluation: &PodEvaluation) -> Vec<(usize, usize)> {
     let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
-    for node in &reading.nodes {
+    for node in &evaluation.nodes {
         *counts.entry(node.refusals.len()).or_default() += 1;
     }
     counts.into_iter().collect()
 }
 
 /// Summarizes the evaluation of all nodes in one sentence.
-pub fn evaluation_headline(reading: &PodEvaluation) -> String {
-    let n = reading.nodes.len();
-    let n_alone = reading.nodes.iter().filter(|node| sole_rejection(reading, node).is_some()).count();
+pub fn evaluation_headline(evaluation: &PodEvaluation) -> String {
+    let n = evaluation.nodes.len();
+    let n_alone = evaluation.nodes.iter().filter(|node| sole_rejection(evaluation, node).is_some()).count();
     let away = match n_alone {
         0 => String::from("none is one change away"),
         1 => String::from("1 is one change away"),
         n => format!("{n} are one change away"),
     };
-    match (n, reading.n_feasible) {
+    match (n, evaluation.n_feasible) {
         (0, _) => String::from("There are no nodes."),
         (n, 0) => format!("None of {} fits; {away}.", counted(n, "node")),
         (n, fit) if fit == n => format!("It fits on every one of {}.", counted(n, "node")),
@@ -159,29 +188,36 @@ pub struct PluginVerdict {
     /// The plugin.
     pub plugin: &'static str,
     /// The result and its explanation.
-    pub explanation: CellExplanation,
+    pub explanation: ResultExplanation,
 }
 
 /// Explains a single-node evaluation: the PreFilter plugins that rejected the pod, then every Filter plugin.
-pub fn pair(reading: &PodEvaluation) -> Vec<PluginVerdict> {
-    let Some(node) = reading.nodes.first() else { return Vec::new() };
-    let Some(info) = reading.trace.snapshot.get(&node.node) else { return Vec::new() };
-    let refusal = |plugin: &str| node.refusals.iter().find(|refusal| refusal.plugin == plugin);
-    let at_pre_filter =
-        node.refusals.iter().map(|refusal| refusal.plugin).filter(|plugin| !reading.plugins.contains(plugin));
-    let plugins = at_pre_filter.chain(reading.plugins.iter().copied());
+pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
+    let Some(node) = evaluation.nodes.first() else { return Vec::new() };
+    let Some(info) = evaluation.trace.snapshot.get(&node.node) else { return Vec::new() };
+    let rejection = |plugin: &str| node.refusals.iter().find(|rejection| rejection.plugin == plugin);
+    let at_pre_filter = node
+        .refusals
+        .iter()
+        .map(|rejection| rejection.plugin)
+        .filter(|plugin| !evaluation.plugins.contains(plugin));
+    let plugins = at_pre_filter.chain(evaluation.plugins.iter().copied());
     plugins
         .map(|plugin| {
-            let refusal = refusal(plugin);
-            let explanation = match refusal {
-                None if reading.skipped.contains(plugin) => CellExplanation {
-                    code: Some(Code::Skip),
-                    ..CellExplanation::not_called(format!("Skipped: {}.", skip_reason(plugin)))
-                },
-                _ => of_answer(&reading.trace, info, plugin, refusal.map(|refusal| &refusal.status)),
+            let rejection = rejection(plugin);
+            let explanation = match rejection {
+                None if evaluation.skipped.contains(plugin) => {
+                    ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(plugin)))
+                }
+                _ => explain_filter_result(
+                    &evaluation.trace,
+                    info,
+                    plugin,
+                    rejection.map(|rejection| &rejection.status),
+                ),
             };
-            let explanation = match refusal {
-                Some(refusal) if refusal.is_for_nominated => explanation
+            let explanation = match rejection {
+                Some(rejection) if rejection.is_for_nominated => explanation
                     .with_hint("The pod would fit without the nominated pods of equal or higher priority."),
                 _ => explanation,
             };
@@ -191,13 +227,13 @@ pub fn pair(reading: &PodEvaluation) -> Vec<PluginVerdict> {
 }
 
 /// Summarizes a single-node evaluation in one sentence.
-pub fn pair_headline(reading: &PodEvaluation) -> String {
-    let Some(node) = reading.nodes.first() else { return String::from("Node not found.") };
-    let plugins: Vec<&str> = node.refusals.iter().map(|refusal| refusal.plugin).collect();
+pub fn node_headline(evaluation: &PodEvaluation) -> String {
+    let Some(node) = evaluation.nodes.first() else { return String::from("Node not found.") };
+    let plugins: Vec<&str> = node.refusals.iter().map(|rejection| rejection.plugin).collect();
     match plugins.as_slice() {
         [] => format!("No plugin rejects {}: the pod fits.", node.node),
         [only] => format!("Only {only} rejects {}: one change away.", node.node),
-        _ if sole_rejection(reading, node).is_some() => {
+        _ if sole_rejection(evaluation, node).is_some() => {
             format!("{} is rejected only because it is cordoned: one change away.", node.node)
         }
         several => format!(

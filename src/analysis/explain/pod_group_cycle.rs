@@ -4,7 +4,7 @@ use schedscope_scheduler::pod_group_trace::{
     GroupOutcome, GroupStep, GroupTrace, MemberVerdict, PlacementTrace, RunPurpose, RunTrace,
 };
 
-use super::{counted, listed};
+use super::text::{counted, listed};
 
 /// Maximum number of victims listed in a sentence.
 const N_VICTIMS_NAMED: usize = 3;
@@ -37,7 +37,7 @@ fn progress_text(trace: &GroupTrace) -> String {
         Some(GroupStep::Condition) => String::from("all members are processed"),
         Some(GroupStep::Preempt) => String::from("does not fit: searching for preemption victims"),
         Some(_) | None => match &run.purpose {
-            RunPurpose::Schedule => tried(trace, run),
+            RunPurpose::Schedule => placement_progress(trace, run),
             RunPurpose::WithoutVictims => String::from("evaluating without lower-priority pods"),
             RunPurpose::Spare(pods) => {
                 let pods: Vec<String> = pods.iter().map(ToString::to_string).collect();
@@ -47,17 +47,17 @@ fn progress_text(trace: &GroupTrace) -> String {
     }
 }
 
-fn tried(trace: &GroupTrace, run: &RunTrace) -> String {
+fn placement_progress(trace: &GroupTrace, run: &RunTrace) -> String {
     let Some(placement) = run.placements.last() else {
         return counted(run.placement_names.len(), "placement") + " to evaluate";
     };
-    let n_tried = placement.members.len();
-    let member = format!("{n_tried} of {} evaluated", counted(trace.members.len(), "member"));
+    let n_evaluated = placement.members.len();
+    let member = format!("{n_evaluated} of {} evaluated", counted(trace.members.len(), "member"));
     if run.placement_names.len() < 2 && placement.name.is_empty() {
         return member;
     }
-    let (n, of) = (run.placements.len(), run.placement_names.len());
-    format!("placement {} ({n} of {of}): {member}", placement.name)
+    let (n, total) = (run.placements.len(), run.placement_names.len());
+    format!("placement {} ({n} of {total}): {member}", placement.name)
 }
 
 /// Describes the group's result in one placement.

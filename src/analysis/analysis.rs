@@ -1,0 +1,116 @@
+//! The interface that all simulation-based analyses share.
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::edit::EditError;
+use schedscope_sandbox::job::{Canceled, JobHandle};
+use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::store::ApiError;
+use schedscope_sandbox::store::object_limit::TooManyObjects;
+
+/// A query that is evaluated by running the scheduler on copies of a sandbox.
+pub trait Analysis {
+    /// The result.
+    type Report;
+
+    /// Runs the analysis on the current thread. `job` receives the progress and can cancel it.
+    ///
+    /// # Errors
+    /// Returns an error if the query is invalid for `base` or a simulation is incomplete. An analysis with
+    /// useful partial results reports a cancellation as a [`StopReason`] instead.
+    fn run(self, base: &Simulator, job: &JobHandle) -> Result<Self::Report, AnalysisError>;
+}
+
+/// An error that ends an analysis without a report.
+#[derive(Debug, thiserror::Error)]
+pub enum AnalysisError {
+    /// The job was canceled.
+    #[error("the simulation was canceled")]
+    Canceled(#[from] Canceled),
+    /// The pod does not exist.
+    #[error("pod {0} not found")]
+    PodNotFound(NamespacedName),
+    /// The node does not exist.
+    #[error("there is no node {0}")]
+    NodeNotFound(Str),
+    /// No profile matches the pod's `schedulerName`.
+    #[error("pod {pod} is for another scheduler: its schedulerName is {scheduler_name:?}")]
+    OtherScheduler {
+        /// The pod.
+        pod: NamespacedName,
+        /// The pod's `schedulerName`.
+        scheduler_name: Str,
+    },
+    /// The pod is already bound to a node.
+    #[error("pod {pod} is already bound to {node} and cannot be moved; analyze a copy of it instead")]
+    AlreadyBound {
+        /// The pod.
+        pod: NamespacedName,
+        /// The pod's node.
+        node: Str,
+    },
+    /// An edit cannot be applied.
+    #[error("{edit}: {error}")]
+    Edit {
+        /// The edit in command syntax.
+        edit: String,
+        /// The cause.
+        error: Box<EditError>,
+    },
+    /// The sandbox rejected a copy of the pod.
+    #[error(transparent)]
+    CreatePod(Box<ApiError>),
+    /// A simulation exceeded the object limit.
+    #[error(transparent)]
+    TooManyObjects(#[from] TooManyObjects),
+}
+
+/// Why an analysis returned a partial report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopReason {
+    /// The job was canceled or reached its time limit.
+    Canceled,
+    /// The job was canceled before the simulation of the unchanged cluster ended.
+    CanceledInBaseline,
+    /// The maximum number of replicas was scheduled.
+    ReplicaLimit,
+    /// The maximum number of simulations was run.
+    SimulationLimit,
+    /// A simulation exceeded the object limit.
+    ObjectLimit,
+}
+
+impl StopReason {
+    /// Returns the reason as a clause, as shown in text and JSON output.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Canceled => "the time limit was reached",
+            Self::CanceledInBaseline => "the time limit was reached before the other pending pods settled",
+            Self::ReplicaLimit => "the replica limit was reached",
+            Self::SimulationLimit => "the simulation limit was reached",
+            Self::ObjectLimit => "a simulation exceeded --max-objects",
+        }
+    }
+}
+
+impl std::fmt::Display for StopReason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// Returns a writable copy of a sandbox or replay, with tracing disabled.
+pub(crate) fn scratch_copy(base: &Simulator) -> Simulator {
+    let mut copy = base.clone();
+    copy.fork_recording();
+    copy.scheduler_mut().set_tracing(false);
+    copy
+}
+
+/// Checks that a profile is responsible for the pod.
+pub(crate) fn require_profile(base: &Simulator, pod: &Pod) -> Result<(), AnalysisError> {
+    if base.scheduler().has_profile(&pod.spec.scheduler_name) {
+        return Ok(());
+    }
+    Err(AnalysisError::OtherScheduler { pod: pod.key(), scheduler_name: pod.spec.scheduler_name.clone() })
+}

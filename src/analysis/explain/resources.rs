@@ -1,0 +1,134 @@
+//! Compares a pod's requests with a node's free capacity, as NodeResourcesFit does.
+
+use schedscope_scheduler::framework::resource::names as resources;
+use schedscope_scheduler::framework::{NodeInfo, PodInfo, Resource};
+
+use super::amount::{comparable, exact};
+use super::text::counted;
+
+/// A pod's request for one resource, with the node's usage and allocatable amount.
+pub(crate) struct Demand {
+    pub resource: String,
+    pub requested: i64,
+    pub used: i64,
+    pub allocatable: i64,
+    /// Number of pods on the node that request the resource.
+    n_pods: usize,
+}
+
+impl Demand {
+    pub const fn free(&self) -> i64 {
+        self.allocatable.saturating_sub(self.used)
+    }
+
+    /// Returns the request minus the free amount.
+    pub const fn shortfall(&self) -> i64 {
+        self.requested.saturating_sub(self.free())
+    }
+
+    pub const fn fits(&self) -> bool {
+        self.requested <= self.free()
+    }
+
+    /// Returns the reason that NodeResourcesFit reports if the request does not fit.
+    pub fn reason(&self) -> String {
+        if self.resource == resources::PODS {
+            String::from("Too many pods")
+        } else {
+            format!("Insufficient {}", self.resource)
+        }
+    }
+
+    /// Formats a shortage: `cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods)`.
+    pub fn shortage(&self) -> String {
+        if self.resource == resources::PODS {
+            let (pods, verb) = (counted(self.n_pods, "pod"), if self.n_pods == 1 { "is" } else { "are" });
+            return format!("{pods} {verb} here, and the node allows {}", self.allocatable);
+        }
+        let shown =
+            comparable(&self.resource, &[self.requested, self.free().max(0), self.allocatable, self.used]);
+        let [requested, free, allocatable, used] = shown.as_slice() else { return String::new() };
+        let resource = &self.resource;
+        if self.allocatable == 0 {
+            return format!("{resource} {requested} requested, and the node has none");
+        }
+        let free = if self.free() <= 0 { "none" } else { free };
+        let by = if self.n_pods == 0 {
+            String::from("nothing requested")
+        } else {
+            format!("{used} requested by {}", counted(self.n_pods, "pod"))
+        };
+        format!("{resource} {requested} requested, {free} free of {allocatable} ({by})")
+    }
+
+    /// Formats the headroom: `cpu 500m of 1200m free`.
+    pub fn headroom(&self) -> String {
+        let shown = comparable(&self.resource, &[self.requested, self.free()]);
+        let [requested, free] = shown.as_slice() else { return String::new() };
+        if self.resource == resources::PODS {
+            let slots = if self.free() == 1 { "slot" } else { "slots" };
+            return format!("{} pod {slots} of {} left", self.free(), self.allocatable);
+        }
+        format!("{} {requested} of {free} free", self.resource)
+    }
+
+    /// Formats the calculation: `cpu: 1500m > 4000m - 2800m = 1200m, short by 300m`.
+    pub fn equation(&self) -> String {
+        let free = self.free();
+        let shown = comparable(
+            &self.resource,
+            &[self.requested, self.allocatable, self.used, free, self.shortfall()],
+        );
+        let [requested, allocatable, used, free, short] = shown.as_slice() else { return String::new() };
+        let (relation, end) =
+            if self.fits() { ("<=", String::new()) } else { (">", format!(", short by {short}")) };
+        format!("{}: {requested} {relation} {allocatable} - {used} = {free}{end}", self.resource)
+    }
+}
+
+/// Returns the amount of a named resource, in its base unit.
+pub(crate) fn amount_of(amounts: &Resource, resource: &str) -> i64 {
+    match resource {
+        resources::CPU => amounts.milli_cpu,
+        resources::MEMORY => amounts.memory,
+        resources::EPHEMERAL_STORAGE => amounts.ephemeral_storage,
+        _ => amounts.scalar_resources.get(resource).copied().unwrap_or_default(),
+    }
+}
+
+/// Returns a pod's positive requests in the order in which NodeResourcesFit checks them.
+fn requested(pod: &PodInfo) -> impl Iterator<Item = (&str, i64)> {
+    let requests = &pod.resources.requests;
+    let standard = [resources::CPU, resources::MEMORY, resources::EPHEMERAL_STORAGE];
+    let names = standard.into_iter().chain(requests.scalar_resources.keys().map(|name| &**name));
+    names.map(|name| (name, amount_of(requests, name))).filter(|(_, amount)| *amount > 0)
+}
+
+/// Lists a pod's requests by resource: `cpu 500m`.
+pub fn requests(pod: &PodInfo) -> Vec<String> {
+    requested(pod).map(|(name, amount)| format!("{name} {}", exact(name, amount))).collect()
+}
+
+/// Returns the pod's demands on a node, starting with the pod count.
+pub(super) fn demands(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
+    let pod_count = Demand {
+        resource: String::from(resources::PODS),
+        requested: 1,
+        used: i64::try_from(node.pods().len()).unwrap_or(i64::MAX),
+        allocatable: node.allocatable().allowed_pod_number,
+        n_pods: node.pods().len(),
+    };
+    let others = requested(pod).map(|(name, requested)| Demand {
+        resource: name.to_owned(),
+        requested,
+        used: amount_of(node.requested(), name),
+        allocatable: amount_of(node.allocatable(), name),
+        n_pods: node.pods().iter().filter(|pod| amount_of(&pod.resources.requests, name) > 0).count(),
+    });
+    std::iter::once(pod_count).chain(others).collect()
+}
+
+/// Returns the demands that the node cannot satisfy.
+pub(crate) fn shortages(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
+    demands(pod, node).into_iter().filter(|demand| !demand.fits()).collect()
+}

@@ -1,0 +1,60 @@
+//! The explanation of one plugin's result for one node.
+
+use schedscope_scheduler::framework::{Asked, Code, NodeInfo};
+use schedscope_scheduler::trace::CycleTrace;
+
+/// The explanation of a plugin's Filter result or score.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResultExplanation {
+    /// The plugin's status code, or `None` if the plugin did not run.
+    pub code: Option<Code>,
+    /// The result in one or two sentences.
+    pub sentence: String,
+    /// The calculation behind the result, line by line. Empty if it cannot be reconstructed reliably.
+    pub arithmetic: Vec<String>,
+    /// What would change the result.
+    pub hint: Option<String>,
+}
+
+impl ResultExplanation {
+    pub(super) fn new(code: Code, sentence: impl Into<String>) -> Self {
+        Self { code: Some(code), sentence: sentence.into(), arithmetic: Vec::new(), hint: None }
+    }
+
+    pub(super) fn not_called(sentence: impl Into<String>) -> Self {
+        Self { code: None, sentence: sentence.into(), arithmetic: Vec::new(), hint: None }
+    }
+
+    pub(super) fn skipped(sentence: String) -> Self {
+        Self::new(Code::Skip, sentence)
+    }
+
+    pub(super) fn with_arithmetic(mut self, arithmetic: Vec<String>) -> Self {
+        self.arithmetic = arithmetic;
+        self
+    }
+
+    pub(super) fn with_hint(mut self, hint: impl Into<String>) -> Self {
+        self.hint = Some(hint.into());
+        self
+    }
+
+    /// Returns the sentence followed by the hint.
+    pub fn text(&self) -> String {
+        match &self.hint {
+            Some(hint) => format!("{} {hint}", self.sentence),
+            None => self.sentence.clone(),
+        }
+    }
+}
+
+/// Returns the inputs of the evaluation of a node, for a plugin that provides its own explanation.
+pub(super) fn asked<'a>(trace: &'a CycleTrace, node: &'a NodeInfo) -> Asked<'a> {
+    Asked {
+        now: trace.started,
+        state: &trace.filter_state,
+        snapshot: &trace.snapshot,
+        pod: &trace.pod_info,
+        node,
+    }
+}

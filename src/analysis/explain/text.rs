@@ -1,0 +1,25 @@
+//! Formats counts and lists for sentences.
+
+use std::fmt::Display;
+
+/// Formats a count with its noun: `1 pod`, `2 pods`.
+pub fn counted(n: usize, one: &str) -> String {
+    if n == 1 { format!("1 {one}") } else { format!("{n} {one}s") }
+}
+
+/// Joins items as `a`, `a and b` or `a, b and c`. Items beyond `max` are only counted.
+pub fn listed<S: AsRef<str>>(items: &[S], max: usize) -> String {
+    match items {
+        [first @ .., last] if !first.is_empty() && items.len() <= max => {
+            format!("{} and {}", first_and_more(first.iter().map(S::as_ref), max), last.as_ref())
+        }
+        _ => first_and_more(items.iter().map(S::as_ref), max.max(1)),
+    }
+}
+
+/// Joins the first `max` items with commas and counts the rest: `a, b and 3 more`.
+pub(crate) fn first_and_more(items: impl ExactSizeIterator<Item = impl Display>, max: usize) -> String {
+    let n_more = items.len().saturating_sub(max);
+    let first = items.take(max).map(|item| item.to_string()).collect::<Vec<_>>().join(", ");
+    if n_more > 0 { format!("{first} and {n_more} more") } else { first }
+}

@@ -1,0 +1,231 @@
+//! Compares the outcomes of a sandbox with and without a set of changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::run::PodResult;
+use schedscope_sandbox::simulator::Simulator;
+
+use super::budgets::{BlockedEviction, BudgetViolation, blocked_evictions, violations};
+use super::measures::Totals;
+use super::simulation::{Outcome, apply_edit, simulate};
+use crate::analysis::{Analysis, AnalysisError, scratch_copy};
+
+/// Runs two copies of a sandbox until they are idle, one with edits and one without, and compares them.
+/// Progress is the number of scheduling cycles.
+#[derive(Clone, Debug)]
+pub struct WhatIfQuery {
+    /// The changes, in the order in which they are applied.
+    pub edits: Vec<Edit>,
+}
+
+/// A pod whose placement differs between the two outcomes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodChange {
+    /// The pod's name in the run with the changes.
+    pub pod: NamespacedName,
+    /// The pod that this one replaces, if its name is different.
+    pub replaces: Option<NamespacedName>,
+    /// The pod's node without the changes.
+    pub before: Option<Str>,
+    /// The pod's node with the changes.
+    pub after: Option<Str>,
+    /// The FailedScheduling message, if the pod is pending.
+    pub message: String,
+    /// The pod's priority.
+    pub priority: i32,
+}
+
+/// A pod that no longer exists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemovedPod {
+    /// Namespace and name of the pod.
+    pub pod: NamespacedName,
+    /// The node that the pod ran on, if any.
+    pub node: Option<Str>,
+}
+
+/// The result of a what-if analysis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WhatIfReport {
+    /// Descriptions of the changes.
+    pub changes: Vec<String>,
+    /// The changes as edits that can be applied.
+    pub edits: Arc<[Edit]>,
+    /// Result message of each change.
+    pub messages: Vec<String>,
+    /// Pending pods that are new or that are scheduled without the changes.
+    pub stuck: Vec<PodChange>,
+    /// Pods placed on a different node.
+    pub moved: Vec<PodChange>,
+    /// Pods that are scheduled only with the changes.
+    pub newly_scheduled: Vec<PodChange>,
+    /// New, scheduled pods that replace no other pod.
+    pub added: Vec<PodChange>,
+    /// Deleted pods that are not recreated.
+    pub lost: Vec<RemovedPod>,
+    /// Pods that are tied to their node and are removed with it.
+    pub removed_with_node: Vec<RemovedPod>,
+    /// Pods that are preempted only with the changes.
+    pub evicted: Vec<RemovedPod>,
+    /// Pods on drained nodes whose eviction a PodDisruptionBudget blocks.
+    pub blocked: Vec<BlockedEviction>,
+    /// PodDisruptionBudgets that preemption violates.
+    pub budgets: Vec<BudgetViolation>,
+    /// Number of pods with the same placement in both outcomes.
+    pub n_unchanged: usize,
+    /// Totals without and with the changes.
+    pub totals: [Totals; 2],
+}
+
+impl WhatIfReport {
+    /// Whether the changes affect no pod.
+    pub fn is_empty(&self) -> bool {
+        self.stuck.is_empty()
+            && self.moved.is_empty()
+            && self.newly_scheduled.is_empty()
+            && self.added.is_empty()
+            && self.lost.is_empty()
+            && self.removed_with_node.is_empty()
+            && self.evicted.is_empty()
+            && self.blocked.is_empty()
+    }
+}
+
+impl Analysis for WhatIfQuery {
+    type Report = WhatIfReport;
+
+    fn run(self, base: &Simulator, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
+        let start = scratch_copy(&base.clone().with_victim_replacement());
+        // Report an invalid edit before starting the slow runs.
+        let mut trial = start.clone();
+        for edit in &self.edits {
+            apply_edit(&mut trial, edit)?;
+        }
+        let before = simulate(&mut start.clone(), &[], Duration::ZERO, job)?;
+        let mut changed = start.clone();
+        let after = simulate(&mut changed, &self.edits, Duration::ZERO, job)?;
+        let mut report = compare(&before, &after, &self.edits);
+        report.blocked = blocked_evictions(changed.api(), &self.edits);
+        report.budgets = violations(start.api(), &after.victims);
+        Ok(report)
+    }
+}
+
+/// Compares two outcomes pod by pod.
+fn compare(before: &Outcome, after: &Outcome, changes: &[Edit]) -> WhatIfReport {
+    let mut report = WhatIfReport {
+        changes: changes.iter().map(ToString::to_string).collect(),
+        edits: changes.into(),
+        messages: after.messages.clone(),
+        stuck: Vec::new(),
+        moved: Vec::new(),
+        newly_scheduled: Vec::new(),
+        added: Vec::new(),
+        lost: Vec::new(),
+        removed_with_node: Vec::new(),
+        evicted: Vec::new(),
+        blocked: Vec::new(),
+        budgets: Vec::new(),
+        n_unchanged: 0,
+        totals: [before.totals.clone(), after.totals.clone()],
+    };
+    let replacements = replaced_pods(before, after);
+    let mut replaced: BTreeSet<&NamespacedName> = BTreeSet::new();
+    for (key, pod) in &after.pods {
+        let old = replacements.get(key);
+        replaced.extend(old);
+        let baseline = before.pods.get(old.unwrap_or(key));
+        classify(&mut report, key, pod, old.filter(|old| *old != key), baseline);
+    }
+    for (key, pod) in &before.pods {
+        if after.pods.contains_key(key) || replaced.contains(key) {
+            continue;
+        }
+        let lost = RemovedPod { pod: key.clone(), node: pod.node.clone() };
+        let deleted = after.deleted.get(key);
+        match deleted.map(|pod| eviction_outcome(pod)) {
+            Some(EvictionOutcome::NodeBound) => report.removed_with_node.push(lost),
+            _ => report.lost.push(lost),
+        }
+    }
+    let baseline: BTreeSet<NamespacedName> = before.victims.iter().map(|pod| pod.key()).collect();
+    for pod in after.victims.iter().filter(|pod| !baseline.contains(&pod.key())) {
+        report.evicted.push(RemovedPod { pod: pod.key(), node: Some(pod.spec.node_name.clone()) });
+    }
+    for list in [&mut report.stuck, &mut report.moved, &mut report.newly_scheduled, &mut report.added] {
+        // Highest priority first.
+        list.sort_by(|a, b| (-i64::from(a.priority), &a.pod).cmp(&(-i64::from(b.priority), &b.pod)));
+    }
+    report
+}
+
+fn classify(
+    report: &mut WhatIfReport,
+    key: &NamespacedName,
+    pod: &PodResult,
+    old: Option<&NamespacedName>,
+    baseline: Option<&PodResult>,
+) {
+    let change = PodChange {
+        pod: key.clone(),
+        replaces: old.cloned(),
+        before: baseline.and_then(|baseline| baseline.node.clone()),
+        after: pod.node.clone(),
+        message: pod.message.clone(),
+        priority: pod.priority,
+    };
+    match (baseline, &change.before, &change.after) {
+        (None, _, None) => report.stuck.push(change),
+        (None, _, Some(_)) => report.added.push(change),
+        (Some(_), Some(_), None) => report.stuck.push(change),
+        (Some(_), None, Some(_)) => report.newly_scheduled.push(change),
+        (Some(_), Some(from), Some(to)) if from != to => report.moved.push(change),
+        (Some(_), ..) => report.n_unchanged += 1,
+    }
+}
+
+/// Maps each pod that exists only with the changes to the pod that it replaces: the one it was created for,
+/// or else a deleted pod of the same controller.
+fn replaced_pods(before: &Outcome, after: &Outcome) -> BTreeMap<NamespacedName, NamespacedName> {
+    let mut replacements = BTreeMap::new();
+    let is_new = |key: &&NamespacedName| !before.pods.contains_key(*key);
+    let is_deleted = |key: &NamespacedName| before.pods.contains_key(key) && !after.pods.contains_key(key);
+    for key in after.pods.keys() {
+        let mut origin = key;
+        // Follow the chain: a replacement may itself have been replaced.
+        for _ in 0..64 {
+            match after.replacements.get(origin).filter(|old| *old != origin) {
+                Some(old) => origin = old,
+                None => break,
+            }
+        }
+        if origin != key && is_deleted(origin) {
+            replacements.insert(key.clone(), origin.clone());
+        }
+    }
+    // Pods created by a simulated controller can only be matched by their owner.
+    let taken: BTreeSet<NamespacedName> = replacements.values().cloned().collect();
+    let mut unmatched: BTreeMap<&Str, Vec<&NamespacedName>> = BTreeMap::new();
+    for (key, pod) in before.pods.iter().rev() {
+        if let Some(owner) = &pod.owner
+            && is_deleted(key)
+            && !taken.contains(key)
+        {
+            unmatched.entry(owner).or_default().push(key);
+        }
+    }
+    let new: Vec<&NamespacedName> =
+        after.pods.keys().filter(is_new).filter(|key| !replacements.contains_key(*key)).collect();
+    for key in new {
+        let owner = after.pods.get(key).and_then(|pod| pod.owner.as_ref());
+        if let Some(old) = owner.and_then(|owner| unmatched.get_mut(owner)?.pop()) {
+            replacements.insert(key.clone(), old.clone());
+        }
+    }
+    replacements
+}
