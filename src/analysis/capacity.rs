@@ -250,18 +250,19 @@ fn add_node_results(
     mut by_node: BTreeMap<Str, usize>,
     report: &mut CapacityReport,
 ) {
-    let evaluation = rejected.and_then(|pod| simulator.scheduler().read(pod, None));
+    let evaluation = rejected.and_then(|pod| simulator.scheduler().evaluate_fully(pod, None));
     let mut reasons: BTreeMap<(String, String), (usize, usize)> = BTreeMap::new();
     if let (Some(evaluation), Some(pod)) = (&evaluation, rejected) {
         report.message = failure_message(simulator.scheduler(), pod, &evaluation.trace);
         for node in &evaluation.nodes {
             let mut stopped_by = Vec::new();
-            for rejection in &node.refusals {
+            for rejection in &node.rejections {
                 for reason in rejection.status.reasons() {
                     let key = (rejection.plugin.to_owned(), reason.clone());
                     let (n, alone) = reasons.entry(key.clone()).or_default();
                     *n += 1;
-                    *alone += usize::from(node.refusals.len() == 1 && rejection.status.reasons().len() == 1);
+                    *alone +=
+                        usize::from(node.rejections.len() == 1 && rejection.status.reasons().len() == 1);
                     stopped_by.push(key);
                 }
             }

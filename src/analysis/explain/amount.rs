@@ -69,25 +69,16 @@ pub fn cpu_short(milli: i64) -> String {
 
 /// Formats amounts of one resource for comparison. CPU uses a single unit, and different amounts never look
 /// the same.
-pub(crate) fn comparable(resource: &str, amounts: &[i64]) -> Vec<String> {
-    if resource == names::CPU {
-        return amounts.iter().map(|amount| format!("{amount}m")).collect();
-    }
-    let rounded: Vec<String> = amounts.iter().map(|amount| short(resource, *amount)).collect();
-    let is_ambiguous =
-        amounts.iter().zip(&rounded).enumerate().any(|(i, (a, shown))| {
-            amounts.iter().zip(&rounded).skip(i + 1).any(|(b, s)| a != b && shown == s)
-        });
-    if is_ambiguous { amounts.iter().map(|amount| exact(resource, *amount)).collect() } else { rounded }
+pub(crate) fn comparable<const N: usize>(resource: &str, amounts: &[i64; N]) -> [String; N] {
+    let rounded = amounts.map(|amount| short(resource, amount));
+    let pairs = || amounts.iter().zip(&rounded);
+    let is_ambiguous = pairs().any(|(a, a_text)| pairs().any(|(b, b_text)| a != b && a_text == b_text));
+    if is_ambiguous || resource == names::CPU { for_arithmetic(resource, amounts) } else { rounded }
 }
 
 /// Formats amounts of one resource without rounding, for use in a calculation.
-pub(crate) fn for_arithmetic(resource: &str, amounts: &[i64]) -> Vec<String> {
-    if resource == names::CPU {
-        comparable(resource, amounts)
-    } else {
-        amounts.iter().map(|amount| exact(resource, *amount)).collect()
-    }
+pub(crate) fn for_arithmetic<const N: usize>(resource: &str, amounts: &[i64; N]) -> [String; N] {
+    amounts.map(|amount| if resource == names::CPU { format!("{amount}m") } else { exact(resource, amount) })
 }
 
 /// Returns `part` as a percentage of `whole`, rounded down, or `None` if `whole` is not positive.

@@ -42,7 +42,7 @@ pub fn since_last_attempt(log: &PodLog) -> Vec<EventLine> {
                 has_moved: *event != ClusterEvent::SCHEDULE_ATTEMPT_FAILURE,
                 hints: Vec::new(),
             },
-            QueueMove::Judged { event, object, in_flight, answers, strategy, .. } => {
+            QueueMove::HintsEvaluated { event, object, in_flight, answers, strategy, .. } => {
                 let has_moved = *strategy != QueueingStrategy::Skip;
                 // The next entry holds the destination queue.
                 let to = has_moved
@@ -52,7 +52,7 @@ pub fn since_last_attempt(log: &PodLog) -> Vec<EventLine> {
                                 (by == event || *by == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE)
                                     && *queue != QueueName::Unschedulable
                             }
-                            QueueMove::Judged { .. } => false,
+                            QueueMove::HintsEvaluated { .. } => false,
                         })
                     })
                     .flatten();

@@ -77,7 +77,7 @@ pub fn devices(
     let evidence = evidence::explain(state, &trace.pod_info.pod, node, of_device)?;
     Some(match evidence {
         Ok(evidence) => (pools(&evidence), evidence.claims.iter().map(claim).collect()),
-        Err(error) => (vec![error], Vec::new()),
+        Err(error) => (vec![error.to_string()], Vec::new()),
     })
 }
 

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use schedscope_api::Str;
 use schedscope_api::objects::{Pod, TaintEffect};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::full_evaluation::{NodeEvaluation, PairScores, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
-use schedscope_scheduler::reading::{NodeEvaluation, PairScores, PodEvaluation, Refusal};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use super::amount::{exact, percent};
@@ -60,8 +60,8 @@ pub fn one_change_away(evaluation: &PodEvaluation) -> Vec<OneChange> {
 
 /// Returns the only rejection that keeps the pod off a node, if there is one. A cordon and its taint count as
 /// one.
-fn sole_rejection<'r>(evaluation: &PodEvaluation, node: &'r NodeEvaluation) -> Option<&'r Refusal> {
-    match node.refusals.as_slice() {
+fn sole_rejection<'r>(evaluation: &PodEvaluation, node: &'r NodeEvaluation) -> Option<&'r Rejection> {
+    match node.rejections.as_slice() {
         [only] => Some(only),
         [cordon, taint]
             if [cordon.plugin, taint.plugin] == [names::NODE_UNSCHEDULABLE, names::TAINT_TOLERATION] =>
@@ -81,14 +81,14 @@ fn sole_rejection<'r>(evaluation: &PodEvaluation, node: &'r NodeEvaluation) -> O
 
 /// Returns the first node with the fewest rejections.
 pub fn nearest_node(evaluation: &PodEvaluation) -> Option<&NodeEvaluation> {
-    evaluation.nodes.iter().min_by_key(|node| node.refusals.len())
+    evaluation.nodes.iter().min_by_key(|node| node.rejections.len())
 }
 
 /// Explains why a plugin rejects a node, with the relevant label, taint, port or amount. Returns `None` if it
 /// does not.
 pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -> Option<String> {
-    let refusals = &evaluation.nodes.iter().find(|other| *other.node == *node)?.refusals;
-    let rejection = refusals.iter().find(|rejection| rejection.plugin == plugin)?;
+    let rejections = &evaluation.nodes.iter().find(|other| *other.node == *node)?.rejections;
+    let rejection = rejections.iter().find(|rejection| rejection.plugin == plugin)?;
     Some(
         explain_filter_result(
             &evaluation.trace,
@@ -100,7 +100,7 @@ pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -
     )
 }
 
-fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Refusal) -> OneChange {
+fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> OneChange {
     let plugin = rejection.plugin;
     let missing = match (plugin, evaluation.trace.snapshot.get(node)) {
         (names::NODE_RESOURCES_FIT, Some(info)) => shortages(&evaluation.trace.pod_info, info),
@@ -138,7 +138,7 @@ pub(crate) fn failure_message(scheduler: &Scheduler, pod: &Pod, trace: &CycleTra
 pub fn rejection_counts(evaluation: &PodEvaluation) -> Vec<RejectionCount> {
     let mut counts: BTreeMap<&'static str, (usize, usize, BTreeMap<String, usize>)> = BTreeMap::new();
     for node in &evaluation.nodes {
-        for rejection in &node.refusals {
+        for rejection in &node.rejections {
             let (n, n_alone, reasons) = counts.entry(rejection.plugin).or_default();
             *n += 1;
             *n_alone += usize::from(sole_rejection(evaluation, node) == Some(rejection));
@@ -160,7 +160,7 @@ pub fn rejection_counts(evaluation: &PodEvaluation) -> Vec<RejectionCount> {
 pub fn nodes_by_rejections(evaluation: &PodEvaluation) -> Vec<(usize, usize)> {
     let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
     for node in &evaluation.nodes {
-        *counts.entry(node.refusals.len()).or_default() += 1;
+        *counts.entry(node.rejections.len()).or_default() += 1;
     }
     counts.into_iter().collect()
 }
@@ -195,9 +195,9 @@ pub struct PluginVerdict {
 pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
     let Some(node) = evaluation.nodes.first() else { return Vec::new() };
     let Some(info) = evaluation.trace.snapshot.get(&node.node) else { return Vec::new() };
-    let rejection = |plugin: &str| node.refusals.iter().find(|rejection| rejection.plugin == plugin);
+    let rejection = |plugin: &str| node.rejections.iter().find(|rejection| rejection.plugin == plugin);
     let at_pre_filter = node
-        .refusals
+        .rejections
         .iter()
         .map(|rejection| rejection.plugin)
         .filter(|plugin| !evaluation.plugins.contains(plugin));
@@ -229,7 +229,7 @@ pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
 /// Summarizes a single-node evaluation in one sentence.
 pub fn node_headline(evaluation: &PodEvaluation) -> String {
     let Some(node) = evaluation.nodes.first() else { return String::from("Node not found.") };
-    let plugins: Vec<&str> = node.refusals.iter().map(|rejection| rejection.plugin).collect();
+    let plugins: Vec<&str> = node.rejections.iter().map(|rejection| rejection.plugin).collect();
     match plugins.as_slice() {
         [] => format!("No plugin rejects {}: the pod fits.", node.node),
         [only] => format!("Only {only} rejects {}: one change away.", node.node),

@@ -26,17 +26,16 @@ pub(super) fn rejected(
     plugin: &str,
     status: &Status,
 ) -> ResultExplanation {
-    let pod = &trace.pod_info;
-    let message = status.message();
+    let (pod, code) = (&trace.pod_info, status.code());
     let parts = match plugin {
         names::NODE_RESOURCES_FIT => Some(fit_rejected(pod, node, status)),
         names::TAINT_TOLERATION => taint_rejected(pod, node),
         names::NODE_AFFINITY => affinity_rejected(pod, node),
-        names::NODE_NAME => Some((
-            format!("The pod's nodeName is {}; this is {}.", pod.pod.spec.node_name, node.name()),
-            Vec::new(),
-            None,
-        )),
+        names::NODE_NAME => {
+            let sentence =
+                format!("The pod's nodeName is {}; this is {}.", pod.pod.spec.node_name, node.name());
+            Some((sentence, Vec::new(), None))
+        }
         names::NODE_UNSCHEDULABLE => Some((
             format!("The node is cordoned, and the pod does not tolerate {UNSCHEDULABLE_TAINT}:NoSchedule."),
             Vec::new(),
@@ -45,20 +44,12 @@ pub(super) fn rejected(
         names::NODE_PORTS => ports_rejected(pod, node),
         _ => None,
     };
-    let code = status.code();
-    let Some((sentence, arithmetic, hint)) = parts else {
-        let sentence = if message.is_empty() {
-            format!("{plugin} returned {code} without a reason.")
-        } else {
-            format!("{plugin} returned {code}: {message}.")
-        };
-        return preemption_hint(trace, node, ResultExplanation::new(code, sentence));
-    };
-    let explanation = ResultExplanation::new(code, sentence).with_arithmetic(arithmetic);
-    match hint {
-        Some(hint) => explanation.with_hint(hint),
-        None => preemption_hint(trace, node, explanation),
-    }
+    let (sentence, arithmetic, hint) = parts.unwrap_or_else(|| match status.message().as_str() {
+        "" => (format!("{plugin} returned {code} without a reason."), Vec::new(), None),
+        message => (format!("{plugin} returned {code}: {message}."), Vec::new(), None),
+    });
+    let hint = hint.or_else(|| preemption_hint(trace, node, code)).map(String::from);
+    ResultExplanation { code: Some(code), sentence, arithmetic, hint }
 }
 
 /// Explains why a node passed a plugin.
@@ -93,18 +84,17 @@ pub(super) fn passed(pod: &PodInfo, node: &NodeInfo, plugin: &str) -> ResultExpl
     ResultExplanation::new(Code::Success, sentence).with_arithmetic(arithmetic)
 }
 
-/// Adds a hint on whether preemption can help, based on the status code until PostFilter has tried the node.
-fn preemption_hint(trace: &CycleTrace, node: &NodeInfo, explanation: ResultExplanation) -> ResultExplanation {
+/// Returns whether preemption can help, based on the status code until PostFilter has tried the node.
+fn preemption_hint(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<&'static str> {
     let evidence = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
-    let was_evaluated =
-        || evidence.is_some_and(|evidence| evidence.rejected.iter().any(|(name, _)| name == node.name()));
-    match explanation.code {
-        Some(Code::Unschedulable) if was_evaluated() => {
-            explanation.with_hint("Preemption was evaluated on this node and cannot help.")
+    let was_evaluated = || evidence.is_some_and(|it| it.rejected.iter().any(|(name, _)| name == node.name()));
+    match code {
+        Code::Unschedulable if was_evaluated() => {
+            Some("Preemption was evaluated on this node and cannot help.")
         }
-        Some(Code::Unschedulable) => explanation.with_hint("Preemption may help."),
-        Some(Code::UnschedulableAndUnresolvable) => explanation.with_hint("Preemption cannot help."),
-        _ => explanation,
+        Code::Unschedulable => Some("Preemption may help."),
+        Code::UnschedulableAndUnresolvable => Some("Preemption cannot help."),
+        _ => None,
     }
 }
 

@@ -91,8 +91,7 @@ fn scarcest(info: &NodeInfo) -> String {
     }) else {
         return String::from("The node has no allocatable resources.");
     };
-    let shown = comparable(&scarcest.resource, &[scarcest.free(), scarcest.allocatable]);
-    let [free, allocatable] = shown.as_slice() else { return String::new() };
+    let [free, allocatable] = comparable(&scarcest.resource, &[scarcest.free(), scarcest.allocatable]);
     let taken = scarcest.percent().unwrap_or_default();
     if scarcest.free() <= 0 {
         return format!("{} is exhausted: all of {allocatable} is requested.", scarcest.resource);

@@ -1,10 +1,10 @@
 //! Explains a plugin's Filter result or score for a node, with the actual numbers.
 
-use schedscope_scheduler::framework::{Code, NodeInfo, PluginWords, Status};
+use schedscope_scheduler::framework::{Code, NodeInfo, PluginExplanation, Status};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
-use super::result_explanation::{ResultExplanation, asked};
+use super::result_explanation::{ResultExplanation, explain_context};
 use super::text::counted;
 use super::{filter_results, score_results, topology_results, volume_results};
 
@@ -63,9 +63,11 @@ pub(super) fn explain_filter_result(
     plugin: &str,
     rejection: Option<&Status>,
 ) -> ResultExplanation {
-    let custom =
-        trace.explainers.get(plugin).and_then(|custom| custom.explain_filter(&asked(trace, node), rejection));
-    if let Some(PluginWords { sentence, arithmetic, hint }) = custom {
+    let custom = trace
+        .explainers
+        .get(plugin)
+        .and_then(|custom| custom.explain_filter(&explain_context(trace, node), rejection));
+    if let Some(PluginExplanation { sentence, arithmetic, hint }) = custom {
         let code = rejection.map_or(Code::Success, Status::code);
         return ResultExplanation {
             hint,

@@ -39,7 +39,7 @@ fn progress_text(trace: &GroupTrace) -> String {
         Some(_) | None => match &run.purpose {
             RunPurpose::Schedule => placement_progress(trace, run),
             RunPurpose::WithoutVictims => String::from("evaluating without lower-priority pods"),
-            RunPurpose::Spare(pods) => {
+            RunPurpose::Reprieve(pods) => {
                 let pods: Vec<String> = pods.iter().map(ToString::to_string).collect();
                 format!("evaluating a reprieve of {}", listed(&pods, N_VICTIMS_NAMED))
             }
@@ -77,7 +77,7 @@ pub fn member_verdict(verdict: &MemberVerdict) -> String {
             format!("fits on {node}, waits for others")
         }
         MemberVerdict::Fits { node, .. } => format!("fits on {node}"),
-        MemberVerdict::NeedsRoom { node, .. } => format!("would fit on {node} after preemption"),
+        MemberVerdict::NeedsPreemption { node, .. } => format!("would fit on {node} after preemption"),
         MemberVerdict::Rejected { message } | MemberVerdict::Error { message } => message.clone(),
     }
 }

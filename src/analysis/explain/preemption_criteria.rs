@@ -148,11 +148,11 @@ pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Ve
         if reprieve.violates_budget {
             text.push_str(", eviction would violate the budget");
         }
-        match &reprieve.refusal {
+        match &reprieve.rejection {
             None => text.push_str(": reprieved, the pod still fits"),
             Some(rejection) => text.push_str(&format!(": victim, otherwise {}", rejection.message())),
         }
-        ReprieveLine { is_reprieved: reprieve.refusal.is_none(), text }
+        ReprieveLine { is_reprieved: reprieve.rejection.is_none(), text }
     };
     candidate.victims.tried.iter().enumerate().map(line).collect()
 }

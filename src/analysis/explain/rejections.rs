@@ -143,7 +143,9 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
         .iter()
         .rev()
         .filter_map(|line| {
-            let QueueMove::Judged { event, object, answers, pod, .. } = &line.entry else { return None };
+            let QueueMove::HintsEvaluated { event, object, answers, pod, .. } = &line.entry else {
+                return None;
+            };
             let hint = answers.iter().find(|hint| hint.plugin == plugin)?;
             let result = match &hint.result {
                 HintResult::Skip => "Skip".to_owned(),

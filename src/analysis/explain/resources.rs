@@ -45,14 +45,13 @@ impl Demand {
             let (pods, verb) = (counted(self.n_pods, "pod"), if self.n_pods == 1 { "is" } else { "are" });
             return format!("{pods} {verb} here, and the node allows {}", self.allocatable);
         }
-        let shown =
+        let [requested, free, allocatable, used] =
             comparable(&self.resource, &[self.requested, self.free().max(0), self.allocatable, self.used]);
-        let [requested, free, allocatable, used] = shown.as_slice() else { return String::new() };
         let resource = &self.resource;
         if self.allocatable == 0 {
             return format!("{resource} {requested} requested, and the node has none");
         }
-        let free = if self.free() <= 0 { "none" } else { free };
+        let free = if self.free() <= 0 { "none" } else { &free };
         let by = if self.n_pods == 0 {
             String::from("nothing requested")
         } else {
@@ -63,8 +62,7 @@ impl Demand {
 
     /// Formats the headroom: `cpu 500m of 1200m free`.
     pub fn headroom(&self) -> String {
-        let shown = comparable(&self.resource, &[self.requested, self.free()]);
-        let [requested, free] = shown.as_slice() else { return String::new() };
+        let [requested, free] = comparable(&self.resource, &[self.requested, self.free()]);
         if self.resource == resources::PODS {
             let slots = if self.free() == 1 { "slot" } else { "slots" };
             return format!("{} pod {slots} of {} left", self.free(), self.allocatable);
@@ -75,11 +73,10 @@ impl Demand {
     /// Formats the calculation: `cpu: 1500m > 4000m - 2800m = 1200m, short by 300m`.
     pub fn equation(&self) -> String {
         let free = self.free();
-        let shown = comparable(
+        let [requested, allocatable, used, free, short] = comparable(
             &self.resource,
             &[self.requested, self.allocatable, self.used, free, self.shortfall()],
         );
-        let [requested, allocatable, used, free, short] = shown.as_slice() else { return String::new() };
         let (relation, end) =
             if self.fits() { ("<=", String::new()) } else { (">", format!(", short by {short}")) };
         format!("{}: {requested} {relation} {allocatable} - {used} = {free}{end}", self.resource)

@@ -1,6 +1,6 @@
 //! The explanation of one plugin's result for one node.
 
-use schedscope_scheduler::framework::{Asked, Code, NodeInfo};
+use schedscope_scheduler::framework::{Code, ExplainContext, NodeInfo};
 use schedscope_scheduler::trace::CycleTrace;
 
 /// The explanation of a plugin's Filter result or score.
@@ -49,8 +49,8 @@ impl ResultExplanation {
 }
 
 /// Returns the inputs of the evaluation of a node, for a plugin that provides its own explanation.
-pub(super) fn asked<'a>(trace: &'a CycleTrace, node: &'a NodeInfo) -> Asked<'a> {
-    Asked {
+pub(super) fn explain_context<'a>(trace: &'a CycleTrace, node: &'a NodeInfo) -> ExplainContext<'a> {
+    ExplainContext {
         now: trace.started,
         state: &trace.filter_state,
         snapshot: &trace.snapshot,

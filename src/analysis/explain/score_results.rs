@@ -10,13 +10,13 @@ use std::sync::Arc;
 use schedscope_api::objects::TaintEffect;
 use schedscope_scheduler::framework::resource::{Resource, names as resources};
 use schedscope_scheduler::framework::runtime::PluginScores;
-use schedscope_scheduler::framework::{Asked, Code, MAX_NODE_SCORE, NodeInfo, PodInfo};
+use schedscope_scheduler::framework::{Code, ExplainContext, MAX_NODE_SCORE, NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::dynamic_resources::explain_points;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace};
 
 use super::amount::{bytes_short, for_arithmetic};
-use super::result_explanation::{ResultExplanation, asked};
+use super::result_explanation::{ResultExplanation, explain_context};
 use super::selectors::{describe_term, first_mismatch, tolerates};
 use super::text::counted;
 use super::{topology_results, volume_results};
@@ -115,7 +115,10 @@ fn formula(trace: &CycleTrace, score: &ScoreTrace, scores: &PluginScores, node: 
     let pod = &trace.pod_info;
     let raw = score.nodes.iter().position(|name| name == node.name()).and_then(|at| scores.raw.get(at));
     if let (Some(custom), Some(raw)) = (trace.explainers.get(scores.plugin), raw) {
-        return custom.explain_score(&Asked { state: &trace.cycle_state, ..asked(trace, node) }, *raw);
+        return custom.explain_score(
+            &ExplainContext { state: &trace.cycle_state, ..explain_context(trace, node) },
+            *raw,
+        );
     }
     match (scores.plugin, raw) {
         (names::POD_TOPOLOGY_SPREAD, Some(raw)) => {
@@ -247,8 +250,7 @@ fn least_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
     let value =
         |share: &Share| scaled(share.allocatable.saturating_sub(share.with_pod).max(0), share.allocatable);
     mean_of_shares("least allocated", shares(pod, node, true), lines, value, |share| {
-        let shown = for_arithmetic(share.resource, &[share.allocatable, share.with_pod]);
-        let [allocatable, used] = shown.as_slice() else { return String::new() };
+        let [allocatable, used] = for_arithmetic(share.resource, &[share.allocatable, share.with_pod]);
         format!("{}: ({allocatable} - {used}) x 100 / {allocatable}", share.resource)
     })
 }
@@ -256,9 +258,8 @@ fn least_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
 fn most_allocated(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &mut Lines) -> i64 {
     let value = |share: &Share| scaled(share.with_pod.min(share.allocatable), share.allocatable);
     mean_of_shares("most allocated", shares(pod, node, true), lines, value, |share| {
-        let shown =
+        let [allocatable, used] =
             for_arithmetic(share.resource, &[share.allocatable, share.with_pod.min(share.allocatable)]);
-        let [allocatable, used] = shown.as_slice() else { return String::new() };
         format!("{}: {used} x 100 / {allocatable}", share.resource)
     })
 }
@@ -295,14 +296,14 @@ fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, line
         let mut shares = shares.clone();
         shares.next().zip(shares.next())
     };
-    let fraction = |share: &Share, amount: i64| (as_f64(amount) / as_f64(share.allocatable)).min(1.0);
+    let fraction = |share: &Share, amount: i64| (amount as f64 / share.allocatable as f64).min(1.0);
     let balance = |amount: fn(&Share) -> i64| {
         // The standard deviation of two fractions is half their difference. With one resource it is 0.
         let deviation = match &two {
             Some((a, b)) => ((fraction(a, amount(a)) - fraction(b, amount(b))) / 2.0).abs(),
             None => 0.0,
         };
-        truncated((1.0 - deviation) * 100.0)
+        ((1.0 - deviation) * 100.0) as i64
     };
     let shown = |amount: fn(&Share) -> i64| {
         let percent = |share: &Share| fraction(share, amount(share)) * 100.0;
@@ -322,16 +323,6 @@ fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, line
     value
 }
 
-#[expect(clippy::cast_precision_loss, reason = "upstream divides in float64, too")]
-const fn as_f64(amount: i64) -> f64 {
-    amount as f64
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "upstream truncates; the value is 0 to 100")]
-const fn truncated(value: f64) -> i64 {
-    value as i64
-}
-
 fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &mut Lines) -> i64 {
     let spec = &pod.pod.spec;
     let n_nodes = trace.nodes().len().max(1);
@@ -344,9 +335,8 @@ fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
             lines.add(|| format!("{image} is not on the node"));
             continue;
         };
-        let spread = as_f64(i64::try_from(state.num_nodes).unwrap_or(i64::MAX))
-            / as_f64(i64::try_from(n_nodes).unwrap_or(i64::MAX));
-        let scaled_size = truncated(as_f64(state.size) * spread);
+        let spread = state.num_nodes as f64 / n_nodes as f64;
+        let scaled_size = (state.size as f64 * spread) as i64;
         sum = sum.saturating_add(scaled_size);
         lines.add(|| {
             let (size, of_nodes) = (bytes_short(state.size), counted(n_nodes, "node"));

@@ -131,7 +131,6 @@ pub(super) fn features(
 
 /// Breaks down PodTopologySpread's raw score by constraint. Returns `None` if the rounded sum differs from
 /// `raw`.
-#[expect(clippy::cast_possible_truncation, reason = "upstream rounds the same way")]
 pub(super) fn spread_score(trace: &CycleTrace, node: &NodeInfo, raw: i64) -> Option<Vec<String>> {
     let spreads = explain_spread_score(&trace.cycle_state, &trace.snapshot, node)?;
     let sum: f64 = spreads.iter().map(|spread| spread.points).sum();

@@ -11,7 +11,7 @@ use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
 use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_sandbox::edit::{Edit, cluster as sandbox_changes};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
-use schedscope_scheduler::reading::Probe;
+use schedscope_scheduler::full_evaluation::Probe;
 
 use super::change::{Change, ChangeKind, apply_command, patched, put};
 use super::context::Context;
@@ -69,7 +69,7 @@ pub(super) fn volumes(cx: &Context<'_>) -> Option<Change> {
         let document = json!({
             "metadata": {"name": format!("{}-{name}-volume", cx.pod.metadata.namespace)},
             "spec": {
-                "capacity": {"storage": request.map_or_else(|| "1Gi".to_owned(), |request| request.spelling())},
+                "capacity": {"storage": request.map_or_else(|| "1Gi".to_owned(), |request| request.to_lossless_string())},
                 "accessModes": claim.spec.access_modes,
                 "storageClassName": claim.spec.storage_class_name.clone().unwrap_or_default(),
                 "volumeMode": claim.spec.volume_mode,

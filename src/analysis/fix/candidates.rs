@@ -13,11 +13,11 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::cluster::{CONDITION_TAINTS, HOSTNAME};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
+use schedscope_scheduler::full_evaluation::Rejection;
 use schedscope_scheduler::plugins::helper::taints::{any_tolerates, repels};
 use schedscope_scheduler::plugins::inter_pod_affinity::explain_affinity;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::plugins::pod_topology_spread::explain_spread;
-use schedscope_scheduler::reading::Refusal;
 
 use super::change::{Change, ChangeKind, Remediation};
 use super::context::Context;
@@ -32,7 +32,7 @@ const MAX_SKEW_INCREASE: i32 = 10;
 const MAX_REDUCTION_FACTOR: i64 = 10;
 
 /// Returns the changes that may resolve a plugin's rejection of the node. Empty if there are none.
-pub(super) fn changes_for(cx: &Context<'_>, node: &NodeInfo, rejection: &Refusal) -> Vec<Change> {
+pub(super) fn changes_for(cx: &Context<'_>, node: &NodeInfo, rejection: &Rejection) -> Vec<Change> {
     match rejection.plugin {
         names::TAINT_TOLERATION => taints(cx, node),
         names::NODE_UNSCHEDULABLE => cordoned(node),
@@ -57,7 +57,7 @@ pub(super) fn changes_for(cx: &Context<'_>, node: &NodeInfo, rejection: &Refusal
 }
 
 /// Returns whether an empty copy of the node would avoid this rejection.
-pub(super) fn is_resolved_by_empty_node(rejection: &Refusal) -> bool {
+pub(super) fn is_resolved_by_empty_node(rejection: &Rejection) -> bool {
     matches!(
         rejection.plugin,
         names::NODE_RESOURCES_FIT

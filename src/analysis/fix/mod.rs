@@ -4,7 +4,7 @@
 //! kube-scheduler has no equivalent. Candidates come from the plugins' results for every node
 //! ([`Scheduler::read`](schedscope_scheduler::Scheduler::read)): the changes for all plugins that reject a node
 //! are combined and tried cheapest first. A set is first checked against the plugins
-//! ([`Probe`](schedscope_scheduler::reading::Probe)) and then verified by applying it to a clone of the sandbox
+//! ([`Probe`](schedscope_scheduler::full_evaluation::Probe)) and then verified by applying it to a clone of the sandbox
 //! and running that until it is idle. The result is compared with a run without the changes.
 
 mod additions;

@@ -11,8 +11,8 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::evaluation::{PodEvaluation, Probe, Refusal};
 use schedscope_scheduler::framework::NodeInfo;
+use schedscope_scheduler::full_evaluation::{PodEvaluation, Probe, Rejection};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::weights::deciding_weights;
 
@@ -183,7 +183,7 @@ struct Search<'a> {
 impl Search<'_> {
     /// Generates all candidates.
     fn generate(&mut self, scheduler: &Scheduler, subject: &Arc<Pod>) -> Vec<Candidate> {
-        let Some(evaluation) = scheduler.read_with_post_filter(subject) else { return Vec::new() };
+        let Some(evaluation) = scheduler.evaluate_fully_with_post_filter(subject) else { return Vec::new() };
         self.report.message = failure_message(scheduler, subject, &evaluation.trace);
         let cx = Context {
             trace: &evaluation.trace,
@@ -239,14 +239,14 @@ impl Search<'_> {
             }
             let Some(info) = evaluation.trace.snapshot.get(&node.node) else { continue };
             let pin = self.query.target_node.as_ref().and_then(|_| pin_to(cx.pod, info));
-            if node.refusals.len() > MAX_REJECTIONS {
+            if node.rejections.len() > MAX_REJECTIONS {
                 candidates.record_unfixable(format!("nodes rejected by more than {MAX_REJECTIONS} plugins"));
             }
-            if node.refusals.len() <= MAX_REJECTIONS && !node.refusals.is_empty() {
+            if node.rejections.len() <= MAX_REJECTIONS && !node.rejections.is_empty() {
                 let options: Vec<Vec<Change>> =
-                    node.refusals.iter().map(|rejection| changes_for(cx, info, rejection)).collect();
+                    node.rejections.iter().map(|rejection| changes_for(cx, info, rejection)).collect();
                 for (rejection, _) in
-                    node.refusals.iter().zip(&options).filter(|(_, changes)| changes.is_empty())
+                    node.rejections.iter().zip(&options).filter(|(_, changes)| changes.is_empty())
                 {
                     let reasons = rejection.status.reasons().join(", ");
                     candidates.record_unfixable(format!("{}: {reasons}", rejection.plugin));
@@ -259,16 +259,16 @@ impl Search<'_> {
                     }
                     candidates.add(Candidate::new(changes, &node.node));
                 }
-            } else if node.refusals.is_empty()
+            } else if node.rejections.is_empty()
                 && let Some(pin) = pin
             {
                 candidates.add(Candidate::new(prerequisites.iter().cloned().chain([pin]), &node.node));
             }
             if self.query.target_node.is_none()
-                && !node.refusals.is_empty()
+                && !node.rejections.is_empty()
                 && shapes.insert(additions::shape(info))
             {
-                self.add_for_node_copy(cx, info, &node.refusals, prerequisites, candidates);
+                self.add_for_node_copy(cx, info, &node.rejections, prerequisites, candidates);
             }
         }
     }
@@ -278,17 +278,17 @@ impl Search<'_> {
         &self,
         cx: &Context<'_>,
         info: &NodeInfo,
-        rejections: &[Refusal],
+        rejections: &[Rejection],
         prerequisites: &[Change],
         candidates: &mut Candidates,
     ) {
-        let remaining: Vec<&Refusal> =
+        let remaining: Vec<&Rejection> =
             rejections.iter().filter(|rejection| !is_resolved_by_empty_node(rejection)).collect();
         if remaining.len() >= MAX_REJECTIONS {
             return;
         }
         let Some(copy) = additions::clone_node(cx, info) else { return };
-        let pod_changes = |rejection: &&Refusal| -> Vec<Change> {
+        let pod_changes = |rejection: &&Rejection| -> Vec<Change> {
             let all = changes_for(cx, info, rejection);
             all.into_iter().filter(|change| !change.ops().is_empty()).collect()
         };
@@ -307,10 +307,13 @@ impl Search<'_> {
         evaluation: &PodEvaluation,
     ) -> Vec<Candidate> {
         let Some(target_node) = &self.query.target_node else { return Vec::new() };
-        let Some(Ok(scores)) = scheduler.read(subject, Some(target_node)).and_then(|pair| pair.scores) else {
+        let Some(Ok(scores)) =
+            scheduler.evaluate_fully(subject, Some(target_node)).and_then(|pair| pair.scores)
+        else {
             return Vec::new();
         };
-        let fits = evaluation.nodes.iter().any(|node| node.node == *target_node && node.refusals.is_empty());
+        let fits =
+            evaluation.nodes.iter().any(|node| node.node == *target_node && node.rejections.is_empty());
         if !fits {
             return Vec::new();
         }
@@ -379,7 +382,7 @@ impl Search<'_> {
             return true;
         }
         let Some(pod) = patched(self.pod, &candidate.changes) else { return false };
-        self.probe.ask(&Arc::new(pod), &candidate.node).is_some_and(|rejections| rejections.is_empty())
+        self.probe.rejections(&Arc::new(pod), &candidate.node).is_some_and(|rejections| rejections.is_empty())
     }
 
     /// Applies a candidate to a copy of the sandbox. Returns `None` if one of its edits fails.

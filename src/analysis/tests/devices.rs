@@ -262,7 +262,7 @@ fn binding_reports_pending_devices_and_its_deadline() {
     let view = simulator.scheduler().view();
     let wait = &view.binding[0].waits[0];
     assert_eq!(wait.plugin, "DynamicResources");
-    assert_eq!(wait.what, ["device gpu.example.com/a/g0 to become example.com/ready"]);
+    assert_eq!(wait.operations, ["device gpu.example.com/a/g0 to become example.com/ready"]);
     // bindingTimeout is 600 s by default, and the plugin polls every five seconds.
     let left = |at: Option<schedscope_api::Time>| at.map(|at| at.saturating_since(view.now));
     assert_eq!(left(wait.until), Some(Duration::from_secs(600)));

@@ -175,7 +175,7 @@ fn pod_log_is_bounded_and_counts_dropped_attempts() {
     // The log holds only queue moves of this pod. Moves before the last attempt are dropped.
     assert!(log.moves.iter().all(|moved| matches!(
         &moved.entry,
-        QueueMove::Entered { pod, .. } | QueueMove::Judged { pod, .. } if *pod.name == *"p"
+        QueueMove::Entered { pod, .. } | QueueMove::HintsEvaluated { pod, .. } if *pod.name == *"p"
     )));
 }
 
@@ -221,7 +221,7 @@ fn binding_reports_pending_volumes_and_its_deadline() {
     let wait = &row.waits[0];
     assert_eq!(wait.plugin, "VolumeBinding");
     assert_eq!(
-        wait.what,
+        wait.operations,
         ["claim default/logs to be bound to disk", "a volume to be made for claim default/data"]
     );
     // bindTimeoutSeconds is 600 by default, and the bindings are polled once a second.
@@ -236,7 +236,7 @@ fn assumed_volumes_are_shown_until_a_watch_confirms_them() {
     let assumed: Vec<String> = view(&simulator)
         .assumptions
         .iter()
-        .map(|assumption| format!("{} {} {}", assumption.kind, assumption.object, assumption.what))
+        .map(|assumption| format!("{} {} {}", assumption.kind, assumption.object, assumption.change))
         .collect();
     assert_eq!(
         assumed,

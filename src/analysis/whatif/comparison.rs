@@ -50,7 +50,7 @@ pub struct RemovedPod {
 }
 
 /// The result of a what-if analysis.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WhatIfReport {
     /// Descriptions of the changes.
     pub changes: Vec<String>,
@@ -85,13 +85,8 @@ pub struct WhatIfReport {
 impl WhatIfReport {
     /// Whether the changes affect no pod.
     pub fn is_empty(&self) -> bool {
-        self.stuck.is_empty()
-            && self.moved.is_empty()
-            && self.newly_scheduled.is_empty()
-            && self.added.is_empty()
-            && self.lost.is_empty()
-            && self.removed_with_node.is_empty()
-            && self.evicted.is_empty()
+        [&self.stuck, &self.moved, &self.newly_scheduled, &self.added].iter().all(|pods| pods.is_empty())
+            && [&self.lost, &self.removed_with_node, &self.evicted].iter().all(|pods| pods.is_empty())
             && self.blocked.is_empty()
     }
 }
@@ -122,17 +117,8 @@ fn compare(before: &Outcome, after: &Outcome, changes: &[Edit]) -> WhatIfReport 
         changes: changes.iter().map(ToString::to_string).collect(),
         edits: changes.into(),
         messages: after.messages.clone(),
-        stuck: Vec::new(),
-        moved: Vec::new(),
-        newly_scheduled: Vec::new(),
-        added: Vec::new(),
-        lost: Vec::new(),
-        removed_with_node: Vec::new(),
-        evicted: Vec::new(),
-        blocked: Vec::new(),
-        budgets: Vec::new(),
-        n_unchanged: 0,
         totals: [before.totals.clone(), after.totals.clone()],
+        ..WhatIfReport::default()
     };
     let replacements = replaced_pods(before, after);
     let mut replaced: BTreeSet<&NamespacedName> = BTreeSet::new();

@@ -11,11 +11,10 @@ use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names;
 
-/// Utilization, in thousandths, at which a resource counts as exhausted.
-const EXHAUSTED_THRESHOLD: u64 = 950;
+use crate::explain::{ResourceUse, main_uses, resource_uses, stranded};
 
 /// Summary statistics of a simulation or a recording.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
     /// Number of pods bound to a node.
     pub placed: usize,
@@ -115,26 +114,25 @@ fn non_negative(number: i64) -> u64 {
     u64::try_from(number).unwrap_or(0)
 }
 
-fn share(requested: u64, allocatable: u64) -> u64 {
-    requested.saturating_mul(1_000).checked_div(allocatable).unwrap_or(0)
-}
-
-/// Returns a node's `(resource, requested, allocatable)` for CPU, memory, pods and then its extended
-/// resources.
-fn uses(node: &NodeInfo) -> Vec<(Str, u64, u64)> {
-    let (used, allocatable) = (node.requested(), node.allocatable());
-    let mut uses = vec![
-        (Str::from(names::CPU), non_negative(used.milli_cpu), non_negative(allocatable.milli_cpu)),
-        (Str::from(names::MEMORY), non_negative(used.memory), non_negative(allocatable.memory)),
-        (Str::from(names::PODS), node.pods().len() as u64, non_negative(allocatable.allowed_pod_number)),
-    ];
-    uses.extend(allocatable.scalar_resources.iter().filter(|(_, amount)| **amount > 0).map(
-        |(name, amount)| {
-            let used = used.scalar_resources.get(name).copied().unwrap_or_default();
-            (Str::from(name.to_string()), non_negative(used), non_negative(*amount))
-        },
-    ));
-    uses
+/// Summarizes one resource, given its usage on each node that provides it.
+fn measure_resource(resource: Str, uses: &[ResourceUse]) -> ResourceMeasure {
+    let sum = |amount: fn(&ResourceUse) -> i64| {
+        uses.iter().map(amount).map(non_negative).fold(0, u64::saturating_add)
+    };
+    let share = |used: &ResourceUse| {
+        non_negative(used.requested).saturating_mul(1_000) / non_negative(used.allocatable).max(1)
+    };
+    let n = uses.len().max(1) as u64;
+    let mean = uses.iter().map(share).sum::<u64>() / n;
+    let squares: u64 = uses.iter().map(|used| share(used).abs_diff(mean).pow(2)).sum();
+    ResourceMeasure {
+        resource,
+        requested: sum(|used| used.requested),
+        allocatable: sum(|used| used.allocatable),
+        mean,
+        deviation: (squares / n).isqrt(),
+        highest: uses.iter().map(share).max().unwrap_or(0),
+    }
 }
 
 fn is_empty(node: &NodeInfo) -> bool {
@@ -144,61 +142,26 @@ fn is_empty(node: &NodeInfo) -> bool {
 /// Computes the metrics for `nodes`.
 pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
-    let mut shares: BTreeMap<Str, Vec<u64>> = BTreeMap::new();
-    let mut sums: BTreeMap<Str, (u64, u64)> = BTreeMap::new();
+    let mut by_resource: BTreeMap<Str, Vec<ResourceUse>> = BTreeMap::new();
     for node in nodes {
         measures.empty_nodes += usize::from(is_empty(node));
-        let uses = uses(node);
-        let free =
-            |at: usize| uses.get(at).map_or(0, |(_, used, allocatable)| allocatable.saturating_sub(*used));
-        let is_exhausted = |at: usize| {
-            uses.get(at)
-                .is_some_and(|(_, used, allocatable)| share(*used, *allocatable) >= EXHAUSTED_THRESHOLD)
-        };
-        let (cpu, memory, pod_slots) = (free(0), free(1), free(2));
+        let [cpu, memory, pod_slots] = main_uses(node).map(|used| non_negative(used.free()));
         measures.free.0 += cpu;
         measures.free.1 += memory;
         if pod_slots > 0 && measures.largest_free.is_none_or(|largest| (cpu, memory) > largest) {
             measures.largest_free = Some((cpu, memory));
         }
-        if is_exhausted(1) || is_exhausted(2) {
-            measures.stranded.0 += cpu;
-        }
-        if is_exhausted(0) || is_exhausted(2) {
-            measures.stranded.1 += memory;
-        }
-        for (resource, used, allocatable) in uses.iter().filter(|(.., allocatable)| *allocatable > 0) {
-            shares.entry(resource.clone()).or_default().push(share(*used, *allocatable));
-            let sum = sums.entry(resource.clone()).or_default();
-            *sum = (sum.0.saturating_add(*used), sum.1.saturating_add(*allocatable));
+        let (cpu, memory) = stranded(node);
+        measures.stranded.0 += non_negative(cpu);
+        measures.stranded.1 += non_negative(memory);
+        for used in resource_uses(node) {
+            if used.allocatable > 0 && !matches!(&*used.resource, names::PODS | names::EPHEMERAL_STORAGE) {
+                by_resource.entry(Str::from(&*used.resource)).or_default().push(used);
+            }
         }
     }
-    let mut resources: Vec<ResourceMeasure> = shares
-        .into_iter()
-        .filter(|(resource, _)| &**resource != names::PODS)
-        .map(|(resource, shares)| {
-            let (requested, allocatable) = sums.get(&resource).copied().unwrap_or_default();
-            let n = shares.len().max(1) as u64;
-            let mean = shares.iter().sum::<u64>() / n;
-            let squares: u64 = shares.iter().map(|share| share.abs_diff(mean).pow(2)).sum();
-            let highest = shares.iter().copied().max().unwrap_or(0);
-            ResourceMeasure {
-                resource,
-                requested,
-                allocatable,
-                mean,
-                deviation: (squares / n).isqrt(),
-                highest,
-            }
-        })
-        .collect();
-    let rank = |measure: &ResourceMeasure| match &*measure.resource {
-        names::CPU => 0,
-        names::MEMORY => 1,
-        _ => 2,
-    };
-    resources.sort_by(|a, b| (rank(a), &a.resource).cmp(&(rank(b), &b.resource)));
-    measures.resources = resources;
+    measures.resources = by_resource.into_iter().map(|(name, uses)| measure_resource(name, &uses)).collect();
+    measures.resources.sort_by_key(|it| (&*it.resource != names::CPU, &*it.resource != names::MEMORY));
     measures
 }
 

@@ -28,7 +28,7 @@ use schedscope_scheduler::config::SchedulerConfig;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::turns::TaskMode;
+use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{SchedulerError, SchedulerOptions};
 
 /// The pod condition that a scheduler sets.
@@ -162,7 +162,8 @@ struct Lockstep {
 impl Lockstep {
     fn new(header: &Header, config: &SchedulerConfig, registry: &Registry) -> Result<Self, ReconfigureError> {
         let recorded = Replayer::new(header, registry, false)?;
-        let options = SchedulerOptions { turns: TaskMode::AtOnce, is_tracing: false, ..header.options()? };
+        let options =
+            SchedulerOptions { task_mode: TaskMode::AtOnce, is_tracing: false, ..header.options()? };
         let options = options.configured(config);
         let source = format!("what if: {}", header.source);
         let new_header = Header::new(config, &options, header.start, &source)?;
@@ -203,7 +204,7 @@ impl Lockstep {
             }
             Input::Command(Command::NextPhase) => self.phase(started_cycle),
             Input::Timeout => self.sandbox.time_out(),
-            Input::Command(Command::GoOn(_)) => {}
+            Input::Command(Command::ResumeTask(_)) => {}
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
                 self.record_omitted("configuration changes");
             }

@@ -7,8 +7,8 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
+use schedscope_scheduler::full_evaluation::{NodeEvaluation, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
-use schedscope_scheduler::reading::{NodeEvaluation, PodEvaluation, Refusal};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 use schedscope_scheduler::view::View;
 
@@ -47,10 +47,10 @@ pub fn explain(
         return Err(AnalysisError::NodeNotFound(node.clone()));
     }
     let view = scheduler.view();
-    let Some(evaluation) = scheduler.read_with_post_filter(object) else {
-        return Ok(ignored(object, scheduler));
+    let Some(evaluation) = scheduler.evaluate_fully_with_post_filter(object) else {
+        return Ok(Explanation { headline: other_scheduler(object, scheduler), ..empty_report(object) });
     };
-    let on_node = node.and_then(|node| scheduler.read(object, Some(node)));
+    let on_node = node.and_then(|node| scheduler.evaluate_fully(object, Some(node)));
     let location = locate_pod(&view, pod);
     let status = status(location.as_ref(), &evaluation);
     let description =
@@ -69,15 +69,10 @@ pub fn explain(
         );
     }
     Ok(Explanation {
-        schema: SCHEMA,
-        pod: pod.to_string(),
-        profile: object.spec.scheduler_name.to_string(),
-        priority: object.priority(),
         requests: requests(&evaluation.trace.pod_info),
         status,
         headline: headline(object, status, &evaluation),
         next: description.map(|description| description.next).unwrap_or_default(),
-        is_hypothetical: false,
         assigned_to: evaluation.assigned_to.as_ref().map(ToString::to_string),
         queue: location.as_ref().and_then(|location| queue(&view, location)),
         attempt: Some(attempt(&evaluation)),
@@ -99,26 +94,29 @@ pub fn explain(
         gang: gang(&view, object).map(|gang| gang_headline(&gang)),
         nodes: nodes(&evaluation),
         notes,
+        ..empty_report(object)
     })
 }
 
-/// Builds the report for a pod whose `schedulerName` matches no profile.
-fn ignored(pod: &Arc<Pod>, scheduler: &Scheduler) -> Explanation {
+fn other_scheduler(pod: &Pod, scheduler: &Scheduler) -> String {
     let profiles: Vec<String> =
         scheduler.profiles().map(|profile| profile.profile_name.to_string()).collect();
-    let name = &pod.spec.scheduler_name;
+    let (key, name, profiles) = (pod.key(), &pod.spec.scheduler_name, listed(&profiles, 6));
+    format!(
+        "Pod {key} is for another scheduler: its schedulerName is {name:?}; the configured profiles are {profiles}."
+    )
+}
+
+/// Builds the report for a pod that no profile has evaluated.
+fn empty_report(pod: &Arc<Pod>) -> Explanation {
     Explanation {
         schema: SCHEMA,
         pod: pod.key().to_string(),
-        profile: name.to_string(),
+        profile: pod.spec.scheduler_name.to_string(),
         priority: pod.priority(),
         requests: requests(&PodInfo::new(Arc::clone(pod))),
         status: PodStatus::Ignored,
-        headline: format!(
-            "Pod {} is for another scheduler: its schedulerName is {name:?}; the configured profiles are {}.",
-            pod.key(),
-            listed(&profiles, 6)
-        ),
+        headline: String::new(),
         next: String::new(),
         is_hypothetical: false,
         assigned_to: pod.is_assigned().then(|| pod.spec.node_name.to_string()),
@@ -200,17 +198,7 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
         PodLocation::Assigned(..) => return None,
     };
     let seconds = |since| view.now.saturating_since(since).as_secs_f64();
-    let empty = QueueReport {
-        place: name,
-        attempts: 0,
-        seconds: 0.0,
-        backoff_seconds_left: None,
-        gated_by: None,
-        rejected_by: Vec::new(),
-        pending_plugins: Vec::new(),
-        nominated_node: None,
-        last_message: None,
-    };
+    let empty = QueueReport { place: name, ..QueueReport::default() };
     let texts = |plugins: &[Str]| {
         let named = plugins.iter().filter(|plugin| !plugin.is_empty());
         named.map(ToString::to_string).collect()
@@ -252,58 +240,43 @@ fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
 
 /// Counts rejections by plugin and reason as `FitError.Error` does, most frequent first.
 fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
-    let mut counts: Vec<ReasonCount> = Vec::new();
-    let mut add = |plugin: &str, status: &Status, reason: &str, nodes: &mut dyn Iterator<Item = &Str>| {
-        let existing = counts.iter().position(|count| count.plugin == plugin && count.reason == reason);
-        let at = existing.unwrap_or(counts.len());
-        if existing.is_none() {
-            counts.push(ReasonCount {
-                code: code_of(plugin, reason),
-                plugin: plugin.to_owned(),
-                reason: reason.to_owned(),
-                nodes: 0,
-                preemption_may_help: status.code() == Code::Unschedulable,
-                examples: Vec::new(),
-            });
-        }
-        let Some(count) = counts.get_mut(at) else { return };
-        for node in nodes {
-            count.nodes += 1;
-            if count.examples.len() < N_EXAMPLES {
-                count.examples.push(node.to_string());
-            }
+    let mut counts: BTreeMap<(String, String), ReasonCount> = BTreeMap::new();
+    let mut add = |node: &Str, plugin: &str, code: Code, reason: &str| {
+        let count = counts.entry((plugin.to_owned(), reason.to_owned())).or_insert_with(|| ReasonCount {
+            code: code_of(plugin, reason),
+            plugin: plugin.to_owned(),
+            reason: reason.to_owned(),
+            preemption_may_help: code == Code::Unschedulable,
+            ..ReasonCount::default()
+        });
+        count.nodes += 1;
+        if count.examples.len() < N_EXAMPLES {
+            count.examples.push(node.to_string());
         }
     };
-    let all = || trace.nodes().iter().map(|node| node.name());
-    let Some(found) = &trace.filter else {
-        let rejection = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected());
-        if let Some(verdict) = rejection {
-            add(verdict.plugin, &verdict.status, &verdict.status.message(), &mut all());
-        }
-        return counts;
-    };
-    let excluded = excluded_by(trace);
-    for (node, verdict) in all().zip(&found.verdicts) {
-        match verdict {
-            NodeVerdict::Rejected(status) if status.reasons().is_empty() => {
-                add(status.plugin(), status, "", &mut std::iter::once(node));
-            }
-            NodeVerdict::Rejected(status) => {
-                for reason in status.reasons() {
-                    add(status.plugin(), status, reason, &mut std::iter::once(node));
+    let nodes = trace.nodes().iter().map(|node| node.name());
+    if let Some(filter) = &trace.filter {
+        let (excluder, exclusion) = excluded_by(trace);
+        for (node, verdict) in nodes.zip(&filter.verdicts) {
+            match verdict {
+                NodeVerdict::Rejected(status) if status.reasons().is_empty() => {
+                    add(node, status.plugin(), status.code(), "")
                 }
+                NodeVerdict::Rejected(status) => {
+                    status
+                        .reasons()
+                        .iter()
+                        .for_each(|reason| add(node, status.plugin(), status.code(), reason));
+                }
+                NodeVerdict::Excluded => add(node, &excluder, Code::UnschedulableAndUnresolvable, &exclusion),
+                NodeVerdict::Feasible | NodeVerdict::NotEvaluated => {}
             }
-            NodeVerdict::Excluded => {
-                let (plugin, reason) = &excluded;
-                let status = Status::bare(Code::UnschedulableAndUnresolvable);
-                add(plugin, &status, reason, &mut std::iter::once(node));
-            }
-            NodeVerdict::Feasible | NodeVerdict::NotEvaluated => {}
         }
+    } else if let Some(verdict) = trace.pre_filter.iter().flatten().find(|it| it.status.is_rejected()) {
+        nodes.for_each(|node| add(node, verdict.plugin, verdict.status.code(), &verdict.status.message()));
     }
-    counts.sort_by(|a, b| {
-        b.nodes.cmp(&a.nodes).then_with(|| (&a.plugin, &a.reason).cmp(&(&b.plugin, &b.reason)))
-    });
+    let mut counts: Vec<ReasonCount> = counts.into_values().collect();
+    counts.sort_by_key(|count| std::cmp::Reverse(count.nodes));
     counts
 }
 
@@ -340,7 +313,7 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
     let away = one_change_away(evaluation).into_iter().enumerate();
     away.map(|(i, change)| {
         let info = evaluation.trace.snapshot.get(&change.node);
-        let only = by_node.get(&change.node).and_then(|node| node.refusals.first());
+        let only = by_node.get(&change.node).and_then(|node| node.rejections.first());
         let why = match (info, only) {
             (Some(info), Some(only)) if i < MAX_DETAILED_NODES => {
                 explain_filter_result(&evaluation.trace, info, only.plugin, Some(&only.status)).text()
@@ -386,13 +359,13 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
         .collect();
     let excluded = excluded_by(trace);
     let rejected_all = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected());
-    let report = |by: &Refusal| RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
+    let report = |by: &Rejection| RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
     let reports = evaluation.nodes.iter().enumerate().map(|(i, node)| {
         let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(i));
         let (verdict, refused_by) = match (verdict, rejected_all) {
             (Some(NodeVerdict::Feasible), _) => ("feasible", None),
             (Some(NodeVerdict::Rejected(status)), _) => {
-                let first = node.refusals.iter().find(|rejection| rejection.plugin == status.plugin());
+                let first = node.rejections.iter().find(|rejection| rejection.plugin == status.plugin());
                 let is_for_nominated = first.is_some_and(|first| first.is_for_nominated);
                 ("refused", Some(RejectionReport::new(status.plugin(), status, is_for_nominated)))
             }
@@ -411,7 +384,7 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
             verdict,
             total: totals.get(&node.node).copied(),
             refused_by,
-            all_refusals: node.refusals.iter().map(report).collect(),
+            all_refusals: node.rejections.iter().map(report).collect(),
         }
     });
     reports.collect()
@@ -421,17 +394,8 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
     if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. }) {
         return None;
     }
-    let empty = |outcome, sentence: String, message: String| PreemptionReport {
-        outcome,
-        sentence,
-        message,
-        node: None,
-        victims: Vec::new(),
-        budget_violations: 0,
-        criterion: None,
-        candidates: Vec::new(),
-        no_help: Vec::new(),
-    };
+    let empty =
+        |outcome, sentence, message| PreemptionReport { outcome, sentence, message, ..Default::default() };
     let is_in_profile = scheduler
         .profiles()
         .filter(|profile| profile.profile_name == trace.profile)

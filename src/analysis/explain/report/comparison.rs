@@ -1,7 +1,7 @@
 //! Compares two nodes score by score to explain why one was selected over the other.
 
 use schedscope_scheduler::framework::runtime::ScoreOutcome;
-use schedscope_scheduler::reading::PodEvaluation;
+use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
 use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
@@ -103,13 +103,13 @@ pub(super) fn against(evaluation: &PodEvaluation, on_node: &PodEvaluation) -> Op
     let trace = &evaluation.trace;
     let node = on_node.nodes.first()?;
     let info = on_node.trace.snapshot.get(&node.node)?;
-    let rejections = node.refusals.iter().map(|by| {
+    let rejections = node.rejections.iter().map(|by| {
         let explanation = explain_filter_result(&on_node.trace, info, by.plugin, Some(&by.status));
         let report = RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
         RejectionReport { why: explanation.text(), arithmetic: explanation.arithmetic, ..report }
     });
     let outcome = node_outcome(trace, &node.node);
-    let is_feasible = node.refusals.is_empty();
+    let is_feasible = node.rejections.is_empty();
     let verdict = match &outcome {
         _ if !is_feasible => "refused",
         Some(NodeOutcome::Chosen) => "chosen",
@@ -134,10 +134,7 @@ pub(super) fn against(evaluation: &PodEvaluation, on_node: &PodEvaluation) -> Op
         headline,
         lines,
         refusals: rejections.collect(),
-        compared_with: None,
-        totals: None,
-        decisive: None,
-        points: Vec::new(),
+        ..NodeComparisonReport::default()
     };
     if let Some(Ok(scores)) = &on_node.scores {
         if !is_feasible {

@@ -107,7 +107,7 @@ pub struct Explanation {
 }
 
 /// The state of a pod in the scheduling queue.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QueueReport {
     /// `activeQ`, `backoffQ`, `unschedulablePods`, `inFlight`, `waitingAtPermit` or `binding`.
@@ -136,7 +136,6 @@ pub struct QueueReport {
 
 /// The result that a scheduling cycle would have.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct AttemptReport {
     /// `fits`, `unschedulable` or `error`.
     pub outcome: &'static str,
@@ -149,7 +148,7 @@ pub struct AttemptReport {
 }
 
 /// A rejection reason and the number of nodes that it applies to.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ReasonCount {
     /// One of [`CODES`](super::codes::CODES).
@@ -185,7 +184,6 @@ pub struct PreFilterReport {
 
 /// Rejection counts for one plugin.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct RejectorReport {
     /// The plugin.
     pub plugin: &'static str,
@@ -199,7 +197,6 @@ pub struct RejectorReport {
 
 /// A node that is one change away from feasible.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct OneChangeReport {
     /// The node.
     pub node: String,
@@ -217,7 +214,6 @@ pub struct OneChangeReport {
 
 /// A resource that is insufficient on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct Shortfall {
     /// The resource; `pods` is the number of pods.
     pub resource: String,
@@ -260,7 +256,6 @@ pub struct ChoiceReport {
 
 /// A node and its total score.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct Ranked {
     /// The node.
     pub node: String,
@@ -270,7 +265,6 @@ pub struct Ranked {
 
 /// The scores of two nodes from one Score plugin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct PluginScorePair {
     /// The plugin, or an extender.
     pub plugin: String,
@@ -286,7 +280,6 @@ pub struct PluginScorePair {
 
 /// The score of a node by a plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct Points {
     /// The value returned by Score.
     pub raw: i64,
@@ -297,7 +290,7 @@ pub struct Points {
 }
 
 /// The evaluation of a pod against one node.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeComparisonReport {
     /// The node.
@@ -383,7 +376,7 @@ pub struct NodeReport {
 }
 
 /// The result of preemption.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PreemptionReport {
     /// `wouldPreempt`, `noCandidates`, `notEligible`, `notInProfile` or `failed`.
@@ -410,7 +403,6 @@ pub struct PreemptionReport {
 
 /// A pod that would be evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct VictimReport {
     /// Namespace and name.
     pub pod: String,
@@ -432,7 +424,6 @@ pub struct CandidateReport {
 
 /// A reason why preemption does not help.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub struct PreemptionObstacle {
     /// The reason.
     pub reason: String,

@@ -8,7 +8,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 use schedscope_scheduler::framework::PodInfo;
-use schedscope_scheduler::reading::PodEvaluation;
+use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::NodeVerdict;
 
 /// Returns a node in `zone`, with a taint unless `taint` is empty.
@@ -31,7 +31,7 @@ fn object(simulator: &Simulator, name: &str) -> Arc<Pod> {
 
 fn read(simulator: &Simulator, name: &str, node: Option<&str>) -> PodEvaluation {
     let node = node.map(Str::from);
-    simulator.scheduler().read(&object(simulator, name), node.as_ref()).unwrap()
+    simulator.scheduler().evaluate_fully(&object(simulator, name), node.as_ref()).unwrap()
 }
 
 /// Returns a sandbox with a pending pod and three nodes: one too small, one tainted, and one both.
@@ -50,7 +50,9 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
     let rejections: Vec<(String, Vec<&str>)> = evaluation
         .nodes
         .iter()
-        .map(|node| (node.node.to_string(), node.refusals.iter().map(|rejection| rejection.plugin).collect()))
+        .map(|node| {
+            (node.node.to_string(), node.rejections.iter().map(|rejection| rejection.plugin).collect())
+        })
         .collect();
     assert_eq!(
         rejections,
@@ -93,7 +95,7 @@ fn first_rejection_of_a_full_evaluation_matches_the_cycle_verdict() {
     let verdicts = &trace.filter.as_ref().unwrap().verdicts;
     for ((info, verdict), node) in trace.nodes().iter().zip(verdicts).zip(&evaluation.nodes) {
         assert_eq!(*info.name(), node.node);
-        match (verdict, node.refusals.first()) {
+        match (verdict, node.rejections.first()) {
             (NodeVerdict::Rejected(status), Some(first)) => {
                 assert_eq!((status.plugin(), status.message()), (first.plugin, first.status.message()));
             }
@@ -177,7 +179,7 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
                 }
                 let evaluated = evaluation.nodes.iter().find(|node| node.node == *info.name()).unwrap();
                 let is_rejected =
-                    evaluated.refusals.iter().any(|rejection| rejection.plugin == "PodTopologySpread");
+                    evaluated.rejections.iter().any(|rejection| rejection.plugin == "PodTopologySpread");
                 assert_eq!(row.is_allowed, !is_rejected, "{name}, {}: {spread:?}", info.name());
             }
         }
