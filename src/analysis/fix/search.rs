@@ -139,6 +139,8 @@ impl Candidate {
 /// The cheapest candidates for each combination of change kinds.
 #[derive(Default)]
 struct Candidates {
+    /// Changes that every proposal needs.
+    prerequisites: Vec<Change>,
     by_kinds: BTreeMap<Vec<ChangeKind>, Vec<Candidate>>,
     n_by_kinds: BTreeMap<Vec<ChangeKind>, usize>,
     /// Rejections with no automatic fix, with their node counts.
@@ -148,6 +150,14 @@ struct Candidates {
 impl Candidates {
     fn record_unfixable(&mut self, reason: String) {
         *self.unfixable.entry(reason).or_default() += 1;
+    }
+
+    fn with_prerequisites(&self, changes: impl IntoIterator<Item = Change>, node: &str) -> Candidate {
+        Candidate::new(self.prerequisites.iter().cloned().chain(changes), node)
+    }
+
+    fn propose(&mut self, changes: impl IntoIterator<Item = Change>, node: &str) {
+        self.add(self.with_prerequisites(changes, node));
     }
 
     fn add(&mut self, candidate: Candidate) {
@@ -193,145 +203,71 @@ impl Search<'_> {
         };
         let mut candidates = Candidates::default();
         // Every candidate must remove the scheduling gates, because a gated pod is never scheduled.
-        let prerequisites: Vec<Change> = additions::remove_gates(subject).into_iter().collect();
-        if !prerequisites.is_empty() {
+        if let Some(change) = additions::remove_gates(subject) {
             self.report.message = "the pod has scheduling gates".to_owned();
-            candidates.add(Candidate::new(prerequisites.clone(), ""));
+            candidates.prerequisites.push(change);
+            candidates.propose([], "");
         }
         for change in additions::quorum(&cx) {
-            candidates.add(Candidate::new(prerequisites.iter().cloned().chain([change]), ""));
+            candidates.propose([change], "");
         }
-        if self.query.target_node.is_some() {
-            for candidate in self.weight_candidates(scheduler, subject, &evaluation) {
-                candidates.add(candidate);
+        if let Some(node) = &self.query.target_node {
+            for change in weight_changes(scheduler, subject, &evaluation, node) {
+                candidates.add(Candidate::new([change], node));
             }
         }
-        self.add_for_nodes(&cx, &evaluation, &prerequisites, &mut candidates);
-        if self.query.target_node.is_none() && may_preemption_help(&evaluation) {
-            let change = additions::priority(&cx, &self.probe);
-            candidates.by_kinds.entry(vec![ChangeKind::RaisePriority]).or_default().extend(
-                change.map(|change| Candidate::new(prerequisites.iter().cloned().chain([change]), "")),
-            );
+        self.add_for_nodes(&cx, &evaluation, &mut candidates);
+        if self.query.target_node.is_none()
+            && may_preemption_help(&evaluation)
+            && let Some(change) = additions::priority(&cx, &self.probe)
+        {
+            let candidate = candidates.with_prerequisites([change], "");
+            candidates.by_kinds.entry(vec![ChangeKind::RaisePriority]).or_default().push(candidate);
         }
         let names =
             |kinds: &Vec<ChangeKind>| kinds.iter().map(|kind| kind.code()).collect::<Vec<_>>().join(" + ");
-        let mut unfixable: Vec<(String, usize)> =
-            std::mem::take(&mut candidates.unfixable).into_iter().collect();
-        unfixable.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
-        self.report.unfixable = unfixable;
+        self.report.unfixable = candidates.unfixable.into_iter().collect();
+        self.report.unfixable.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
         self.report.too_large = too_large(&cx);
         self.report.candidate_kinds =
             candidates.n_by_kinds.iter().map(|(kinds, n)| (names(kinds), *n)).collect();
         candidates.by_kinds.into_values().flatten().collect()
     }
 
-    fn add_for_nodes(
-        &self,
-        cx: &Context<'_>,
-        evaluation: &PodEvaluation,
-        prerequisites: &[Change],
-        candidates: &mut Candidates,
-    ) {
+    /// Adds the candidates that resolve the rejections of each node.
+    fn add_for_nodes(&self, cx: &Context<'_>, evaluation: &PodEvaluation, candidates: &mut Candidates) {
+        let target = self.query.target_node.as_ref();
         let mut shapes: BTreeSet<String> = BTreeSet::new();
-        for node in &evaluation.nodes {
-            if self.query.target_node.as_ref().is_some_and(|target_node| *target_node != node.node) {
+        for node in evaluation.nodes.iter().filter(|node| target.is_none_or(|name| *name == node.node)) {
+            let Some(info) = evaluation.trace.snapshot.get(&node.node) else { continue };
+            let pin = target.and_then(|_| pin_to(cx.pod, info));
+            let rejections = &node.rejections;
+            if rejections.is_empty() {
+                if let Some(pin) = pin {
+                    candidates.propose([pin], &node.node);
+                }
                 continue;
             }
-            let Some(info) = evaluation.trace.snapshot.get(&node.node) else { continue };
-            let pin = self.query.target_node.as_ref().and_then(|_| pin_to(cx.pod, info));
-            if node.rejections.len() > MAX_REJECTIONS {
+            if rejections.len() > MAX_REJECTIONS {
                 candidates.record_unfixable(format!("nodes rejected by more than {MAX_REJECTIONS} plugins"));
-            }
-            if node.rejections.len() <= MAX_REJECTIONS && !node.rejections.is_empty() {
+            } else {
                 let options: Vec<Vec<Change>> =
-                    node.rejections.iter().map(|rejection| changes_for(cx, info, rejection)).collect();
-                for (rejection, _) in
-                    node.rejections.iter().zip(&options).filter(|(_, changes)| changes.is_empty())
-                {
+                    rejections.iter().map(|it| changes_for(cx, info, it)).collect();
+                for (rejection, _) in rejections.iter().zip(&options).filter(|(_, it)| it.is_empty()) {
                     let reasons = rejection.status.reasons().join(", ");
                     candidates.record_unfixable(format!("{}: {reasons}", rejection.plugin));
                 }
                 for changes in combinations(&options) {
-                    let changes: Vec<Change> = prerequisites.iter().cloned().chain(changes).collect();
                     if let Some(pin) = &pin {
-                        let pinned = changes.iter().cloned().chain([pin.clone()]);
-                        candidates.add(Candidate::new(pinned, &node.node));
+                        candidates.propose(changes.iter().chain([pin]).cloned(), &node.node);
                     }
-                    candidates.add(Candidate::new(changes, &node.node));
+                    candidates.propose(changes, &node.node);
                 }
-            } else if node.rejections.is_empty()
-                && let Some(pin) = pin
-            {
-                candidates.add(Candidate::new(prerequisites.iter().cloned().chain([pin]), &node.node));
             }
-            if self.query.target_node.is_none()
-                && !node.rejections.is_empty()
-                && shapes.insert(additions::shape(info))
-            {
-                self.add_for_node_copy(cx, info, &node.rejections, prerequisites, candidates);
+            if target.is_none() && shapes.insert(additions::shape(info)) {
+                add_for_node_copy(cx, info, rejections, candidates);
             }
         }
-    }
-
-    /// Adds candidates that create a copy of the node and change the pod to resolve the remaining rejections.
-    fn add_for_node_copy(
-        &self,
-        cx: &Context<'_>,
-        info: &NodeInfo,
-        rejections: &[Rejection],
-        prerequisites: &[Change],
-        candidates: &mut Candidates,
-    ) {
-        let remaining: Vec<&Rejection> =
-            rejections.iter().filter(|rejection| !is_resolved_by_empty_node(rejection)).collect();
-        if remaining.len() >= MAX_REJECTIONS {
-            return;
-        }
-        let Some(copy) = additions::clone_node(cx, info) else { return };
-        let pod_changes = |rejection: &&Rejection| -> Vec<Change> {
-            let all = changes_for(cx, info, rejection);
-            all.into_iter().filter(|change| !change.ops().is_empty()).collect()
-        };
-        let options: Vec<Vec<Change>> = remaining.iter().map(pod_changes).collect();
-        for changes in combinations(&options) {
-            let changes = prerequisites.iter().cloned().chain([copy.clone()]).chain(changes);
-            candidates.add(Candidate::new(changes, ""));
-        }
-    }
-
-    /// Returns the plugin weight changes that would give the target node the highest score.
-    fn weight_candidates(
-        &self,
-        scheduler: &Scheduler,
-        subject: &Arc<Pod>,
-        evaluation: &PodEvaluation,
-    ) -> Vec<Candidate> {
-        let Some(target_node) = &self.query.target_node else { return Vec::new() };
-        let Some(Ok(scores)) =
-            scheduler.evaluate_fully(subject, Some(target_node)).and_then(|pair| pair.scores)
-        else {
-            return Vec::new();
-        };
-        let fits =
-            evaluation.nodes.iter().any(|node| node.node == *target_node && node.rejections.is_empty());
-        if !fits {
-            return Vec::new();
-        }
-        let weights = deciding_weights(&scores.outcome, scores.at);
-        let candidates =
-            weights.into_iter().filter(|(_, _, weight)| *weight > 0).map(|(plugin, current, weight)| {
-                let edits = vec![Edit::Weight { plugin: plugin.into(), weight }];
-                let command = ShellCommand::comment("# in the KubeSchedulerConfiguration, set the weight of")
-                    .arg(plugin)
-                    .arg("to")
-                    .arg(&weight.to_string());
-                let description = format!("change the weight of {plugin} from {current} to {weight}");
-                Candidate::new(
-                    vec![Change::of_cluster(ChangeKind::SetWeight, description, 5, edits, vec![command])],
-                    target_node,
-                )
-            });
-        candidates.collect()
     }
 
     /// Verifies candidates in order until there are enough fixes.
@@ -347,13 +283,11 @@ impl Search<'_> {
             let (job, n_done) = (self.job, self.report.counts.n_checked);
             let report_progress = || job.report(n_done, candidates.len());
             report_progress().map_err(|_| StopReason::Canceled)?;
-            let has_smaller = self.report.fixes.iter().any(|fix| {
-                fix.changes
-                    .iter()
-                    .all(|change| candidate.changes.iter().any(|own| own.description == change.description))
-            });
-            if has_smaller || n_by_kinds.get(&candidate.kinds()).is_some_and(|n| *n >= MAX_VERIFIED_PER_KIND)
-            {
+            let descriptions = candidate.descriptions();
+            let is_included = |change: &Change| descriptions.contains(change.description.as_str());
+            let has_smaller = self.report.fixes.iter().any(|fix| fix.changes.iter().all(is_included));
+            let n_verified = n_by_kinds.entry(candidate.kinds()).or_default();
+            if has_smaller || *n_verified >= MAX_VERIFIED_PER_KIND {
                 continue;
             }
             self.report.counts.n_checked += 1;
@@ -367,7 +301,7 @@ impl Search<'_> {
                 return Err(StopReason::Canceled);
             }
             if let Some(fix) = self.to_fix(candidate, &copy, edits) {
-                *n_by_kinds.entry(candidate.kinds()).or_default() += 1;
+                *n_verified += 1;
                 self.report.fixes.push(fix);
             }
         }
@@ -416,6 +350,39 @@ impl Search<'_> {
     }
 }
 
+/// Adds candidates that create a copy of the node and change the pod to resolve the remaining rejections.
+fn add_for_node_copy(cx: &Context<'_>, node: &NodeInfo, rejections: &[Rejection], to: &mut Candidates) {
+    let remaining = || rejections.iter().filter(|rejection| !is_resolved_by_empty_node(rejection));
+    if remaining().count() >= MAX_REJECTIONS {
+        return;
+    }
+    let Some(copy) = additions::clone_node(cx, node) else { return };
+    let pod_changes = |rejection: &Rejection| -> Vec<Change> {
+        changes_for(cx, node, rejection).into_iter().filter(|change| !change.ops().is_empty()).collect()
+    };
+    for changes in combinations(&remaining().map(pod_changes).collect::<Vec<_>>()) {
+        to.propose([copy.clone()].into_iter().chain(changes), "");
+    }
+}
+
+/// Returns the plugin weight changes that would give `node` the highest score, if it is feasible.
+fn weight_changes(scheduler: &Scheduler, pod: &Arc<Pod>, all: &PodEvaluation, node: &Str) -> Vec<Change> {
+    if !all.nodes.iter().any(|other| other.node == *node && other.rejections.is_empty()) {
+        return Vec::new();
+    }
+    let scores = scheduler.evaluate_fully(pod, Some(node)).and_then(|evaluation| evaluation.scores);
+    let Some(Ok(scores)) = scores else { return Vec::new() };
+    let weights = deciding_weights(&scores.outcome, scores.at).into_iter().filter(|(.., new)| *new > 0);
+    let changes = weights.map(|(plugin, current, weight)| {
+        let edits = vec![Edit::Weight { plugin: plugin.into(), weight }];
+        let command = ShellCommand::comment("# in the KubeSchedulerConfiguration, set the weight of");
+        let command = command.arg(plugin).arg("to").arg(&weight.to_string());
+        let description = format!("change the weight of {plugin} from {current} to {weight}");
+        Change::of_cluster(ChangeKind::SetWeight, description, 5, edits, vec![command])
+    });
+    changes.collect()
+}
+
 /// Returns a message for each resource of which the pod requests more than any node has.
 fn too_large(cx: &Context<'_>) -> Vec<String> {
     let empty = |node: &Arc<NodeInfo>| node.node().map(|node| NodeInfo::with_node(Arc::clone(node)));
@@ -444,12 +411,8 @@ fn too_large(cx: &Context<'_>) -> Vec<String> {
 }
 
 fn may_preemption_help(evaluation: &PodEvaluation) -> bool {
-    let is_in_profile = |plugin: &str| plugin == names::DEFAULT_PREEMPTION;
-    evaluation
-        .trace
-        .post_filter
-        .as_ref()
-        .is_some_and(|post_filter| post_filter.verdicts.iter().any(|verdict| is_in_profile(verdict.plugin)))
+    let mut verdicts = evaluation.trace.post_filter.iter().flat_map(|post_filter| &post_filter.verdicts);
+    verdicts.any(|verdict| verdict.plugin == names::DEFAULT_PREEMPTION)
 }
 
 /// Returns the Cartesian product of `options`.
