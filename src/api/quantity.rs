@@ -14,7 +14,7 @@ use literal::Literal;
 
 /// The power of ten of a nano unit, the precision of a parsed quantity.
 const NANO: i32 = -9;
-/// Decimal suffixes and their powers of ten, in the order that [`Quantity::spelling`] prefers.
+/// Decimal suffixes and their powers of ten, in the order that [`Quantity::to_lossless_string`] prefers.
 const DECIMAL_SUFFIXES: [(&str, i32); 10] =
     [("", 0), ("m", -3), ("k", 3), ("M", 6), ("G", 9), ("u", -6), ("n", -9), ("T", 12), ("P", 15), ("E", 18)];
 /// Binary suffixes, each 1024 times the previous one.
@@ -77,6 +77,19 @@ pub enum QuantityReason {
     /// Upstream's `ErrSuffix`.
     #[error("there is no suffix {0:?}, only n u m k M G T P E, Ki Mi Gi Ti Pi Ei and exponents like e3")]
     Suffix(String),
+}
+
+impl QuantityReason {
+    /// Returns the message of the corresponding error in Kubernetes.
+    pub const fn upstream_message(&self) -> &'static str {
+        match self {
+            Self::Format => {
+                "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
+            }
+            Self::Number => "unable to parse numeric part of quantity",
+            Self::Suffix(_) => "unable to parse quantity's suffix",
+        }
+    }
 }
 
 impl Quantity {
@@ -220,6 +233,24 @@ impl Quantity {
     /// Returns the amount if it is an integer that fits an `i128`.
     fn as_integer(self) -> Option<i128> {
         self.mantissa_at(0).filter(|_| self.normalized().1 >= 0)
+    }
+
+    /// Returns a string that parses to an [identical](Self::is_identical) quantity. Some results of
+    /// arithmetic have no such string; for those it returns the canonical form, which has the same amount.
+    pub fn to_lossless_string(self) -> String {
+        let canonical = self.to_string();
+        let round_trips = |text: &str| text.parse::<Self>().is_ok_and(|parsed| parsed.is_identical(self));
+        if round_trips(&canonical) {
+            return canonical;
+        }
+        let other = lossless::candidates(self).into_iter().find(|text| round_trips(text));
+        other.unwrap_or(canonical)
+    }
+
+    /// Returns whether both quantities have the same representation, not just the same amount.
+    pub fn is_identical(self, other: Self) -> bool {
+        let parts = |quantity: Self| (quantity.mantissa(), quantity.scale, quantity.compact, quantity.format);
+        parts(self) == parts(other)
     }
 }
 
@@ -384,12 +415,12 @@ impl fmt::Debug for Quantity {
 }
 
 impl serde::Serialize for Quantity {
-    /// Writes the canonical form to human-readable formats, and the lossless [`Self::spelling`] to others.
+    /// Writes the canonical form to human-readable formats, and the lossless [`Self::to_lossless_string`] to others.
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
             serializer.collect_str(self)
         } else {
-            serializer.serialize_str(&self.spelling())
+            serializer.serialize_str(&self.to_lossless_string())
         }
     }
 }
@@ -453,6 +484,6 @@ impl serde::de::Visitor<'_> for QuantityVisitor {
 }
 
 mod literal;
-mod spelling;
+mod lossless;
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,7 @@ use std::fmt;
 use serde::{Deserialize, Deserializer};
 
 use super::objects::{
-    Condition, IntOrString, LabelSelector, Node, ObjectMeta, PersistentVolumeClaim, PodSpec, nullable,
+    Condition, IntOrString, LabelSelector, Node, ObjectMeta, PersistentVolumeClaim, PodSpec,
 };
 use super::{NamespacedName, Selector, Str, Time};
 
@@ -474,14 +474,14 @@ pub struct NodeGroupSpec {
 
 /// An object that the simulated controllers read and the scheduler does not.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Living {
+pub enum ControllerObject {
     /// A workload.
     Workload(Box<Workload>),
     /// A group of nodes.
     NodeGroup(Box<NodeGroup>),
 }
 
-/// The kind of a [`Living`] object.
+/// The kind of a [`ControllerObject`] object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControllerObjectKind {
     /// A workload of that kind.
@@ -506,7 +506,7 @@ impl ControllerObjectKind {
     }
 }
 
-impl Living {
+impl ControllerObject {
     /// Deserializes an object of the given kind.
     ///
     /// # Errors

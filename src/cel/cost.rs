@@ -12,8 +12,8 @@ pub(super) const LIST_CREATE: u64 = 10;
 pub(super) const MAP_CREATE: u64 = 30;
 /// A list length that no evaluation within the cost limit can reach. Exceeding it fails with a cost limit
 /// error.
-// DIVERGES: kube-scheduler counts the cost of a call in a device selector after it, and can spend all time and
-// memory before. Here such a call ends as if it had cost too much.
+// DIVERGES: kube-scheduler charges the cost of a call in a device selector after the call returns, so the call can
+// use unbounded time and memory. Here such a call fails as if it had exceeded the cost limit.
 pub(super) const MAX_ELEMENTS: usize = 4_000_000;
 
 /// Returns whether an argument is too large for the function to traverse.

@@ -6,8 +6,7 @@
 
 use std::sync::Arc;
 
-use super::EvalError;
-use super::semver::Version;
+use super::semver::{Version, VersionError};
 use schedscope_api::{Quantity, Str};
 
 /// A device attribute as in the API. If an API object sets several values, the caller uses the first in the
@@ -65,9 +64,9 @@ pub(super) struct Inner {
     pub(super) attributes: Domains<Prepared>,
     pub(super) capacity: Domains<Quantity>,
     /// The first attribute that no selector can read, with the error.
-    pub(super) broken: Option<(Str, EvalError)>,
+    pub(super) first_invalid: Option<AttributeError>,
     /// The first list attribute, with the error for selectors that lack the list feature.
-    pub(super) first_list: Option<(Str, EvalError)>,
+    pub(super) first_list: Option<AttributeError>,
 }
 
 impl Device {
@@ -80,22 +79,22 @@ impl Device {
         allow_multiple_allocations: Option<bool>,
     ) -> Self {
         let driver = driver.into();
-        let mut broken: Option<(Str, EvalError)> = None;
-        let mut first_list: Option<(Str, EvalError)> = None;
+        let mut first_invalid: Option<AttributeError> = None;
+        let mut first_list: Option<AttributeError> = None;
         let mut prepared = Vec::new();
         for (name, attribute) in attributes {
             if matches!(
                 attribute,
                 Attribute::Ints(_) | Attribute::Bools(_) | Attribute::Strings(_) | Attribute::Versions(_)
             ) {
-                note(&mut first_list, name, UNSUPPORTED);
+                keep_first(&mut first_list, name, Unreadable::Unsupported);
             }
             match prepare(attribute) {
                 Ok(value) => {
                     let (domain, id) = split_name(name, &driver);
                     prepared.push((domain, id, value));
                 }
-                Err(reason) => note(&mut broken, name, &reason),
+                Err(reason) => keep_first(&mut first_invalid, name, reason),
             }
         }
         let capacity = capacity.into_iter().map(|(name, quantity)| {
@@ -108,7 +107,7 @@ impl Device {
             allow_multiple_allocations: allow_multiple_allocations.unwrap_or(false),
             attributes: by_domain(prepared),
             capacity,
-            broken,
+            first_invalid,
             first_list,
         }))
     }
@@ -125,27 +124,42 @@ impl Device {
 
     /// Returns the error that makes every selector fail on this device, if any. Upstream visits attributes in
     /// random order. This reports the first by name.
-    pub(super) fn unreadable(&self, lists: bool) -> Option<&EvalError> {
+    pub(super) fn unreadable(&self, lists: bool) -> Option<&AttributeError> {
         let list = self.0.first_list.as_ref().filter(|_| !lists);
-        match (&self.0.broken, list) {
-            (Some(broken), Some(list)) => Some(if broken.0 <= list.0 { &broken.1 } else { &list.1 }),
-            (broken, list) => broken.as_ref().or(list).map(|(_, error)| error),
+        match (&self.0.first_invalid, list) {
+            (Some(first_invalid), Some(list)) => {
+                Some(if first_invalid.name <= list.name { first_invalid } else { list })
+            }
+            (first_invalid, list) => first_invalid.as_ref().or(list),
         }
     }
 }
 
-const UNSUPPORTED: &str = "unsupported attribute value";
+/// An attribute that selectors cannot read.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("attribute {name}: {reason}")]
+pub(super) struct AttributeError {
+    name: Str,
+    reason: Unreadable,
+}
 
-fn note(first: &mut Option<(Str, EvalError)>, name: &str, reason: &str) {
-    if first.as_ref().is_none_or(|(known, _)| name < &**known) {
-        *first = Some((name.into(), EvalError::new(format!("attribute {name}: {reason}"))));
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum Unreadable {
+    #[error("unsupported attribute value")]
+    Unsupported,
+    #[error("parse semantic version: {0}")]
+    Version(VersionError),
+}
+
+/// Stores the error if its attribute is the first by name.
+fn keep_first(first: &mut Option<AttributeError>, name: &str, reason: Unreadable) {
+    if first.as_ref().is_none_or(|first| name < &*first.name) {
+        *first = Some(AttributeError { name: name.into(), reason });
     }
 }
 
-fn prepare(attribute: Attribute) -> Result<Prepared, String> {
-    let version = |text: &str| {
-        Version::parse(text).map(Arc::new).map_err(|error| format!("parse semantic version: {error}"))
-    };
+fn prepare(attribute: Attribute) -> Result<Prepared, Unreadable> {
+    let version = |text: &str| Version::parse(text).map(Arc::new).map_err(Unreadable::Version);
     Ok(match attribute {
         Attribute::Ints(values) => Prepared::Ints(values),
         Attribute::Bools(values) => Prepared::Bools(values),
@@ -157,7 +171,7 @@ fn prepare(attribute: Attribute) -> Result<Prepared, String> {
         Attribute::Bool(value) => Prepared::Bool(value),
         Attribute::String(value) => Prepared::String(value),
         Attribute::Version(text) => Prepared::Version(version(&text)?),
-        Attribute::Unset => return Err(UNSUPPORTED.to_owned()),
+        Attribute::Unset => return Err(Unreadable::Unsupported),
     })
 }
 

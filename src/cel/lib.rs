@@ -12,6 +12,7 @@ mod declarations;
 mod deep;
 mod device;
 mod eval;
+mod features;
 mod functions;
 mod inference;
 mod map;
@@ -33,42 +34,27 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
+pub use compile::CompileError;
+use device::AttributeError;
 pub use device::{Attribute, Device};
+pub use features::Features;
 use value::{Fault, Value};
 
 /// The cost limit for evaluating a selector, in CEL cost units (`CELSelectorExpressionMaxCost`).
 pub const MAX_COST: u64 = 1_000_000;
 
-/// The feature gates for which upstream compiles selectors.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub struct Features {
-    /// `DRAConsumableCapacity`. Has no effect: upstream compiles stored expressions with the declarations of
-    /// all gates, so `device.allowMultipleAllocations` and `includes` are always available.
-    pub consumable_capacity: bool,
-    /// `DRAListTypeAttributes`: attributes may be lists.
-    pub list_type_attributes: bool,
-}
-
-/// An error from compiling a selector. The message is upstream's (`CompilationResult.Error`) without the
-/// prefix "CEL compile error", and can span several lines.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text}")]
-pub struct CompileError {
-    text: Arc<str>,
-}
-
 /// An error from evaluating a selector. The message is upstream's (the error of `DeviceMatches`) without the
 /// prefix "CEL runtime error".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text}")]
-pub struct EvalError {
-    text: Arc<str>,
-}
+#[error(transparent)]
+pub struct EvalError(EvalReason);
 
-impl EvalError {
-    fn new(text: impl Into<Arc<str>>) -> Self {
-        Self { text: text.into() }
-    }
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum EvalReason {
+    #[error(transparent)]
+    Attribute(AttributeError),
+    #[error(transparent)]
+    Fault(Fault),
 }
 
 /// A compiled selector. Cheap to clone.
@@ -86,8 +72,7 @@ impl DeviceSelector {
     ///
     /// Returns an error with upstream's message if upstream would fail to compile the expression.
     pub fn compile(expression: &str, features: Features) -> Result<Self, CompileError> {
-        let plan =
-            compile::compile(expression, features).map_err(|text| CompileError { text: text.into() })?;
+        let plan = compile::compile(expression, features)?;
         Ok(Self { expression: expression.into(), features, plan: Arc::new(plan) })
     }
 
@@ -109,16 +94,15 @@ impl DeviceSelector {
     /// Like [`Self::matches`], but also returns the cost of the evaluation.
     fn evaluate(&self, device: &Device) -> (Result<bool, EvalError>, u64) {
         if let Some(error) = device.unreadable(self.features.list_type_attributes) {
-            return (Err(error.clone()), 0);
+            return (Err(EvalError(EvalReason::Attribute(error.clone()))), 0);
         }
         let (outcome, cost) = eval::evaluate(&self.plan, device.inner(), MAX_COST);
         let result = match outcome {
             Ok(Value::Bool(matches)) => Ok(matches),
-            Ok(other) => Err(EvalError::new(text::not_a_bool(&other))),
-            Err(Fault::Error(text)) => Err(EvalError::new(text)),
-            Err(Fault::Fatal(fatal)) => Err(EvalError::new(fatal.to_string())),
+            Ok(other) => Err(Fault::new(text::not_a_bool(&other))),
+            Err(fault) => Err(fault),
         };
-        (result, cost)
+        (result.map_err(|fault| EvalError(EvalReason::Fault(fault))), cost)
     }
 }
 
@@ -155,8 +139,8 @@ impl SelectorCache {
     /// Returns the same errors as [`DeviceSelector::compile`].
     pub fn get_or_compile(&self, expression: &str) -> Result<DeviceSelector, CompileError> {
         let mut compiled = self.compiled.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = compiled.get(expression) {
-            return known.clone();
+        if let Some(cached) = compiled.get(expression) {
+            return cached.clone();
         }
         if compiled.len() >= Self::CAPACITY {
             compiled.clear();

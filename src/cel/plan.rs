@@ -5,19 +5,19 @@
 //! expressions are precompiled. These affect more than speed: they change the cost of an evaluation, and
 //! errors in constants are reported here.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::checker::{Checked, Reference};
 use super::declarations::{FUNCTIONS, Overload};
 use super::deep::deep;
-use super::functions::{self, Native};
+use super::functions;
 use super::map::{Entries, Map};
-use super::regex::Regex;
+use super::regex::{Regex, RegexError};
 use super::syntax::ast::{Comprehension, Expr, ExprKind, Literal, operator};
 use super::text::go_type;
 use super::types::Type;
-use super::value::{Fault, Value};
+use super::value::{Fault, Native, Value};
 
 /// The index of a variable's storage during evaluation.
 pub(super) type Slot = usize;
@@ -137,9 +137,28 @@ pub(super) struct Fold {
     pub(super) result: Node,
 }
 
-/// Builds the plan for an expression, or returns an error message.
-pub(super) fn plan(root: &Expr, checked: &Checked) -> Result<Plan, String> {
-    let mut planner = Planner { checked, scopes: Vec::new(), inits: Vec::new(), owned: BTreeMap::new() };
+/// An error building a plan. The messages match cel-go's.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum PlanError {
+    /// The tree has a shape that the parser and the checker rule out.
+    #[error("{0}")]
+    Malformed(&'static str),
+    #[error("unknown type: {0}")]
+    UnknownType(String),
+    #[error("reference to undefined type: {0}")]
+    UndefinedType(String),
+    #[error("invalid qualifier type: {0}")]
+    Qualifier(&'static str),
+    #[error(transparent)]
+    Regex(#[from] RegexError),
+    /// A conversion of a constant failed.
+    #[error(transparent)]
+    Conversion(#[from] Fault),
+}
+
+/// Builds the plan for an expression.
+pub(super) fn plan(root: &Expr, checked: &Checked) -> Result<Plan, PlanError> {
+    let mut planner = Planner { checked, scopes: Vec::new(), inits: Vec::new(), owned: BTreeSet::new() };
     let root = planner.node(root)?;
     Ok(Plan { root, inits: planner.inits })
 }
@@ -149,17 +168,17 @@ struct Planner<'a> {
     scopes: Vec<(String, Slot)>,
     inits: Vec<Option<Node>>,
     /// Accumulators that start as an empty list or map and are private to their fold.
-    owned: BTreeMap<Slot, ()>,
+    owned: BTreeSet<Slot>,
 }
 
-type Planned = Result<Node, String>;
+type Planned = Result<Node, PlanError>;
 
 impl Attribute {
     fn new(base: Base) -> Self {
         Self { base, qualifiers: Vec::new(), test_only: false }
     }
 
-    fn of(node: Node) -> Self {
+    fn from_node(node: Node) -> Self {
         match node {
             Node::Attribute(attribute) => *attribute,
             other => Self::new(Base::Value(other)),
@@ -184,24 +203,26 @@ impl Planner<'_> {
 
     fn kind(&mut self, expr: &Expr) -> Planned {
         match &expr.kind {
-            ExprKind::Broken => Err("unsupported expr".to_owned()),
+            ExprKind::Broken => Err(PlanError::Malformed("unsupported expr")),
             ExprKind::Literal(literal) => Ok(Node::Constant(constant(literal))),
-            ExprKind::Ident(_) => self.reference(expr).unwrap_or_else(|| Err("unresolved name".to_owned())),
+            ExprKind::Ident(_) => {
+                self.reference(expr).unwrap_or_else(|| Err(PlanError::Malformed("unresolved name")))
+            }
             ExprKind::Select { operand, field, test_only } => self.select(expr, operand, field, *test_only),
             ExprKind::Call { target, args, .. } => self.call(expr, target.as_deref(), args),
             ExprKind::List(elements) => {
-                let planned: Result<Vec<(Node, bool)>, String> =
+                let planned: Result<Vec<(Node, bool)>, PlanError> =
                     elements.iter().map(|e| Ok((self.node(&e.value)?, e.optional))).collect();
                 Ok(fold_list(planned?))
             }
             ExprKind::Map(entries) => {
-                let planned: Result<Vec<(Node, Node, bool)>, String> = entries
+                let planned: Result<Vec<(Node, Node, bool)>, PlanError> = entries
                     .iter()
                     .map(|e| Ok((self.node(&e.key)?, self.node(&e.value)?, e.optional)))
                     .collect();
                 Ok(fold_map(planned?))
             }
-            ExprKind::Struct { name, .. } => Err(format!("unknown type: {name}")),
+            ExprKind::Struct { name, .. } => Err(PlanError::UnknownType(name.clone())),
             ExprKind::Comprehension(fold) => self.fold(fold),
         }
     }
@@ -211,7 +232,7 @@ impl Planner<'_> {
         match self.checked.references.get(expr.id)?.as_ref()? {
             Reference::Variable(name) if matches!(self.checked.types.get(expr.id), Some(Type::Type(_))) => {
                 // Upstream treats a variable that holds a type as a type name.
-                Some(Err(format!("reference to undefined type: {name}")))
+                Some(Err(PlanError::UndefinedType(name.clone())))
             }
             Reference::Variable(name) => {
                 let slot = self.scopes.iter().rev().find(|(known, _)| known == name).map(|(_, slot)| *slot);
@@ -227,7 +248,7 @@ impl Planner<'_> {
         if let Some(reference) = self.reference(expr) {
             return reference;
         }
-        let mut attribute = Attribute::of(self.node(operand)?);
+        let mut attribute = Attribute::from_node(self.node(operand)?);
         let key = QualifierKey::Constant(Value::string(field));
         attribute.qualify(Qualifier { key, optional: false, test_only });
         attribute.test_only |= test_only;
@@ -235,11 +256,11 @@ impl Planner<'_> {
     }
 
     fn index(&mut self, operand: &Expr, index: &Expr, optional: bool) -> Planned {
-        let mut attribute = Attribute::of(self.node(operand)?);
+        let mut attribute = Attribute::from_node(self.node(operand)?);
         let key = match self.node(index)? {
             Node::Constant(value) => {
                 if !can_select(&value) {
-                    return Err(format!("invalid qualifier type: {}", go_type(&value)));
+                    return Err(PlanError::Qualifier(go_type(&value)));
                 }
                 QualifierKey::Constant(value)
             }
@@ -250,10 +271,10 @@ impl Planner<'_> {
         Ok(Node::Attribute(Box::new(attribute)))
     }
 
-    fn pair(&mut self, args: &[Expr]) -> Result<Box<[Node; 2]>, String> {
+    fn pair(&mut self, args: &[Expr]) -> Result<Box<[Node; 2]>, PlanError> {
         match args {
             [a, b] => Ok(Box::new([self.node(a)?, self.node(b)?])),
-            _ => Err("wrong number of arguments".to_owned()),
+            _ => Err(PlanError::Malformed("wrong number of arguments")),
         }
     }
 
@@ -261,7 +282,7 @@ impl Planner<'_> {
         let Some(Some(Reference::Function { name, overloads, qualified })) =
             self.checked.references.get(expr.id)
         else {
-            return Err("unresolved function".to_owned());
+            return Err(PlanError::Malformed("unresolved function"));
         };
         let (name, overloads, qualified) = (name.clone(), overloads.clone(), *qualified);
         match (name.as_str(), args) {
@@ -269,8 +290,8 @@ impl Planner<'_> {
             (operator::OR, _) => return Ok(Node::Or(self.pair(args)?)),
             (operator::CONDITIONAL, [condition, yes, no]) => {
                 let condition = self.node(condition)?;
-                let yes = Attribute::of(self.node(yes)?);
-                let no = Attribute::of(self.node(no)?);
+                let yes = Attribute::from_node(self.node(yes)?);
+                let no = Attribute::from_node(self.node(no)?);
                 let base = Base::Conditional(Box::new(Conditional { condition, yes, no }));
                 return Ok(Node::Attribute(Box::new(Attribute::new(base))));
             }
@@ -281,7 +302,7 @@ impl Planner<'_> {
             _ => {}
         }
         let target = target.filter(|_| !qualified);
-        let nodes: Result<Vec<Node>, String> =
+        let nodes: Result<Vec<Node>, PlanError> =
             target.into_iter().chain(args).map(|arg| self.node(arg)).collect();
         let nodes = nodes?;
         let overload = match overloads.as_slice() {
@@ -304,9 +325,9 @@ impl Planner<'_> {
                     if list.len() == 0 {
                         return Ok(Node::Constant(Value::Bool(false)));
                     }
-                    if list.iter().all(|element| is_set_member(&element)) {
+                    if list.iter().all(|element| can_select(&element)) {
                         let [value, Node::Constant(list)] = *exactly_two(args)? else {
-                            return Err("unexpected list".to_owned());
+                            return Err(PlanError::Malformed("unexpected list"));
                         };
                         return Ok(Node::Among(Box::new(value), list));
                     }
@@ -320,7 +341,7 @@ impl Planner<'_> {
                     }
                     return match rest.next() {
                         Some(added) => Ok(Node::Append(slot, Box::new(added))),
-                        None => Err("wrong number of arguments".to_owned()),
+                        None => Err(PlanError::Malformed("wrong number of arguments")),
                     };
                 }
             }
@@ -333,7 +354,7 @@ impl Planner<'_> {
         if matches!(name.as_str(), "matches" | "find" | "findAll")
             && let Some(Node::Constant(Value::String(pattern))) = args.get(1)
         {
-            let regex = Regex::new(pattern).map_err(|error| error.to_string())?;
+            let regex = Regex::new(pattern)?;
             let call =
                 Call { function: name, overload, args, dispatch: Dispatch::Regex(regex), stops_early: true };
             return Ok(Node::Call(Box::new(call)));
@@ -357,11 +378,7 @@ impl Planner<'_> {
         if is_conversion(&call.function)
             && let [Node::Constant(arg)] = call.args.as_slice()
         {
-            return match invoke(&call, std::slice::from_ref(arg)) {
-                Ok(value) => Ok(Node::Constant(value)),
-                Err(Fault::Error(text)) => Err(text.to_string()),
-                Err(Fault::Fatal(fatal)) => Err(fatal.to_string()),
-            };
+            return Ok(Node::Constant(invoke(&call, std::slice::from_ref(arg))?));
         }
         Ok(Node::Call(Box::new(call)))
     }
@@ -370,7 +387,7 @@ impl Planner<'_> {
     fn owned_slot(&self, node: &Node) -> Option<Slot> {
         match node {
             Node::Attribute(attribute) if attribute.qualifiers.is_empty() => match attribute.base {
-                Base::Variable(slot) => self.owned.contains_key(&slot).then_some(slot),
+                Base::Variable(slot) => self.owned.contains(&slot).then_some(slot),
                 _ => None,
             },
             _ => None,
@@ -395,7 +412,7 @@ impl Planner<'_> {
             *slot = Some(init);
         }
         if hidden && empty {
-            self.owned.insert(accumulator, ());
+            self.owned.insert(accumulator);
         }
         let outer = self.scopes.len();
         self.scopes.push((fold.accumulator.clone(), accumulator));
@@ -413,8 +430,8 @@ impl Planner<'_> {
     }
 }
 
-fn exactly_two(args: Vec<Node>) -> Result<Box<[Node; 2]>, String> {
-    <[Node; 2]>::try_from(args).map(Box::new).map_err(|_| "wrong number of arguments".to_owned())
+fn exactly_two(args: Vec<Node>) -> Result<Box<[Node; 2]>, PlanError> {
+    <[Node; 2]>::try_from(args).map(Box::new).map_err(|_| PlanError::Malformed("wrong number of arguments"))
 }
 
 /// Returns the value of a literal.
@@ -454,12 +471,7 @@ fn fold_map(entries: Vec<(Node, Node, bool)>) -> Node {
     Node::Constant(Value::Map(Map::new(folded)))
 }
 
-/// Returns whether a constant list of such values can be used as a set.
-fn is_set_member(value: &Value) -> bool {
-    matches!(value, Value::Bool(_) | Value::Int(_) | Value::Uint(_) | Value::Double(_) | Value::String(_))
-}
-
-/// Returns whether a value can be a key or an index.
+/// Returns whether a value can be a key, an index or a member of a set.
 pub(super) fn can_select(key: &Value) -> bool {
     matches!(key, Value::Bool(_) | Value::Int(_) | Value::Uint(_) | Value::Double(_) | Value::String(_))
 }

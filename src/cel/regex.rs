@@ -9,8 +9,8 @@ mod translate;
 use translate::translate;
 
 /// Maximum size of a compiled expression, in bytes.
-// DIVERGES: Regular expressions in device selectors have other limits on size and nesting than in kube-scheduler, and
-// newer Unicode tables. The limits here are this size, which `\pL{400}` exceeds, and 60 or more nested groups.
+// DIVERGES: Regular expressions in device selectors have different size and nesting limits than in kube-scheduler,
+// and newer Unicode tables. The limits here are this size, which `\pL{400}` exceeds, and 60 or more nested groups.
 const SIZE_LIMIT: usize = 16 << 20;
 
 /// A compiled expression.
@@ -20,7 +20,7 @@ pub(super) struct Regex(::regex::Regex);
 /// An invalid pattern.
 // DIVERGES: In device selectors, the error message for an invalid regular expression can differ from
 // kube-scheduler's.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("error parsing regexp: {reason}: `{excerpt}`")]
 pub(super) struct RegexError {
     reason: Reason,
@@ -28,7 +28,7 @@ pub(super) struct RegexError {
     excerpt: String,
 }
 
-#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 enum Reason {
     #[error("invalid character class range")]
     ClassRange,

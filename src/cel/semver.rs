@@ -11,14 +11,15 @@ pub(super) struct Version(::semver::Version);
 
 /// Why a string is not a semantic version.
 // DIVERGES: In device selectors, the error message for an invalid semantic version can differ from kube-scheduler's.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum VersionError {
     #[error("No Major.Minor.Patch elements found")]
     Incomplete,
     #[error("pre-release number {} is out of range", go_quoted(.0))]
     PreReleaseRange(String),
-    #[error(transparent)]
-    Syntax(#[from] ::semver::Error),
+    /// The message of the `semver` crate, whose error cannot be cloned.
+    #[error("{0}")]
+    Syntax(String),
 }
 
 impl Version {
@@ -27,7 +28,8 @@ impl Version {
         if text.matches('.').count() < 2 {
             return Err(VersionError::Incomplete);
         }
-        let version = ::semver::Version::parse(text)?;
+        let version =
+            ::semver::Version::parse(text).map_err(|error| VersionError::Syntax(error.to_string()))?;
         // The specification does not limit numeric identifiers, but Kubernetes does.
         let too_large = |identifier: &&str| {
             identifier.bytes().all(|byte| byte.is_ascii_digit()) && identifier.parse::<u64>().is_err()

@@ -18,7 +18,7 @@ pub(super) struct Timestamp {
 
 const MIN_SECONDS: i64 = -62_135_596_800;
 const MAX_SECONDS: i64 = 253_402_300_799;
-const OVERFLOW: &str = "timestamp overflow";
+
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 /// The Gregorian calendar, including weekdays, repeats after this many years.
 const CYCLE_YEARS: i64 = 400;
@@ -44,6 +44,11 @@ impl Ord for Timestamp {
     }
 }
 
+/// A time outside the range of a [`Timestamp`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("timestamp overflow")]
+pub(super) struct TimestampOverflow;
+
 /// The components of a date and time.
 pub(super) struct Civil {
     pub(super) year: i64,
@@ -61,11 +66,11 @@ pub(super) struct Civil {
 }
 
 impl Timestamp {
-    pub(super) fn new(seconds: i64, nanos: u32) -> Result<Self, &'static str> {
+    pub(super) fn new(seconds: i64, nanos: u32) -> Result<Self, TimestampOverflow> {
         if (MIN_SECONDS..=MAX_SECONDS).contains(&seconds) {
             Ok(Self { seconds, nanos, offset: 0 })
         } else {
-            Err(OVERFLOW)
+            Err(TimestampOverflow)
         }
     }
 
@@ -94,15 +99,15 @@ impl Timestamp {
         self.total() - other.total()
     }
 
-    pub(super) fn plus(self, nanos: i128) -> Result<Self, &'static str> {
+    pub(super) fn plus(self, nanos: i128) -> Result<Self, TimestampOverflow> {
         let total = self.total() + nanos;
-        let seconds = i64::try_from(total.div_euclid(1_000_000_000)).map_err(|_| OVERFLOW)?;
-        let nanos = u32::try_from(total.rem_euclid(1_000_000_000)).map_err(|_| OVERFLOW)?;
+        let seconds = i64::try_from(total.div_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
+        let nanos = u32::try_from(total.rem_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
         Self::new(seconds, nanos).map(|at| Self { offset: self.offset, ..at })
     }
 
     /// Parses RFC 3339. Returns `None` for invalid syntax, and an error for a time that is out of range.
-    pub(super) fn parse(text: &str) -> Option<Result<Self, &'static str>> {
+    pub(super) fn parse(text: &str) -> Option<Result<Self, TimestampOverflow>> {
         let number = |range: std::ops::Range<usize>| -> Option<i16> {
             let part = text.get(range)?;
             part.bytes().all(|b| b.is_ascii_digit()).then(|| part.parse().ok()).flatten()
@@ -122,8 +127,8 @@ impl Timestamp {
             if digits == 0 {
                 return None;
             }
-            let shown: String = fraction.chars().take(digits.min(9)).collect();
-            nanos = format!("{shown:0<9}").parse().ok()?;
+            let significant: String = fraction.chars().take(digits.min(9)).collect();
+            nanos = format!("{significant:0<9}").parse().ok()?;
             rest = fraction.get(digits..)?;
         }
         let offset = parse_offset(rest)?;
@@ -261,9 +266,9 @@ pub(super) fn parse_duration(text: &str) -> Option<i64> {
 }
 
 fn fraction_of(digits: &str, unit: i128) -> i128 {
-    let shown: String = digits.chars().take(18).collect();
-    let scale = 10_i128.pow(u32::try_from(shown.len()).unwrap_or(0));
-    shown.parse::<i128>().map_or(0, |value| value * unit / scale)
+    let significant: String = digits.chars().take(18).collect();
+    let scale = 10_i128.pow(u32::try_from(significant.len()).unwrap_or(0));
+    significant.parse::<i128>().map_or(0, |value| value * unit / scale)
 }
 
 /// Formats a duration like Go's `Duration.String`.

@@ -137,8 +137,8 @@ impl Validator<'_> {
             (&target.kind, &list.kind, function.as_str())
         {
             let args: Vec<&Expr> = elements.iter().map(|element| &element.value).collect();
-            if let Some((id, message)) = check_format(expr.id, pattern, &args, self.checked) {
-                self.report(id, message);
+            if let Some((id, error)) = check_format(expr.id, pattern, &args, self.checked) {
+                self.report(id, error.to_string());
             }
         }
     }

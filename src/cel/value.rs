@@ -18,45 +18,39 @@ use super::url::Url;
 use schedscope_api::Quantity;
 
 /// An evaluation failure.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Fault {
     /// An error value, which `&&` and `||` can absorb.
+    #[error("{0}")]
     Error(Arc<str>),
     /// An error that aborts the evaluation.
+    #[error(transparent)]
     Fatal(Fatal),
 }
 
 /// The reason why an evaluation was aborted.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Fatal {
     /// The cost limit was exceeded.
+    #[error("operation cancelled: actual cost limit exceeded")]
     CostLimit,
     /// Upstream panics when it looks up a value of this Go type in a set.
+    #[error("internal error: runtime error: hash of unhashable type {0}")]
     Unhashable(&'static str),
     /// Upstream's cost tracker panics when it treats a value as a list. Holds the Go type and the first
     /// method that it lacks.
+    #[error("internal error: interface conversion: {0} is not traits.Lister: missing method {1}")]
     NoList(&'static str, &'static str),
-}
-
-impl fmt::Display for Fatal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::CostLimit => f.write_str("operation cancelled: actual cost limit exceeded"),
-            Self::Unhashable(of) => {
-                write!(f, "internal error: runtime error: hash of unhashable type {of}")
-            }
-            Self::NoList(of, method) => {
-                let what =
-                    format!("interface conversion: {of} is not traits.Lister: missing method {method}");
-                write!(f, "internal error: {what}")
-            }
-        }
-    }
 }
 
 impl Fault {
     pub(super) fn new(text: impl Into<Arc<str>>) -> Self {
         Self::Error(text.into())
+    }
+
+    /// Converts an error of a CEL function to an error value.
+    pub(super) fn from_error(error: impl fmt::Display) -> Self {
+        Self::new(error.to_string())
     }
 
     pub(super) fn no_overload() -> Self {
@@ -65,6 +59,9 @@ impl Fault {
 }
 
 pub(super) type Outcome = Result<Value, Fault>;
+
+/// The implementation of an overload.
+pub(super) type Native = fn(&[Value]) -> Outcome;
 
 /// A value.
 #[derive(Clone, Debug)]

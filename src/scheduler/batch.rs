@@ -7,7 +7,7 @@
 use crate::framework::{CycleState, Framework, PodInfo};
 use schedscope_api::{Digest, Digestible, Duration, Str, Time};
 
-use super::world::World;
+use super::shared_state::SharedState;
 
 /// Maximum age of a ranking (`maxBatchAge`).
 const BATCH_AGE_MAX: Duration = Duration::from_millis(500);
@@ -63,7 +63,7 @@ impl Batch {
     /// exists but cannot be used, the error contains upstream's reason.
     pub fn node_hint(
         &mut self,
-        world: &World,
+        shared: &SharedState,
         framework: &Framework,
         state: &CycleState,
         pod: &PodInfo,
@@ -76,11 +76,11 @@ impl Batch {
         if signature != Some(&ranking.signature) {
             return Err(Some("pod_incompatible"));
         }
-        if world.now > ranking.created + BATCH_AGE_MAX {
+        if shared.now > ranking.created + BATCH_AGE_MAX {
             return Err(Some("expired"));
         }
-        let last_node = world.snapshot.get(&last.chosen).ok_or(Some("node_missing"))?;
-        let status = framework.run_filter_plugins(&world.handle(framework), state, pod, last_node);
+        let last_node = shared.snapshot.get(&last.chosen).ok_or(Some("node_missing"))?;
+        let status = framework.run_filter_plugins(&shared.handle(framework), state, pod, last_node);
         if status.is_rejected() { ranking.take_best().ok_or(None) } else { Err(Some("node_not_full")) }
     }
 

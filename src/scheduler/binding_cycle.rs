@@ -20,10 +20,10 @@ use super::Scheduler;
 use super::binding_cycles::BindingNumber;
 use super::cycle::{BindingCycle, BindingStage, Cycle, Failure, framework_of};
 use super::effect::{ApiFailure, EffectKind};
-use super::pending::PendingEffect;
+use super::pending_effect::PendingEffect;
 use super::schedule_one::rejection_while_waiting;
+use super::tasks::TaskMode;
 use super::trace::{CycleOutcome, Phase};
-use super::turns::TaskMode;
 use super::view::ObjectEvent;
 
 /// The result of running one stage of a binding cycle.
@@ -43,18 +43,18 @@ impl Scheduler {
     pub(super) fn begin_binding_cycle(&mut self, mut cycle: Cycle) {
         let host = cycle.host.clone().unwrap_or_default();
         let uid = cycle.queued.uid().clone();
-        let outcome = if self.world.waiting_pods.get(&uid).is_some() {
+        let outcome = if self.shared.waiting_pods.get(&uid).is_some() {
             CycleOutcome::Waiting { node: host.clone() }
         } else {
             CycleOutcome::Binding { node: host.clone() }
         };
-        cycle.note(|trace| {
+        cycle.update_trace(|trace| {
             trace.outcome = outcome;
             trace.next = Some(Phase::WaitOnPermit);
         });
         let binding = BindingCycle {
             host,
-            since: self.world.now,
+            since: self.shared.now,
             stage: BindingStage::Begin,
             stage_stamp: None,
             next_binder: 0,
@@ -62,7 +62,7 @@ impl Scheduler {
             ready_since: Some(self.wait_clock_now()),
             has_waited: false,
             waited_in: None,
-            continues_turn: false,
+            has_priority: false,
             pre_bind_started: Vec::new(),
             pre_bind_failure: None,
             pre_bind_outcome: None,
@@ -89,7 +89,7 @@ impl Scheduler {
         if self.group.is_some() {
             return;
         }
-        self.binding_cycles.wake_expired(self.world.now);
+        self.binding_cycles.wake_expired(self.shared.now);
         let mut from = 0;
         loop {
             self.mark_signalled_ready();
@@ -107,7 +107,7 @@ impl Scheduler {
 
     /// Marks the binding cycles whose wait at Permit has ended as ready.
     pub(super) fn mark_signalled_ready(&mut self) {
-        for uid in self.world.waiting_pods.take_signalled() {
+        for uid in self.shared.waiting_pods.take_signalled() {
             self.binding_cycles.wake(&uid);
         }
     }
@@ -128,7 +128,7 @@ impl Scheduler {
     /// Runs one stage. Returns `false` if the cycle made no progress.
     pub(super) fn advance_binding_cycle(&mut self, uid: &Uid) -> bool {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return false };
-        let profiles = Arc::clone(&self.world.profiles);
+        let profiles = Arc::clone(&self.shared.profiles);
         let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) else { return false };
         let stage = binding.stage;
         let progress = match stage {
@@ -142,15 +142,8 @@ impl Scheduler {
         };
         match progress {
             Progress::Advanced => {
-                let next = match binding.stage {
-                    BindingStage::Begin | BindingStage::NominationCalled | BindingStage::WaitOnPermit => {
-                        Phase::WaitOnPermit
-                    }
-                    BindingStage::PreBind => Phase::PreBind,
-                    BindingStage::Bind | BindingStage::BindCalled => Phase::Bind,
-                    BindingStage::PostBind => Phase::PostBind,
-                };
-                binding.cycle.note(|trace| trace.next = Some(next));
+                let next = binding.stage.phase();
+                binding.cycle.update_trace(|trace| trace.next = Some(next));
                 self.binding_cycles.put_back(number, binding);
                 true
             }
@@ -163,7 +156,7 @@ impl Scheduler {
             Progress::Bound => {
                 self.counts.bound += 1;
                 let node = binding.host;
-                binding.cycle.note(|trace| trace.next = None);
+                binding.cycle.update_trace(|trace| trace.next = None);
                 self.finish_trace(binding.cycle, CycleOutcome::Bound { node });
                 true
             }
@@ -177,16 +170,16 @@ impl Scheduler {
     /// Runs PreBindPreFlight and, if the binding may take a while, sets `nominatedNodeName` to publish the
     /// expected node (KEP-5278).
     fn begin_binding(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
-        let assumed = assumed(&binding.cycle);
+        let assumed = binding.cycle.assumed_pod();
         if !self.options.gates.is_enabled(Gate::NominatedNodeNameForExpectation) {
             // Without PreBindPreFlight, all PreBind plugins run.
             binding.has_pre_bind_work = true;
             binding.stage = BindingStage::WaitOnPermit;
-            let will_wait = self.world.waiting_pods.get(assumed.uid()).is_some();
+            let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
             return if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) };
         }
         let (status, _) = framework.run_pre_bind_pre_flights(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut binding.cycle.state,
             &assumed,
             &binding.host,
@@ -195,7 +188,7 @@ impl Scheduler {
             return Progress::Failed(Failure::Status(status));
         }
         binding.has_pre_bind_work = status.is_success();
-        let will_wait = self.world.waiting_pods.get(assumed.uid()).is_some();
+        let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
         if binding.has_pre_bind_work || will_wait {
             let nomination = NominatingInfo::Override(binding.host.clone());
             if let Some(id) = self.patch_pod(&assumed.pod, None, &nomination) {
@@ -214,36 +207,36 @@ impl Scheduler {
     /// failed.
     pub(super) fn handle_nomination_result(&mut self, uid: &Uid, result: Result<(), ApiFailure>) {
         if let Err(failure) = result {
-            self.record_internal_error(&format!("telling where a pod is about to go: {failure}"));
+            self.record_internal_error(&format!("setting nominatedNodeName before binding: {failure}"));
         }
         let now = self.wait_clock_now();
         let Some(binding) = self.binding_cycles.get_mut(uid) else { return };
         binding.stage = BindingStage::WaitOnPermit;
         // The watch event usually arrives first. The cycle resumes ahead of other background tasks.
-        binding.continues_turn = true;
+        binding.has_priority = true;
         binding.ready_since = Some(now);
-        if !binding.cycle.is_stepped && self.options.turns == TaskMode::AtOnce {
+        if !binding.cycle.is_stepped && self.options.task_mode == TaskMode::AtOnce {
             self.resume_binding_cycle(uid);
         }
     }
 
     fn wait_on_permit(&mut self, binding: &mut BindingCycle) -> Progress {
         let uid = binding.cycle.queued.uid().clone();
-        let status = match self.world.waiting_pods.get(&uid) {
+        let status = match self.shared.waiting_pods.get(&uid) {
             None => Status::SUCCESS,
             Some(WaitingPod { signal: None, .. }) => {
-                binding.stage_stamp = binding.stage_stamp.or_else(|| self.world.metering().stamp());
+                binding.stage_stamp = binding.stage_stamp.or_else(|| self.shared.metering().stamp());
                 return Progress::Blocked;
             }
             Some(WaitingPod { signal: Some(signal), .. }) => {
-                binding.cycle.note(|trace| trace.phase = Phase::WaitOnPermit);
+                binding.cycle.update_trace(|trace| trace.phase = Phase::WaitOnPermit);
                 signal.clone()
             }
         };
         if let Some(since) = binding.stage_stamp.take() {
-            self.world.metering().take(Measurement::PermitWait { code: status.code(), since });
+            self.shared.metering().take(Measurement::PermitWait { code: status.code(), since });
         }
-        self.world.waiting_pods.remove(&uid);
+        self.shared.waiting_pods.remove(&uid);
         if status.is_rejected() {
             return Progress::Failed(rejection_while_waiting(&binding.host, status));
         }
@@ -254,14 +247,14 @@ impl Scheduler {
         // No later stage can make the pod unschedulable, so its in-flight events are no longer needed.
         self.queue.done(&uid);
         let node = binding.host.clone();
-        binding.cycle.note(|trace| trace.outcome = CycleOutcome::Binding { node });
+        binding.cycle.update_trace(|trace| trace.outcome = CycleOutcome::Binding { node });
         binding.stage = BindingStage::PreBind;
-        binding.stage_stamp = self.world.metering().stamp();
+        binding.stage_stamp = self.shared.metering().stamp();
         Progress::Advanced
     }
 
     fn bind(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
-        let assumed = assumed(&binding.cycle);
+        let assumed = binding.cycle.assumed_pod();
         binding.stage_stamp = framework.metering.stamp();
         if self.call_binder(binding, &assumed) {
             return Progress::Blocked;
@@ -271,17 +264,17 @@ impl Scheduler {
             let Some(bind) = plugin.as_bind() else { continue };
             let name = plugin.name();
             let action =
-                bind.bind(&self.world.handle(framework), &mut binding.cycle.state, &assumed, &binding.host);
+                bind.bind(&self.shared.handle(framework), &mut binding.cycle.state, &assumed, &binding.host);
             let status = match &action {
                 BindAction::Skip => Status::skip(),
                 BindAction::PostBinding => Status::SUCCESS,
                 BindAction::Done(status) => status.clone(),
             };
-            verdicts.push(PluginVerdict { plugin: name, status: status.clone(), node_names: None });
+            verdicts.push(PluginVerdict::new(name, &status));
             if action == BindAction::Skip {
                 continue;
             }
-            binding.cycle.note(|trace| {
+            binding.cycle.update_trace(|trace| {
                 trace.bind = Some(verdicts);
                 trace.phase = Phase::Bind;
             });
@@ -316,8 +309,8 @@ impl Scheduler {
             Ok(()) => Status::SUCCESS,
             Err(failure) => Status::error(failure),
         };
-        let verdict = PluginVerdict { plugin, status: status.clone(), node_names: None };
-        binding.cycle.note(|trace| {
+        let verdict = PluginVerdict::new(plugin, &status);
+        binding.cycle.update_trace(|trace| {
             if let Some(last) = trace.bind.as_mut().and_then(|verdicts| verdicts.last_mut()) {
                 *last = verdict;
             }
@@ -325,16 +318,12 @@ impl Scheduler {
         match bind_failure(plugin, status) {
             None => {
                 self.binding_done(&mut binding);
-                let is_stepped = binding.cycle.is_stepped;
-                self.binding_cycles.put_back(number, binding);
-                if !is_stepped {
-                    self.resume_binding_cycle(uid);
-                }
+                self.resume_after_bind(number, binding);
             }
             Some(failure) => {
                 let (profile, since) = (&binding.cycle.profile_name, binding.stage_stamp);
-                self.world.metering().point(profile, "Bind", Code::Error, since);
-                let profiles = Arc::clone(&self.world.profiles);
+                self.shared.metering().point(profile, "Bind", Code::Error, since);
+                let profiles = Arc::clone(&self.shared.profiles);
                 if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
                     self.handle_binding_cycle_error(binding, framework, failure);
                 }
@@ -344,7 +333,7 @@ impl Scheduler {
 
     /// Handles the response of a binder extender.
     pub(super) fn handle_extender_bind_result(&mut self, uid: &Uid, index: usize, answer: &ExtenderAnswer) {
-        let extenders = Arc::clone(&self.world.extenders);
+        let extenders = Arc::clone(&self.shared.extenders);
         let Some(extender) = extenders.get(index) else { return };
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
         match extender.bind_answer(answer) {
@@ -356,10 +345,10 @@ impl Scheduler {
                 binding.stage = BindingStage::Bind;
                 self.resume_after_bind(number, binding);
             }
-            Err(text) => {
-                let profiles = Arc::clone(&self.world.profiles);
+            Err(error) => {
+                let profiles = Arc::clone(&self.shared.profiles);
                 if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
-                    let failure = Failure::Status(Status::error(text));
+                    let failure = Failure::Status(Status::error(error));
                     self.handle_binding_cycle_error(binding, framework, failure);
                 }
             }
@@ -376,9 +365,9 @@ impl Scheduler {
     }
 
     fn binding_done(&mut self, binding: &mut BindingCycle) -> Progress {
-        let pod = &assumed(&binding.cycle).pod;
+        let pod = &binding.cycle.assumed_pod().pod;
         self.record_event(ObjectEvent {
-            at: self.world.now,
+            at: self.shared.now,
             type_: "Normal",
             reason: "Scheduled",
             action: "Binding",
@@ -389,7 +378,7 @@ impl Scheduler {
         self.last_messages.remove(pod.uid());
         self.record_bound_metrics(binding);
         let node = binding.host.clone();
-        binding.cycle.note(|trace| {
+        binding.cycle.update_trace(|trace| {
             trace.outcome = CycleOutcome::Bound { node };
             trace.next = Some(Phase::PostBind);
         });
@@ -398,9 +387,9 @@ impl Scheduler {
     }
 
     fn record_bound_metrics(&self, binding: &BindingCycle) {
-        let metering = self.world.metering();
+        let metering = self.shared.metering();
         metering.point(&binding.cycle.profile_name, "Bind", Code::Success, binding.stage_stamp);
-        metering.tell(|meter| {
+        metering.record_with(|meter| {
             let (cycle, queued) = (&binding.cycle, &binding.cycle.queued);
             meter.take(Measurement::Bound {
                 profile: &cycle.profile_name,
@@ -409,7 +398,7 @@ impl Scheduler {
                 evaluated: cycle.feasible.len() + cycle.diagnosis.node_to_status.len(),
                 feasible: cycle.feasible.len(),
                 attempts: queued.attempts,
-                first_tried: queued.initial_attempt_timestamp.map(|first| self.world.now - first),
+                since_first_attempt: queued.initial_attempt_timestamp.map(|first| self.shared.now - first),
                 was_flushed: queued.was_flushed_from_unschedulable,
                 since: cycle.stamp,
             });
@@ -417,9 +406,9 @@ impl Scheduler {
     }
 
     fn post_bind(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
-        let assumed = assumed(&binding.cycle);
+        let assumed = binding.cycle.assumed_pod();
         framework.run_post_bind_plugins(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut binding.cycle.state,
             &assumed,
             &binding.host,
@@ -427,7 +416,7 @@ impl Scheduler {
         self.execute_requests();
         self.activate_after_cycle();
         let plugins = framework.plugins.post_bind.iter().map(|plugin| plugin.name()).collect();
-        binding.cycle.note(|trace| {
+        binding.cycle.update_trace(|trace| {
             trace.post_bind = Some(plugins);
             trace.phase = Phase::PostBind;
         });
@@ -441,7 +430,7 @@ impl Scheduler {
         framework: &Framework,
         failure: Failure,
     ) {
-        let assumed_pod = Arc::clone(&assumed(&binding.cycle).pod);
+        let assumed_pod = Arc::clone(&binding.cycle.assumed_pod().pod);
         let is_forgotten = self.unreserve_and_forget(&mut binding.cycle, framework);
         let object = Object::Pod(Arc::clone(&assumed_pod));
         let is_rejection = failure.is_rejection();
@@ -477,7 +466,7 @@ impl Scheduler {
         waits: BTreeMap<Str, Duration>,
     ) {
         let since = self.wait_clock_now();
-        self.world.waiting_pods.add(WaitingPod {
+        self.shared.waiting_pods.add(WaitingPod {
             pod_info,
             node_name: node,
             since,
@@ -489,7 +478,7 @@ impl Scheduler {
     /// Rejects waiting pods whose Permit timeout has expired.
     pub(super) fn time_out_waiting_pods(&mut self, now: Time) {
         let late: Vec<(Time, Uid, Str, Duration)> = self
-            .world
+            .shared
             .waiting_pods
             .late(now)
             .filter_map(|waiting| {
@@ -503,17 +492,12 @@ impl Scheduler {
                 "rejected due to timeout after waiting {} at plugin {plugin}",
                 schedscope_api::time::go_duration(timeout)
             );
-            self.world.waiting_pods.reject(&uid, &plugin, &message);
+            self.shared.waiting_pods.reject(&uid, &plugin, &message);
             if let Some(binding) = self.binding_cycles.get_mut(&uid) {
                 binding.ready_since.get_or_insert(deadline);
             }
         }
     }
-}
-
-/// Returns the assumed pod, which has the selected node in its spec.
-pub(super) fn assumed(cycle: &Cycle) -> Arc<PodInfo> {
-    Arc::clone(cycle.assumed.as_ref().unwrap_or_else(|| cycle.pod_info()))
 }
 
 /// Converts the status of a Bind plugin to a failure, or `None` on success.

@@ -59,11 +59,30 @@ impl Cycle {
     }
 
     /// Updates the trace, if tracing is enabled.
-    pub fn note(&mut self, change: impl FnOnce(&mut CycleTrace)) {
+    pub fn update_trace(&mut self, change: impl FnOnce(&mut CycleTrace)) {
         if let Some(trace) = &mut self.trace {
             change(trace);
         }
     }
+
+    /// Returns the assumed pod, which has the selected node in its spec.
+    pub fn assumed_pod(&self) -> Arc<PodInfo> {
+        Arc::clone(self.assumed.as_ref().unwrap_or_else(|| self.pod_info()))
+    }
+}
+
+/// The result of one phase.
+pub(super) enum Next {
+    /// The cycle continues with this phase.
+    Phase(Phase),
+    /// The cycle failed.
+    Failed(Failure, NominatingInfo),
+    /// The cycle failed, and finishes once the preemption victims are evicted.
+    Suspended(NominatingInfo),
+    /// The scheduling cycle is over and the binding cycle begins.
+    Bind,
+    /// A pod group member fits in the current placement. Contains the Permit status.
+    Tried(Status),
 }
 
 /// A cycle that is waiting for its preemption victims to be evicted.
@@ -90,8 +109,8 @@ pub(super) struct BindingCycle {
     pub has_pre_bind_work: bool,
     /// The time at which the cycle became ready, while it waits to be resumed.
     pub ready_since: Option<Time>,
-    /// Whether resuming the cycle continues its current turn instead of starting a new one.
-    pub continues_turn: bool,
+    /// Whether the cycle resumes ahead of other background tasks, because its nomination patch just completed.
+    pub has_priority: bool,
     /// Whether the cycle has blocked before.
     pub has_waited: bool,
     /// The PreBind plugin that the cycle last waited for, if any.
@@ -127,6 +146,18 @@ pub(super) enum BindingStage {
     BindCalled,
     /// The Bind call succeeded.
     PostBind,
+}
+
+impl BindingStage {
+    /// Returns the phase that the stage belongs to.
+    pub const fn phase(self) -> Phase {
+        match self {
+            Self::Begin | Self::NominationCalled | Self::WaitOnPermit => Phase::WaitOnPermit,
+            Self::PreBind => Phase::PreBind,
+            Self::Bind | Self::BindCalled => Phase::Bind,
+            Self::PostBind => Phase::PostBind,
+        }
+    }
 }
 
 /// Why a scheduling or binding cycle failed.

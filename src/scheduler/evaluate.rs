@@ -6,8 +6,8 @@ use crate::framework::{NominatingInfo, PodInfo, QueuedPodInfo};
 use schedscope_api::objects::Pod;
 
 use super::Scheduler;
-use super::cycle::framework_of;
-use super::schedule_one::Next;
+use super::cycle::{Next, framework_of};
+
 use super::trace::{CycleOutcome, CycleTrace, Phase, PoppedFrom};
 
 impl Scheduler {
@@ -29,7 +29,7 @@ impl Scheduler {
 
     /// Returns whether extenders are configured. Dry runs never call them.
     pub fn has_extenders(&self) -> bool {
-        !self.world.extenders.is_empty()
+        !self.shared.extenders.is_empty()
     }
 
     fn dry_run_on_clone(&self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
@@ -38,19 +38,19 @@ impl Scheduler {
 
     /// Runs the dry run in place. `self` must be a clone: afterward it is usable only for further queries.
     pub(super) fn dry_run_in_place(&mut self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
-        let profiles = Arc::clone(&self.world.profiles);
+        let profiles = Arc::clone(&self.shared.profiles);
         let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
         self.options.is_tracing = true;
         self.options.is_batching = false;
         self.evaluates_all_nodes = true;
-        self.world.extenders = Arc::default();
+        self.shared.extenders = Arc::default();
         if has_post_filter {
             // Plugins look up the latest version of the pod, which may be hypothetical.
-            self.world.objects.pods.insert(pod.key(), Arc::clone(pod));
+            self.shared.objects.pods.insert(pod.key(), Arc::clone(pod));
         }
-        self.cache.update_snapshot(&mut self.world.snapshot);
-        let pod_info = PodInfo::with_options(Arc::clone(pod), self.world.request_options);
-        let queued = QueuedPodInfo::new(Arc::new(pod_info), self.world.now);
+        self.cache.update_snapshot(&mut self.shared.snapshot);
+        let pod_info = PodInfo::with_options(Arc::clone(pod), self.shared.request_options);
+        let queued = QueuedPodInfo::new(Arc::new(pod_info), self.shared.now);
         let mut cycle = self.new_cycle(queued, self.counts.cycles);
         self.add_trace(&mut cycle, PoppedFrom::ActiveQ);
         let outcome = loop {
@@ -73,7 +73,7 @@ impl Scheduler {
                 }
             };
             let state = cycle.state.clone();
-            cycle.note(|trace| {
+            cycle.update_trace(|trace| {
                 trace.phase = phase;
                 if phase == Phase::Filter {
                     trace.filter_state = state.clone();
@@ -83,18 +83,18 @@ impl Scheduler {
             match next {
                 Next::Phase(next) => cycle.next = next,
                 Next::Failed(failure, nominating) if failure.is_rejection() => {
-                    break unschedulable(failure.message(), nominating);
+                    break unschedulable(failure.message(), &nominating);
                 }
                 // With synchronous preemption, the cycle would end after the evictions. A dry run evicts no
                 // pods.
                 Next::Suspended(nominating) => {
-                    break unschedulable(self.fit_error(&mut cycle).message(), nominating);
+                    break unschedulable(self.fit_error(&mut cycle).message(), &nominating);
                 }
                 Next::Failed(failure, _) => break CycleOutcome::Error { message: failure.message() },
                 Next::Bind | Next::Tried(_) => break CycleOutcome::InProgress,
             }
         };
-        cycle.note(|trace| {
+        cycle.update_trace(|trace| {
             trace.outcome = outcome;
             trace.next = None;
         });
@@ -102,10 +102,7 @@ impl Scheduler {
     }
 }
 
-fn unschedulable(message: String, nominating: NominatingInfo) -> CycleOutcome {
-    let nominated_node = match nominating {
-        NominatingInfo::Override(node) if !node.is_empty() => Some(node),
-        NominatingInfo::Override(_) | NominatingInfo::Noop => None,
-    };
+fn unschedulable(message: String, nominating: &NominatingInfo) -> CycleOutcome {
+    let nominated_node = nominating.nominated_node().cloned();
     CycleOutcome::Unschedulable { message, nominated_node }
 }

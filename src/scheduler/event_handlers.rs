@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::config::Gate;
 use crate::framework::meter::{Measurement, Stamp};
 use crate::framework::{
-    ActionType, ClusterEvent, EventResource, PodInfo, QueueUpdate, node_scheduling_properties_change,
+    ActionType, ClusterEvent, EventResource, QueueUpdate, node_scheduling_properties_change,
     pod_scheduling_properties_change,
 };
 use schedscope_api::objects::{Node, Pod};
@@ -24,11 +24,11 @@ impl Scheduler {
         {
             return;
         }
-        self.world.objects.insert(object.clone());
+        self.shared.objects.insert(object.clone());
         match object {
             Object::Node(node) => self.add_node_to_cache(&node),
             Object::Pod(pod) => {
-                self.journal.pod_names.insert(&pod);
+                self.log.pod_names.insert(&pod);
                 self.add_pod(pod);
             }
             other => self.object_changed(None, Some(&other)),
@@ -50,16 +50,16 @@ impl Scheduler {
                     }
                     (false, false) => {}
                 }
-                self.world.objects.insert(new.clone());
-                self.journal.pod_names.insert(new_pod);
+                self.shared.objects.insert(new.clone());
+                self.log.pod_names.insert(new_pod);
                 self.update_pod(old_pod, Arc::clone(new_pod));
             }
             (Object::Node(old_node), Object::Node(new_node)) => {
-                self.world.objects.insert(new.clone());
+                self.shared.objects.insert(new.clone());
                 self.update_node_in_cache(old_node, new_node);
             }
             _ => {
-                self.world.objects.insert(new.clone());
+                self.shared.objects.insert(new.clone());
                 self.object_changed(Some(&old), Some(&new));
             }
         }
@@ -67,14 +67,14 @@ impl Scheduler {
 
     /// Handles a deleted object.
     pub(super) fn object_deleted(&mut self, object: Object) {
-        if self.world.objects.remove(object.kind(), &object.key()).is_none() && object.kind() == Kind::Pod {
+        if self.shared.objects.remove(object.kind(), &object.key()).is_none() && object.kind() == Kind::Pod {
             // The pod was already removed when it became terminal.
             return;
         }
         match object {
             Object::Node(node) => self.delete_node_from_cache(&node),
             Object::Pod(pod) => {
-                self.journal.pod_names.remove(&pod);
+                self.log.pod_names.remove(&pod);
                 self.delete_pod(&pod);
             }
             other => self.object_changed(Some(&other), None),
@@ -83,7 +83,7 @@ impl Scheduler {
 
     /// Handles the addition, update or deletion of an object that is neither a node nor a pod.
     fn object_changed(&mut self, old: Option<&Object>, new: Option<&Object>) {
-        match self.world.states.object_changed(&self.world.objects, old, new) {
+        match self.shared.states.object_changed(&self.shared.objects, old, new) {
             QueueUpdate::AsReported => self.notify_queue_of_change(old, new),
             QueueUpdate::Instead(changes) => {
                 for (old, new) in changes {
@@ -118,7 +118,7 @@ impl Scheduler {
             _ => return,
         };
         let event = ClusterEvent::new(resource, action);
-        if self.world.profiles.values().any(|profile| profile.hints.is_of_interest(&event)) {
+        if self.shared.profiles.values().any(|profile| profile.hints.is_of_interest(&event)) {
             self.dispatch_event_to_queue(event, old, new, None);
         }
     }
@@ -131,18 +131,18 @@ impl Scheduler {
         new: Option<&Object>,
         pre_check: Option<&dyn Fn(&Pod) -> bool>,
     ) {
-        let since = self.world.metering().stamp();
+        let since = self.shared.metering().stamp();
         self.move_all(event, old, new, pre_check);
         if let Some(since) = since {
             let event = event.label();
-            self.world.metering().take(Measurement::EventHandled { event: &event, since });
+            self.shared.metering().take(Measurement::EventHandled { event: &event, since });
         }
     }
 
     /// Records the latency of handling an event for an unscheduled pod.
     fn report_queue(&self, event: &'static str, since: Option<Stamp>) {
         if let Some(since) = since {
-            self.world.metering().take(Measurement::EventHandled { event, since });
+            self.shared.metering().take(Measurement::EventHandled { event, since });
         }
     }
 
@@ -154,10 +154,10 @@ impl Scheduler {
         new: Option<&Object>,
         pre_check: Option<&dyn Fn(&Pod) -> bool>,
     ) {
-        let env = self.world.queue_env();
+        let env = self.shared.queue_env();
         let changes = self.queue.move_all_to_active_or_backoff_queue(&env, event, old, new, pre_check);
         if !changes.is_empty() {
-            self.world.nominator.apply(&self.world.objects, changes);
+            self.shared.nominator.apply(&self.shared.objects, changes);
         }
     }
 
@@ -192,7 +192,7 @@ impl Scheduler {
         } else if self.is_responsible_for(&pod) {
             self.add_pod_to_scheduling_queue(pod);
         } else {
-            self.journal.record_foreign_pod(pod);
+            self.log.record_foreign_pod(pod);
         }
     }
 
@@ -204,18 +204,18 @@ impl Scheduler {
             if self.is_responsible_for(old) {
                 self.remove_from_queue_and_nominator(old);
             } else {
-                self.journal.remove_foreign_pod(old);
+                self.log.remove_foreign_pod(old);
             }
         } else if self.is_responsible_for(old) {
             self.update_pod_in_scheduling_queue(old, &new);
         } else {
-            self.journal.record_foreign_pod(new);
+            self.log.record_foreign_pod(new);
         }
     }
 
     fn delete_pod(&mut self, pod: &Arc<Pod>) {
-        self.journal.pods.forget(&pod.key());
-        self.journal.remove_foreign_pod(pod);
+        self.log.pods.forget(&pod.key());
+        self.log.remove_foreign_pod(pod);
         if pod.is_assigned() {
             self.delete_assigned_pod_from_cache(pod);
         } else if self.is_responsible_for(pod) {
@@ -225,15 +225,15 @@ impl Scheduler {
 
     /// Returns whether a profile matches the pod's `schedulerName`.
     fn is_responsible_for(&self, pod: &Pod) -> bool {
-        self.world.profile(&pod.spec.scheduler_name).is_some()
+        self.shared.profile(&pod.spec.scheduler_name).is_some()
     }
 
     fn add_pod_to_scheduling_queue(&mut self, pod: Arc<Pod>) {
         self.put_pod_group_member(&pod);
-        let pod_info = Arc::new(PodInfo::with_options(Arc::clone(&pod), self.world.request_options));
-        let since = self.world.metering().stamp();
-        let changes = self.queue.add(&self.world.queue_env(), pod_info);
-        self.world.nominator.apply(&self.world.objects, changes);
+        let pod_info = self.shared.pod_info(Arc::clone(&pod));
+        let since = self.shared.metering().stamp();
+        let changes = self.queue.add(&self.shared.queue_env(), pod_info);
+        self.shared.nominator.apply(&self.shared.objects, changes);
         self.report_queue("UnschedulablePodAdd", since);
         if self.options.gates.is_enabled(Gate::GangScheduling) {
             self.dispatch_event_to_queue(
@@ -257,10 +257,10 @@ impl Scheduler {
             }
             return;
         }
-        let pod_info = Arc::new(PodInfo::with_options(Arc::clone(new), self.world.request_options));
-        let since = self.world.metering().stamp();
-        let changes = self.queue.update(&self.world.queue_env(), Some(old), pod_info);
-        self.world.nominator.apply(&self.world.objects, changes);
+        let pod_info = self.shared.pod_info(Arc::clone(new));
+        let since = self.shared.metering().stamp();
+        let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
+        self.shared.nominator.apply(&self.shared.objects, changes);
         self.report_queue("UnschedulablePodUpdate", since);
         let nominated = &old.status.nominated_node_name;
         if !nominated.is_empty() && *nominated != new.status.nominated_node_name {
@@ -283,16 +283,16 @@ impl Scheduler {
     }
 
     fn remove_from_queue_and_nominator(&mut self, pod: &Arc<Pod>) {
-        let since = self.world.metering().stamp();
+        let since = self.shared.metering().stamp();
         let changes = self.queue.delete(pod);
-        self.world.nominator.apply(&self.world.objects, changes);
+        self.shared.nominator.apply(&self.shared.objects, changes);
         self.report_queue("UnschedulablePodDelete", since);
         self.last_messages.remove(pod.uid());
     }
 
     fn delete_pod_from_scheduling_queue(&mut self, pod: &Arc<Pod>) {
         self.remove_from_queue_and_nominator(pod);
-        self.world.pod_groups.remove(pod);
+        self.shared.pod_groups.remove(pod);
         if self.cache.is_assumed_pod(pod) {
             self.handle_assumed_pod_deletion(pod);
         } else if !pod.status.nominated_node_name.is_empty() {
@@ -305,7 +305,7 @@ impl Scheduler {
         let Ok(assumed) = self.cache.get_pod(pod) else { return };
         let assumed = Arc::clone(assumed);
         let uid = assumed.uid().clone();
-        let is_waiting = self.world.waiting_pods.reject(&uid, "", "removed");
+        let is_waiting = self.shared.waiting_pods.reject(&uid, "", "removed");
         if is_waiting != Some(true) {
             let forgotten = self.cache.forget_pod(&assumed.pod);
             self.record_cache_error(forgotten);
@@ -318,30 +318,27 @@ impl Scheduler {
     /// Updates the pod group state for an added or updated pod.
     fn put_pod_group_member(&mut self, pod: &Arc<Pod>) {
         if self.options.gates.is_enabled(Gate::GenericWorkload) {
-            self.world.pod_groups.put(pod);
+            self.shared.pod_groups.put(pod);
         }
     }
 
     /// Updates the pod group state for a pod that is no longer assumed.
     pub(super) fn forget_pod_group_member(&mut self, assumed: &Pod) {
-        if let Some(known) = self.world.objects.pods.get(&assumed.key()) {
-            self.world.pod_groups.forget(known);
+        if let Some(current) = self.shared.objects.pods.get(&assumed.key()) {
+            self.shared.pod_groups.forget(current);
         }
     }
 
     fn add_assigned_pod_to_cache(&mut self, pod: Arc<Pod>) {
         self.put_pod_group_member(&pod);
-        let added =
-            self.cache.add_pod(Arc::new(PodInfo::with_options(Arc::clone(&pod), self.world.request_options)));
+        let added = self.cache.add_pod(self.shared.pod_info(Arc::clone(&pod)));
         self.record_cache_error(added);
         self.dispatch_event_to_queue(ClusterEvent::ASSIGNED_POD_ADD, None, Some(&Object::Pod(pod)), None);
     }
 
     fn update_assigned_pod_in_cache(&mut self, old: &Arc<Pod>, new: Arc<Pod>) {
         self.put_pod_group_member(&new);
-        let updated = self
-            .cache
-            .update_pod(old, Arc::new(PodInfo::with_options(Arc::clone(&new), self.world.request_options)));
+        let updated = self.cache.update_pod(old, self.shared.pod_info(Arc::clone(&new)));
         self.record_cache_error(updated);
         let events = pod_scheduling_properties_change(&new, old);
         let (old_object, new_object) = (Object::Pod(Arc::clone(old)), Object::Pod(new));
@@ -351,7 +348,7 @@ impl Scheduler {
     }
 
     fn delete_assigned_pod_from_cache(&mut self, pod: &Arc<Pod>) {
-        self.world.pod_groups.remove(pod);
+        self.shared.pod_groups.remove(pod);
         let removed = self.cache.remove_pod(pod);
         self.record_cache_error(removed);
         let object = Object::Pod(Arc::clone(pod));

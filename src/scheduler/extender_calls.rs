@@ -1,23 +1,20 @@
 //! Calls to extenders during Filter, Score and Bind.
 //!
 //! Mirrors `findNodesThatPassExtenders`, the extender part of `prioritizeNodes` and `extendersBinding` of
-//! `pkg/scheduler/schedule_one.go`. `questions.rs` describes how a phase waits for the responses.
+//! `pkg/scheduler/schedule_one.go`. `external_calls.rs` describes how a phase waits for the responses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::framework::extender::ExtenderAnswer;
+use crate::framework::extender::{EXTENDER_NAME, ExtenderAnswer};
 use crate::framework::{Framework, NodeInfo, PodInfo, Status};
 use schedscope_api::Str;
 
 use super::Scheduler;
 use super::cycle::{BindingCycle, BindingStage, Cycle};
 use super::effect::EffectKind;
-use super::pending::PendingEffect;
+use super::pending_effect::PendingEffect;
 use super::trace::{FilterTrace, NodeVerdict};
-
-/// The plugin name that is recorded for rejections by an extender (`framework.ExtenderName`).
-pub(super) const EXTENDER_NAME: &str = "Extender";
 
 /// The factor from the extender score range, up to 10 (`MaxExtenderPriority`), to the plugin range, up to
 /// 100.
@@ -35,9 +32,9 @@ impl Scheduler {
     ) -> Result<Vec<Arc<NodeInfo>>, Status> {
         let before = if evidence.verdicts.is_empty() { Vec::new() } else { feasible.clone() };
         let pod = Arc::clone(cycle.queued.pod());
-        let handle = self.world.handle(framework);
-        let mut said: BTreeMap<Str, Status> = BTreeMap::new();
-        for (index, extender) in self.world.extenders.iter().enumerate() {
+        let handle = self.shared.handle(framework);
+        let mut statuses: BTreeMap<Str, Status> = BTreeMap::new();
+        for (index, extender) in self.shared.extenders.iter().enumerate() {
             if feasible.is_empty() {
                 break;
             }
@@ -52,36 +49,36 @@ impl Scheduler {
                 Ok(result) => {
                     let unresolvable = &result.failed_and_unresolvable;
                     for (node, reason) in unresolvable {
-                        said.insert(node.clone(), Status::unresolvable(reason));
+                        statuses.insert(node.clone(), Status::unresolvable(reason));
                     }
                     for (node, reason) in
                         result.failed.iter().filter(|(node, _)| !unresolvable.contains_key(*node))
                     {
-                        said.insert(node.clone(), Status::unschedulable(reason));
+                        statuses.insert(node.clone(), Status::unschedulable(reason));
                     }
                     feasible = result.nodes;
                 }
                 Err(_) if extender.ignorable => {}
-                Err(text) => {
-                    record_statuses(cycle, evidence, said);
-                    return Err(Status::error(text));
+                Err(error) => {
+                    record_statuses(cycle, evidence, statuses);
+                    return Err(Status::error(error));
                 }
             }
         }
         for node in before {
-            let position = self.world.snapshot.position(node.name());
-            let is_left = feasible.iter().any(|left| left.name() == node.name());
+            let position = self.shared.snapshot.position(node.name());
+            let is_feasible = feasible.iter().any(|feasible_node| feasible_node.name() == node.name());
             let Some(verdict) = position.and_then(|position| evidence.verdicts.get_mut(position)) else {
                 continue;
             };
-            if !is_left {
+            if !is_feasible {
                 // Preemption skips a node that has no status.
-                let silent = || Status::unresolvable("left out by an extender without a reason");
-                let status = said.get(node.name()).cloned().unwrap_or_else(silent);
+                let without_reason = || Status::unresolvable("rejected by an extender without a reason");
+                let status = statuses.get(node.name()).cloned().unwrap_or_else(without_reason);
                 *verdict = NodeVerdict::Rejected(status.with_plugin(EXTENDER_NAME));
             }
         }
-        record_statuses(cycle, evidence, said);
+        record_statuses(cycle, evidence, statuses);
         Ok(feasible)
     }
 
@@ -93,10 +90,10 @@ impl Scheduler {
         framework: &Framework,
         totals: &mut [i64],
     ) -> Vec<(Str, Vec<i64>)> {
-        let handle = self.world.handle(framework);
+        let handle = self.shared.handle(framework);
         let pod = cycle.queued.pod();
-        let asked: Vec<(usize, Option<ExtenderAnswer>)> = self
-            .world
+        let responses: Vec<(usize, Option<ExtenderAnswer>)> = self
+            .shared
             .extenders
             .iter()
             .enumerate()
@@ -106,31 +103,31 @@ impl Scheduler {
             })
             .collect();
         let mut evidence = Vec::new();
-        for (index, answer) in asked {
-            let (Some(extender), Some(answer)) = (self.world.extenders.get(index), answer) else { continue };
+        for (index, answer) in responses {
+            let (Some(extender), Some(answer)) = (self.shared.extenders.get(index), answer) else { continue };
             let Ok(scores) = extender.prioritize_answer(&answer) else { continue };
             let mut by_node: BTreeMap<&str, i64> = BTreeMap::new();
             for (host, score) in &scores {
-                let points = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
+                let weighted = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
                 let sum = by_node.entry(host).or_default();
-                *sum = sum.wrapping_add(points);
+                *sum = sum.wrapping_add(weighted);
             }
-            let points: Vec<i64> = cycle
+            let weighted: Vec<i64> = cycle
                 .feasible
                 .iter()
                 .map(|node| by_node.get(node.name().as_ref()).copied().unwrap_or(0))
                 .collect();
-            for (total, points) in totals.iter_mut().zip(&points) {
-                *total = total.wrapping_add(*points);
+            for (total, weighted) in totals.iter_mut().zip(&weighted) {
+                *total = total.wrapping_add(*weighted);
             }
-            evidence.push((Str::from(extender.name()), points));
+            evidence.push((Str::from(extender.name()), weighted));
         }
         evidence
     }
 
     /// Calls the next binder extender that is interested in the pod. Returns `false` if there is none left.
     pub(super) fn call_binder(&mut self, binding: &mut BindingCycle, assumed: &PodInfo) -> bool {
-        let extenders = Arc::clone(&self.world.extenders);
+        let extenders = Arc::clone(&self.shared.extenders);
         let binder = extenders
             .iter()
             .enumerate()

@@ -12,7 +12,7 @@ use schedscope_api::objects::{Pod, PodCondition};
 use super::Scheduler;
 use super::cycle::{Cycle, Failure};
 use super::effect::{EffectId, EffectKind};
-use super::pending::PendingEffect;
+use super::pending_effect::PendingEffect;
 use super::trace::CycleOutcome;
 use super::view::ObjectEvent;
 
@@ -38,19 +38,19 @@ impl Scheduler {
             queued.pending_plugins = fit_error.diagnosis.pending_plugins;
         }
 
-        let known = self.world.objects.pods.get(&queued.pod().key()).cloned();
+        let current = self.shared.objects.pods.get(&queued.pod().key()).cloned();
         let mut pod_info = Arc::clone(&queued.pod_info);
-        match known {
-            Some(known) if !known.is_assigned() => {
-                if known.uid() != queued.uid() {
+        match current {
+            Some(current) if !current.is_assigned() => {
+                if current.uid() != queued.uid() {
                     // The pod was recreated with the same name, and the new pod is queued separately.
                     self.queue.done(queued.uid());
                     self.finish_failed(cycle, message, is_rejection, nominating_info);
                     return None;
                 }
-                pod_info = Arc::new(PodInfo::with_options(known, self.world.request_options));
+                pod_info = self.shared.pod_info(current);
                 queued.pod_info = Arc::clone(&pod_info);
-                let env = self.world.queue_env();
+                let env = self.shared.queue_env();
                 let uid = queued.uid().clone();
                 if let Err(error) = self.queue.add_unschedulable_pod_if_not_present(&env, queued) {
                     self.record_internal_error(&error.to_string());
@@ -60,11 +60,11 @@ impl Scheduler {
             // The pod was deleted, or bound by another component.
             Some(_) | None => self.queue.done(queued.uid()),
         }
-        self.world.nominator.add_nominated_pod(&self.world.objects, Arc::clone(&pod_info), nominating_info);
+        self.shared.nominator.add_nominated_pod(&self.shared.objects, Arc::clone(&pod_info), nominating_info);
 
         let pod = &pod_info.pod;
         self.record_event(ObjectEvent {
-            at: self.world.now,
+            at: self.shared.now,
             type_: "Warning",
             reason: "FailedScheduling",
             action: "Scheduling",
@@ -81,7 +81,7 @@ impl Scheduler {
             observed_generation: pod.metadata.generation,
         };
         let report = self.patch_pod(pod, Some(condition), nominating_info);
-        if self.world.objects.pods.contains_key(&pod.key()) {
+        if self.shared.objects.pods.contains_key(&pod.key()) {
             self.last_messages.insert(pod.uid().clone(), Str::from(message.as_str()));
         }
         cycle.queued.pod_info = pod_info;
@@ -96,8 +96,8 @@ impl Scheduler {
         is_rejection: bool,
         nominating_info: &NominatingInfo,
     ) {
-        cycle.note(|trace| trace.next = None);
-        self.world.metering().tell(|meter| {
+        cycle.update_trace(|trace| trace.next = None);
+        self.shared.metering().record_with(|meter| {
             let (profile, pod) = (&*cycle.profile_name, &cycle.queued.pod().key());
             let (message, since) = (message.as_str(), cycle.stamp);
             if let (None, Some(since)) = (&cycle.host, since) {
@@ -106,10 +106,7 @@ impl Scheduler {
             meter.take(Measurement::Failed { profile, pod, is_rejection, message, since });
         });
         let outcome = if is_rejection {
-            let nominated_node = match nominating_info {
-                NominatingInfo::Override(node) if !node.is_empty() => Some(node.clone()),
-                NominatingInfo::Override(_) | NominatingInfo::Noop => None,
-            };
+            let nominated_node = nominating_info.nominated_node().cloned();
             CycleOutcome::Unschedulable { message, nominated_node }
         } else {
             CycleOutcome::Error { message }
@@ -140,8 +137,8 @@ impl Scheduler {
             nominated_node_name,
             base: Arc::clone(pod),
         });
-        let what = Str::from(format!("updating the status of pod {}", pod.key()));
-        self.pending_effects.insert(id, PendingEffect::Report { what });
+        let context = Str::from(format!("updating the status of pod {}", pod.key()));
+        self.pending_effects.insert(id, PendingEffect::Report { context });
         Some(id)
     }
 }
@@ -161,8 +158,8 @@ fn truncate_message(message: &str) -> String {
     while !message.is_char_boundary(end) {
         end -= 1;
     }
-    let kept = message.get(..end).unwrap_or_default();
-    format!("{kept}{SUFFIX}")
+    let prefix = message.get(..end).unwrap_or_default();
+    format!("{prefix}{SUFFIX}")
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ pub struct Gauges {
 impl Scheduler {
     /// Returns the current values. Takes time linear in the number of pending pods and nodes.
     pub fn gauges(&self) -> Gauges {
-        let pending = self.queue.pending_pods(self.world.now);
+        let pending = self.queue.pending_pods(self.shared.now);
         let gated = pending.unschedulable.iter().filter(|pod| pod.info.is_gated()).count();
         let mut unschedulable_by: BTreeMap<(Str, Str), u64> = BTreeMap::new();
         let backoff = pending.backoff.iter().map(|pod| &pod.info);

@@ -9,7 +9,7 @@ use crate::framework::WriteResult;
 use crate::framework::extender::ExtenderAnswer;
 
 use super::effect::{ApiFailure, EffectId};
-use super::turns::BackgroundTask;
+use super::tasks::BackgroundTask;
 
 /// An input to the scheduler.
 #[derive(Clone, Debug, PartialEq)]
@@ -60,8 +60,8 @@ pub enum Command {
     ScheduleOne,
     /// Runs one phase of the current cycle, or starts a new cycle.
     NextPhase,
-    /// Resumes a background task that is ready. See [`Scheduler::turns`](super::Scheduler::turns).
-    GoOn(BackgroundTask),
+    /// Resumes a background task that is ready. See [`Scheduler::ready_tasks`](super::Scheduler::ready_tasks).
+    ResumeTask(BackgroundTask),
     /// Moves pods to activeQ immediately, from any queue.
     Activate(Vec<Arc<Pod>>),
     /// Sets the weight of a Score plugin in every profile that has it.

@@ -54,10 +54,10 @@ pub struct Differences {
 }
 
 impl Differences {
-    fn add(&mut self, what: impl Into<Str>, how: impl Into<String>) {
+    fn add(&mut self, name: impl Into<Str>, description: impl Into<String>) {
         self.n += 1;
         if self.first.len() < LISTED_MAX {
-            self.first.push((what.into(), how.into()));
+            self.first.push((name.into(), description.into()));
         }
     }
 }
@@ -77,14 +77,14 @@ pub struct ProfileView {
 impl Scheduler {
     /// Enables metrics for every profile.
     pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
-        for profile in Arc::make_mut(&mut self.world.profiles).values_mut() {
+        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
             profile.framework = profile.framework.clone().measured_by(Arc::clone(meter));
         }
     }
 
     /// Enables metrics with the meter of `other`, if it has one.
     pub(super) fn inherit_meter(&mut self, other: &Self) {
-        if let Some(meter) = other.world.metering().meter() {
+        if let Some(meter) = other.shared.metering().meter() {
             self.measure(&meter);
         }
     }
@@ -92,7 +92,7 @@ impl Scheduler {
     /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
     pub(super) fn disable_metrics(&mut self) {
         if self.has_metrics() {
-            for profile in Arc::make_mut(&mut self.world.profiles).values_mut() {
+            for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
                 profile.framework.metering = Metering::default();
             }
         }
@@ -100,12 +100,12 @@ impl Scheduler {
 
     /// Returns whether metrics are enabled.
     pub fn has_metrics(&self) -> bool {
-        self.world.metering().is_there()
+        self.shared.metering().is_enabled()
     }
 
     /// Returns the time of the last input.
     pub fn now(&self) -> Time {
-        self.world.now
+        self.shared.now
     }
 
     /// Returns the scheduler's internal state. Takes time linear in the number of pods and nodes.
@@ -116,12 +116,12 @@ impl Scheduler {
             .filter(|node| node.node().is_some())
             .map(|node| (node.name(), node.as_ref()))
             .collect();
-        let objects = &self.world.objects;
+        let objects = &self.shared.objects;
         let mut on_nodes: BTreeMap<&Str, usize> = BTreeMap::new();
         for pod in objects.pods.values().filter(|pod| !pod.spec.node_name.is_empty() && !pod.is_terminal()) {
             *on_nodes.entry(&pod.spec.node_name).or_default() += 1;
         }
-        let list = self.world.snapshot.list();
+        let list = self.shared.snapshot.list();
         Internals {
             cache: (cached.len(), cached.values().map(|node| node.pods().len()).sum()),
             snapshot: (list.len(), list.iter().map(|node| node.pods().len()).sum()),
@@ -145,28 +145,29 @@ impl Scheduler {
     }
 
     fn snapshot_diff(&self, cached: &BTreeMap<&Str, &NodeInfo>) -> Differences {
-        let mut differs = Differences::default();
-        let snapshot = &self.world.snapshot;
+        let mut differences = Differences::default();
+        let snapshot = &self.shared.snapshot;
         for (name, node) in cached {
             match snapshot.get(name) {
-                None => differs.add((*name).clone(), "is in the cache alone"),
+                None => differences.add((*name).clone(), "only in the cache"),
                 Some(seen) if seen.pods().len() != node.pods().len() => {
-                    let (now, then) = (node.pods().len(), seen.pods().len());
-                    differs.add((*name).clone(), format!("pods: cache {now}, snapshot {then}"));
+                    let (in_cache, in_snapshot) = (node.pods().len(), seen.pods().len());
+                    differences
+                        .add((*name).clone(), format!("pods: cache {in_cache}, snapshot {in_snapshot}"));
                 }
                 Some(seen) if seen.requested() != node.requested() => {
-                    differs.add((*name).clone(), "other pods, with other requests");
+                    differences.add((*name).clone(), "requested resources differ");
                 }
                 Some(seen) if seen.node() != node.node() => {
-                    differs.add((*name).clone(), "the node has changed since");
+                    differences.add((*name).clone(), "the Node object differs");
                 }
                 Some(_) => {}
             }
         }
         for node in snapshot.list().iter().filter(|node| !cached.contains_key(node.name())) {
-            differs.add(node.name().clone(), "is in the snapshot alone");
+            differences.add(node.name().clone(), "only in the snapshot");
         }
-        differs
+        differences
     }
 
     fn watch_diff(
@@ -174,30 +175,30 @@ impl Scheduler {
         cached: &BTreeMap<&Str, &NodeInfo>,
         on_nodes: &BTreeMap<&Str, usize>,
     ) -> Differences {
-        let mut differs = Differences::default();
+        let mut differences = Differences::default();
         for (name, node) in cached {
             let n_reported = on_nodes.get(name).copied().unwrap_or_default();
             let n_cached = node.pods().len();
             if n_cached != n_reported {
                 let n_assumed =
                     node.pods().iter().filter(|info| self.cache.is_assumed_pod(&info.pod)).count();
-                differs.add(
+                differences.add(
                     (*name).clone(),
                     format!("pods: cache {n_cached} ({n_assumed} of them assumed), reported {n_reported}"),
                 );
             }
         }
-        for (key, node) in &self.world.objects.nodes {
+        for (key, node) in &self.shared.objects.nodes {
             if !cached.contains_key(node.name()) {
-                differs.add(key.name.clone(), "is reported and not in the cache");
+                differences.add(key.name.clone(), "missing from the cache");
             }
         }
         for (name, n) in on_nodes {
             if !cached.contains_key(*name) {
-                differs.add((*name).clone(), format!("{n} pods are reported on a node that is not there"));
+                differences.add((*name).clone(), format!("node not found; assigned pods: {n}"));
             }
         }
-        differs
+        differences
     }
 }
 

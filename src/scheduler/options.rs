@@ -1,6 +1,6 @@
 //! Scheduler options and how they are derived from a configuration.
 
-use super::turns::TaskMode;
+use super::tasks::TaskMode;
 use crate::config::{FeatureGates, Gate, SchedulerConfig};
 use crate::framework::TieBreak;
 use crate::framework::extender::Extender;
@@ -33,7 +33,7 @@ pub struct SchedulerOptions {
     /// that run in parallel (`parallelism`).
     pub parallelism: usize,
     /// When background tasks, such as binding cycles, advance.
-    pub turns: TaskMode,
+    pub task_mode: TaskMode,
     /// Whether cycles are traced. Does not affect any decision.
     pub is_tracing: bool,
 }
@@ -50,7 +50,7 @@ impl Default for SchedulerOptions {
             gates: FeatureGates::default(),
             tie_break: TieBreak::Random,
             parallelism: PARALLELISM,
-            turns: TaskMode::AtOnce,
+            task_mode: TaskMode::AtOnce,
             is_tracing: true,
         }
     }

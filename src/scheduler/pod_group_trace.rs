@@ -81,7 +81,7 @@ pub enum MemberVerdict {
         permit: Status,
     },
     /// The member fits once its preemption victims are evicted.
-    NeedsRoom {
+    NeedsPreemption {
         /// The nominated node.
         node: Str,
         /// Why the member does not fit now.

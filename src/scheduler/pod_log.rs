@@ -33,7 +33,7 @@ pub struct PodLog {
     /// Number of older attempts that were dropped.
     pub n_older_attempts: u64,
     /// The trigger of the attempt in progress, if any.
-    pub under_way: Option<AttemptTrigger>,
+    pub in_progress: Option<AttemptTrigger>,
     /// The queue moves since the last attempt began, oldest first.
     pub moves: VecDeque<PodMove>,
     /// Number of older moves that were dropped.
@@ -91,7 +91,7 @@ pub struct NodeVerdicts {
     /// The distinct verdicts.
     pub classes: Arc<[VerdictClass]>,
     /// For each node, the index of its verdict in `classes`.
-    of_node: Arc<[u8]>,
+    class_by_node: Arc<[u8]>,
 }
 
 /// A verdict that several nodes can share.
@@ -116,7 +116,7 @@ pub enum VerdictClass {
 
 /// Returns the index of `class`, adding it if needed. Classes beyond the limit map to `Other`.
 fn class_index(classes: &mut Vec<VerdictClass>, class: VerdictClass) -> usize {
-    if let Some(at) = classes.iter().position(|known| *known == class) {
+    if let Some(at) = classes.iter().position(|existing| *existing == class) {
         return at;
     }
     match classes.len() {
@@ -128,7 +128,7 @@ fn class_index(classes: &mut Vec<VerdictClass>, class: VerdictClass) -> usize {
 }
 
 impl VerdictClass {
-    fn of(verdict: &NodeVerdict) -> Self {
+    fn from_verdict(verdict: &NodeVerdict) -> Self {
         match verdict {
             NodeVerdict::Feasible => Self::Feasible,
             NodeVerdict::Rejected(status) => Self::rejected(status),
@@ -148,42 +148,42 @@ impl NodeVerdicts {
         let mut classes: Vec<VerdictClass> = Vec::new();
         // Many nodes share a verdict, so format each message only once.
         let mut seen: Vec<(&NodeVerdict, usize)> = Vec::new();
-        let of_node = nodes.iter().zip(&filter.verdicts).map(|(node, verdict)| {
+        let class_by_node = nodes.iter().zip(&filter.verdicts).map(|(node, verdict)| {
             let by_extender = match verdict {
                 NodeVerdict::Feasible => filter.by_extenders.get(node),
                 _ => None,
             };
-            let known = seen.iter().find(|(seen, _)| *seen == verdict).map(|(_, at)| *at);
-            let at = match (by_extender, known) {
+            let existing = seen.iter().find(|(seen, _)| *seen == verdict).map(|(_, at)| *at);
+            let at = match (by_extender, existing) {
                 (Some(status), _) => class_index(&mut classes, VerdictClass::rejected(status)),
                 (None, Some(at)) => at,
                 (None, None) => {
-                    let at = class_index(&mut classes, VerdictClass::of(verdict));
+                    let at = class_index(&mut classes, VerdictClass::from_verdict(verdict));
                     seen.push((verdict, at));
                     at
                 }
             };
             u8::try_from(at).unwrap_or(u8::MAX)
         });
-        let of_node = of_node.collect();
-        Self { nodes, classes: classes.into(), of_node }
+        let class_by_node = class_by_node.collect();
+        Self { nodes, classes: classes.into(), class_by_node }
     }
 
     /// Returns the nodes with their verdicts, in snapshot order.
     pub fn iter(&self) -> impl Iterator<Item = (&Str, &VerdictClass)> {
-        let classes = self.of_node.iter().map(|at| self.classes.get(usize::from(*at)));
+        let classes = self.class_by_node.iter().map(|at| self.classes.get(usize::from(*at)));
         self.nodes.iter().zip(classes).filter_map(|(node, class)| Some((node, class?)))
     }
 
-    /// Returns the verdict of the node at index `place` in `nodes`.
-    pub fn at(&self, place: usize) -> Option<&VerdictClass> {
-        self.classes.get(usize::from(*self.of_node.get(place)?))
+    /// Returns the verdict of the node at index `index` in `nodes`.
+    pub fn at(&self, index: usize) -> Option<&VerdictClass> {
+        self.classes.get(usize::from(*self.class_by_node.get(index)?))
     }
 
     /// Returns the number of nodes for each verdict, most frequent first.
     pub fn counts(&self) -> Vec<(&VerdictClass, usize)> {
         let mut counts = vec![0_usize; self.classes.len()];
-        for at in self.of_node.iter() {
+        for at in self.class_by_node.iter() {
             if let Some(count) = counts.get_mut(usize::from(*at)) {
                 *count += 1;
             }
@@ -230,7 +230,7 @@ impl PodLogs {
     /// Records the start of a pod's attempt.
     pub fn begin_attempt(&mut self, pod: &NamespacedName) {
         let log = self.log_mut(pod);
-        log.under_way = wake(&log.moves);
+        log.in_progress = find_trigger(&log.moves);
         log.moves.clear();
         log.n_older_moves = 0;
     }
@@ -242,7 +242,7 @@ impl PodLogs {
             return;
         }
         let verdicts = trace.filter.as_ref().map(|filter| NodeVerdicts::new(self.nodes_of(trace), filter));
-        let triggered_by = self.log_mut(&pod).under_way.take();
+        let triggered_by = self.log_mut(&pod).in_progress.take();
         let attempt = Attempt {
             number: trace.number,
             started: trace.started,
@@ -252,17 +252,17 @@ impl PodLogs {
             outcome: trace.outcome.clone(),
             verdicts,
         };
-        self.keep(&pod, attempt);
+        self.store_attempt(&pod, attempt);
         if matches!(trace.outcome, CycleOutcome::Bound { .. }) {
             self.log_mut(&pod).moves.clear();
             self.retain_bound_pod(pod);
         }
     }
 
-    fn keep(&mut self, pod: &NamespacedName, mut attempt: Attempt) {
+    fn store_attempt(&mut self, pod: &NamespacedName, mut attempt: Attempt) {
         let number = attempt.number;
         // Shared verdicts are counted once per attempt, which overestimates memory use.
-        let n_bytes = attempt.verdicts.as_ref().map_or(0, |verdicts| verdicts.of_node.len());
+        let n_bytes = attempt.verdicts.as_ref().map_or(0, |verdicts| verdicts.class_by_node.len());
         let log = self.log_mut(pod);
         let last = log.attempts.back().and_then(|last| last.verdicts.as_ref());
         if let Some(last) = last.filter(|last| attempt.verdicts.as_ref() == Some(*last)) {
@@ -312,10 +312,10 @@ impl PodLogs {
         // Prune the entries for deleted pods and dropped attempts.
         if self.verdicts.len() > 2 * ATTEMPTS_MAX * self.logs.len() {
             let logs = &self.logs;
-            let is_kept = |pod: &NamespacedName, number: u64| {
+            let is_stored = |pod: &NamespacedName, number: u64| {
                 logs.get(pod).is_some_and(|log| log.attempts.iter().any(|attempt| attempt.number == number))
             };
-            self.verdicts.retain(|(pod, number, _)| is_kept(pod, *number));
+            self.verdicts.retain(|(pod, number, _)| is_stored(pod, *number));
             self.n_verdict_bytes = self.verdicts.iter().map(|(.., n_bytes)| n_bytes).sum();
         }
         while self.n_verdict_bytes > VERDICT_BYTES_MAX {
@@ -337,21 +337,33 @@ impl PodLogs {
 fn is_same_hint_evaluation(a: &QueueMove, b: &QueueMove) -> bool {
     match (a, b) {
         (
-            QueueMove::Judged { event: a, in_flight: a_flies, answers: a_said, strategy: a_is, .. },
-            QueueMove::Judged { event: b, in_flight: b_flies, answers: b_said, strategy: b_is, .. },
+            QueueMove::HintsEvaluated {
+                event: a,
+                in_flight: a_in_flight,
+                answers: a_hints,
+                strategy: a_strategy,
+                ..
+            },
+            QueueMove::HintsEvaluated {
+                event: b,
+                in_flight: b_in_flight,
+                answers: b_hints,
+                strategy: b_strategy,
+                ..
+            },
         ) => {
-            *a_is == QueueingStrategy::Skip
-                && a_is == b_is
+            *a_strategy == QueueingStrategy::Skip
+                && a_strategy == b_strategy
                 && a == b
-                && a_flies == b_flies
-                && a_said == b_said
+                && a_in_flight == b_in_flight
+                && a_hints == b_hints
         }
         _ => false,
     }
 }
 
 /// Finds the event that requeued the pod.
-fn wake(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
+fn find_trigger(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
     let entered = moves.iter().enumerate().rev().find_map(|(index, moved)| match &moved.entry {
         QueueMove::Entered { queue: QueueName::Active | QueueName::Backoff, event, .. }
             if *event != ClusterEvent::BACKOFF_COMPLETE =>
@@ -363,15 +375,15 @@ fn wake(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
     let (index, at, event) = entered?;
     // A requeue after a failed attempt may be due to an in-flight event.
     let is_any = event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
-    let judged = moves.iter().take(index).rev().find_map(|moved| match &moved.entry {
-        QueueMove::Judged { event: judged, strategy, object, answers, .. }
-            if *strategy != QueueingStrategy::Skip && (is_any || *judged == event) =>
+    let evaluated = moves.iter().take(index).rev().find_map(|moved| match &moved.entry {
+        QueueMove::HintsEvaluated { event: evaluated, strategy, object, answers, .. }
+            if *strategy != QueueingStrategy::Skip && (is_any || *evaluated == event) =>
         {
-            Some((*judged, object.clone(), answers.clone()))
+            Some((*evaluated, object.clone(), answers.clone()))
         }
         _ => None,
     });
-    let (event, object, answers) = judged.unwrap_or((event, None, Vec::new()));
+    let (event, object, answers) = evaluated.unwrap_or((event, None, Vec::new()));
     Some(AttemptTrigger { at, event, object, answers })
 }
 
@@ -406,9 +418,9 @@ mod tests {
     fn verdicts_are_grouped_and_counted() {
         let verdicts =
             vec![NodeVerdict::Feasible, rejected("Insufficient cpu"), rejected("Insufficient cpu")];
-        let kept = NodeVerdicts::new(names(3), &filter(verdicts));
-        assert_eq!(kept.classes.len(), 2);
-        let counts: Vec<usize> = kept.counts().iter().map(|(_, count)| *count).collect();
+        let stored = NodeVerdicts::new(names(3), &filter(verdicts));
+        assert_eq!(stored.classes.len(), 2);
+        let counts: Vec<usize> = stored.counts().iter().map(|(_, count)| *count).collect();
         assert_eq!(counts, [2, 1]);
     }
 
@@ -417,8 +429,8 @@ mod tests {
         let mut filter = filter(vec![NodeVerdict::Feasible, NodeVerdict::Feasible]);
         let status = Status::unschedulable("no licence").with_plugin("Extender");
         filter.by_extenders.insert("n-1".into(), status);
-        let kept = NodeVerdicts::new(names(2), &filter);
-        let classes: Vec<&VerdictClass> = kept.iter().map(|(_, class)| class).collect();
+        let stored = NodeVerdicts::new(names(2), &filter);
+        let classes: Vec<&VerdictClass> = stored.iter().map(|(_, class)| class).collect();
         assert_eq!(*classes[0], VerdictClass::Feasible);
         assert!(matches!(classes[1], VerdictClass::Rejected { plugin, .. } if **plugin == *"Extender"));
     }
@@ -426,9 +438,9 @@ mod tests {
     #[test]
     fn distinct_verdicts_beyond_the_limit_are_merged() {
         let verdicts = (0..1_000).map(|n| rejected(&format!("reason {n}"))).collect();
-        let kept = NodeVerdicts::new(names(1_000), &filter(verdicts));
-        assert_eq!(kept.iter().count(), 1_000);
-        let others = kept.iter().filter(|(_, class)| **class == VerdictClass::Other).count();
+        let stored = NodeVerdicts::new(names(1_000), &filter(verdicts));
+        assert_eq!(stored.iter().count(), 1_000);
+        let others = stored.iter().filter(|(_, class)| **class == VerdictClass::Other).count();
         assert_eq!(others, 1_000 - CLASSES_MAX);
     }
 
@@ -449,16 +461,16 @@ mod tests {
                 outcome: outcome(),
                 verdicts: Some(NodeVerdicts::new(Arc::clone(&nodes), &filter(verdicts))),
             };
-            logs.keep(&pod(number % 2_000), attempt);
+            logs.store_attempt(&pod(number % 2_000), attempt);
         }
-        let kept = logs.logs.values().flat_map(|log| &log.attempts);
-        let kept: Vec<_> =
-            kept.filter_map(|attempt| Some((attempt.number, attempt.verdicts.as_ref()?))).collect();
-        let n_bytes: usize = kept.iter().map(|(_, verdicts)| verdicts.of_node.len()).sum();
+        let stored = logs.logs.values().flat_map(|log| &log.attempts);
+        let stored: Vec<_> =
+            stored.filter_map(|attempt| Some((attempt.number, attempt.verdicts.as_ref()?))).collect();
+        let n_bytes: usize = stored.iter().map(|(_, verdicts)| verdicts.class_by_node.len()).sum();
         assert!(n_bytes <= VERDICT_BYTES_MAX, "{n_bytes}");
-        assert_eq!(kept.len(), VERDICT_BYTES_MAX / 5_000);
+        assert_eq!(stored.len(), VERDICT_BYTES_MAX / 5_000);
         // The newest verdicts are kept.
-        let oldest = kept.iter().map(|(number, _)| *number).min();
-        assert_eq!(oldest, Some(6_000 - u64::try_from(kept.len()).unwrap_or_default()));
+        let oldest = stored.iter().map(|(number, _)| *number).min();
+        assert_eq!(oldest, Some(6_000 - u64::try_from(stored.len()).unwrap_or_default()));
     }
 }

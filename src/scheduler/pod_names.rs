@@ -1,7 +1,7 @@
 //! A compact index of all pod names, for interactive search.
 //!
 //! Pods are scattered across the heap, so scanning the names of 100,000 pods is too slow for a keystroke. The
-//! index stores the names contiguously in a few hundred pages that clones share. Like the journal, it does
+//! index stores the names contiguously in a few hundred pages that clones share. Like the diagnostic log, it does
 //! not affect scheduling and is not part of the digest.
 
 use std::sync::Arc;
@@ -96,10 +96,10 @@ impl Page {
     }
 
     fn remove(&mut self, at: usize) {
-        let gone = self.entries.remove(at);
-        self.text.drain(gone.start..gone.start + gone.len);
-        for entry in self.entries.iter_mut().filter(|entry| entry.start > gone.start) {
-            entry.start -= gone.len;
+        let removed = self.entries.remove(at);
+        self.text.drain(removed.start..removed.start + removed.len);
+        for entry in self.entries.iter_mut().filter(|entry| entry.start > removed.start) {
+            entry.start -= removed.len;
         }
     }
 
@@ -129,11 +129,11 @@ impl PodNames {
     /// Returns, in order, the names that contain every character of `text`, ignoring case. May include a few
     /// false positives. Does not read the text of the other names.
     pub fn with_letters(&self, text: &str) -> impl Iterator<Item = PodName<'_>> + use<'_> {
-        let wanted = Letters::of(text);
+        let required = Letters::of(text);
         self.pages.iter().flat_map(move |page| {
             page.entries
                 .iter()
-                .filter(move |entry| entry.letters.include(wanted))
+                .filter(move |entry| entry.letters.include(required))
                 .map(|entry| page.name(entry))
         })
     }

@@ -10,7 +10,7 @@ use crate::framework::runtime::PluginVerdict;
 use crate::framework::{Code, Framework, Handle, PreBindProgress, Status};
 
 use super::Scheduler;
-use super::binding_cycle::{Progress, assumed};
+use super::binding_cycle::Progress;
 use super::cycle::{BindingCycle, BindingStage, Failure, framework_of};
 use super::trace::Phase;
 
@@ -33,7 +33,7 @@ impl Scheduler {
             // The pod was preempted after all plugins succeeded.
             (Some(Ok(())), Some(reason)) => Progress::Failed(Failure::Status(Status::error(reason))),
             (Some(Ok(())), None) => {
-                binding.cycle.note(|trace| trace.phase = Phase::PreBind);
+                binding.cycle.update_trace(|trace| trace.phase = Phase::PreBind);
                 binding.stage = BindingStage::Bind;
                 Progress::Advanced
             }
@@ -48,7 +48,7 @@ impl Scheduler {
     ) -> Option<Result<(), Failure>> {
         binding.wake_at = None;
         binding.watched.clear();
-        binding.cycle.note(|trace| _ = trace.pre_bind.get_or_insert_with(Vec::new));
+        binding.cycle.update_trace(|trace| _ = trace.pre_bind.get_or_insert_with(Vec::new));
         if !binding.has_pre_bind_work {
             return Some(Ok(()));
         }
@@ -70,7 +70,7 @@ impl Scheduler {
     /// Polls plugins in order until the next one cannot run in parallel with a pending one, or the
     /// parallelism limit is reached. Returns whether any plugin is pending.
     fn poll_pre_bind_group(&mut self, binding: &mut BindingCycle, framework: &Framework) -> bool {
-        let assumed = assumed(&binding.cycle);
+        let assumed = binding.cycle.assumed_pod();
         binding.wake_at = None;
         binding.watched.clear();
         let mut n_pending = 0;
@@ -79,12 +79,12 @@ impl Scheduler {
             let name = plugin.name();
             let Some(pre_bind) = plugin.as_pre_bind() else { continue };
             let is_parallel = binding.cycle.state.parallel_pre_bind_plugins.contains(name);
-            let is_beside = is_parallel && previous_is_parallel;
+            let can_overlap = is_parallel && previous_is_parallel;
             previous_is_parallel = is_parallel;
             if binding.cycle.state.skip_pre_bind_plugins.contains(name) {
                 continue;
             }
-            if n_pending > 0 && !is_beside || n_pending >= self.options.parallelism.max(1) {
+            if n_pending > 0 && !can_overlap || n_pending >= self.options.parallelism.max(1) {
                 break;
             }
             let has_failed = binding.pre_bind_failure.is_some();
@@ -96,7 +96,7 @@ impl Scheduler {
                 binding.pre_bind_started.push(name);
             }
             let cancelled = binding.cancelled.as_deref().or(has_failed.then_some(ANOTHER_FAILED));
-            let handle = Handle { now: self.wait_clock_now(), ..self.world.handle(framework) };
+            let handle = Handle { now: self.wait_clock_now(), ..self.shared.handle(framework) };
             let since = framework.metering.stamp_if(binding.cycle.state.is_sample);
             let progress =
                 pre_bind.pre_bind(&handle, &mut binding.cycle.state, &assumed, &binding.host, cancelled);
@@ -111,8 +111,10 @@ impl Scheduler {
                 PreBindProgress::Done(status) => {
                     framework.metering.plugin(name, "PreBind", status.code(), since);
                     binding.cycle.state.skip_pre_bind_plugins.insert(name);
-                    let verdict = PluginVerdict { plugin: name, status: status.clone(), node_names: None };
-                    binding.cycle.note(|trace| trace.pre_bind.get_or_insert_with(Vec::new).push(verdict));
+                    let verdict = PluginVerdict::new(name, &status);
+                    binding
+                        .cycle
+                        .update_trace(|trace| trace.pre_bind.get_or_insert_with(Vec::new).push(verdict));
                     // Only the first failure is reported.
                     if !status.is_success() && !has_failed {
                         binding.pre_bind_failure = Some(failure_of(name, status));
@@ -129,14 +131,14 @@ impl Scheduler {
         self.mark_signalled_ready();
         let now = self.wait_clock_now();
         self.binding_cycles.wake_expired(now);
-        let profiles = Arc::clone(&self.world.profiles);
+        let profiles = Arc::clone(&self.shared.profiles);
         for uid in self.binding_cycles.take_ready() {
-            let is_asked = self.binding_cycles.get(&uid).is_some_and(|binding| {
+            let is_polled = self.binding_cycles.get(&uid).is_some_and(|binding| {
                 binding.stage == BindingStage::PreBind
                     && binding.has_waited
                     && binding.pre_bind_outcome.is_none()
             });
-            if !is_asked {
+            if !is_polled {
                 continue;
             }
             let Some((number, mut binding)) = self.binding_cycles.take(&uid) else { continue };

@@ -8,73 +8,20 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use crate::framework::meter::{Measurement, Stamp};
+use crate::framework::meter::Measurement;
 use crate::framework::preemption::{Candidate, PendingVictim};
 use schedscope_api::objects::{Pod, PodCondition};
-use schedscope_api::{Str, Time, Uid};
+use schedscope_api::{Str, Uid};
 
 use super::Scheduler;
 use super::cycle::BindingStage;
 use super::effect::{ApiFailure, ApiFailureReason, EffectId, EffectKind};
 use super::failure::is_new_condition;
-use super::pending::PendingEffect;
+use super::pending_effect::PendingEffect;
+use super::preemption_run::{PreemptionRun, Victim};
 use super::preemptor::Preemptor;
-use super::turns::TaskMode;
+use super::tasks::TaskMode;
 use super::view::ObjectEvent;
-
-/// A running preemption. A preemptor may have several: it is ungated once the last victim is terminating, and
-/// its next attempt may select other victims before that deletion call returns.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct PreemptionRun {
-    number: u64,
-    pub(super) preemptor: Preemptor,
-    node: Str,
-    plugin: Str,
-    /// Whether the cycle continues without waiting for the evictions.
-    pub(super) is_async: bool,
-    /// The victims, except `last`, whose eviction has not started.
-    first: VecDeque<Arc<Pod>>,
-    /// The victim that is evicted after all others.
-    last: Option<Arc<Pod>>,
-    /// The victims whose eviction is in progress.
-    active: BTreeMap<Uid, Victim>,
-    /// The in-flight patches that clear nominations.
-    clearing: Vec<EffectId>,
-    /// The lower-priority pods whose nominations are cleared next.
-    to_clear: VecDeque<Arc<Pod>>,
-    /// Whether clearing the nominations has started.
-    is_cleared: bool,
-    /// The error from the first failed eviction.
-    failure: Option<String>,
-    /// Whether to activate the preemptor at the end, because no event may arrive that requeues it.
-    should_activate_preemptor: bool,
-    is_started: bool,
-    /// The time at which the next eviction became ready to start.
-    pub(super) ready_since: Option<Time>,
-    /// The start time on the metrics clock, if metrics are enabled.
-    stamp: Option<Stamp>,
-}
-
-#[derive(Clone, Debug, PartialEq)]
-struct Victim {
-    pod: Arc<Pod>,
-    /// Whether the deletion has been requested. The `DisruptionTarget` condition is patched first.
-    is_deleting: bool,
-}
-
-impl PreemptionRun {
-    fn is_blocked(&self, parallelism: usize) -> bool {
-        !self.clearing.is_empty() || self.active.len() >= parallelism.max(1)
-    }
-
-    /// Returns whether the next eviction can start now.
-    fn can_evict_next(&self, parallelism: usize) -> bool {
-        self.is_started
-            && self.failure.is_none()
-            && !self.is_blocked(parallelism)
-            && (!self.first.is_empty() || self.active.is_empty() && self.last.is_some())
-    }
-}
 
 impl Scheduler {
     /// Registers the preemption for a candidate. If `is_async` is set, the API calls start after the cycle
@@ -94,14 +41,14 @@ impl Scheduler {
             if last.is_none() {
                 return;
             }
-            self.world.preemption.preempting.insert(preemptor.uid().clone());
+            self.shared.preemption.preempting.insert(preemptor.uid().clone());
         }
         // Look up lower-priority nominations before the cycle ends, as kube-scheduler's goroutine does, so
         // that the cycle's own nomination is not included.
         let to_clear =
             if is_async { self.lower_nominations(&preemptor, &candidate.node_name) } else { VecDeque::new() };
         self.n_preemption_runs += 1;
-        self.world.metering().tell(|meter| {
+        self.shared.metering().record_with(|meter| {
             let preemptor = preemptor.pods.first().map(|pod| pod.key().to_string()).unwrap_or_default();
             let (node, n) = (&*candidate.node_name, candidate.victims.pods.len());
             meter.take(Measurement::PreemptionVictims { preemptor: &preemptor, node, n });
@@ -122,7 +69,7 @@ impl Scheduler {
             should_activate_preemptor: false,
             is_started: false,
             ready_since: None,
-            stamp: self.world.metering().stamp(),
+            stamp: self.shared.metering().stamp(),
         });
     }
 
@@ -143,7 +90,7 @@ impl Scheduler {
     /// another node.
     fn lower_nominations(&self, preemptor: &Preemptor, node: &str) -> VecDeque<Arc<Pod>> {
         use crate::framework::PodNominator as _;
-        let nominated = self.world.nominator.nominated_pods_for_node(node).iter();
+        let nominated = self.shared.nominator.nominated_pods_for_node(node).iter();
         nominated
             .filter(|other| other.pod.priority() < preemptor.priority())
             .filter(|other| !other.pod.status.nominated_node_name.is_empty())
@@ -170,7 +117,7 @@ impl Scheduler {
             return;
         };
         let mut run = self.preemption_runs.remove(index);
-        run.clearing.retain(|known| *known != id);
+        run.clearing.retain(|pending| *pending != id);
         if let Err(failure) = result {
             self.record_internal_error(&format!("clearing a nomination: {failure}"));
             run.should_activate_preemptor = true;
@@ -185,8 +132,8 @@ impl Scheduler {
         if run.is_started && run.clearing.is_empty() && run.first.is_empty() && run.active.is_empty() {
             self.publish_last_victim(&run);
         }
-        let is_own_turn = self.options.turns == TaskMode::AtOnce || !run.is_async;
-        while is_own_turn && run.can_evict_next(parallelism) {
+        let is_automatic = self.options.task_mode == TaskMode::AtOnce || !run.is_async;
+        while is_automatic && run.can_evict_next(parallelism) {
             self.preempt_next(&mut run);
         }
         if !run.can_evict_next(parallelism) {
@@ -195,8 +142,8 @@ impl Scheduler {
             run.ready_since = Some(self.wait_clock_now());
         }
         let has_victims = run.failure.is_none() && !(run.first.is_empty() && run.last.is_none());
-        let is_over = run.is_started && run.active.is_empty() && run.clearing.is_empty() && !has_victims;
-        if !is_over {
+        let is_finished = run.is_started && run.active.is_empty() && run.clearing.is_empty() && !has_victims;
+        if !is_finished {
             self.preemption_runs.insert(index.min(self.preemption_runs.len()), run);
             return;
         }
@@ -204,14 +151,13 @@ impl Scheduler {
             return self.finish_sync_preemption(run, index);
         }
         let is_success = run.failure.is_none();
-        self.world.metering().take(Measurement::PreemptionEnded { is_success, since: run.stamp });
+        self.shared.metering().take(Measurement::PreemptionEnded { is_success, since: run.stamp });
         let uid = run.preemptor.uid();
-        self.world.preemption.preempting.remove(uid);
-        self.world.preemption.last_victims_pending_preemption.remove(uid);
+        self.shared.preemption.preempting.remove(uid);
+        self.shared.preemption.last_victims_pending_preemption.remove(uid);
         if run.should_activate_preemptor || run.failure.is_some() {
             // Without the evictions, no event may arrive that requeues the preemptor.
-            let env = self.world.queue_env();
-            self.queue.activate(&env, &run.preemptor.pods);
+            self.queue.activate(&self.shared.queue_env(), &run.preemptor.pods);
         }
     }
 
@@ -235,7 +181,7 @@ impl Scheduler {
     /// Publishes the last victim for the preemptor's gate, once all other victims are evicted.
     fn publish_last_victim(&mut self, run: &PreemptionRun) {
         let Some(last) = run.last.as_ref().filter(|_| run.failure.is_none()) else { return };
-        self.world.preemption.last_victims_pending_preemption.insert(
+        self.shared.preemption.last_victims_pending_preemption.insert(
             run.preemptor.uid().clone(),
             PendingVictim {
                 namespace: last.metadata.namespace.clone(),
@@ -276,7 +222,7 @@ impl Scheduler {
     /// call. Any other pod is marked with `DisruptionTarget` and deleted.
     fn preempt_pod(&mut self, run: &mut PreemptionRun, victim: Arc<Pod>) {
         let is_in_memory = self
-            .world
+            .shared
             .waiting_pods
             .preempt(victim.uid(), &run.plugin, "preempted")
             .unwrap_or_else(|| self.cancel_in_pre_bind(&victim, &run.plugin));
@@ -356,7 +302,7 @@ impl Scheduler {
                 Err(failure) if failure.reason == ApiFailureReason::NotFound => {}
                 Err(failure) => {
                     self.record_internal_error(&format!("preempting pod {}: {failure}", entry.pod.key()));
-                    run.failure.get_or_insert_with(|| failure.to_string());
+                    run.failure.get_or_insert(failure);
                 }
             }
         }
@@ -365,7 +311,7 @@ impl Scheduler {
 
     fn record_preempted(&mut self, run: &PreemptionRun, victim: &Pod, suffix: &str) {
         self.record_event(ObjectEvent {
-            at: self.world.now,
+            at: self.shared.now,
             type_: "Normal",
             reason: "Preempted",
             action: "Preempting",

@@ -8,9 +8,9 @@
 use std::sync::Arc;
 
 use super::input::Input;
-use super::{Scheduler, SchedulerOptions};
-use crate::config::{LoadOptions, SchedulerConfig};
-use crate::framework::runtime::build_profiles;
+use super::{Scheduler, SchedulerError, SchedulerOptions};
+use crate::config::{Diagnostics, LoadOptions, SchedulerConfig};
+use crate::framework::runtime::{ProfileError, build_profiles};
 use schedscope_api::{Duration, Object, Str};
 
 /// An error from applying a configuration.
@@ -18,10 +18,13 @@ use schedscope_api::{Duration, Object, Str};
 pub enum ReconfigureError {
     /// The configuration is invalid.
     #[error("{0}")]
-    Configuration(String),
+    Configuration(Diagnostics),
     /// The plugins cannot be built.
     #[error("the profiles cannot be built: {0}")]
-    Profiles(String),
+    Profiles(ProfileError),
+    /// The profiles do not form a scheduler.
+    #[error("the profiles cannot be built: {0}")]
+    Scheduler(SchedulerError),
     /// The configuration has extenders.
     #[error("extenders cannot be added while a session runs: start one with --config")]
     Extenders,
@@ -43,7 +46,7 @@ impl Scheduler {
 
     /// Sets the weight of a Score plugin in every profile that has it.
     pub(super) fn set_weight(&mut self, plugin: &str, weight: i64) {
-        for profile in Arc::make_mut(&mut self.world.profiles).values_mut() {
+        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
             for scored in &mut profile.framework.plugins.score {
                 if scored.plugin.name() == plugin {
                     scored.weight = weight;
@@ -54,7 +57,7 @@ impl Scheduler {
         self.batches.clear();
     }
 
-    /// Restarts with another configuration. On error, records a problem and keeps the current one.
+    /// Restarts with another configuration. On error, records an internal error and keeps the current one.
     pub(super) fn configure(&mut self, configuration: &str) {
         match self.restarted_with(configuration) {
             Ok(fresh) => *self = fresh,
@@ -70,38 +73,36 @@ impl Scheduler {
         let registry = self.registry();
         let has_plugin = |name: &str| registry.contains(name);
         let options = LoadOptions { gates: &self.options.gates, has_plugin: &has_plugin };
-        let config = SchedulerConfig::load(text, options)
-            .map_err(|diagnostics| ReconfigureError::Configuration(diagnostics.to_string()))?;
+        let config = SchedulerConfig::load(text, options).map_err(ReconfigureError::Configuration)?;
         if !config.extenders.is_empty() {
             return Err(ReconfigureError::Extenders);
         }
-        build_profiles(&config.profiles, registry, &config.gates)
-            .map_err(|error| ReconfigureError::Profiles(error.to_string()))?;
+        build_profiles(&config.profiles, registry, &config.gates).map_err(ReconfigureError::Profiles)?;
         Ok(config)
     }
 
     fn restarted_with(&self, configuration: &str) -> Result<Self, ReconfigureError> {
         let config = self.read_configuration(configuration)?;
-        let wrong = |error: &dyn std::fmt::Display| ReconfigureError::Profiles(error.to_string());
+
         let profiles = build_profiles(&config.profiles, self.registry(), &config.gates)
-            .map_err(|error| wrong(&error))?;
+            .map_err(ReconfigureError::Profiles)?;
         let is_batching = self.options.is_batching;
         let options = SchedulerOptions { is_batching, ..self.options.clone().configured(&config) };
         let mut fresh =
-            Self::new(profiles.into_values().collect(), options).map_err(|error| wrong(&error))?;
+            Self::new(profiles.into_values().collect(), options).map_err(ReconfigureError::Scheduler)?;
         fresh.inherit_meter(self);
-        fresh.world.rng = self.world.rng.clone();
+        fresh.shared.rng = self.shared.rng.clone();
         fresh.next_effect_id = self.next_effect_id;
         fresh.counts = self.counts;
         fresh.n_outcomes = self.n_outcomes;
-        fresh.journal = self.journal.clone();
+        fresh.log = self.log.clone();
         // The new profiles determine which pods belong to other schedulers.
-        fresh.journal.foreign_pods.clear();
-        fresh.problems = self.problems.clone();
+        fresh.log.foreign_pods.clear();
+        fresh.internal_errors = self.internal_errors.clone();
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
-        let (pending, settled): (Vec<Object>, Vec<Object>) = self.world.objects.iter().partition(is_pending);
-        let mut now = self.world.now;
+        let (pending, settled): (Vec<Object>, Vec<Object>) = self.shared.objects.iter().partition(is_pending);
+        let mut now = self.shared.now;
         for object in settled {
             fresh.handle(now, Input::Added(object));
         }

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::config::Gate;
-use crate::framework::extender::Extender;
+use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::{
-    CycleState, Diagnosis, FitError, Framework, NodeInfo, NodeToStatus, NominatingInfo, QueuedPodInfo, Status,
+    CycleState, Diagnosis, FitError, Framework, NodeInfo, NodeToStatus, NominatingInfo, PodInfo,
+    QueuedPodInfo, Status,
 };
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
@@ -18,7 +19,8 @@ use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::Scheduler;
 use super::batch::RankedNode;
-use super::cycle::{Cycle, Failure, Suspended};
+use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
+use super::effect::ApiFailure;
 use super::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
     SelectionReason, SelectionTrace,
@@ -29,20 +31,6 @@ use super::view::ObjectEvent;
 const MIN_FEASIBLE_NODES_TO_FIND: usize = 100;
 /// The adaptive percentage never falls below this (`minFeasibleNodesPercentageToFind`).
 const MIN_FEASIBLE_NODES_PERCENTAGE_TO_FIND: usize = 5;
-
-/// The result of one phase.
-pub(super) enum Next {
-    /// The cycle continues with this phase.
-    Phase(Phase),
-    /// The cycle failed.
-    Failed(Failure, NominatingInfo),
-    /// The cycle failed, and finishes once the preemption victims are evicted.
-    Suspended(NominatingInfo),
-    /// The scheduling cycle is over and the binding cycle begins.
-    Bind,
-    /// A pod group member fits in the current placement. Contains the Permit status.
-    Tried(Status),
-}
 
 impl Scheduler {
     /// Runs one phase of the current cycle, or starts a new cycle. Returns `false` if there is no cycle and
@@ -56,8 +44,8 @@ impl Scheduler {
             return true;
         };
         cycle.is_stepped |= is_stepped;
-        let profiles = Arc::clone(&self.world.profiles);
-        let Some(framework) = super::cycle::framework_of(&profiles, &cycle.profile_name) else {
+        let profiles = Arc::clone(&self.shared.profiles);
+        let Some(framework) = framework_of(&profiles, &cycle.profile_name) else {
             self.queue.done(cycle.queued.uid());
             return true;
         };
@@ -83,10 +71,10 @@ impl Scheduler {
         if cycle.trace.is_some() {
             let mut state = cycle.state.clone();
             if phase == Phase::Filter {
-                let (handle, pod) = (self.world.handle(framework), cycle.pod_info());
+                let (handle, pod) = (self.shared.handle(framework), cycle.pod_info());
                 framework.keep_filter_evidence(&handle, &mut state, pod);
             }
-            cycle.note(|trace| {
+            cycle.update_trace(|trace| {
                 trace.phase = phase;
                 if phase == Phase::Filter {
                     trace.filter_state = state.clone();
@@ -97,7 +85,7 @@ impl Scheduler {
         match next {
             Next::Phase(next) => {
                 cycle.next = next;
-                cycle.note(|trace| trace.next = Some(next));
+                cycle.update_trace(|trace| trace.next = Some(next));
                 self.cycle = Some(cycle);
             }
             Next::Suspended(nominating_info) => {
@@ -116,17 +104,17 @@ impl Scheduler {
 
     /// Pops a pod and updates the snapshot (`ScheduleOne` up to `schedulingCycle`).
     fn begin_cycle(&mut self, is_stepped: bool) -> bool {
-        let Some(popped) = self.queue.pop(self.world.now) else { return false };
+        let Some(popped) = self.queue.pop(self.shared.now) else { return false };
         if self.is_scheduled_with_group(popped.info.pod()) {
             self.begin_group_cycle(popped, is_stepped);
             return true;
         }
-        self.world.metering().tell_popped(popped.from == PoppedFrom::BackoffQ);
+        self.shared.metering().record_pop(popped.from == PoppedFrom::BackoffQ);
         self.counts.cycles += 1;
         self.record_attempt_start(&popped.info.pod().key());
         let mut cycle = self.new_cycle(popped.info, self.counts.cycles);
         cycle.is_stepped = is_stepped;
-        self.cache.update_snapshot(&mut self.world.snapshot);
+        self.cache.update_snapshot(&mut self.shared.snapshot);
         self.add_trace(&mut cycle, popped.from);
         match self.reason_to_skip(cycle.queued.pod()) {
             Some(reason) => self.skip_attempt(cycle, reason),
@@ -137,7 +125,7 @@ impl Scheduler {
 
     /// Creates a cycle that has not run any phase.
     pub(super) fn new_cycle(&self, queued: QueuedPodInfo, number: u64) -> Cycle {
-        let metering = self.world.metering();
+        let metering = self.shared.metering();
         Cycle {
             profile_name: queued.pod().spec.scheduler_name.clone(),
             state: CycleState::sampled(metering.is_sample()),
@@ -168,14 +156,14 @@ impl Scheduler {
         }
         cycle.trace = Some(Box::new(CycleTrace {
             number: cycle.number,
-            started: self.world.now,
+            started: self.shared.now,
             pod_info: Arc::clone(cycle.pod_info()),
             attempt: cycle.queued.attempts,
-            queued_for: self.world.now - cycle.queued.timestamp,
+            queued_for: self.shared.now - cycle.queued.timestamp,
             popped_from,
             profile: cycle.profile_name.clone(),
-            explainers: self.world.explainers_of(&cycle.profile_name),
-            snapshot: self.world.snapshot.clone(),
+            explainers: self.shared.explainers_of(&cycle.profile_name),
+            snapshot: self.shared.snapshot.clone(),
             phase: Phase::Pop,
             next: Some(Phase::PreFilter),
             pre_filter: None,
@@ -198,13 +186,13 @@ impl Scheduler {
     /// Returns the reason to skip a popped pod, if there is one (`skipPodSchedule`).
     pub(super) fn reason_to_skip(&mut self, pod: &Arc<Pod>) -> Option<String> {
         let profile_name = &pod.spec.scheduler_name;
-        if self.world.profile(profile_name).is_none() {
+        if self.shared.profile(profile_name).is_none() {
             return Some(format!("profile not found for scheduler name {profile_name:?}"));
         }
         if pod.is_terminating() {
             let note = format!("skip schedule deleting pod: {}", pod.key());
             self.record_event(ObjectEvent {
-                at: self.world.now,
+                at: self.shared.now,
                 type_: "Warning",
                 reason: "FailedScheduling",
                 action: "Scheduling",
@@ -214,12 +202,12 @@ impl Scheduler {
             });
             return Some(note);
         }
-        self.cache.is_assumed_pod(pod).then(|| "the pod is assumed already".to_owned())
+        self.cache.is_assumed_pod(pod).then(|| "the pod is already assumed".to_owned())
     }
 
     pub(super) fn skip_attempt(&mut self, mut cycle: Cycle, reason: String) {
         self.queue.done(cycle.queued.uid());
-        cycle.note(|trace| trace.next = None);
+        cycle.update_trace(|trace| trace.next = None);
         self.finish_trace(cycle, CycleOutcome::Skipped { reason });
     }
 
@@ -229,12 +217,12 @@ impl Scheduler {
         }
         let pod_info = Arc::clone(cycle.pod_info());
         let outcome =
-            framework.run_pre_filter_plugins(&self.world.handle(framework), &mut cycle.state, &pod_info);
+            framework.run_pre_filter_plugins(&self.shared.handle(framework), &mut cycle.state, &pod_info);
         self.execute_requests();
         cycle.diagnosis.unschedulable_plugins = outcome.plugins_with_nodes;
         cycle.pre_filter_result = outcome.result;
         let verdicts = outcome.verdicts;
-        cycle.note(|trace| trace.pre_filter = Some(verdicts));
+        cycle.update_trace(|trace| trace.pre_filter = Some(verdicts));
         let status = outcome.status;
         if status.is_success() {
             return Next::Phase(Phase::Filter);
@@ -258,7 +246,7 @@ impl Scheduler {
 
     /// Returns the number of candidate nodes.
     fn num_nodes(&self, cycle: &Cycle) -> usize {
-        cycle.placement.as_ref().map_or(self.world.snapshot.num_nodes(), |positions| positions.len())
+        cycle.placement.as_ref().map_or(self.shared.snapshot.num_nodes(), |positions| positions.len())
     }
 
     pub(super) fn fit_error(&self, cycle: &mut Cycle) -> FitError {
@@ -292,7 +280,7 @@ impl Scheduler {
         if cycle.trace.is_some() {
             evidence.plugins = framework.plugins.filter.iter().map(|plugin| plugin.name()).collect();
             evidence.skipped = cycle.state.skip_filter_plugins.clone();
-            evidence.verdicts = (0..self.world.snapshot.num_nodes())
+            evidence.verdicts = (0..self.shared.snapshot.num_nodes())
                 .map(|position| match is_in_placement(&position) {
                     true => NodeVerdict::NotEvaluated,
                     false => NodeVerdict::Excluded,
@@ -301,7 +289,7 @@ impl Scheduler {
         }
 
         if !nominated.is_empty()
-            && let Some(position) = self.world.snapshot.position(&nominated).filter(is_in_placement)
+            && let Some(position) = self.shared.snapshot.position(&nominated).filter(is_in_placement)
         {
             let mut statuses = Vec::new();
             // An error for the nominated node is ignored, because the full search follows.
@@ -312,7 +300,7 @@ impl Scheduler {
                 Ok(feasible) => self.run_extender_filters(cycle, framework, feasible, &mut evidence),
                 Err(status) => Err(status),
             };
-            if self.world.answers.borrow().has_missing() {
+            if self.shared.call_results.borrow().has_missing() {
                 // The phase reruns when the response arrives. Make no other calls until then.
                 return Next::Phase(Phase::Filter);
             }
@@ -324,7 +312,7 @@ impl Scheduler {
                 evidence.nominated_node = Some(nominated);
                 evidence.n_to_find = 1;
                 self.counts.evaluated += 1;
-                cycle.note(|trace| trace.filter = Some(evidence));
+                cycle.update_trace(|trace| trace.filter = Some(evidence));
                 return self.after_filter(cycle, framework);
             }
         }
@@ -339,7 +327,7 @@ impl Scheduler {
                 if cycle.trace.is_some() {
                     evidence.verdicts.fill(NodeVerdict::Excluded);
                 }
-                let position = |name: &Str| self.world.snapshot.position(name);
+                let position = |name: &Str| self.shared.snapshot.position(name);
                 Some(result.node_names.iter().filter_map(position).filter(is_in_placement).collect())
             }
         };
@@ -363,11 +351,11 @@ impl Scheduler {
             Ok(feasible) => self.run_extender_filters(cycle, framework, feasible, &mut evidence),
             Err(status) => Err(status),
         };
-        cycle.note(|trace| trace.filter = Some(evidence));
+        cycle.update_trace(|trace| trace.filter = Some(evidence));
         match passed {
             Ok(feasible) => {
                 if feasible.len() != n_feasible {
-                    let extender = Str::from(super::extender_calls::EXTENDER_NAME);
+                    let extender = Str::from(EXTENDER_NAME);
                     cycle.diagnosis.unschedulable_plugins.insert(extender);
                 }
                 cycle.feasible = feasible;
@@ -379,21 +367,21 @@ impl Scheduler {
 
     /// Gets a node hint from the profile's batch, if pods can be signed.
     fn take_node_hint(&mut self, cycle: &mut Cycle, framework: &Framework) {
-        if !self.options.is_batching || !self.world.extenders.is_empty() || !framework.can_sign_pods() {
+        if !self.options.is_batching || !self.shared.extenders.is_empty() || !framework.can_sign_pods() {
             return;
         }
         let since = framework.metering.stamp();
-        cycle.signature = framework.sign_pod(&self.world.handle(framework), &cycle.queued.signed_pod);
+        cycle.signature = framework.sign_pod(&self.shared.handle(framework), &cycle.queued.signed_pod);
         let batch = self.batches.entry(cycle.profile_name.clone()).or_default();
         let hint = batch.node_hint(
-            &self.world,
+            &self.shared,
             framework,
             &cycle.state,
             &cycle.queued.pod_info,
             cycle.signature.as_ref(),
             cycle.number,
         );
-        framework.metering.tell_node_hint(&cycle.profile_name, &hint, since);
+        framework.metering.record_node_hint(&cycle.profile_name, &hint, since);
         cycle.node_hint = hint.ok();
     }
 
@@ -405,7 +393,7 @@ impl Scheduler {
         let mut others = Vec::new();
         if cycle.signature.is_some() && cycle.node_hint.as_ref() != Some(host) {
             others.reserve_exact(cycle.feasible.len());
-            let mut rng = self.world.rng.borrow_mut();
+            let mut rng = self.shared.rng.borrow_mut();
             for (node, total) in cycle.feasible.iter().zip(totals).filter(|(node, _)| node.name() != host) {
                 let randomizer = match self.options.tie_break {
                     super::TieBreak::Random => rng.next_u64(),
@@ -414,20 +402,26 @@ impl Scheduler {
                 others.push(RankedNode { total: *total, randomizer, name: node.name().clone() });
             }
         }
-        let (now, since) = (self.world.now, self.world.metering().stamp());
+        let (now, since) = (self.shared.now, self.shared.metering().stamp());
         let n_others = cycle.feasible.len().saturating_sub(1);
         let batch = self.batches.entry(cycle.profile_name.clone()).or_default();
         batch.store(now, cycle.signature.as_ref(), cycle.node_hint.as_ref(), host, others, cycle.number);
         let is_used = cycle.node_hint.as_ref().map(|hint| hint == host);
         let is_signed = cycle.signature.is_some();
-        self.world.metering().tell_stored(&cycle.profile_name, is_used, is_signed, n_others, since);
+        self.shared.metering().record_ranking_stored(
+            &cycle.profile_name,
+            is_used,
+            is_signed,
+            n_others,
+            since,
+        );
     }
 
     fn after_filter(&self, cycle: &mut Cycle, framework: &Framework) -> Next {
         match cycle.feasible.len() {
             0 => self.handle_no_feasible_nodes(cycle, framework),
             1 => Next::Phase(Phase::Select),
-            _ if framework.has_score_plugins() || !self.world.extenders.is_empty() => {
+            _ if framework.has_score_plugins() || !self.shared.extenders.is_empty() => {
                 Next::Phase(Phase::PreScore)
             }
             _ => Next::Phase(Phase::Select),
@@ -441,7 +435,7 @@ impl Scheduler {
                 diagnosis.add_plugin_status(status);
             }
         }
-        let nodes = self.world.snapshot.list();
+        let nodes = self.shared.snapshot.list();
         let named = statuses
             .into_iter()
             .filter_map(|(position, status)| Some((nodes.get(position)?.name().clone(), status)));
@@ -461,10 +455,10 @@ impl Scheduler {
         statuses: &mut Vec<(usize, Status)>,
         evidence: &mut FilterTrace,
     ) -> Result<Vec<Arc<NodeInfo>>, Status> {
-        let nodes = self.world.snapshot.list();
+        let nodes = self.shared.snapshot.list();
         let n = positions.map_or(nodes.len(), <[usize]>::len);
         let mut feasible = Vec::with_capacity(n_to_find.min(n));
-        let handle = self.world.handle(framework);
+        let handle = self.shared.handle(framework);
         let start = start.checked_rem(n).unwrap_or(0);
         for i in (start..n).chain(0..start) {
             let position = match positions {
@@ -507,7 +501,7 @@ impl Scheduler {
 
     /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).
     fn num_feasible_nodes_to_find(&self, framework: &Framework, n_nodes: usize) -> usize {
-        let extenders = &self.world.extenders;
+        let extenders = &self.shared.extenders;
         let has_scoring = framework.has_score_plugins() || extenders.iter().any(Extender::is_prioritizer);
         if !has_scoring && !extenders.iter().any(Extender::is_filter) {
             return 1;
@@ -529,7 +523,7 @@ impl Scheduler {
     pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let pod_info = Arc::clone(cycle.pod_info());
         let (result, status, verdicts) = framework.run_post_filter_plugins(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut cycle.state,
             &pod_info,
             &cycle.diagnosis.node_to_status,
@@ -540,11 +534,8 @@ impl Scheduler {
             Some(result) => (result.nominating_info, result.evidence),
             None => (NominatingInfo::Noop, None),
         };
-        let nominated_node = match &nominating_info {
-            NominatingInfo::Override(node) if !node.is_empty() => Some(node.clone()),
-            NominatingInfo::Override(_) | NominatingInfo::Noop => None,
-        };
-        cycle.note(|trace| {
+        let nominated_node = nominating_info.nominated_node().cloned();
+        cycle.update_trace(|trace| {
             trace.post_filter = Some(PostFilterTrace { verdicts, nominated_node, evidence });
         });
         if self.preemption_runs.iter().any(|run| !run.is_async) {
@@ -554,7 +545,7 @@ impl Scheduler {
     }
 
     /// Finishes a suspended cycle after its evictions have succeeded or failed.
-    pub(super) fn resume_after_preemption(&mut self, evicted: Result<(), String>) {
+    pub(super) fn resume_after_preemption(&mut self, evicted: Result<(), ApiFailure>) {
         let Some(Suspended { mut cycle, mut nominating_info }) = self.suspended.take() else {
             return self.handle_group_preemption_result(evicted);
         };
@@ -569,20 +560,20 @@ impl Scheduler {
             return self.handle_member_result(cycle, Next::Failed(failure, nominating_info));
         }
         self.handle_scheduling_failure(cycle, failure, &nominating_info);
-        self.is_driving = false;
+        self.runs_automatically = false;
     }
 
     pub(super) fn pre_score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let pod_info = Arc::clone(cycle.pod_info());
         let nodes = std::mem::take(&mut cycle.feasible);
         let (status, verdicts) = framework.run_pre_score_plugins(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut cycle.state,
             &pod_info,
             &nodes,
         );
         cycle.feasible = nodes;
-        cycle.note(|trace| trace.pre_score = Some(verdicts));
+        cycle.update_trace(|trace| trace.pre_score = Some(verdicts));
         if status.is_success() {
             Next::Phase(Phase::Score)
         } else {
@@ -591,7 +582,7 @@ impl Scheduler {
     }
 
     pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
-        let handle = self.world.handle(framework);
+        let handle = self.shared.handle(framework);
         match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), &cycle.feasible) {
             Ok(mut scores) => {
                 let extenders = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
@@ -602,7 +593,7 @@ impl Scheduler {
                         scores: scores.clone(),
                         extenders,
                     };
-                    cycle.note(|trace| trace.score = Some(evidence));
+                    cycle.update_trace(|trace| trace.score = Some(evidence));
                 }
                 cycle.scores = Some(scores);
                 Next::Phase(Phase::Select)
@@ -629,7 +620,7 @@ impl Scheduler {
         let n_ties = ties.len();
         let choice = match (n_ties, self.options.tie_break) {
             (0 | 1, _) | (_, super::TieBreak::ByName) => 0,
-            (n, super::TieBreak::Random) => self.world.rng.borrow_mut().below(n),
+            (n, super::TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
         let host = Str::clone(ties.select_nth_unstable(choice).1);
@@ -656,9 +647,9 @@ impl Scheduler {
         let total = cycle.scores.as_ref().map(|_| best);
         if let Some((ties, runner_up)) = evidence {
             let evidence = SelectionTrace { host: host.clone(), reason, total, ties, runner_up };
-            cycle.note(|trace| trace.selection = Some(evidence));
+            cycle.update_trace(|trace| trace.selection = Some(evidence));
         }
-        self.world.metering().tell_algorithm(cycle.stamp);
+        self.shared.metering().record_algorithm(cycle.stamp);
         cycle.host = Some(host);
         Next::Phase(Phase::Assume)
     }
@@ -671,7 +662,7 @@ impl Scheduler {
         if self.options.gates.is_enabled(Gate::DRANodeAllocatableResources) {
             let statuses = node_allocatable_claim_statuses(&cycle.state, &host);
             Arc::make_mut(&mut assumed.pod).status.node_allocatable_resource_claim_statuses = statuses;
-            assumed = crate::framework::PodInfo::with_options(assumed.pod, self.world.request_options);
+            assumed = PodInfo::with_options(assumed.pod, self.shared.request_options);
         }
         let assumed = Arc::new(assumed);
         cycle.assumed = Some(Arc::clone(&assumed));
@@ -683,21 +674,21 @@ impl Scheduler {
             return Next::Failed(Failure::Status(Status::error(error)), NominatingInfo::clear());
         }
         if self.options.gates.is_enabled(Gate::GenericWorkload) {
-            self.world.pod_groups.assume(&assumed.pod);
+            self.shared.pod_groups.assume(&assumed.pod);
         }
-        self.world.nominator.delete_nominated_pod_if_exists(&assumed.pod);
+        self.shared.nominator.delete_nominated_pod_if_exists(&assumed.pod);
         Next::Phase(Phase::Reserve)
     }
 
     pub(super) fn reserve(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let (assumed, host) = assumed_and_host(cycle);
         let (status, verdicts) = framework.run_reserve_plugins_reserve(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut cycle.state,
             &assumed,
             &host,
         );
-        cycle.note(|trace| trace.reserve = Some(verdicts));
+        cycle.update_trace(|trace| trace.reserve = Some(verdicts));
         self.execute_requests();
         if status.is_success() {
             return Next::Phase(Phase::Permit);
@@ -709,8 +700,8 @@ impl Scheduler {
     pub(super) fn permit(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let (assumed, host) = assumed_and_host(cycle);
         let (waits, status, verdicts) =
-            framework.run_permit_plugins(&self.world.handle(framework), &mut cycle.state, &assumed, &host);
-        cycle.note(|trace| trace.permit = Some(verdicts));
+            framework.run_permit_plugins(&self.shared.handle(framework), &mut cycle.state, &assumed, &host);
+        cycle.update_trace(|trace| trace.permit = Some(verdicts));
         if cycle.state.pod_group_cycle.is_some() && (status.is_success() || status.is_wait()) {
             self.execute_requests();
             return Next::Tried(status);
@@ -732,7 +723,7 @@ impl Scheduler {
     pub(super) fn unreserve_and_forget(&mut self, cycle: &mut Cycle, framework: &Framework) -> bool {
         let (assumed, host) = assumed_and_host(cycle);
         framework.run_reserve_plugins_unreserve(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &mut cycle.state,
             &assumed,
             &host,
@@ -751,15 +742,14 @@ impl Scheduler {
 }
 
 /// Returns a copy of the pod with `host` as its node name.
-fn assumed_pod_info(pod_info: &crate::framework::PodInfo, host: &Str) -> crate::framework::PodInfo {
+fn assumed_pod_info(pod_info: &PodInfo, host: &Str) -> PodInfo {
     let mut assumed = pod_info.clone();
     Arc::make_mut(&mut assumed.pod).spec.node_name = host.clone();
     assumed
 }
 
-fn assumed_and_host(cycle: &Cycle) -> (Arc<crate::framework::PodInfo>, Str) {
-    let assumed = cycle.assumed.as_ref().unwrap_or_else(|| cycle.pod_info());
-    (Arc::clone(assumed), cycle.host.clone().unwrap_or_default())
+fn assumed_and_host(cycle: &Cycle) -> (Arc<PodInfo>, Str) {
+    (cycle.assumed_pod(), cycle.host.clone().unwrap_or_default())
 }
 
 /// Converts a failure at Reserve or Permit. A rejection is reported as a fit error for a single node.

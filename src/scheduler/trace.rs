@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::framework::explained::Explainers;
+use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
 use crate::framework::{CycleState, NodeInfo, PodInfo, Snapshot, Status};

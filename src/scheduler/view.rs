@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use crate::framework::explained::About;
+use crate::framework::explain::About;
 use crate::framework::{ClusterEvent, NodeInfo};
 use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
 use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
@@ -82,7 +82,7 @@ pub struct BindingWait {
     /// The plugin.
     pub plugin: &'static str,
     /// Descriptions of the operations, in order.
-    pub what: Vec<String>,
+    pub operations: Vec<String>,
     /// The deadline, or `None` if it is not set yet.
     pub until: Option<Time>,
     /// Time of the next check.
@@ -99,7 +99,7 @@ pub struct Assumption {
     /// The object.
     pub object: NamespacedName,
     /// A description of the change.
-    pub what: String,
+    pub change: String,
 }
 
 /// A summary of a finished cycle.

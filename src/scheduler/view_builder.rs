@@ -11,16 +11,16 @@ use schedscope_api::{NamespacedName, Str, Time, Uid};
 
 use super::Scheduler;
 use super::cycle::BindingStage;
+use super::plugin_view;
 use super::pod_group_trace::GroupTrace;
 use super::trace::{CycleTrace, Phase};
 use super::view::{BindingRow, Counts, CycleSummary, QueueMoveRecord, QueueRow, View, WaitingRow};
-use super::waits;
 
 impl Scheduler {
     /// Builds a view of the current state. Takes time linear in the number of pending pods and nodes, so a
     /// driver should call it on demand, not for each input.
     pub fn view(&self) -> View {
-        let now = self.world.now;
+        let now = self.shared.now;
         let pending = self.queue.pending_pods(now);
         let active_q: Vec<QueueRow> = pending.active.iter().map(|info| self.queue_row(info)).collect();
         let backoff_q: Vec<QueueRow> = pending
@@ -39,7 +39,7 @@ impl Scheduler {
             .map(|pod| QueueRow { flush_at: pod.flush_at, ..self.queue_row(&pod.info) })
             .collect();
         let waiting: Vec<WaitingRow> = self
-            .world
+            .shared
             .waiting_pods
             .iter()
             .filter(|waiting| waiting.signal.is_none())
@@ -71,8 +71,8 @@ impl Scheduler {
         View {
             now,
             counts,
-            pods: self.world.objects.pods.clone(),
-            pod_names: self.journal.pod_names.clone(),
+            pods: self.shared.objects.pods.clone(),
+            pod_names: self.log.pod_names.clone(),
             active_q,
             backoff_q,
             unschedulable_pods,
@@ -82,44 +82,44 @@ impl Scheduler {
             nodes,
             cycle: self.current_trace(),
             group: self.group_trace(),
-            foreign_pods: self.journal.foreign_pods.clone(),
-            history: Arc::clone(&self.journal.history),
-            events: Arc::clone(&self.journal.events),
-            pod_logs: self.journal.pods.logs.clone(),
-            listeners: Arc::clone(&self.world.listeners),
-            out_of_tree_plugins: Arc::clone(&self.world.out_of_tree_plugins),
+            foreign_pods: self.log.foreign_pods.clone(),
+            history: Arc::clone(&self.log.history),
+            events: Arc::clone(&self.log.events),
+            pod_logs: self.log.pods.logs.clone(),
+            listeners: Arc::clone(&self.shared.listeners),
+            out_of_tree_plugins: Arc::clone(&self.shared.out_of_tree_plugins),
             assumptions: self.assumptions(),
             device_claims: self.device_claims(),
-            pdbs: self.world.objects.pod_disruption_budgets.values().map(Arc::clone).collect(),
-            pod_groups: self.world.objects.pod_groups.values().map(Arc::clone).collect(),
-            moves: Arc::clone(&self.journal.moves),
-            n_dropped: self.journal.n_dropped,
+            pdbs: self.shared.objects.pod_disruption_budgets.values().map(Arc::clone).collect(),
+            pod_groups: self.shared.objects.pod_groups.values().map(Arc::clone).collect(),
+            moves: Arc::clone(&self.log.moves),
+            n_dropped: self.log.n_dropped,
         }
     }
 
     /// Returns the last finished cycle in the history, if more than `n_outcomes` cycles have finished.
     pub fn last_attempt_after(&self, n_outcomes: u64) -> Option<CycleSummary> {
-        (self.n_outcomes > n_outcomes).then(|| self.journal.history.back().cloned()).flatten()
+        (self.n_outcomes > n_outcomes).then(|| self.log.history.back().cloned()).flatten()
     }
 
     /// Estimates the bytes that a clone retains exclusively after the original has diverged. Counts the
     /// clone's own tables and copy-on-write data, but not the shared objects.
     pub fn estimated_bytes(&self) -> usize {
         /// Bytes per table entry: the key, the reference and the table's overhead.
-        const PLACE: usize = 100;
+        const ENTRY: usize = 100;
         /// Bytes per pending pod.
         const QUEUED: usize = 300;
         /// Bytes per node, in the cache and the snapshot together.
         const NODE: usize = 600;
         /// Bytes for the diagnostic log.
-        const LINES: usize = 400_000;
+        const LOG: usize = 400_000;
         let n_nodes = self.cache.nodes().count();
-        LINES + self.objects().len() * PLACE + self.n_pending() * QUEUED + n_nodes * NODE
+        LOG + self.objects().len() * ENTRY + self.n_pending() * QUEUED + n_nodes * NODE
     }
 
     /// Returns the pods in flight, in the order in which they were popped.
     pub fn in_flight_pods(&self) -> Vec<Arc<Pod>> {
-        let pending = self.queue.pending_pods(self.world.now);
+        let pending = self.queue.pending_pods(self.shared.now);
         pending.in_flight.into_iter().map(|in_flight| in_flight.pod).collect()
     }
 
@@ -136,7 +136,7 @@ impl Scheduler {
 
     /// Returns the nominations as pairs of node and pod.
     pub fn nominations(&self) -> impl Iterator<Item = (&Str, &Arc<Pod>)> {
-        self.world.nominator.iter().map(|(node, info)| (node, &info.pod))
+        self.shared.nominator.iter().map(|(node, info)| (node, &info.pod))
     }
 
     /// Returns whether the cache has the named node or any pods on it.
@@ -146,7 +146,7 @@ impl Scheduler {
 
     /// Returns the pods that wait at Permit.
     pub fn waiting_pods(&self) -> &WaitingPods {
-        &self.world.waiting_pods
+        &self.shared.waiting_pods
     }
 
     /// Returns the next phase of the current cycle.
@@ -168,13 +168,13 @@ impl Scheduler {
 
     /// Returns the total number of moves logged.
     pub fn n_moves(&self) -> u64 {
-        self.journal.n_moves
+        self.log.n_moves
     }
 
     /// Returns the moves after the first `n`, except those that were dropped from the log.
     pub fn moves_after(&self, n: u64) -> impl Iterator<Item = &QueueMoveRecord> {
-        let n_new = usize::try_from(self.journal.n_moves.saturating_sub(n)).unwrap_or(usize::MAX);
-        self.journal.moves.iter().skip(self.journal.moves.len().saturating_sub(n_new))
+        let n_new = usize::try_from(self.log.n_moves.saturating_sub(n)).unwrap_or(usize::MAX);
+        self.log.moves.iter().skip(self.log.moves.len().saturating_sub(n_new))
     }
 
     /// Returns the cumulative counters, such as cycles, bindings and evictions. The other counts are set only
@@ -224,7 +224,7 @@ impl Scheduler {
 
     /// Returns whether a profile has this `schedulerName`.
     pub fn has_profile(&self, scheduler_name: &str) -> bool {
-        self.world.profile(scheduler_name).is_some()
+        self.shared.profile(scheduler_name).is_some()
     }
 
     /// Returns the PreEnqueue plugin that gates a pod, if any.
@@ -240,24 +240,24 @@ impl Scheduler {
 
     /// Returns the trace of the current pod group cycle, or else of the last one.
     pub fn group_trace(&self) -> Option<Arc<GroupTrace>> {
-        let under_way = self.group.as_ref().and_then(|group| group.trace());
-        under_way.map(|trace| Arc::new(trace.clone())).or_else(|| self.journal.last_group.clone())
+        let in_progress = self.group.as_ref().and_then(|group| group.trace());
+        in_progress.map(|trace| Arc::new(trace.clone())).or_else(|| self.log.last_group.clone())
     }
 
     /// Returns the bounded history of finished cycles, oldest first. Recorded only with tracing or in lean
     /// mode.
     pub fn history(&self) -> &VecDeque<CycleSummary> {
-        &self.journal.history
+        &self.log.history
     }
 
     /// Returns the trace of the current cycle, or else the newest trace among the binding cycles and the last
     /// finished cycle.
     pub fn newest_trace(&self) -> Option<&CycleTrace> {
         let suspended = self.suspended.iter().map(|suspended| &suspended.cycle);
-        let under_way = self.cycle.iter().chain(suspended).find_map(|cycle| cycle.trace.as_deref());
-        under_way.or_else(|| {
+        let in_progress = self.cycle.iter().chain(suspended).find_map(|cycle| cycle.trace.as_deref());
+        in_progress.or_else(|| {
             let bindings = self.binding_cycles.iter().filter_map(|binding| binding.cycle.trace.as_deref());
-            bindings.chain(self.journal.last_trace.as_deref()).max_by_key(|trace| trace.number)
+            bindings.chain(self.log.last_trace.as_deref()).max_by_key(|trace| trace.number)
         })
     }
 
@@ -265,28 +265,28 @@ impl Scheduler {
     pub fn trace_of(&self, pod: &NamespacedName) -> Option<&CycleTrace> {
         let bindings = self.binding_cycles.iter().map(|binding| &binding.cycle);
         let suspended = self.suspended.iter().map(|suspended| &suspended.cycle);
-        let under_way = self.cycle.iter().chain(suspended).chain(bindings);
-        let under_way = under_way.filter_map(|cycle| cycle.trace.as_deref());
-        under_way.chain(self.journal.last_trace.as_deref()).find(|trace| trace.pod_key() == *pod)
+        let in_progress = self.cycle.iter().chain(suspended).chain(bindings);
+        let in_progress = in_progress.filter_map(|cycle| cycle.trace.as_deref());
+        in_progress.chain(self.log.last_trace.as_deref()).find(|trace| trace.pod_key() == *pod)
     }
 
     /// Returns the trace to display: that of the current cycle, or else the newest one, which may be of a
     /// binding cycle that is being stepped.
     fn current_trace(&self) -> Option<Arc<CycleTrace>> {
         let cycle = self.cycle.as_ref().or_else(|| Some(&self.suspended.as_ref()?.cycle));
-        let under_way = cycle.and_then(|cycle| cycle.trace.as_ref());
-        if let Some(trace) = under_way {
+        let in_progress = cycle.and_then(|cycle| cycle.trace.as_ref());
+        if let Some(trace) = in_progress {
             return Some(Arc::new((**trace).clone()));
         }
         if let Some(group) = &self.group {
             // Between two members, use the last evaluated member, or else the first member.
             let run = group.trace().and_then(|trace| trace.runs.first());
-            let tried =
+            let member =
                 run.and_then(|run| run.placements.last()).and_then(|placement| placement.members.last());
-            if let Some(trace) = tried.and_then(|member| member.trace.as_ref()) {
+            if let Some(trace) = member.and_then(|member| member.trace.as_ref()) {
                 return Some(Arc::clone(trace));
             }
-            let first = group.first_member().zip(group.trace());
+            let first = group.members.first().zip(group.trace());
             if let Some((info, trace)) = first {
                 let mut cycle = self.new_cycle(info.clone(), self.counts.cycles);
                 self.add_trace(&mut cycle, trace.popped_from);
@@ -298,7 +298,7 @@ impl Scheduler {
             .iter()
             .filter_map(|binding| binding.cycle.trace.as_ref())
             .max_by_key(|trace| trace.number);
-        match (newest_binding, &self.journal.last_trace) {
+        match (newest_binding, &self.log.last_trace) {
             (Some(binding), Some(last)) if binding.number < last.number => Some(Arc::clone(last)),
             (Some(binding), _) => Some(Arc::new((**binding).clone())),
             (None, last) => last.clone(),
@@ -317,7 +317,7 @@ impl Scheduler {
             gated_by: Some(&info.gating_plugin).filter(|plugin| !plugin.is_empty()).cloned(),
             unschedulable_plugins: info.unschedulable_plugins.iter().cloned().collect(),
             pending_plugins: info.pending_plugins.iter().cloned().collect(),
-            nominated_node: self.world.nominator.nominated_node_of(info.uid()).cloned(),
+            nominated_node: self.shared.nominator.nominated_node_of(info.uid()).cloned(),
             // Most pods in a long queue have no attempts, and the lookup costs more than the rest of the row.
             message: (info.attempts > 0).then(|| self.last_messages.get(info.uid()).cloned()).flatten(),
             flush_at: None,
@@ -328,7 +328,7 @@ impl Scheduler {
         self.binding_cycles
             .iter()
             .filter(|binding| {
-                self.world
+                self.shared
                     .waiting_pods
                     .get(binding.cycle.queued.uid())
                     .is_none_or(|waiting| waiting.signal.is_some())
@@ -337,16 +337,9 @@ impl Scheduler {
                 pod: Arc::clone(binding.cycle.queued.pod()),
                 node: binding.host.clone(),
                 since: binding.since,
-                phase: match binding.stage {
-                    BindingStage::Begin | BindingStage::NominationCalled | BindingStage::WaitOnPermit => {
-                        Phase::WaitOnPermit
-                    }
-                    BindingStage::PreBind => Phase::PreBind,
-                    BindingStage::Bind | BindingStage::BindCalled => Phase::Bind,
-                    BindingStage::PostBind => Phase::PostBind,
-                },
+                phase: binding.stage.phase(),
                 waits: match binding.stage {
-                    BindingStage::PreBind => waits::pending_pre_bind_operations(&binding.cycle.state),
+                    BindingStage::PreBind => plugin_view::pending_pre_bind_operations(&binding.cycle.state),
                     _ => Vec::new(),
                 },
             })
@@ -356,10 +349,10 @@ impl Scheduler {
     /// Returns the time and a description of the next timer, for users who advance the clock manually.
     pub fn next_timeout_reason(&self) -> Option<(Time, Str)> {
         let at = self.poll_timeout()?;
-        let reason = if self.world.waiting_pods.next_deadline() == Some(at) {
-            "a Permit plugin gives up"
+        let reason = if self.shared.waiting_pods.next_deadline() == Some(at) {
+            "a Permit wait times out"
         } else if self.binding_cycles.next_wake_up() == Some(at) {
-            "a PreBind plugin looks again"
+            "a PreBind plugin is polled"
         } else if self.queue.len(QueueName::Backoff) > 0 {
             "a backoff ends"
         } else {

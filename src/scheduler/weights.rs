@@ -37,6 +37,6 @@ pub fn deciding_weights(scores: &ScoreOutcome, own: usize) -> Vec<(&'static str,
             found.push((scores.plugin, scores.weight, scores.weight + nearest));
         }
     }
-    found.sort_by_key(|(_, now, then)| (then - now).abs());
+    found.sort_by_key(|(_, current, sufficient)| (sufficient - current).abs());
     found
 }

@@ -212,7 +212,7 @@ fn binding_reports_pending_volumes_and_its_deadline() {
     assert_eq!(wait.plugin, "VolumeBinding");
     assert_eq!(
         wait.what,
-        ["claim default/logs to be bound to disk", "a volume to be made for claim default/data"]
+        ["claim default/logs to be bound to disk", "volume provisioning for claim default/data"]
     );
     // bindTimeoutSeconds is 600 by default, and the bindings are polled once a second.
     let left = wait.until.map(|until| until.saturating_since(view.now));
@@ -231,8 +231,8 @@ fn assumed_volumes_are_shown_until_a_watch_confirms_them() {
     assert_eq!(
         assumed,
         [
-            "PersistentVolume disk given to claim default/logs",
-            "PersistentVolumeClaim default/data gets a new volume on a",
+            "PersistentVolume disk bound to claim default/logs",
+            "PersistentVolumeClaim default/data to be provisioned on a",
         ]
     );
     assert!(view(&waiting_for_volumes(Phase::PreBind)).assumptions.is_empty(), "all is written and reported");

@@ -18,7 +18,7 @@ use super::json::Json;
 use super::scalar::{Scalar, resolve};
 use super::tree::{Anchors, Builder, Node, Problem, Value, get, get_text, items};
 use super::yaml::Yaml;
-use crate::workloads::{ControllerObjectKind, Living};
+use crate::workloads::{ControllerObject, ControllerObjectKind};
 use crate::{Kind, Object};
 
 /// The decoded contents of one document.
@@ -31,7 +31,7 @@ pub(super) struct Document {
     pub unknown: BTreeMap<String, usize>,
     pub problems: Vec<DocumentProblem>,
     /// Objects for the simulated controllers.
-    pub living: Vec<Living>,
+    pub controller_objects: Vec<ControllerObject>,
     /// Errors in the objects for the simulated controllers.
     pub controller_object_problems: Vec<DocumentProblem>,
     /// Whether the document embeds a scheduler configuration, which is not decoded here.
@@ -435,9 +435,9 @@ impl Reading<'_, '_> {
                 value
             }));
         }
-        if let Some(living) = ControllerObjectKind::find(version, kind) {
-            match self.read_controller_object(root, living) {
-                Ok(found) => into.living.push(found),
+        if let Some(controller_objects) = ControllerObjectKind::find(version, kind) {
+            match self.read_controller_object(root, controller_objects) {
+                Ok(found) => into.controller_objects.push(found),
                 Err(DecodeError { reason, mut path, offset: place }) => {
                     path.reverse();
                     let object = self.label(root, kind);
@@ -489,8 +489,12 @@ impl Reading<'_, '_> {
         true
     }
 
-    fn read_controller_object(&self, root: usize, kind: ControllerObjectKind) -> Result<Living, DecodeError> {
-        let mut object = Living::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
+    fn read_controller_object(
+        &self,
+        root: usize,
+        kind: ControllerObjectKind,
+    ) -> Result<ControllerObject, DecodeError> {
+        let mut object = ControllerObject::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
         let metadata = object.metadata_mut();
         if metadata.name.is_empty() {
             return Err(self.nameless(root));

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use super::workloads::Living;
+use super::workloads::ControllerObject;
 use super::{Kind, NamespacedName, Object};
 pub use error::printable_text;
 pub use error::{ManifestError, ManifestErrors, Place, Segment, path_text};
@@ -63,8 +63,8 @@ pub struct Loaded {
     /// Counts and warnings.
     pub report: LoadReport,
     /// Workloads and node groups for the simulated controllers. Kinds that no plugin uses are also counted as
-    /// skipped in the report (see [`LoadReport::lives`]).
-    pub living: Vec<Living>,
+    /// skipped in the report (see [`LoadReport::mark_controller_kinds_used`]).
+    pub controller_objects: Vec<ControllerObject>,
     /// Errors in the objects for the simulated controllers. They are ignored if the controllers are disabled.
     pub controller_object_errors: ManifestErrors,
 }
@@ -118,7 +118,7 @@ impl LoadReport {
 impl LoadReport {
     /// Removes the kinds that the simulated controllers use from the skipped kinds. Call this when the
     /// controllers are enabled.
-    pub fn lives(&mut self) {
+    pub fn mark_controller_kinds_used(&mut self) {
         self.unknown.retain(|kind, _| {
             let (version, kind) = kind.rsplit_once('/').unwrap_or(("", kind));
             super::workloads::ControllerObjectKind::find(version, kind).is_none()
@@ -197,7 +197,7 @@ pub fn load(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
                     place: Some(Place::find(&source.text, problem.offset)),
                 });
             }
-            loaded.living.extend(document.living);
+            loaded.controller_objects.extend(document.controller_objects);
             if document.has_configuration {
                 loaded.report.warn(|| {
                     format!(

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use super::super::text::{go_general, parse_bool, parse_double, parse_int, parse_uint, plain_double};
 use super::super::time::{Timestamp, parse_duration};
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
@@ -30,7 +29,7 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "string_to_timestamp" => string_to_timestamp,
         "int64_to_duration" => |_| Err(conversion_error("int", "google.protobuf.Duration")),
         "int64_to_timestamp" => |args| match args {
-            [Value::Int(value)] => Timestamp::new(*value, 0).map(Value::Timestamp).map_err(Fault::new),
+            [Value::Int(value)] => Timestamp::new(*value, 0).map(Value::Timestamp).map_err(Fault::from_error),
             _ => Err(Fault::no_overload()),
         },
         "int64_to_double" | "uint64_to_double" => to_double,
@@ -62,12 +61,11 @@ fn string_to_timestamp(args: &[Value]) -> Outcome {
     let [Value::String(text)] = args else { return Err(Fault::no_overload()) };
     match Timestamp::parse(text) {
         None => Err(conversion_error("string", "google.protobuf.Timestamp")),
-        Some(Ok(value)) => Ok(Value::Timestamp(value)),
-        Some(Err(error)) => Err(Fault::new(error)),
+        Some(parsed) => parsed.map(Value::Timestamp).map_err(Fault::from_error),
     }
 }
 
-#[expect(clippy::cast_precision_loss, reason = "a conversion that rounds is what was asked for")]
+#[expect(clippy::cast_precision_loss, reason = "the CEL conversion rounds")]
 fn to_double(args: &[Value]) -> Outcome {
     match args {
         [Value::Int(value)] => Ok(Value::Double(*value as f64)),

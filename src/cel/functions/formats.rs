@@ -2,14 +2,12 @@
 //!
 //! See "Kubernetes format library" in the documentation of CEL in Kubernetes.
 
-use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 
 use super::super::regex::Regex;
 use super::super::time::Timestamp;
 use super::super::url::Url;
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 use schedscope_api::label::{self, Format};
 
 const NAMES: [(&str, u64); 13] = [

@@ -4,16 +4,13 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use super::super::semver::{Version, VersionError};
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 use schedscope_api::Quantity;
-use schedscope_api::quantity::{Format, QuantityReason};
+use schedscope_api::quantity::{Format, QuantityError};
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
-        "string_to_quantity" => {
-            |args| text(args, |text| parse(text).map(Value::quantity).map_err(Fault::new))
-        }
+        "string_to_quantity" => |args| text(args, |text| parse(text).map(Value::quantity)),
         "is_quantity_string" => |args| text(args, |text| Ok(Value::Bool(parse(text).is_ok()))),
         "quantity_sign" => |args| amount(args, |a| Ok(Value::Int(i64::from(a.signum())))),
         "quantity_is_greater_than" => |args| compare(args, |order| Value::Bool(order.is_gt())),
@@ -31,7 +28,7 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "quantity_add" | "quantity_add_int" => |args| combine(args, |a, b| a + b),
         "quantity_sub" | "quantity_sub_int" => |args| combine(args, |a, b| a - b),
         "string_to_semver" | "string_bool_to_semver" => |args| {
-            let version = semver(args)?.map_err(|error| Fault::new(error.to_string()))?;
+            let version = semver(args)?.map_err(Fault::from_error)?;
             Ok(Value::Semver(Arc::new(version)))
         },
         "is_semver_string" | "is_semver_string_bool" => |args| Ok(Value::Bool(semver(args)?.is_ok())),
@@ -49,14 +46,8 @@ fn text(args: &[Value], apply: impl Fn(&str) -> Outcome) -> Outcome {
     }
 }
 
-fn parse(text: &str) -> Result<Quantity, &'static str> {
-    text.parse().map_err(|error: schedscope_api::quantity::QuantityError| match error.reason {
-        QuantityReason::Format => {
-            "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
-        }
-        QuantityReason::Number => "unable to parse numeric part of quantity",
-        QuantityReason::Suffix(_) => "unable to parse quantity's suffix",
-    })
+fn parse(text: &str) -> Result<Quantity, Fault> {
+    text.parse().map_err(|error: QuantityError| Fault::new(error.reason.upstream_message()))
 }
 
 fn amount(args: &[Value], apply: impl Fn(Quantity) -> Outcome) -> Outcome {

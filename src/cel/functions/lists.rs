@@ -6,8 +6,8 @@ use super::super::cost::MAX_ELEMENTS;
 use super::super::map::whole;
 use super::super::syntax::ast::operator;
 use super::super::text::{full_type, go_general, shown};
-use super::super::value::{Fatal, Fault, List, Outcome, Value};
-use super::{Native, operators};
+use super::super::value::{Fatal, Fault, List, Native, Outcome, Value};
+use super::operators;
 
 pub(super) fn singleton(function: &str) -> Option<Native> {
     Some(match function {

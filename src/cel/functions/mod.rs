@@ -13,14 +13,11 @@ mod times;
 use super::declarations::Overload;
 use super::regex::Regex;
 use super::types::{self, Type};
-use super::value::{Fault, Outcome, Value};
+use super::value::{Fault, Native, Outcome, Value};
 
 pub(super) use formats::size as format_size;
 pub(super) use lists::index_of;
 pub(super) use printf::check as check_format;
-
-/// The implementation of an overload.
-pub(super) type Native = fn(&[Value]) -> Outcome;
 
 /// Returns the implementation of a function that has a single one for all its overloads.
 pub(super) fn singleton(function: &str) -> Option<Native> {

@@ -5,17 +5,16 @@ use std::sync::Arc;
 
 use super::super::map::{Entries, Map};
 use super::super::url::Url;
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 use schedscope_api::go_quoted;
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
-        "string_to_ip" => |args| text(args, |text| address(text).map(Value::Ip).map_err(Fault::new)),
+        "string_to_ip" => |args| text(args, |text| address(text).map(Value::Ip).map_err(Fault::from_error)),
         "is_ip" => |args| text(args, |text| Ok(Value::Bool(address(text).is_ok()))),
         "ip_is_canonical" => |args| {
             text(args, |text| {
-                let ip = address(text).map_err(Fault::new)?;
+                let ip = address(text).map_err(Fault::from_error)?;
                 Ok(Value::Bool(ip.to_string() == text))
             })
         },
@@ -91,63 +90,87 @@ fn query(url: &Url) -> Value {
     Value::Map(Map::new(entries))
 }
 
-/// Parses the argument of `ip()`. Zones and IPv4-mapped IPv6 addresses are not allowed.
-fn address(text: &str) -> Result<IpAddr, String> {
-    let quoted = go_quoted(text);
-    let (ip, zone) = parse_address(text)
-        .map_err(|error| format!("IP Address {quoted} parse error during conversion from string: {error}"))?;
-    if zone {
-        return Err(format!("IP address {quoted} with zone value is not allowed"));
-    }
-    not_mapped(ip, &quoted)
+/// An invalid IP address. Each variant holds the input. The messages match Kubernetes' and Go's.
+#[derive(Debug, thiserror::Error)]
+enum AddressError<'a> {
+    #[error("IP Address {} parse error during conversion from string: {}", go_quoted(.0), InvalidIp(.0))]
+    Syntax(&'a str),
+    #[error("IP address {} with zone value is not allowed", go_quoted(.0))]
+    Zone(&'a str),
+    #[error("IPv4-mapped IPv6 address {} is not allowed", go_quoted(.0))]
+    Mapped(&'a str),
 }
 
-fn not_mapped(ip: IpAddr, quoted: &str) -> Result<IpAddr, String> {
+#[derive(Debug, thiserror::Error)]
+#[error("ParseAddr({}): unable to parse IP", go_quoted(.0))]
+struct InvalidIp<'a>(&'a str);
+
+/// An invalid CIDR. The messages match those of Go's `netip.ParsePrefix`.
+#[derive(Debug, thiserror::Error)]
+enum PrefixError<'a> {
+    #[error("no '/'")]
+    NoSlash,
+    #[error("{0}")]
+    Address(InvalidIp<'a>),
+    #[error("IPv6 zones cannot be present in a prefix")]
+    Zone,
+    #[error("bad bits after slash: {}", go_quoted(.0))]
+    Bits(&'a str),
+    #[error("prefix length out of range")]
+    Length,
+}
+
+/// Parses the argument of `ip()`. Zones and IPv4-mapped IPv6 addresses are not allowed.
+fn address(text: &str) -> Result<IpAddr, AddressError<'_>> {
+    match parse_address(text).map_err(|_| AddressError::Syntax(text))? {
+        (_, true) => Err(AddressError::Zone(text)),
+        (ip, false) => not_mapped(ip, text),
+    }
+}
+
+fn not_mapped(ip: IpAddr, text: &str) -> Result<IpAddr, AddressError<'_>> {
     match ip {
-        IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some() => {
-            Err(format!("IPv4-mapped IPv6 address {quoted} is not allowed"))
-        }
+        IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some() => Err(AddressError::Mapped(text)),
         ip => Ok(ip),
     }
 }
 
 /// Parses an IP address. Also returns whether it has an IPv6 zone (`fe80::1%eth0`).
 // DIVERGES: In device selectors, the error message for an invalid IP address or CIDR does not name the invalid part.
-fn parse_address(text: &str) -> Result<(IpAddr, bool), String> {
+fn parse_address(text: &str) -> Result<(IpAddr, bool), InvalidIp<'_>> {
     let parsed = match text.split_once('%') {
         Some((address, zone)) if !zone.is_empty() => address.parse().map(|ip| (IpAddr::V6(ip), true)),
         _ => text.parse().map(|ip| (ip, false)),
     };
-    parsed.map_err(|_| format!("ParseAddr({}): unable to parse IP", go_quoted(text)))
+    parsed.map_err(|_| InvalidIp(text))
 }
 
 /// Parses `address/length` (RFC 4632, section 3.1).
-fn parse_prefix(text: &str) -> Result<(IpAddr, u8), String> {
-    let failed = |what: &str| format!("netip.ParsePrefix({}): {what}", go_quoted(text));
-    let (address, bits) = text.rsplit_once('/').ok_or_else(|| failed("no '/'"))?;
-    let (ip, zone) = parse_address(address).map_err(|error| failed(&error))?;
+fn parse_prefix(text: &str) -> Result<(IpAddr, u8), PrefixError<'_>> {
+    let (address, bits) = text.rsplit_once('/').ok_or(PrefixError::NoSlash)?;
+    let (ip, zone) = parse_address(address).map_err(PrefixError::Address)?;
     if zone {
-        return Err(failed("IPv6 zones cannot be present in a prefix"));
+        return Err(PrefixError::Zone);
     }
-    let bad_bits = || failed(&format!("bad bits after slash: {}", go_quoted(bits)));
+
     if bits.is_empty() || !bits.bytes().all(|b| b.is_ascii_digit()) || bits.len() > 1 && bits.starts_with('0')
     {
-        return Err(bad_bits());
+        return Err(PrefixError::Bits(bits));
     }
-    let bits: u64 = bits.parse().map_err(|_| bad_bits())?;
+    let bits: u64 = bits.parse().map_err(|_| PrefixError::Bits(bits))?;
     let max_bits = if ip.is_ipv4() { 32 } else { 128 };
     match u8::try_from(bits) {
         Ok(bits) if bits <= max_bits => Ok((ip, bits)),
-        _ => Err(failed("prefix length out of range")),
+        _ => Err(PrefixError::Length),
     }
 }
 
 fn cidr(text: &str) -> Outcome {
     const PARSE: &str = "network address parse error during conversion from string";
-    let (address, bits) =
-        parse_prefix(text).map_err(|error| Fault::new(format!("{PARSE}: {PARSE}: {error}")))?;
-    let address =
-        not_mapped(address, &go_quoted(text)).map_err(|error| Fault::new(format!("{PARSE}: {error}")))?;
+    let (address, bits) = parse_prefix(text).map_err(|error| {
+        Fault::new(format!("{PARSE}: {PARSE}: netip.ParsePrefix({}): {error}", go_quoted(text)))
+    })?;
+    let address = not_mapped(address, text).map_err(|error| Fault::new(format!("{PARSE}: {error}")))?;
     Ok(Value::Cidr { address, bits })
 }
 

@@ -4,8 +4,7 @@ use std::cmp::Ordering;
 
 use super::super::regex::Regex;
 use super::super::syntax::ast::operator;
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 
 pub(super) fn singleton(function: &str) -> Option<Native> {
     Some(match function {
@@ -86,7 +85,7 @@ fn add(args: &[Value]) -> Outcome {
         [Value::List(a), Value::List(b)] => Ok(Value::List(a.clone().joined(b.clone()))),
         [Value::Duration(a), Value::Duration(b)] => duration(a.checked_add(*b)),
         [Value::Duration(by), Value::Timestamp(at)] | [Value::Timestamp(at), Value::Duration(by)] => {
-            at.plus(i128::from(*by)).map(Value::Timestamp).map_err(Fault::new)
+            at.plus(i128::from(*by)).map(Value::Timestamp).map_err(Fault::from_error)
         }
         [first, _] => Err(missing(operator::ADD, first, has_add(first))),
         _ => Err(Fault::no_overload()),
@@ -130,7 +129,7 @@ fn subtract(args: &[Value]) -> Outcome {
         [Value::Duration(a), Value::Duration(b)] => duration(a.checked_sub(*b)),
         [Value::Timestamp(a), Value::Timestamp(b)] => duration(i64::try_from(a.nanos_since(b)).ok()),
         [Value::Timestamp(at), Value::Duration(by)] => {
-            at.plus(-i128::from(*by)).map(Value::Timestamp).map_err(Fault::new)
+            at.plus(-i128::from(*by)).map(Value::Timestamp).map_err(Fault::from_error)
         }
         [first, _] => {
             let has = is_number(first) || matches!(first, Value::Duration(_) | Value::Timestamp(_));

@@ -28,12 +28,42 @@ enum Piece {
     Clause(Clause),
 }
 
+/// An error from `string.format`. The messages match cel-go's.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FormatError {
+    #[error("index {0} out of range")]
+    MissingArgument(usize),
+    #[error("unexpected end of string")]
+    UnexpectedEnd,
+    #[error("{PRECISION_ERROR}: could not find end of precision specifier")]
+    UnterminatedPrecision,
+    #[error(
+        "{PRECISION_ERROR}: error while converting precision to integer: strconv.Atoi: parsing {}: {}",
+        go_quoted(digits),
+        if digits.is_empty() { "invalid syntax" } else { "value out of range" }
+    )]
+    InvalidPrecision { digits: String },
+    #[error("could not parse formatting clause: unrecognized formatting clause \"{0}\"")]
+    UnknownClause(char),
+    #[error("error during formatting: {accepted}, was given {actual}")]
+    WrongType { accepted: &'static str, actual: String },
+    #[error("error during formatting: no formatting function for map key of type {0}")]
+    MapKey(&'static str),
+    #[error("error during formatting: no formatting function for {0}")]
+    Element(&'static str),
+    #[error("error during formatting: could not convert argument \"invalid UTF-8\" to string")]
+    InvalidUtf8,
+    #[error("too many arguments supplied to string.format (expected {expected}, got {actual})")]
+    ExtraArguments { expected: usize, actual: usize },
+}
+
+const PRECISION_ERROR: &str = "could not parse formatting clause: error while parsing precision";
 const DEFAULT_PRECISION: usize = 6;
 /// The value to which the precision is clamped. No double has more digits.
 const MAX_PRECISION: usize = 1100;
 
 /// Parses a format string. `count` is the number of arguments.
-fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, String> {
+fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
     let mut out = Vec::new();
     let mut literal = String::new();
     let mut used = 0;
@@ -49,22 +79,16 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, String> {
             continue;
         }
         if used >= count {
-            return Err(format!("index {used} out of range"));
+            return Err(FormatError::MissingArgument(used));
         }
         used += 1;
-        let Some(mut kind) = chars.next() else { return Err("unexpected end of string".to_owned()) };
-        let failed = |why: String| Err(format!("could not parse formatting clause: {why}"));
+        let mut kind = chars.next().ok_or(FormatError::UnexpectedEnd)?;
         let mut precision = DEFAULT_PRECISION;
         if kind == '.' {
             let mut digits = String::new();
             loop {
                 match chars.next() {
-                    None => {
-                        return failed(
-                            "error while parsing precision: could not find end of precision specifier"
-                                .to_owned(),
-                        );
-                    }
+                    None => return Err(FormatError::UnterminatedPrecision),
                     Some(c) if c.is_ascii_digit() => digits.push(c),
                     Some(c) => {
                         kind = c;
@@ -73,12 +97,7 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, String> {
                 }
             }
             let Ok(number) = digits.parse::<i64>() else {
-                let why = if digits.is_empty() { "invalid syntax" } else { "value out of range" };
-                return failed(format!(
-                    "error while parsing precision: error while converting precision to integer: strconv.Atoi: \
-                     parsing {}: {why}",
-                    go_quoted(&digits)
-                ));
+                return Err(FormatError::InvalidPrecision { digits });
             };
             precision = usize::try_from(number).unwrap_or(0).min(MAX_PRECISION);
         }
@@ -91,7 +110,7 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, String> {
             'x' => Clause::Hex(false),
             'X' => Clause::Hex(true),
             'o' => Clause::Octal,
-            other => return failed(format!("unrecognized formatting clause \"{other}\"")),
+            other => return Err(FormatError::UnknownClause(other)),
         };
         out.push(Piece::Literal(std::mem::take(&mut literal)));
         out.push(Piece::Clause(clause));
@@ -101,7 +120,7 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, String> {
 }
 
 /// Formats `values` according to `pattern`.
-pub(super) fn format(pattern: &str, values: &List) -> Result<String, String> {
+pub(super) fn format(pattern: &str, values: &List) -> Result<String, FormatError> {
     let mut out = String::new();
     let mut values = (values.len(), values.iter());
     for piece in pieces(pattern, values.0)? {
@@ -109,18 +128,16 @@ pub(super) fn format(pattern: &str, values: &List) -> Result<String, String> {
             Piece::Literal(text) => out.push_str(&text),
             Piece::Clause(clause) => {
                 let value = values.1.next().unwrap_or(Value::Null);
-                let text =
-                    apply(clause, &value).map_err(|error| format!("error during formatting: {error}"))?;
-                out.push_str(&text);
+                out.push_str(&apply(clause, &value)?);
             }
         }
     }
     Ok(out)
 }
 
-/// Returns the error message for a type that a clause does not accept.
-fn wrong_type(clause: Clause, name: &str) -> String {
-    let what = match clause {
+/// Returns the error for a type that a clause does not accept.
+fn wrong_type(clause: Clause, name: &str) -> FormatError {
+    let accepted = match clause {
         Clause::Text => {
             "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps"
         }
@@ -131,22 +148,22 @@ fn wrong_type(clause: Clause, name: &str) -> String {
         Clause::Hex(_) => "only integers, byte buffers, and strings can be formatted as hex",
         Clause::Octal => "octal clause can only be used on integers",
     };
-    format!("{what}, was given {name}")
+    FormatError::WrongType { accepted, actual: name.to_owned() }
 }
 
-fn apply(clause: Clause, value: &Value) -> Result<String, String> {
-    let wrong = || Err(wrong_type(clause, value.type_name()));
+fn apply(clause: Clause, value: &Value) -> Result<String, FormatError> {
+    let mismatch = || Err(wrong_type(clause, value.type_name()));
     Ok(match (clause, value) {
         (Clause::Text, value) => return as_text(value),
         (Clause::Decimal, Value::Int(value)) => value.to_string(),
         (Clause::Decimal, Value::Uint(value)) => value.to_string(),
         (Clause::Fixed(precision), value) => match number(value) {
             Some(number) => fixed(number, precision),
-            None => return wrong(),
+            None => return mismatch(),
         },
         (Clause::Scientific(precision), value) => match number(value) {
             Some(number) => scientific(number, precision),
-            None => return wrong(),
+            None => return mismatch(),
         },
         (Clause::Binary, Value::Int(value)) => signed(*value, |n| format!("{n:b}")),
         (Clause::Binary, Value::Uint(value)) => format!("{value:b}"),
@@ -157,7 +174,7 @@ fn apply(clause: Clause, value: &Value) -> Result<String, String> {
         (Clause::Hex(upper), Value::Bytes(bytes)) => cased(upper, hex(bytes)),
         (Clause::Octal, Value::Int(value)) => signed(*value, |n| format!("{n:o}")),
         (Clause::Octal, Value::Uint(value)) => format!("{value:o}"),
-        _ => return wrong(),
+        _ => return mismatch(),
     })
 }
 
@@ -232,10 +249,11 @@ fn scientific(value: f64, precision: usize) -> String {
     })
 }
 
-fn as_text(value: &Value) -> Result<String, String> {
+fn as_text(value: &Value) -> Result<String, FormatError> {
     Ok(match value {
         Value::List(list) => {
-            let elements: Result<Vec<String>, String> = list.iter().map(|element| nested(&element)).collect();
+            let elements: Result<Vec<String>, FormatError> =
+                list.iter().map(|element| nested(&element)).collect();
             format!("[{}]", elements?.join(", "))
         }
         Value::Map(map) => {
@@ -244,12 +262,7 @@ fn as_text(value: &Value) -> Result<String, String> {
                 let key = match &key {
                     Value::String(text) => go_quoted(text),
                     Value::Bool(_) | Value::Int(_) | Value::Uint(_) => as_text(&key)?,
-                    other => {
-                        return Err(format!(
-                            "no formatting function for map key of type {}",
-                            other.type_name()
-                        ));
-                    }
+                    other => return Err(FormatError::MapKey(other.type_name())),
                 };
                 entries.push((key, nested(&value)?));
             }
@@ -266,7 +279,7 @@ fn as_text(value: &Value) -> Result<String, String> {
         Value::Timestamp(value) => value.to_string(),
         Value::Bytes(bytes) => match std::str::from_utf8(bytes) {
             Ok(text) => text.to_owned(),
-            Err(_) => return Err("could not convert argument \"invalid UTF-8\" to string".to_owned()),
+            Err(_) => return Err(FormatError::InvalidUtf8),
         },
         Value::Duration(nanos) => format!("{}s", plain_double(seconds(*nanos))),
         Value::Type(name) => name.to_string(),
@@ -276,7 +289,7 @@ fn as_text(value: &Value) -> Result<String, String> {
 }
 
 /// Formats a value inside a list or map.
-fn nested(value: &Value) -> Result<String, String> {
+fn nested(value: &Value) -> Result<String, FormatError> {
     Ok(match value {
         Value::String(text) => go_quoted(text),
         Value::Bytes(_) => format!("b{}", go_quoted(&as_text(value)?)),
@@ -292,18 +305,17 @@ fn nested(value: &Value) -> Result<String, String> {
         | Value::Type(_)
         | Value::List(_)
         | Value::Map(_) => as_text(value)?,
-        other => return Err(format!("no formatting function for {}", other.type_name())),
+        other => return Err(FormatError::Element(other.type_name())),
     })
 }
 
-/// Checks a constant format string against its argument types. Returns the node and message of the first
-/// error.
+/// Checks a constant format string against its argument types. Returns the first error and its node.
 pub(in super::super) fn check(
     call: Id,
     pattern: &str,
     args: &[&Expr],
     checked: &Checked,
-) -> Option<(Id, String)> {
+) -> Option<(Id, FormatError)> {
     let pieces = match pieces(pattern, args.len()) {
         Ok(pieces) => pieces,
         Err(error) => return Some((call, error)),
@@ -318,17 +330,11 @@ pub(in super::super) fn check(
     for (clause, arg) in clauses.iter().zip(args) {
         if let Some(bad) = unfit(*clause, arg, checked) {
             let name = checked.types.get(bad).map(Type::name).unwrap_or_default();
-            return Some((bad, format!("error during formatting: {}", wrong_type(*clause, &name))));
+            return Some((bad, wrong_type(*clause, &name)));
         }
     }
-    (args.len() > clauses.len()).then(|| {
-        let message = format!(
-            "too many arguments supplied to string.format (expected {}, got {})",
-            clauses.len(),
-            args.len()
-        );
-        (call, message)
-    })
+    let (expected, actual) = (clauses.len(), args.len());
+    (actual > expected).then_some((call, FormatError::ExtraArguments { expected, actual }))
 }
 
 /// Returns the node whose type a clause does not accept, if any.

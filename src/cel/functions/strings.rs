@@ -8,8 +8,8 @@ use std::sync::Arc;
 use super::super::cost::MAX_ELEMENTS;
 use super::super::regex::Regex;
 use super::super::text::shown;
-use super::super::value::{Fatal, Fault, Outcome, Value};
-use super::{Native, printf};
+use super::super::value::{Fatal, Fault, Native, Outcome, Value};
+use super::printf;
 
 /// A string size in bytes that no evaluation within the cost limit can reach. Exceeding it fails immediately,
 /// whereas upstream counts the cost only after building the string.
@@ -187,7 +187,7 @@ fn substring(args: &[Value]) -> Outcome {
 fn format(args: &[Value]) -> Outcome {
     match args {
         [Value::String(pattern), Value::List(values)] => {
-            let text = printf::format(pattern, values).map_err(Fault::new)?;
+            let text = printf::format(pattern, values).map_err(Fault::from_error)?;
             Ok(Value::string(text))
         }
         _ => Err(Fault::no_overload()),

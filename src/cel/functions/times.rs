@@ -1,8 +1,7 @@
 //! CEL accessors for the components of timestamps and durations.
 
 use super::super::time::{Civil, Timestamp};
-use super::super::value::{Fault, Outcome, Value};
-use super::Native;
+use super::super::value::{Fault, Native, Outcome, Value};
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
@@ -44,26 +43,26 @@ fn whole(args: &[Value], unit: i64) -> Outcome {
 fn part(args: &[Value], take: fn(&Civil, Timestamp) -> i64) -> Outcome {
     let at = match args {
         [Value::Timestamp(at)] => at.at_offset(0),
-        [Value::Timestamp(at), Value::String(zone)] => at.at_offset(offset(zone).map_err(Fault::new)?),
+        [Value::Timestamp(at), Value::String(zone)] => at.at_offset(offset(zone)?),
         _ => return Err(Fault::no_overload()),
     };
     Ok(Value::Int(take(&at.civil(), at)))
 }
 
 /// Parses a time zone, either `UTC` or hours and minutes, into an offset in seconds.
-// DIVERGES: kube-scheduler knows time zones in device selectors by the names of the machine's database. Here only
-// UTC and offsets are known, so that the answer does not depend on the machine.
-fn offset(zone: &str) -> Result<i32, String> {
+// DIVERGES: kube-scheduler resolves time zone names in device selectors with the host's database. Here only UTC and
+// offsets are supported, so that the result does not depend on the host.
+fn offset(zone: &str) -> Result<i32, Fault> {
     if matches!(zone, "" | "UTC") {
         return Ok(0);
     }
     let Some((hours, minutes)) = zone.split_once(':') else {
-        return Err(format!("unknown time zone {zone}"));
+        return Err(Fault::new(format!("unknown time zone {zone}")));
     };
     let number = |text: &str| {
         text.parse::<i32>().map_err(|_| {
             let text = schedscope_api::go_quoted(text);
-            format!("strconv.Atoi: parsing {text}: invalid syntax")
+            Fault::new(format!("strconv.Atoi: parsing {text}: invalid syntax"))
         })
     };
     let (hours, minutes) = (number(hours)?, number(minutes)?);

@@ -1,23 +1,32 @@
 //! Unescapes string and bytes literals, following cel-go's `parser/unescape.go`.
 
-const BROKEN: &str = "unable to unescape string";
-const BROKEN_OCTAL: &str = "unable to unescape octal sequence in string";
-const NOT_A_CHARACTER: &str = "invalid unicode code point";
+/// An invalid escape sequence or literal. The messages match cel-go's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum EscapeError {
+    #[error("unable to unescape string")]
+    Invalid,
+    #[error("unable to unescape octal sequence in string")]
+    InvalidOctal,
+    #[error("unable to unescape string, found '\\' as last character")]
+    TrailingBackslash,
+    #[error("invalid unicode code point")]
+    InvalidCodePoint,
+}
 
 /// Returns the value of a quoted literal. If `bytes` is set, numeric escapes denote bytes rather than
 /// characters.
-pub(super) fn unescape(literal: &str, bytes: bool) -> Result<Vec<u8>, &'static str> {
+pub(super) fn unescape(literal: &str, bytes: bool) -> Result<Vec<u8>, EscapeError> {
     let text = literal.replace("\r\n", "\n").replace('\r', "\n");
     let (raw, quoted) = match text.strip_prefix(['r', 'R']) {
         Some(rest) => (true, rest),
         None => (false, text.as_str()),
     };
-    let quote = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')).ok_or(BROKEN)?;
+    let quote = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')).ok_or(EscapeError::Invalid)?;
     let triple = quote.to_string().repeat(3);
     let content = if quoted.len() >= 6 && quoted.starts_with(&triple) {
-        quoted.get(3..).and_then(|rest| rest.strip_suffix(&triple)).ok_or(BROKEN)?
+        quoted.get(3..).and_then(|rest| rest.strip_suffix(&triple)).ok_or(EscapeError::Invalid)?
     } else {
-        quoted.get(1..).and_then(|rest| rest.strip_suffix(quote)).ok_or(BROKEN)?
+        quoted.get(1..).and_then(|rest| rest.strip_suffix(quote)).ok_or(EscapeError::Invalid)?
     };
     if raw {
         return Ok(content.as_bytes().to_vec());
@@ -40,8 +49,8 @@ fn push(out: &mut Vec<u8>, c: char) {
 }
 
 /// Decodes the escape sequence after a backslash into `out` and returns the remaining text.
-fn escape<'a>(text: &'a str, bytes: bool, out: &mut Vec<u8>) -> Result<&'a str, &'static str> {
-    let kind = text.chars().next().ok_or("unable to unescape string, found '\\' as last character")?;
+fn escape<'a>(text: &'a str, bytes: bool, out: &mut Vec<u8>) -> Result<&'a str, EscapeError> {
+    let kind = text.chars().next().ok_or(EscapeError::TrailingBackslash)?;
     let rest = text.get(kind.len_utf8()..).unwrap_or_default();
     let simple = match kind {
         'a' => 7,
@@ -56,11 +65,11 @@ fn escape<'a>(text: &'a str, bytes: bool, out: &mut Vec<u8>) -> Result<&'a str, 
         '"' => b'"',
         '`' => b'`',
         '?' => b'?',
-        'x' | 'X' => return numeric(rest, 2, 16, bytes, BROKEN, out),
-        'u' if !bytes => return numeric(rest, 4, 16, bytes, BROKEN, out),
-        'U' if !bytes => return numeric(rest, 8, 16, bytes, BROKEN, out),
-        '0'..='3' => return numeric(text, 3, 8, bytes, BROKEN_OCTAL, out),
-        _ => return Err(BROKEN),
+        'x' | 'X' => return numeric(rest, 2, 16, bytes, EscapeError::Invalid, out),
+        'u' if !bytes => return numeric(rest, 4, 16, bytes, EscapeError::Invalid, out),
+        'U' if !bytes => return numeric(rest, 8, 16, bytes, EscapeError::Invalid, out),
+        '0'..='3' => return numeric(text, 3, 8, bytes, EscapeError::InvalidOctal, out),
+        _ => return Err(EscapeError::Invalid),
     };
     out.push(simple);
     Ok(rest)
@@ -71,18 +80,18 @@ fn numeric<'a>(
     digits: usize,
     radix: u32,
     bytes: bool,
-    broken: &'static str,
+    invalid: EscapeError,
     out: &mut Vec<u8>,
-) -> Result<&'a str, &'static str> {
-    let (number, rest) = text.split_at_checked(digits).ok_or(broken)?;
+) -> Result<&'a str, EscapeError> {
+    let (number, rest) = text.split_at_checked(digits).ok_or(invalid)?;
     if !number.chars().all(|c| c.is_digit(radix)) {
-        return Err(broken);
+        return Err(invalid);
     }
-    let value = u32::from_str_radix(number, radix).map_err(|_| broken)?;
+    let value = u32::from_str_radix(number, radix).map_err(|_| invalid)?;
     if bytes {
-        out.push(u8::try_from(value).map_err(|_| broken)?);
+        out.push(u8::try_from(value).map_err(|_| invalid)?);
     } else {
-        push(out, char::from_u32(value).ok_or(NOT_A_CHARACTER)?);
+        push(out, char::from_u32(value).ok_or(EscapeError::InvalidCodePoint)?);
     }
     Ok(rest)
 }

@@ -5,8 +5,7 @@
 
 use super::super::deep::deep;
 use super::ast::{Comprehension, Element, Entry, Expr, ExprKind, Field, Id, Literal, operator};
-use super::parser::Parser;
-use super::source::Issue;
+use super::source::{Issue, Place};
 
 /// The name of the hidden accumulator, which no expression can use.
 const ACCUMULATOR: &str = "@result";
@@ -16,7 +15,8 @@ const UNUSED: &str = "#unused";
 const SORT_INPUT: &str = "@__sortBy_input__";
 
 /// Maximum number of nodes after macro expansion. `optMap` duplicates its target.
-// DIVERGES: kube-scheduler expands macros of device selectors until memory is used up. Here there is a limit.
+// DIVERGES: kube-scheduler expands macros in device selectors until it runs out of memory. Here expansion is
+// limited.
 const MAX_NODES: usize = 200_000;
 
 /// Returns the number of nodes in an expression.
@@ -27,49 +27,57 @@ fn size(expr: &Expr) -> usize {
 type Expanded = Result<Expr, Issue>;
 
 /// Creates nodes at the source position of the call being expanded.
-struct Maker<'p, 'a> {
-    parser: &'p mut Parser<'a>,
+struct Expander<'a> {
+    /// The source position of each node, indexed by id.
+    places: &'a mut Vec<Place>,
     call: Id,
 }
 
-impl Parser<'_> {
-    /// Expands a call if its name and arity match a macro. Otherwise returns the plain call.
-    pub(super) fn expand(
-        &mut self,
-        id: Id,
-        function: String,
-        target: Option<Expr>,
-        args: Vec<Expr>,
-    ) -> Expanded {
-        let mut maker = Maker { parser: self, call: id };
-        match (function.as_str(), target, args.len()) {
-            ("has", None, 1) => maker.has(args),
-            ("all" | "exists" | "exists_one", Some(target), 2) => maker.quantifier(&function, target, args),
-            ("all" | "exists" | "exists_one" | "existsOne", Some(target), 3) => {
-                maker.quantifier_two(&function, target, args)
-            }
-            ("map", Some(target), 2 | 3) => maker.map(target, args),
-            ("filter", Some(target), 2) => maker.filter(target, args),
-            ("optMap" | "optFlatMap", Some(target), 2) => maker.optional_map(&function, target, args),
-            ("transformList" | "transformMap" | "transformMapEntry", Some(target), 3 | 4) => {
-                maker.transform(&function, target, args)
-            }
-            ("sortBy", Some(target), 2) => maker.sort_by(target, args),
-            ("bind", Some(target), 3) if matches!(&target.kind, ExprKind::Ident(name) if name == "cel") => {
-                maker.bind(args)
-            }
-            (_, target, _) => {
-                let target = target.map(Box::new);
-                Ok(Expr { id, kind: ExprKind::Call { target, function, args } })
-            }
+/// Expands a call if its name and arity match a macro. Otherwise returns the plain call.
+pub(super) fn expand(
+    places: &mut Vec<Place>,
+    id: Id,
+    function: String,
+    target: Option<Expr>,
+    args: Vec<Expr>,
+) -> Expanded {
+    let mut expander = Expander { places, call: id };
+    match (function.as_str(), target, args.len()) {
+        ("has", None, 1) => expander.has(args),
+        ("all" | "exists" | "exists_one", Some(target), 2) => expander.quantifier(&function, target, args),
+        ("all" | "exists" | "exists_one" | "existsOne", Some(target), 3) => {
+            expander.quantifier_two(&function, target, args)
+        }
+        ("map", Some(target), 2 | 3) => expander.map(target, args),
+        ("filter", Some(target), 2) => expander.filter(target, args),
+        ("optMap" | "optFlatMap", Some(target), 2) => expander.optional_map(&function, target, args),
+        ("transformList" | "transformMap" | "transformMapEntry", Some(target), 3 | 4) => {
+            expander.transform(&function, target, args)
+        }
+        ("sortBy", Some(target), 2) => expander.sort_by(target, args),
+        ("bind", Some(target), 3) if matches!(&target.kind, ExprKind::Ident(name) if name == "cel") => {
+            expander.bind(args)
+        }
+        (_, target, _) => {
+            let target = target.map(Box::new);
+            Ok(Expr { id, kind: ExprKind::Call { target, function, args } })
         }
     }
 }
 
-impl Maker<'_, '_> {
+impl Expander<'_> {
+    fn place(&self, id: Id) -> Place {
+        self.places.get(id).copied().flatten()
+    }
+
+    fn new_id(&mut self, place: Place) -> Id {
+        self.places.push(place);
+        self.places.len() - 1
+    }
+
     fn make(&mut self, kind: ExprKind) -> Expr {
-        let place = self.parser.place(self.call);
-        Expr { id: self.parser.new_id(place), kind }
+        let place = self.place(self.call);
+        Expr { id: self.new_id(place), kind }
     }
 
     fn literal(&mut self, literal: Literal) -> Expr {
@@ -103,7 +111,7 @@ impl Maker<'_, '_> {
     }
 
     fn issue(&self, id: Id, message: impl Into<String>) -> Issue {
-        Issue { place: self.parser.place(id), message: message.into() }
+        Issue { place: self.place(id), message: message.into() }
     }
 
     /// Returns the name of a variable that a macro declares.
@@ -170,30 +178,30 @@ impl Maker<'_, '_> {
         match function {
             "all" => {
                 init = self.literal(Literal::Bool(true));
-                let so_far = self.accumulator();
-                condition = self.call(operator::NOT_STRICTLY_FALSE, vec![so_far]);
-                let so_far = self.accumulator();
-                step = self.call(operator::AND, vec![so_far, predicate]);
+                let accumulated = self.accumulator();
+                condition = self.call(operator::NOT_STRICTLY_FALSE, vec![accumulated]);
+                let accumulated = self.accumulator();
+                step = self.call(operator::AND, vec![accumulated, predicate]);
                 result = self.accumulator();
             }
             "exists" => {
                 init = self.literal(Literal::Bool(false));
-                let so_far = self.accumulator();
-                let not = self.call(operator::NOT, vec![so_far]);
+                let accumulated = self.accumulator();
+                let not = self.call(operator::NOT, vec![accumulated]);
                 condition = self.call(operator::NOT_STRICTLY_FALSE, vec![not]);
-                let so_far = self.accumulator();
-                step = self.call(operator::OR, vec![so_far, predicate]);
+                let accumulated = self.accumulator();
+                step = self.call(operator::OR, vec![accumulated, predicate]);
                 result = self.accumulator();
             }
             _ => {
                 init = self.literal(Literal::Int(0));
                 condition = self.literal(Literal::Bool(true));
-                let (so_far, one) = (self.accumulator(), self.literal(Literal::Int(1)));
-                let more = self.call(operator::ADD, vec![so_far, one]);
-                let so_far = self.accumulator();
-                step = self.call(operator::CONDITIONAL, vec![predicate, more, so_far]);
-                let (so_far, one) = (self.accumulator(), self.literal(Literal::Int(1)));
-                result = self.call(operator::EQUALS, vec![so_far, one]);
+                let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
+                let more = self.call(operator::ADD, vec![accumulated, one]);
+                let accumulated = self.accumulator();
+                step = self.call(operator::CONDITIONAL, vec![predicate, more, accumulated]);
+                let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
+                result = self.call(operator::EQUALS, vec![accumulated, one]);
             }
         }
         let accumulator = ACCUMULATOR.to_owned();
@@ -221,8 +229,8 @@ impl Maker<'_, '_> {
         };
         let init = self.list(None);
         let condition = self.literal(Literal::Bool(true));
-        let (so_far, element) = (self.accumulator(), self.list(Some(value)));
-        let step = self.call(operator::ADD, vec![so_far, element]);
+        let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
+        let step = self.call(operator::ADD, vec![accumulated, element]);
         Ok(self.filtered(range, (variable, None), init, condition, step, filter))
     }
 
@@ -231,8 +239,8 @@ impl Maker<'_, '_> {
         let variable = self.variable(&element, "argument is not an identifier")?;
         let init = self.list(None);
         let condition = self.literal(Literal::Bool(true));
-        let (so_far, element) = (self.accumulator(), self.list(Some(element)));
-        let step = self.call(operator::ADD, vec![so_far, element]);
+        let (accumulated, element) = (self.accumulator(), self.list(Some(element)));
+        let step = self.call(operator::ADD, vec![accumulated, element]);
         Ok(self.filtered(range, (variable, None), init, condition, step, Some(predicate)))
     }
 
@@ -248,8 +256,8 @@ impl Maker<'_, '_> {
     ) -> Expr {
         let step = match filter {
             Some(filter) => {
-                let so_far = self.accumulator();
-                self.call(operator::CONDITIONAL, vec![filter, step, so_far])
+                let accumulated = self.accumulator();
+                self.call(operator::CONDITIONAL, vec![filter, step, accumulated])
             }
             None => step,
         };
@@ -282,18 +290,18 @@ impl Maker<'_, '_> {
         let (init, step);
         match function {
             "transformList" => {
-                let (so_far, element) = (self.accumulator(), self.list(Some(value)));
-                step = self.call(operator::ADD, vec![so_far, element]);
+                let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
+                step = self.call(operator::ADD, vec![accumulated, element]);
                 init = self.list(None);
             }
             "transformMap" => {
-                let (so_far, key) = (self.accumulator(), self.ident(&first));
-                step = self.call(operator::MAP_INSERT, vec![so_far, key, value]);
+                let (accumulated, key) = (self.accumulator(), self.ident(&first));
+                step = self.call(operator::MAP_INSERT, vec![accumulated, key, value]);
                 init = self.make(ExprKind::Map(Vec::new()));
             }
             _ => {
-                let so_far = self.accumulator();
-                step = self.call(operator::MAP_INSERT, vec![so_far, value]);
+                let accumulated = self.accumulator();
+                step = self.call(operator::MAP_INSERT, vec![accumulated, value]);
                 init = self.make(ExprKind::Map(Vec::new()));
             }
         }
@@ -305,7 +313,7 @@ impl Maker<'_, '_> {
         let [variable, value] = self.take(args)?;
         let message = format!("{function}() variable name must be a simple identifier");
         let variable = self.simple_name(&variable, &message)?;
-        if self.parser.places.len() + size(&target) > MAX_NODES {
+        if self.places.len() + size(&target) > MAX_NODES {
             return Err(self.issue(self.call, "expression expands to too many nodes"));
         }
         let copy = self.copy(&target);
@@ -365,8 +373,8 @@ impl Maker<'_, '_> {
 
     /// Copies an expression, assigning new ids.
     fn copy(&mut self, expr: &Expr) -> Expr {
-        let place = self.parser.place(expr.id);
-        let id = self.parser.new_id(place);
+        let place = self.place(expr.id);
+        let id = self.new_id(place);
         let kind = deep(|| self.copy_kind(&expr.kind));
         Expr { id, kind }
     }
@@ -400,9 +408,9 @@ impl Maker<'_, '_> {
                 ExprKind::Map(entries.iter().map(copy).collect())
             }
             ExprKind::Struct { name, fields } => {
-                let place = self.parser.place(self.call);
+                let place = self.place(self.call);
                 let copy = |field: &Field| Field {
-                    id: self.parser.new_id(place),
+                    id: self.new_id(place),
                     name: field.name.clone(),
                     value: self.copy(&field.value),
                     optional: field.optional,

@@ -7,6 +7,7 @@ use super::ast::{Element, Entry, Expr, ExprKind, Field, Id, Literal, operator};
 use super::cursor::Cursor;
 use super::escape::unescape;
 use super::lexer::{Kind, Token};
+use super::macros::expand;
 use super::source::{Issue, Place, Source};
 
 /// The maximum length of an expression, in characters.
@@ -49,14 +50,14 @@ pub(crate) fn parse(source: &Source) -> Result<Parsed, Vec<Issue>> {
 }
 
 /// A node and its depth, counting only the nodes to which [`MAX_DEPTH`] applies.
-pub(super) struct Node {
-    pub(super) expr: Expr,
+struct Node {
+    expr: Expr,
     depth: u32,
 }
 
-pub(super) struct Parser<'a> {
+struct Parser<'a> {
     tokens: Cursor<'a>,
-    pub(super) places: Vec<Place>,
+    places: Vec<Place>,
     /// Errors in well-formed text, such as an integer that is out of range. They do not stop the parser.
     issues: Vec<Issue>,
     /// The current nesting depth of each [`Rule`].
@@ -154,12 +155,12 @@ const RESERVED: [&str; 21] = [
 type Read<T> = Result<T, Issue>;
 
 impl Parser<'_> {
-    pub(super) fn new_id(&mut self, place: Place) -> Id {
+    fn new_id(&mut self, place: Place) -> Id {
         self.places.push(place);
         self.places.len() - 1
     }
 
-    pub(super) fn place(&self, id: Id) -> Place {
+    fn place(&self, id: Id) -> Place {
         self.places.get(id).copied().flatten()
     }
 
@@ -525,7 +526,7 @@ impl Parser<'_> {
         let literal = if bytes { text.get(1..).unwrap_or_default() } else { &text };
         let value = match unescape(literal, bytes) {
             Ok(value) => value,
-            Err(message) => return self.report(Some(token.start), message.to_owned()),
+            Err(error) => return self.report(Some(token.start), error.to_string()),
         };
         let literal = if bytes {
             Literal::Bytes(value.into())
@@ -538,24 +539,24 @@ impl Parser<'_> {
     /// Parses a variable, a function call or a message, with an optional leading dot.
     fn named(&mut self) -> Read<Node> {
         let first = self.tokens.current();
-        let lead = usize::from(first.kind == Kind::Dot);
-        if lead == 1 && self.tokens.kind(1) != Kind::Ident {
+        let n_dots = usize::from(first.kind == Kind::Dot);
+        if n_dots == 1 && self.tokens.kind(1) != Kind::Ident {
             return Err(self.tokens.invalid_name());
         }
-        let mut last = lead;
+        let mut last = n_dots;
         while self.tokens.kind(last + 1) == Kind::Dot && self.tokens.kind(last + 2) == Kind::Ident {
             last += 2;
         }
         if self.tokens.kind(last + 1) == Kind::LeftBrace {
-            return self.message(lead == 1, last);
+            return self.message(n_dots == 1, last);
         }
-        if lead == 1 {
+        if n_dots == 1 {
             self.tokens.take();
         }
         let token = self.tokens.take();
         let name = self.tokens.text(token);
         let reserved = RESERVED.contains(&name.as_str());
-        let full = if lead == 1 { format!(".{name}") } else { name.clone() };
+        let full = if n_dots == 1 { format!(".{name}") } else { name.clone() };
         let Some(open) = self.tokens.take_if(Kind::LeftParen) else {
             return Ok(if reserved {
                 self.report(Some(first.start), format!("reserved identifier: {name}"))
@@ -663,7 +664,7 @@ impl Parser<'_> {
     }
 
     fn call_or_macro(&mut self, id: Id, function: String, target: Option<Expr>, args: Vec<Expr>) -> Expr {
-        match self.expand(id, function, target, args) {
+        match expand(&mut self.places, id, function, target, args) {
             Ok(expr) => expr,
             Err(issue) => self.report(issue.place, issue.message).expr,
         }

@@ -158,7 +158,7 @@ impl Cache {
         if self.assumed.contains(uid) {
             return Err(CacheError::UpdateOfAssumed { uid: uid.clone(), pod: old.key() });
         }
-        // DIVERGES: kube-scheduler exits if the pod was on another node. Following the watch does no harm here.
+        // DIVERGES: kube-scheduler exits if the pod was on another node. Here the cache follows the watch.
         self.remove_pod_from_node(&cached.pod);
         self.add_pod_to_node(new);
         Ok(())
@@ -173,7 +173,7 @@ impl Cache {
         let Some(cached) = self.pods.get(uid).map(Arc::clone) else {
             return Err(CacheError::RemovalOfUnknown { uid: uid.clone(), pod: pod.key() });
         };
-        // DIVERGES: kube-scheduler exits if the pod was on another node. Following the watch does no harm here.
+        // DIVERGES: kube-scheduler exits if the pod was on another node. Here the cache follows the watch.
         self.remove_pod_from_node(&cached.pod);
         Ok(())
     }

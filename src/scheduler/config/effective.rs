@@ -3,35 +3,15 @@
 //! Follows `pkg/scheduler/profile` and `buildExtenders` of `pkg/scheduler/scheduler.go`. Nothing is
 //! instantiated here, but construction errors are reported with upstream's messages.
 
-use serde_json::{Map, Value, json};
-
 use super::expansion::{EffectivePlugins, ExpansionError};
 use super::extenders;
 use super::gates::FeatureGates;
 use super::plugin_names::PluginCatalog;
-use super::plugins::{ExtensionPoint, PluginRef, Plugins};
+use super::plugins::{ExtensionPoint, Plugins};
 use super::v1::{KubeSchedulerConfiguration, KubeSchedulerProfile, PluginArgs};
 use super::validation::Validate as _;
 use schedscope_api::field::FieldErrors;
 use schedscope_api::go_text::quoted;
-
-impl EffectivePlugins {
-    /// Returns this profile's part of the `effectivePlugins` document.
-    pub fn to_document(&self) -> Value {
-        let mut points = Map::new();
-        for point in ExtensionPoint::ALL {
-            let entry = |plugin: &PluginRef| match plugin.weight {
-                0 => json!({"name": plugin.name}),
-                weight => json!({"name": plugin.name, "weight": weight}),
-            };
-            let plugins: Vec<Value> = self.at(point).iter().map(entry).collect();
-            if !plugins.is_empty() {
-                points.insert(point.field_name().to_owned(), plugins.into());
-            }
-        }
-        points.into()
-    }
-}
 
 /// An error building a scheduler from a valid configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -152,9 +132,9 @@ impl<'a> Builder<'a> {
     /// Returns the effective plugins. On failure, returns all invalid plugin args, or else the first other
     /// error.
     fn build(&self, gates: &FeatureGates) -> Result<EffectivePlugins, Vec<BuildProblem>> {
-        let refused = self.invalid_args_errors(gates);
-        if !refused.is_empty() {
-            return Err(refused);
+        let problems = self.invalid_args_errors(gates);
+        if !problems.is_empty() {
+            return Err(problems);
         }
         self.expand().map_err(|problem| vec![problem])
     }
@@ -162,9 +142,9 @@ impl<'a> Builder<'a> {
     /// Returns an error for each enabled plugin whose args are invalid.
     fn invalid_args_errors(&self, gates: &FeatureGates) -> Vec<BuildProblem> {
         let enabled = self.plugins.enabled_names();
-        let is_made = |name: &str| enabled.contains(&name) && self.catalog.points(name).is_some();
-        let configs = self.profile.plugin_config.iter().filter(|config| is_made(&config.name));
-        let refused = configs.filter_map(|config| {
+        let is_built = |name: &str| enabled.contains(&name) && self.catalog.points(name).is_some();
+        let configs = self.profile.plugin_config.iter().filter(|config| is_built(&config.name));
+        let problems = configs.filter_map(|config| {
             let errors = FieldErrors(config.args.validate("", gates));
             let fields: Vec<String> = errors.0.iter().map(|error| error.path.clone()).collect();
             let text = format!("initializing plugin {}: {errors}", quoted(&config.name));
@@ -172,7 +152,7 @@ impl<'a> Builder<'a> {
                 Subject::Args { profile: self.index, plugin: config.name.clone(), fields: fields.clone() };
             (!fields.is_empty()).then_some(BuildProblem { text, subject })
         });
-        refused.collect()
+        problems.collect()
     }
 
     fn expand(&self) -> Result<EffectivePlugins, BuildProblem> {

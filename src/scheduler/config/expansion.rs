@@ -4,6 +4,8 @@
 //! `pkg/scheduler/framework/runtime/framework.go`. The caller supplies the available plugins: configuration
 //! loading uses a catalog, and a framework uses its plugin instances.
 
+use serde_json::{Map, Value, json};
+
 use super::plugins::{ExtensionPoint, PluginRef, Plugins};
 use schedscope_api::go_text::quoted;
 
@@ -204,6 +206,22 @@ impl EffectivePlugins {
                 weights.iter().find(|(name, _)| *name == plugin.name).map_or(1, |(_, weight)| *weight);
         }
         Ok(())
+    }
+
+    /// Returns this profile's part of the `effectivePlugins` document.
+    pub fn to_document(&self) -> Value {
+        let mut points = Map::new();
+        for point in ExtensionPoint::ALL {
+            let entry = |plugin: &PluginRef| match plugin.weight {
+                0 => json!({"name": plugin.name}),
+                weight => json!({"name": plugin.name, "weight": weight}),
+            };
+            let plugins: Vec<Value> = self.at(point).iter().map(entry).collect();
+            if !plugins.is_empty() {
+                points.insert(point.field_name().to_owned(), plugins.into());
+            }
+        }
+        points.into()
     }
 }
 

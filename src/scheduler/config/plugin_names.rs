@@ -77,7 +77,7 @@ impl PluginCatalog {
     }
 
     /// Returns whether the plugin is in the catalog.
-    pub fn knows(&self, name: &str) -> bool {
+    pub fn contains(&self, name: &str) -> bool {
         self.points(name).is_some()
     }
 

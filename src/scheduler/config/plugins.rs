@@ -110,11 +110,6 @@ impl ExtensionPoint {
             Self::PlacementScore => "placementScore",
         }
     }
-
-    /// Returns whether plugins have weights at this extension point.
-    pub const fn has_weights(self) -> bool {
-        matches!(self, Self::Score | Self::PlacementScore)
-    }
 }
 
 /// The plugins of a profile.

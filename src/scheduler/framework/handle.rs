@@ -9,10 +9,10 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, ObjectStore, Rng, Str, Time, Uid};
 
-use super::answers::{Answer, Answers, Question};
 use super::api_write::{ApiWrite, WriteResult};
 use super::cycle_state::CycleState;
 use super::extender::{Extender, ExtenderAnswer, ExtenderCall};
+use super::external_call::{CallResult, CallResults, ExternalCall};
 use super::plugin_state::{ObjectChange, PluginState, PluginStates};
 use super::pod_group::PodGroupStates;
 use super::pod_info::PodInfo;
@@ -105,7 +105,7 @@ pub enum HandleRequest {
         note: String,
     },
     /// Run the queueing hints of rejected pods for a change that no watch reported, such as an assumed one.
-    TellOf(ObjectChange),
+    NotifyQueue(ObjectChange),
 }
 
 /// A plugin's view of the scheduler for the duration of one call.
@@ -134,7 +134,7 @@ pub struct Handle<'a> {
     /// Plugin state that persists across scheduling cycles.
     pub states: &'a PluginStates,
     /// The responses to external requests received so far.
-    pub answers: &'a RefCell<Answers>,
+    pub call_results: &'a RefCell<CallResults>,
     /// How ties are broken.
     pub tie_break: TieBreak,
     /// The core's random number generator.
@@ -147,9 +147,9 @@ impl Handle<'_> {
     /// Calls an extender. On `None` the plugin must return immediately, with any status. The call is then
     /// performed, and the plugin is rerun from the start with the response available.
     pub fn call_extender(&self, call: ExtenderCall) -> Option<ExtenderAnswer> {
-        match self.answers.borrow_mut().answer(Question::Extender(call))? {
-            Answer::Extender(answer) => Some(answer),
-            Answer::Write(_) => None,
+        match self.call_results.borrow_mut().next_result(ExternalCall::Extender(call))? {
+            CallResult::Extender(answer) => Some(answer),
+            CallResult::Write(_) => None,
         }
     }
 
@@ -160,9 +160,9 @@ impl Handle<'_> {
     /// plugin is rerun from the start with the result available. The decision to write must depend only on
     /// the [`CycleState`](super::CycleState), because the objects may have changed between runs.
     pub fn write(&self, write: ApiWrite) -> Option<WriteResult> {
-        match self.answers.borrow_mut().answer(Question::Write(write))? {
-            Answer::Write(result) => Some(result),
-            Answer::Extender(_) => None,
+        match self.call_results.borrow_mut().next_result(ExternalCall::Write(write))? {
+            CallResult::Write(result) => Some(result),
+            CallResult::Extender(_) => None,
         }
     }
 

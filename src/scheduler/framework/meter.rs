@@ -19,7 +19,7 @@ pub struct Stamp(pub u64);
 #[derive(Clone, Copy, Debug)]
 #[expect(
     missing_docs,
-    reason = "the fields are the labels of the metrics, or said in the text of the variant"
+    reason = "the fields are the labels of the metrics, or are described by their variant"
 )]
 pub enum Measurement<'a> {
     /// All plugins of an extension point have run.
@@ -38,7 +38,7 @@ pub enum Measurement<'a> {
         message: &'a str,
         since: Option<Stamp>,
     },
-    /// A pod was bound. `evaluated` and `feasible` count nodes. `first_tried` is the time since the pod first
+    /// A pod was bound. `evaluated` and `feasible` count nodes. `since_first_attempt` is the time since the pod first
     /// entered activeQ, and `was_flushed` is whether the flush of unschedulable pods triggered the attempt.
     Bound {
         profile: &'a str,
@@ -47,14 +47,14 @@ pub enum Measurement<'a> {
         evaluated: usize,
         feasible: usize,
         attempts: u32,
-        first_tried: Option<Duration>,
+        since_first_attempt: Option<Duration>,
         was_flushed: bool,
         since: Option<Stamp>,
     },
     /// A pod has waited at Permit.
     PermitWait { code: Code, since: Stamp },
     /// DefaultPreemption's PostFilter was called.
-    PreemptionTried,
+    PreemptionAttempted,
     /// `n` victims were selected for preemption.
     PreemptionVictims { preemptor: &'a str, node: &'a str, n: usize },
     /// An asynchronous preemption has ended.
@@ -107,7 +107,7 @@ impl Metering {
     }
 
     /// Returns whether a meter is set.
-    pub fn is_there(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
@@ -134,9 +134,9 @@ impl Metering {
     }
 
     /// Runs the closure only if a meter is set, for measurements that are expensive to build.
-    pub fn tell(&self, tell: impl FnOnce(&dyn Meter)) {
+    pub fn record_with(&self, record: impl FnOnce(&dyn Meter)) {
         if let Some((meter, _)) = &self.0 {
-            tell(meter.as_ref());
+            record(meter.as_ref());
         }
     }
 
@@ -156,7 +156,7 @@ impl Metering {
 
     /// Records a query for a node hint from the previous cycle's ranking, and the flush reason if there is
     /// one.
-    pub fn tell_node_hint(
+    pub fn record_node_hint(
         &self,
         profile: &str,
         hint: &Result<Str, Option<&'static str>>,
@@ -171,7 +171,7 @@ impl Metering {
 
     /// Records that a cycle's ranking was stored. Also records a flush unless the hint was used, or the pod
     /// has a signature and other feasible nodes remain.
-    pub fn tell_stored(
+    pub fn record_ranking_stored(
         &self,
         profile: &str,
         is_hint_used: Option<bool>,
@@ -189,14 +189,14 @@ impl Metering {
     }
 
     /// Records a pop. A pod popped from backoffQ is counted as having entered activeQ.
-    pub fn tell_popped(&self, is_from_backoff: bool) {
+    pub fn record_pop(&self, is_from_backoff: bool) {
         if is_from_backoff {
             self.take(Measurement::Entered { queue: "Active", event: "PopFromBackoffQ" });
         }
     }
 
     /// Records the duration of the scheduling algorithm for a cycle that started at `since`.
-    pub fn tell_algorithm(&self, since: Option<Stamp>) {
+    pub fn record_algorithm(&self, since: Option<Stamp>) {
         if let Some(since) = since {
             self.take(Measurement::Algorithm { since });
         }
@@ -213,7 +213,7 @@ impl Metering {
     }
 
     /// Reports how often each Filter plugin ran since the last report, omitting skipped plugins.
-    pub(super) fn tell_filtered<'a>(
+    pub(super) fn record_filter_evaluations<'a>(
         &self,
         profile: &str,
         plugins: impl DoubleEndedIterator<Item = &'a str> + ExactSizeIterator,

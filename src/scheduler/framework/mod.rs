@@ -4,13 +4,13 @@
 //! needs only this module and [`schedscope_api`].
 
 pub mod affinity_terms;
-mod answers;
 pub mod api_write;
 mod cycle_state;
 mod diagnosis;
 mod events;
-pub mod explained;
+pub mod explain;
 pub mod extender;
+mod external_call;
 mod handle;
 mod label_bits;
 pub mod meter;
@@ -31,14 +31,14 @@ pub mod testing;
 pub mod topology;
 
 pub use affinity_terms::{AffinityTerm, PodAffinityTerms, WeightedAffinityTerm};
-pub use answers::{Answer, Answers, Question};
 pub use api_write::{ApiWrite, WriteResult, WriteVerb};
 pub use cycle_state::{CycleState, StateData};
 pub use diagnosis::{Diagnosis, FitError, NodeToStatus};
 pub use events::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, QueueingHint, QueueingHintFn,
 };
-pub use explained::{About, Asked, ExplainPlugin, PluginWords};
+pub use explain::{About, ExplainContext, ExplainPlugin, PluginExplanation};
+pub use external_call::{CallResult, CallResults, ExternalCall};
 pub use handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
 pub use label_bits::LabelBits;
 pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_ports};

@@ -260,18 +260,18 @@ impl HostPortInfo {
         self.ports.iter()
     }
 
-    /// Returns whether `wanted` conflicts with a port in use (`HostPortInfo.CheckConflict`). The wildcard
+    /// Returns whether `requested` conflicts with a port in use (`HostPortInfo.CheckConflict`). The wildcard
     /// address conflicts with every address.
-    pub fn conflicts_with(&self, wanted: &HostPort) -> bool {
-        if wanted.port <= 0 {
+    pub fn conflicts_with(&self, requested: &HostPort) -> bool {
+        if requested.port <= 0 {
             return false;
         }
         self.ports.iter().any(|taken| {
-            taken.port == wanted.port
-                && taken.protocol == wanted.protocol
-                && (taken.ip == wanted.ip
+            taken.port == requested.port
+                && taken.protocol == requested.protocol
+                && (taken.ip == requested.ip
                     || taken.ip.as_ref() == Self::ALL
-                    || wanted.ip.as_ref() == Self::ALL)
+                    || requested.ip.as_ref() == Self::ALL)
         })
     }
 }

@@ -38,7 +38,7 @@ use schedscope_api::{Duration, Kind, Str, Time};
 use super::cycle_state::CycleState;
 use super::diagnosis::NodeToStatus;
 use super::events::ClusterEventWithHint;
-use super::explained::ExplainPlugin;
+use super::explain::ExplainPlugin;
 use super::handle::Handle;
 use super::node_info::NodeInfo;
 use super::plugin_state::PluginStates;
@@ -198,6 +198,14 @@ impl NominatingInfo {
     /// Returns the value that clears the nomination.
     pub fn clear() -> Self {
         Self::Override(Str::from(""))
+    }
+
+    /// Returns the node to nominate, or `None` if the nomination is cleared or unchanged.
+    pub fn nominated_node(&self) -> Option<&Str> {
+        match self {
+            Self::Override(node) if !node.is_empty() => Some(node),
+            Self::Override(_) | Self::Noop => None,
+        }
     }
 }
 

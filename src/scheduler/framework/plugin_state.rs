@@ -159,15 +159,15 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Debug, Default, PartialEq)]
-    struct Heard(Vec<&'static str>);
+    struct Observed(Vec<&'static str>);
 
-    impl Digestible for Heard {
+    impl Digestible for Observed {
         fn digest(&self, digest: &mut Digest) {
             digest.len(self.0.len());
         }
     }
 
-    impl PluginState for Heard {
+    impl PluginState for Observed {
         fn kinds(&self) -> &'static [Kind] {
             &[Kind::Namespace]
         }
@@ -182,31 +182,31 @@ mod tests {
         }
     }
 
-    fn heard(states: &PluginStates) -> Option<Heard> {
-        states.read(|heard: &Heard| heard.clone())
+    fn observed(states: &PluginStates) -> Option<Observed> {
+        states.read(|observed: &Observed| observed.clone())
     }
 
     #[test]
     fn a_copy_does_not_see_later_changes() {
         let mut states = PluginStates::default();
-        states.add(Heard::default());
+        states.add(Observed::default());
         let copy = states.clone();
-        states.change(|heard: &mut Heard| heard.0.push("written"));
-        assert_eq!(heard(&states), Some(Heard(vec!["written"])));
-        assert_eq!(heard(&copy), Some(Heard::default()));
+        states.change(|observed: &mut Observed| observed.0.push("written"));
+        assert_eq!(observed(&states), Some(Observed(vec!["written"])));
+        assert_eq!(observed(&copy), Some(Observed::default()));
     }
 
     #[test]
     fn existing_state_is_not_replaced() {
         let mut states = PluginStates::default();
-        states.add(Heard(vec!["first"]));
-        states.add(Heard(vec!["second"]));
-        assert_eq!(heard(&states), Some(Heard(vec!["first"])));
+        states.add(Observed(vec!["first"]));
+        states.add(Observed(vec!["second"]));
+        assert_eq!(observed(&states), Some(Observed(vec!["first"])));
     }
 
     #[test]
     fn reading_a_state_that_was_not_added_returns_none() {
-        assert_eq!(heard(&PluginStates::default()), None);
+        assert_eq!(observed(&PluginStates::default()), None);
     }
 
     #[test]
@@ -215,12 +215,12 @@ mod tests {
         let objects = ObjectStore::default();
         let namespace = Object::from(Namespace::default());
         assert_eq!(states.object_changed(&objects, None, Some(&namespace)), QueueUpdate::AsReported);
-        states.add(Heard::default());
+        states.add(Observed::default());
         assert_eq!(states.object_changed(&objects, None, Some(&namespace)), QueueUpdate::Instead(Vec::new()));
         assert_eq!(
             states.object_changed(&objects, None, Some(&Object::from(Node::default()))),
             QueueUpdate::AsReported
         );
-        assert_eq!(heard(&states), Some(Heard(vec!["added"])));
+        assert_eq!(observed(&states), Some(Observed(vec!["added"])));
     }
 }

@@ -50,8 +50,8 @@ impl PodGroupState {
     }
 
     /// Iterates over the pods at a stage.
-    pub fn pods_at(&self, wanted: PodGroupStage) -> impl Iterator<Item = &Arc<Pod>> {
-        self.pods.values().filter(move |(stage, _)| *stage == wanted).map(|(_, pod)| pod)
+    pub fn pods_at(&self, stage: PodGroupStage) -> impl Iterator<Item = &Arc<Pod>> {
+        self.pods.values().filter(move |(current, _)| *current == stage).map(|(_, pod)| pod)
     }
 
     /// Returns the sequence number with which a pod was added, or `u64::MAX` for an unknown pod.
@@ -121,7 +121,7 @@ impl PodGroupStates {
     }
 
     /// Marks a pod as assumed on the snapshot node named in its spec. Ignores a pod that has been deleted.
-    pub fn assume_known(&mut self, pod: &Arc<Pod>) {
+    pub fn assume_member(&mut self, pod: &Arc<Pod>) {
         self.change(pod, PodGroupStage::Assumed);
     }
 
@@ -132,7 +132,7 @@ impl PodGroupStates {
     pub fn assume(&mut self, pod: &Arc<Pod>) {
         let is_known = group_of(pod).is_none_or(|key| self.groups.contains_key(&key));
         if is_known {
-            self.assume_known(pod);
+            self.assume_member(pod);
         } else {
             self.put(pod);
         }
@@ -247,7 +247,7 @@ mod tests {
         let mut states = PodGroupStates::default();
         states.put(&pod("a", ""));
         states.remove(&pod("a", ""));
-        states.assume_known(&pod("a", "n"));
+        states.assume_member(&pod("a", "n"));
         assert_eq!(
             states.get(&"default".into(), &"g".into()).unwrap_err(),
             "pod group state not found for pod group default/g"

@@ -222,8 +222,8 @@ impl<'a> RequestSources<'a> {
                 claims.fold(self.peak_of_containers(name, default), plus)
             }
         };
-        // DIVERGES: kube-scheduler adds the overhead to pod-level requests such as 1.5Gi once more at each look; here
-        // it is added once. The repeated addition is a bug: it modifies the pod's spec.
+        // DIVERGES: kube-scheduler adds the overhead to pod-level requests such as 1.5Gi again on every
+        // computation; here it is added once. The repeated addition is a bug: it modifies the pod's spec.
         plus(workload, self.overhead.get(name).copied())
     }
 

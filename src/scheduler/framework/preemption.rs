@@ -31,7 +31,7 @@ pub struct Reprieve {
     pub violates_budget: bool,
     /// The preemptor's Filter status with this pod added back, or `None` if the preemptor still fits and the
     /// pod is reprieved.
-    pub refusal: Option<Status>,
+    pub rejection: Option<Status>,
 }
 
 /// A node on which the pod would fit after evicting the victims.

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Rng, Time};
 
-use super::answers::Answers;
 use super::extender::Extender;
+use super::external_call::CallResults;
 use super::handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
 use super::plugin_state::PluginStates;
 use super::pod_group::PodGroupStates;
@@ -15,7 +15,7 @@ use super::runtime::waiting_pods::WaitingPods;
 use super::snapshot::Snapshot;
 
 /// The owner of all state that a [`Handle`] borrows.
-pub struct TestWorld {
+pub struct HandleFixture {
     /// The current time for every call.
     pub now: Time,
     /// The node snapshot.
@@ -37,14 +37,14 @@ pub struct TestWorld {
     /// The state that plugins keep between cycles.
     pub states: PluginStates,
     /// The responses to external calls.
-    pub answers: RefCell<Answers>,
+    pub call_results: RefCell<CallResults>,
     /// The random number generator.
     pub rng: RefCell<Rng>,
     /// The requests that plugins made through the handle.
     pub requests: RefCell<Vec<HandleRequest>>,
 }
 
-impl Default for TestWorld {
+impl Default for HandleFixture {
     fn default() -> Self {
         Self {
             now: Time::from_secs(1_767_225_600),
@@ -57,14 +57,14 @@ impl Default for TestWorld {
             preemption: PreemptionState::default(),
             extenders: Vec::new(),
             states: PluginStates::default(),
-            answers: RefCell::default(),
+            call_results: RefCell::default(),
             rng: RefCell::new(Rng::new(0)),
             requests: RefCell::new(Vec::new()),
         }
     }
 }
 
-impl TestWorld {
+impl HandleFixture {
     /// Adds or updates an object, as a watch event would.
     pub fn put(&mut self, object: impl Into<Object>) {
         let object = object.into();
@@ -93,7 +93,7 @@ impl TestWorld {
             preemption: &self.preemption,
             extenders: &self.extenders,
             states: &self.states,
-            answers: &self.answers,
+            call_results: &self.call_results,
             tie_break: TieBreak::Random,
             rng: &self.rng,
             requests: &self.requests,

@@ -28,12 +28,12 @@ impl BindPlugin for DefaultBinder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::pod_info;
 
     #[test]
     fn every_pod_is_bound_through_the_api() {
-        let world = TestWorld::default();
+        let world = HandleFixture::default();
         let action =
             DefaultBinder.bind(&world.handle(), &mut CycleState::new(), &pod_info("{}"), &Str::from("n"));
         assert_eq!(action, BindAction::PostBinding);

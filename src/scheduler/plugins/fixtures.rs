@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     CycleState, ImageStateSummary, NodeInfo, NodeScore, Plugin, PodInfo, QueueingHint, Snapshot, Status,
 };
@@ -48,9 +48,9 @@ pub fn node_info(yaml: &str, pods: &[&str]) -> NodeInfo {
 }
 
 /// Builds a fixture from nodes and pods, placing each pod according to its `nodeName`.
-pub fn world(nodes: &[&str], pods: &[&str]) -> TestWorld {
+pub fn world(nodes: &[&str], pods: &[&str]) -> HandleFixture {
     let mut infos: Vec<NodeInfo> = nodes.iter().map(|yaml| node_info(yaml, &[])).collect();
-    let mut world = TestWorld::default();
+    let mut world = HandleFixture::default();
     for yaml in pods {
         let pod = pod(yaml);
         world.objects.insert(Object::Pod(Arc::clone(&pod)));
@@ -76,9 +76,9 @@ pub fn world(nodes: &[&str], pods: &[&str]) -> TestWorld {
 }
 
 /// Builds a fixture from a multi-document manifest. The snapshot contains its nodes and their assigned pods.
-pub fn world_of(manifest: &str) -> TestWorld {
+pub fn world_of(manifest: &str) -> HandleFixture {
     let source = Source { name: "test".to_owned(), text: manifest.to_owned() };
-    let mut world = TestWorld::default();
+    let mut world = HandleFixture::default();
     for object in load(&[source]).unwrap().objects {
         world.objects.insert(object);
     }
@@ -174,5 +174,5 @@ pub fn hint(
 ) -> Result<QueueingHint, String> {
     let events = plugin.as_enqueue_extensions().unwrap().events_to_register();
     let hint = events[index].queueing_hint_fn.clone().unwrap();
-    hint(&TestWorld::default().handle(), pod, old, new)
+    hint(&HandleFixture::default().handle(), pod, old, new)
 }

@@ -150,7 +150,7 @@ mod tests {
 
     use super::*;
     use crate::framework::runtime::waiting_pods::WaitingPod;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, pod};
 
     fn member(name: &str, group: &str, node: &str) -> Arc<Pod> {
@@ -169,8 +169,8 @@ mod tests {
     }
 
     /// Builds a fixture with a gang of two, a gang of three, a basic group, and the given pods.
-    fn world(pods: &[&Arc<Pod>]) -> TestWorld {
-        let mut world = TestWorld::default();
+    fn world(pods: &[&Arc<Pod>]) -> HandleFixture {
+        let mut world = HandleFixture::default();
         world.objects.insert(group("pair", "{gang: {minCount: 2}}"));
         world.objects.insert(group("trio", "{gang: {minCount: 3}}"));
         world.objects.insert(group("loose", "{basic: {}}"));
@@ -215,7 +215,7 @@ mod tests {
     fn first_gang_member_waits_at_permit_and_the_last_allows_all() {
         let (first, second) = (member("a", "pair", ""), member("b", "pair", ""));
         let mut world = world(&[&first, &second]);
-        let permit = |world: &TestWorld, pod: &Arc<Pod>| {
+        let permit = |world: &HandleFixture, pod: &Arc<Pod>| {
             let info = PodInfo::new(Arc::clone(pod));
             GangScheduling.permit(&world.handle(), &mut CycleState::new(), &info, &"n".into())
         };

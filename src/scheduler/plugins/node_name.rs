@@ -57,12 +57,12 @@ impl SignPlugin for NodeName {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{node_info, pod_info};
 
     #[test]
     fn pod_with_a_node_name_fits_only_that_node() {
-        let world = TestWorld::default();
+        let world = HandleFixture::default();
         let node = node_info("{metadata: {name: foo}}", &[]);
         let ask = |pod: &str| NodeName.filter(&world.handle(), &CycleState::new(), &pod_info(pod), &node);
         assert_eq!(ask("{}"), Status::SUCCESS);

@@ -100,7 +100,7 @@ impl SignPlugin for NodeUnschedulable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, node_info, node_object, pod, pod_info, pod_object};
 
     const TOLERANT: &str = "{metadata: {uid: a}, spec: {tolerations: [{key: node.kubernetes.io/unschedulable, \
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn cordoned_node_accepts_only_pods_with_the_toleration() {
-        let world = TestWorld::default();
+        let world = HandleFixture::default();
         let ask = |pod: &str, node: &str| {
             let (pod, node) = (pod_info(pod), node_info(node, &[]));
             NodeUnschedulable::default().filter(&world.handle(), &CycleState::new(), &pod, &node)

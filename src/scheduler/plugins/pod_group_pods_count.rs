@@ -68,7 +68,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::pod;
 
     fn group() -> PodGroupInfo {
@@ -83,7 +83,7 @@ mod tests {
                  {{podGroupName: train}}}}}}"
             ))
         };
-        let mut world = TestWorld::default();
+        let mut world = HandleFixture::default();
         world.pod_groups.put(&member("a", "n1"));
         world.pod_groups.put(&member("b", ""));
         let proposed = vec![(member("b", ""), "n2".into())];
@@ -99,7 +99,7 @@ mod tests {
         let mut scores: Vec<PlacementScore> =
             counts.iter().map(|count| PlacementScore { name: "rack".into(), score: *count }).collect();
         let status = PodGroupPodsCount.normalize_placement_score(
-            &TestWorld::default().handle(),
+            &HandleFixture::default().handle(),
             &group(),
             &mut scores,
         );

@@ -32,7 +32,7 @@ use crate::config::plugin_args::{
     DefaultPreemptionArgs, DynamicResourcesArgs, NodeAffinityArgs, NodeResourcesBalancedAllocationArgs,
     NodeResourcesFitArgs, VolumeBindingArgs,
 };
-use crate::config::topology_args::{InterPodAffinityArgs, PodTopologySpreadArgs};
+use crate::config::plugin_args::{InterPodAffinityArgs, PodTopologySpreadArgs};
 use crate::framework::Plugin;
 use crate::framework::runtime::{FactoryContext, Registry};
 

@@ -60,12 +60,12 @@ fn is_schedulable_after_gates_eliminated(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, pod};
 
     #[test]
     fn gated_pod_is_rejected_with_its_gates_listed_in_order() {
-        let world = TestWorld::default();
+        let world = HandleFixture::default();
         let gated = pod("{spec: {schedulingGates: [{name: foo}, {name: bar}]}}");
         assert_eq!(
             SchedulingGates.pre_enqueue(&world.handle(), &gated),

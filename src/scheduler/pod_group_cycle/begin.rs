@@ -3,19 +3,18 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use crate::Scheduler;
 use crate::config::Gate;
+use crate::cycle::Failure;
 use crate::framework::pod_group::{PodGroupInfo, PodGroupStage};
 use crate::framework::{NominatingInfo, QueuedPodInfo, Status};
+use crate::pod_group_trace::{GroupMember, GroupOutcome, GroupStep, GroupTrace};
 use crate::queue::Popped;
+use crate::trace::PoppedFrom;
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
 
-use super::super::Scheduler;
-use super::super::cycle::Failure;
-use super::super::pod_group_trace::{GroupMember, GroupOutcome, GroupStep, GroupTrace};
-use super::super::trace::PoppedFrom;
-use super::placements::Run;
-use super::{GroupCycle, GroupResult};
+use super::state::{GroupCycle, GroupResult, Run};
 
 impl Scheduler {
     /// Returns whether the pod is scheduled with its group.
@@ -30,7 +29,7 @@ impl Scheduler {
         let namespace = pod.metadata.namespace.clone();
         let name = pod.pod_group_name().cloned().unwrap_or_default();
         let popped_from = popped.from;
-        let mut unscheduled: Vec<(u64, Arc<Pod>)> = match self.world.pod_groups.get(&namespace, &name) {
+        let mut unscheduled: Vec<(u64, Arc<Pod>)> = match self.shared.pod_groups.get(&namespace, &name) {
             Ok(state) => {
                 let pods = state.pods_at(PodGroupStage::Unscheduled);
                 pods.map(|pod| (state.arrival(pod.uid()), Arc::clone(pod))).collect()
@@ -49,7 +48,7 @@ impl Scheduler {
         let uid = popped.info.uid().clone();
         let mut members = vec![popped.info];
         for (_, other) in unscheduled.iter().filter(|(_, other)| other.key() != pod.key()) {
-            let env = self.world.queue_env();
+            let env = self.shared.queue_env();
             members.extend(self.queue.pop_specific_pod(&env, other));
         }
         let arrival_of = |info: &QueuedPodInfo| {
@@ -69,7 +68,7 @@ impl Scheduler {
         let scheduler_name = scheduler_name.unwrap_or_default();
         let other =
             members.iter().map(|info| &info.pod().spec.scheduler_name).find(|n| **n != scheduler_name);
-        let mixture = other.map(|other| {
+        let mixed_profiles = other.map(|other| {
             Status::error(format!(
                 "all pods in a single pod group should have the same .spec.schedulerName set, got: \
                  {other:?} and {scheduler_name:?}"
@@ -85,7 +84,7 @@ impl Scheduler {
             };
             Box::new(GroupTrace {
                 number: first_number,
-                started: self.world.now,
+                started: self.shared.now,
                 group,
                 popped_from,
                 members: members.iter().map(member).collect(),
@@ -96,22 +95,22 @@ impl Scheduler {
                 outcome: GroupOutcome::InProgress,
             })
         });
-        if mixture.is_none() {
+        if mixed_profiles.is_none() {
             members = self.skip_members(members, popped_from);
             if members.is_empty() {
                 if let Some(trace) = &mut trace {
                     trace.next = None;
                 }
-                self.journal.last_group = trace.map(Arc::from);
+                self.log.last_group = trace.map(Arc::from);
                 return;
             }
         }
-        self.cache.update_snapshot(&mut self.world.snapshot);
-        self.world.snapshot.keep_lists();
-        self.world.snapshot_pod_groups = self.world.pod_groups.snapshot_of(&namespace, &name);
-        self.world.nominator.mark_group_in_flight(members.iter().map(|info| info.uid().clone()));
+        self.cache.update_snapshot(&mut self.shared.snapshot);
+        self.shared.snapshot.keep_lists();
+        self.shared.snapshot_pod_groups = self.shared.pod_groups.snapshot_of(&namespace, &name);
+        self.shared.nominator.mark_group_in_flight(members.iter().map(|info| info.uid().clone()));
         let unscheduled_pods = members.iter().map(|info| Arc::clone(info.pod())).collect();
-        let is_mixed = mixture.is_some();
+        let is_mixed = mixed_profiles.is_some();
         self.group = Some(Box::new(GroupCycle {
             info: PodGroupInfo { namespace, name, unscheduled_pods },
             profile_name: scheduler_name,
@@ -119,7 +118,7 @@ impl Scheduler {
             number: self.counts.cycles,
             step: if is_mixed { GroupStep::Submit } else { GroupStep::Generate },
             run: Run::default(),
-            result: mixture.map(GroupResult::of_status),
+            result: mixed_profiles.map(GroupResult::from_status),
             search: None,
             pending_nomination: None,
             is_mixed,
@@ -133,16 +132,16 @@ impl Scheduler {
 
     /// Removes members that no longer need scheduling (`skipPodGroupPodSchedule`).
     fn skip_members(&mut self, members: Vec<QueuedPodInfo>, popped_from: PoppedFrom) -> Vec<QueuedPodInfo> {
-        let mut left = Vec::with_capacity(members.len());
+        let mut remaining = Vec::with_capacity(members.len());
         for info in members {
             let Some(reason) = self.reason_to_skip(info.pod()) else {
-                left.push(info);
+                remaining.push(info);
                 continue;
             };
             let mut cycle = self.new_cycle(info, self.counts.cycles);
             self.add_trace(&mut cycle, popped_from);
             self.skip_attempt(cycle, reason);
         }
-        left
+        remaining
     }
 }

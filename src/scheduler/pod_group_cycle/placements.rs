@@ -6,65 +6,23 @@ use std::sync::Arc;
 use crate::config::Gate;
 use crate::framework::pod_group::{Placement, PodGroupAssignments};
 use crate::framework::{Framework, Status};
-use schedscope_api::{Digest, Str};
+use crate::pod_group_trace::{GroupStep, PlacementTrace, RunPurpose, RunTrace};
+use crate::{Scheduler, TieBreak};
+use schedscope_api::Str;
 
-use super::super::pod_group_trace::{GroupStep, PlacementTrace, RunPurpose, RunTrace};
-use super::super::{Scheduler, TieBreak};
-use super::trial::Trial;
-use super::{GroupCycle, GroupResult, MemberEnd};
-
-/// The state of a pass over all placements.
-#[derive(Clone, Debug)]
-pub(super) struct Run {
-    pub purpose: RunPurpose,
-    placements: Vec<Placement>,
-    /// Index of the current placement.
-    index: usize,
-    pub trial: Trial,
-    /// The result of the first placement, which is reported if no placement is feasible.
-    first: Option<GroupResult>,
-    /// The indices and results of the feasible placements.
-    feasible: Vec<(usize, GroupResult)>,
-}
-
-impl Default for Run {
-    fn default() -> Self {
-        Self::new(RunPurpose::Schedule)
-    }
-}
-
-impl Run {
-    pub fn new(purpose: RunPurpose) -> Self {
-        Self {
-            purpose,
-            placements: Vec::new(),
-            index: 0,
-            trial: Trial::new(None),
-            first: None,
-            feasible: Vec::new(),
-        }
-    }
-
-    pub fn digest(&self, digest: &mut Digest) {
-        digest.len(self.placements.len()).len(self.index).len(self.feasible.len());
-        for member in &self.trial.members {
-            digest.str(member.cycle.queued.uid()).str(member.cycle.host.as_deref().unwrap_or_default());
-        }
-        digest.str(self.trial.status().code().as_str());
-    }
-}
+use super::state::{GroupCycle, GroupResult, MemberEnd, Trial};
 
 impl Scheduler {
     pub(super) fn generate_placements(&mut self, group: &mut GroupCycle, framework: &Framework) {
         let is_topology_aware = self.options.gates.is_enabled(Gate::TopologyAwareWorkloadScheduling);
-        let nodes = self.world.snapshot.list();
+        let nodes = self.shared.snapshot.list();
         let generated = if is_topology_aware {
-            framework.run_placement_generate_plugins(&self.world.handle(framework), &group.info, nodes)
+            framework.run_placement_generate_plugins(&self.shared.handle(framework), &group.info, nodes)
         } else {
             Ok(vec![Placement { nodes: nodes.to_vec(), ..Placement::default() }])
         };
         let purpose = group.run.purpose.clone();
-        group.note(|trace| {
+        group.update_trace(|trace| {
             let names = generated.iter().flatten().map(|placement| placement.name.clone()).collect();
             trace.runs.push(RunTrace {
                 purpose,
@@ -80,42 +38,37 @@ impl Scheduler {
                 group.run.placements = placements;
                 group.step = GroupStep::Place;
             }
-            Err(status) => self.handle_run_result(group, GroupResult::of_status(status)),
+            Err(status) => self.handle_run_result(group, GroupResult::from_status(status)),
         }
     }
 
     pub(super) fn begin_placement(&mut self, group: &mut GroupCycle) {
-        let n_nodes = self.world.snapshot.num_nodes();
+        let n_nodes = self.shared.snapshot.num_nodes();
         let placement = group.run.placements.get(group.run.index);
         let positions: Option<Arc<[usize]>> =
             placement.filter(|placement| placement.nodes.len() != n_nodes).map(|placement| {
-                let position = |node: &Arc<_>| self.world.snapshot.position_of(node);
+                let position = |node: &Arc<_>| self.shared.snapshot.position_of(node);
                 placement.nodes.iter().filter_map(position).collect()
             });
         let (name, n_nodes) = placement.map_or_else(Default::default, |p| (p.name.clone(), p.nodes.len()));
         group.run.trial = Trial::new(positions);
         group.step = GroupStep::Members;
-        group.note(|trace| {
-            let placement = PlacementTrace {
-                name,
-                n_nodes,
-                members: Vec::new(),
-                status: None,
-                is_waiting_on_preemption: false,
-            };
-            if let Some(run) = trace.runs.last_mut() {
-                run.placements.push(placement);
-            }
-        });
+        let placement = PlacementTrace {
+            name,
+            n_nodes,
+            members: Vec::new(),
+            status: None,
+            is_waiting_on_preemption: false,
+        };
+        group.update_run_trace(|run| run.placements.push(placement));
     }
 
     pub(super) fn end_placement(&mut self, group: &mut GroupCycle, framework: &Framework) {
         let mut result = std::mem::replace(&mut group.run.trial, Trial::new(None)).finish();
         self.revert_trial(&mut result, framework);
         let (status, is_waiting) = (result.status.clone(), result.is_waiting_on_preemption);
-        group.note(|trace| {
-            let run = trace.runs.last_mut();
-            if let Some(placement) = run.and_then(|run| run.placements.last_mut()) {
+        group.update_run_trace(|run| {
+            if let Some(placement) = run.placements.last_mut() {
                 placement.status = Some(status);
                 placement.is_waiting_on_preemption = is_waiting;
             }
@@ -130,8 +83,8 @@ impl Scheduler {
             group.run.first = Some(result);
         }
         group.run.index += 1;
-        let is_over = group.run.index >= group.run.placements.len();
-        group.step = if is_over { GroupStep::Choose } else { GroupStep::Place };
+        let is_finished = group.run.index >= group.run.placements.len();
+        group.step = if is_finished { GroupStep::Choose } else { GroupStep::Place };
     }
 
     pub(super) fn choose_placement(&mut self, group: &mut GroupCycle, framework: &Framework) {
@@ -139,7 +92,7 @@ impl Scheduler {
         let mut feasible = std::mem::take(&mut group.run.feasible);
         if feasible.is_empty() {
             let first = group.run.first.take();
-            let mut result = first.unwrap_or_else(|| GroupResult::of_status(Status::SUCCESS));
+            let mut result = first.unwrap_or_else(|| GroupResult::from_status(Status::SUCCESS));
             let reasons = result.status.reasons();
             let text = reasons.first().map(String::as_str).unwrap_or_default();
             result.status = Status::unschedulable(format!(
@@ -152,16 +105,12 @@ impl Scheduler {
         } else {
             match self.best_placement(group, framework, &feasible) {
                 Ok(index) => index,
-                Err(status) => return self.handle_run_result(group, GroupResult::of_status(status)),
+                Err(status) => return self.handle_run_result(group, GroupResult::from_status(status)),
             }
         };
         let (placement, result) = feasible.swap_remove(index);
         let name = group.run.placements.get(placement).map(|placement| placement.name.clone());
-        group.note(|trace| {
-            if let Some(run) = trace.runs.last_mut() {
-                run.chosen = name;
-            }
-        });
+        group.update_run_trace(|run| run.chosen = name);
         self.handle_run_result(group, result);
     }
 
@@ -187,7 +136,7 @@ impl Scheduler {
             })
             .collect();
         let outcome = framework.run_placement_score_plugins(
-            &self.world.handle(framework),
+            &self.shared.handle(framework),
             &group.info,
             &assignments,
         )?;
@@ -201,27 +150,19 @@ impl Scheduler {
             .collect();
         ties.sort_unstable();
         let choice = match self.options.tie_break {
-            TieBreak::Random if ties.len() > 1 => self.world.rng.borrow_mut().below(ties.len()),
+            TieBreak::Random if ties.len() > 1 => self.shared.rng.borrow_mut().below(ties.len()),
             TieBreak::Random | TieBreak::ByName => 0,
         };
         let chosen = ties.get(choice).map_or(0, |(_, index)| *index);
         let names = assignments.iter().map(|assignment| assignment.placement.name.clone()).collect();
-        group.note(|trace| {
-            if let Some(run) = trace.runs.last_mut() {
-                run.scores = Some((names, outcome));
-            }
-        });
+        group.update_run_trace(|run| run.scores = Some((names, outcome)));
         Ok(chosen)
     }
 
     /// Handles the result of a pass over the placements.
     fn handle_run_result(&mut self, group: &mut GroupCycle, result: GroupResult) {
         let status = result.status.clone();
-        group.note(|trace| {
-            if let Some(run) = trace.runs.last_mut() {
-                run.status = Some(status);
-            }
-        });
+        group.update_run_trace(|run| run.status = Some(status));
         if group.run.purpose == RunPurpose::Schedule {
             group.step = self.step_after_schedule(&result.status);
             group.result = Some(result);

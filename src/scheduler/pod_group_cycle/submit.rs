@@ -5,27 +5,20 @@
 
 use std::sync::Arc;
 
+use crate::Scheduler;
+use crate::cycle::{Cycle, Next};
+use crate::effect::{EffectId, EffectKind};
 use crate::framework::{Code, Framework, NominatingInfo, Status};
+use crate::pending_effect::PendingEffect;
+use crate::pod_group_trace::{GroupOutcome, GroupStep};
+use crate::trace::Phase;
 use schedscope_api::Str;
 use schedscope_api::objects::Condition;
 
-use super::super::Scheduler;
-use super::super::cycle::{Cycle, Failure};
-use super::super::effect::{EffectId, EffectKind};
-use super::super::pending::PendingEffect;
-use super::super::pod_group_trace::{GroupOutcome, GroupStep};
-use super::super::schedule_one::Next;
-use super::super::trace::{Phase, PoppedFrom};
-use super::{GroupCycle, GroupResult, MemberEnd, MemberResult, UNSCHEDULABLE};
+use super::state::{GroupCycle, GroupResult, MemberResult, Submission};
 
 /// The type of the condition that indicates whether a group has been scheduled (`PodGroupScheduled`).
 const POD_GROUP_SCHEDULED: &str = "PodGroupScheduled";
-
-/// The action for a member.
-pub(super) enum Submission {
-    Bind,
-    Return(Failure, NominatingInfo),
-}
 
 impl Scheduler {
     /// Submits the next member, or finishes the cycle.
@@ -38,16 +31,16 @@ impl Scheduler {
                 group.step = GroupStep::Condition;
             }
             let next = group.step;
-            group.note(|trace| trace.next = Some(next));
+            group.update_trace(|trace| trace.next = Some(next));
             self.group = Some(group);
             return;
         }
-        let result = group.result.take().unwrap_or_else(|| GroupResult::of_status(Status::SUCCESS));
+        let result = group.result.take().unwrap_or_else(|| GroupResult::from_status(Status::SUCCESS));
         if !group.is_mixed {
             self.update_pod_group_condition(&group, &result.status);
         }
         let message = result.status.message();
-        group.note(|trace| {
+        group.update_trace(|trace| {
             trace.step = GroupStep::Condition;
             trace.next = None;
             trace.outcome = match result.status.code() {
@@ -57,13 +50,13 @@ impl Scheduler {
                 _ => GroupOutcome::Error { message },
             };
         });
-        self.world.snapshot.release_lists();
-        self.journal.last_group = group.trace.map(Arc::from);
+        self.shared.snapshot.release_lists();
+        self.log.last_group = group.trace.map(Arc::from);
         self.start_preemptions();
     }
 
     fn submit_member(&mut self, group: &mut GroupCycle, framework: &Framework) {
-        self.world.nominator.clear_group_in_flight();
+        self.shared.nominator.clear_group_in_flight();
         let index = group.n_submitted;
         let Some(info) = group.members.get(index).cloned() else { return };
         let submission = group.next_action();
@@ -75,7 +68,7 @@ impl Scheduler {
             end: member.end.clone(),
             pods_to_activate: std::mem::take(&mut member.pods_to_activate),
         });
-        let popped_from = group.trace().map_or(PoppedFrom::ActiveQ, |trace| trace.popped_from);
+        let popped_from = group.popped_from();
         let (mut cycle, pods_to_activate) = match member {
             Some(member) => (member.cycle, member.pods_to_activate),
             None => {
@@ -107,7 +100,7 @@ impl Scheduler {
                 Phase::Reserve => self.reserve(&mut cycle, framework),
                 _ => self.permit(&mut cycle, framework),
             };
-            cycle.note(|trace| trace.phase = phase);
+            cycle.update_trace(|trace| trace.phase = phase);
             match next {
                 Next::Phase(next) => phase = next,
                 Next::Failed(failure, _) => {
@@ -120,13 +113,9 @@ impl Scheduler {
     }
 
     fn update_pod_group_condition(&mut self, group: &GroupCycle, status: &Status) {
-        let key = schedscope_api::NamespacedName {
-            namespace: group.info.namespace.clone(),
-            name: group.info.name.clone(),
-        };
-        let Some(object) = self.world.objects.pod_groups.get(&key).cloned() else {
-            return self
-                .record_internal_error(&format!("pod group {key} is gone: its status is not updated"));
+        let key = group.key();
+        let Some(object) = self.shared.objects.pod_groups.get(&key).cloned() else {
+            return self.record_internal_error(&format!("updating the status of pod group {key}: not found"));
         };
         let (is_true, reason) = match status.code() {
             Code::Success => (true, "Scheduled"),
@@ -146,62 +135,18 @@ impl Scheduler {
             last_transition_time: None,
             observed_generation: object.metadata.generation,
         };
-        let is_known = existing.is_some_and(|old| {
+        let is_unchanged = existing.is_some_and(|old| {
             old.status == condition.status
                 && old.reason == condition.reason
                 && old.message == condition.message
                 && old.observed_generation == condition.observed_generation
         });
-        if is_known {
+        if is_unchanged {
             return;
         }
         let id =
             self.emit(EffectKind::PatchPodGroupStatus { pod_group: key.clone(), condition, base: object });
-        let what = Str::from(format!("updating the status of pod group {key}"));
-        self.pending_effects.insert(id, PendingEffect::Report { what });
-    }
-}
-
-impl GroupCycle {
-    /// Returns the action for the next member.
-    pub(super) fn next_action(&self) -> Submission {
-        match &self.result {
-            Some(result) => submission(result, result.members.get(self.n_submitted)),
-            None => Submission::Return(
-                Failure::Status(Status::unschedulable(UNSCHEDULABLE)),
-                NominatingInfo::clear(),
-            ),
-        }
-    }
-}
-
-fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission {
-    let whole = || Failure::Status(group.status.clone());
-    if group.status.is_error() {
-        // Prefer the member's own error to the group's.
-        let failure = match member.map(|member| &member.end) {
-            Some(MemberEnd::Failed { failure, .. }) if !failure.is_rejection() => failure.clone(),
-            Some(_) | None => whole(),
-        };
-        return Submission::Return(failure, NominatingInfo::clear());
-    }
-    let not_with_the_others = |permit: &Status| {
-        let reasons = vec![UNSCHEDULABLE.to_owned(), permit.message()];
-        let failure = Failure::Status(Status::with_reasons(Code::Unschedulable, reasons));
-        Submission::Return(failure, NominatingInfo::clear())
-    };
-    let Some(member) = member else { return Submission::Return(whole(), NominatingInfo::Noop) };
-    match &member.end {
-        MemberEnd::Fits { .. } if group.status.is_success() => Submission::Bind,
-        MemberEnd::Fits { .. } if group.is_waiting_on_preemption => {
-            let node = member.cycle.host.clone().unwrap_or_default();
-            Submission::Return(whole(), NominatingInfo::Override(node))
-        }
-        MemberEnd::NeedsRoom { permit, .. } if !group.is_waiting_on_preemption => not_with_the_others(permit),
-        MemberEnd::Fits { permit } => not_with_the_others(permit),
-        MemberEnd::NeedsRoom { failure, nominating_info, .. }
-        | MemberEnd::Failed { failure, nominating_info } => {
-            Submission::Return(failure.clone(), nominating_info.clone())
-        }
+        let context = Str::from(format!("updating the status of pod group {key}"));
+        self.pending_effects.insert(id, PendingEffect::Report { context });
     }
 }

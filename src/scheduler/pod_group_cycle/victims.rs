@@ -4,69 +4,22 @@
 //! the snapshot, then reprieves as many as possible, most important first, reevaluating the group each time.
 //! The pods of a group with the disruption mode PodGroup are evicted together or not at all.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use crate::config::Gate;
 use crate::framework::preemption::{Candidate, Victims};
-use crate::framework::{Code, Framework, PodInfo, Snapshot, Status};
+use crate::framework::{Code, Framework, PodInfo, Status};
 use crate::plugins::default_preemption::DisruptionBudget;
 use crate::plugins::names;
-use schedscope_api::{NamespacedName, Str, Time, Uid};
+use schedscope_api::{NamespacedName, Str, Uid};
 
-use super::super::Scheduler;
-use super::super::pod_group_trace::{GroupStep, RunPurpose};
-use super::super::preemptor::Preemptor;
-use super::GroupCycle;
-use super::placements::Run;
+use crate::Scheduler;
+use crate::effect::ApiFailure;
+use crate::pod_group_trace::{GroupStep, RunPurpose};
+use crate::preemptor::Preemptor;
 
-/// A unit of eviction: a single pod, or all pods of a group.
-#[derive(Clone, Debug)]
-struct Unit {
-    pods: Vec<Arc<PodInfo>>,
-    priority: i32,
-    /// The start time of the first pod found.
-    started: Time,
-}
-
-impl Unit {
-    /// Returns whether the pods belong to a group, regardless of its disruption mode.
-    fn is_of_group(&self) -> bool {
-        self.pods.first().is_some_and(|info| info.pod.pod_group_name().is_some())
-    }
-
-    fn keys(&self) -> Vec<NamespacedName> {
-        self.pods.iter().map(|info| info.pod.key()).collect()
-    }
-
-    /// Returns the sort key that puts the most important unit first: higher priority, then members of a
-    /// group, then more pods, then earlier start. Equal units keep their order, as single victims do in
-    /// DefaultPreemption.
-    fn rank(&self) -> (Reverse<i32>, Reverse<usize>, Time) {
-        let n_group_pods = if self.is_of_group() { self.pods.len() } else { 0 };
-        (Reverse(self.priority), Reverse(n_group_pods), self.started)
-    }
-}
-
-/// The state of the victim search.
-#[derive(Clone, Debug)]
-pub(super) struct VictimSearch {
-    /// The snapshot from before the search.
-    backup: Snapshot,
-    /// The removed units that have not been considered for reprieve yet, in reprieve order.
-    waiting: VecDeque<Unit>,
-    /// The unit that was added back and is reprieved if the group still fits.
-    reprieve_candidate: Option<Unit>,
-    /// The units that must be evicted.
-    victims: Vec<Unit>,
-}
-
-impl VictimSearch {
-    pub fn n_found(&self) -> usize {
-        self.victims.len()
-    }
-}
+use super::state::{GroupCycle, Run, Unit, VictimSearch};
 
 impl Scheduler {
     /// Returns the phase that follows the pass that schedules the group.
@@ -85,7 +38,7 @@ impl Scheduler {
             Ok(potential) => potential,
             Err(status) => return end_search(group, &status),
         };
-        let backup = self.world.snapshot.clone();
+        let backup = self.shared.snapshot.clone();
         for unit in &potential {
             self.remove_unit(unit);
         }
@@ -104,8 +57,8 @@ impl Scheduler {
             let text = "default preemption plugin is not registered, workload aware preemption is disabled";
             return Err(Status::unschedulable(text));
         }
-        let key = NamespacedName { namespace: group.info.namespace.clone(), name: group.info.name.clone() };
-        let Some(object) = self.world.objects.pod_groups.get(&key) else {
+        let key = group.key();
+        let Some(object) = self.shared.objects.pod_groups.get(&key) else {
             return Err(Status::error(format!(
                 "failed to get pod group object: podgroup.scheduling.k8s.io {:?} not found",
                 group.info.name
@@ -133,22 +86,22 @@ impl Scheduler {
     /// Returns all assigned pods, grouped into units of eviction, in node order.
     fn units(&self) -> Vec<Unit> {
         let mut units: Vec<Unit> = Vec::new();
-        let mut of_group: BTreeMap<Uid, usize> = BTreeMap::new();
-        for info in self.world.snapshot.list().iter().flat_map(|node| node.pods()) {
+        let mut by_group: BTreeMap<Uid, usize> = BTreeMap::new();
+        for info in self.shared.snapshot.list().iter().flat_map(|node| node.pods()) {
             let object = info.pod.pod_group_name().and_then(|name| {
                 let key =
                     NamespacedName { namespace: info.pod.metadata.namespace.clone(), name: name.clone() };
-                self.world.objects.pod_groups.get(&key)
+                self.shared.objects.pod_groups.get(&key)
             });
-            let started = info.pod.status.start_time.unwrap_or(self.world.now);
+            let started = info.pod.status.start_time.unwrap_or(self.shared.now);
             let mut unit = Unit { pods: vec![Arc::clone(info)], priority: info.pod.priority(), started };
             if let Some(object) = object.filter(|object| object.is_disrupted_as_one()) {
-                let known = of_group.get(&object.metadata.uid).and_then(|index| units.get_mut(*index));
-                if let Some(known) = known {
-                    known.pods.push(Arc::clone(info));
+                let existing = by_group.get(&object.metadata.uid).and_then(|index| units.get_mut(*index));
+                if let Some(existing) = existing {
+                    existing.pods.push(Arc::clone(info));
                     continue;
                 }
-                of_group.insert(object.metadata.uid.clone(), units.len());
+                by_group.insert(object.metadata.uid.clone(), units.len());
                 unit.priority = object.priority();
             }
             units.push(unit);
@@ -171,20 +124,20 @@ impl Scheduler {
                 search.waiting = self.sort_for_reprieve(units.into());
             }
             None => {
-                self.world.snapshot = search.backup;
+                self.shared.snapshot = search.backup;
                 return end_search(group, status);
             }
         }
         match search.waiting.pop_front() {
             Some(unit) => {
-                self.put_back(&unit);
-                group.run = Run::new(RunPurpose::Spare(unit.keys()));
+                self.restore_unit(&unit);
+                group.run = Run::new(RunPurpose::Reprieve(unit.keys()));
                 group.step = GroupStep::Generate;
                 search.reprieve_candidate = Some(unit);
                 group.search = Some(search);
             }
             None => {
-                self.world.snapshot = search.backup;
+                self.shared.snapshot = search.backup;
                 let mut victims = search.victims;
                 victims.sort_by_key(Unit::rank);
                 self.preempt_for_group(group, victims.into_iter().flat_map(|unit| unit.pods).collect());
@@ -196,7 +149,7 @@ impl Scheduler {
     /// importance.
     fn sort_for_reprieve(&self, mut units: Vec<Unit>) -> VecDeque<Unit> {
         units.sort_by_key(Unit::rank);
-        let budgets = DisruptionBudget::all(&self.world.objects);
+        let budgets = DisruptionBudget::all(&self.shared.objects);
         let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
         let mut violates = |info: &Arc<PodInfo>| {
             budgets.iter().zip(&mut allowed).any(|(budget, allowed)| {
@@ -220,24 +173,24 @@ impl Scheduler {
         }
     }
 
-    fn put_back(&mut self, unit: &Unit) {
+    fn restore_unit(&mut self, unit: &Unit) {
         for info in &unit.pods {
             self.change_node(info, |node| node.add_pod(Arc::clone(info)));
         }
     }
 
     fn change_node(&mut self, info: &PodInfo, change: impl FnOnce(&mut crate::framework::NodeInfo)) {
-        let Some(node) = self.world.snapshot.get(&info.pod.spec.node_name) else { return };
+        let Some(node) = self.shared.snapshot.get(&info.pod.spec.node_name) else { return };
         let mut node = node.as_ref().clone();
         change(&mut node);
-        self.world.snapshot.replace(Arc::new(node));
+        self.shared.snapshot.replace(Arc::new(node));
     }
 
     /// Starts the eviction of the selected victims.
     fn preempt_for_group(&mut self, group: &mut GroupCycle, victims: Vec<Arc<PodInfo>>) {
-        group.note(|trace| trace.victims = victims.iter().map(|info| info.pod.key()).collect());
-        let key = NamespacedName { namespace: group.info.namespace.clone(), name: group.info.name.clone() };
-        let Some(object) = self.world.objects.pod_groups.get(&key).cloned() else {
+        group.update_trace(|trace| trace.victims = victims.iter().map(|info| info.pod.key()).collect());
+        let key = group.key();
+        let Some(object) = self.shared.objects.pod_groups.get(&key).cloned() else {
             // The group was deleted during the search, so there is no preemptor.
             return end_search(group, &Status::error(format!("pod group {key} is gone")));
         };
@@ -256,7 +209,7 @@ impl Scheduler {
     }
 
     /// Handles the result of evicting a group's victims when `SchedulerAsyncPreemption` is disabled.
-    pub(crate) fn handle_group_preemption_result(&mut self, evicted: Result<(), String>) {
+    pub(crate) fn handle_group_preemption_result(&mut self, evicted: Result<(), ApiFailure>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_evicting) else { return };
         group.is_evicting = false;
         end_search(group, &evicted.map_or_else(Status::error, |()| Status::SUCCESS));

@@ -7,7 +7,7 @@ use crate::framework::QueuedPodInfo;
 use schedscope_api::{Duration, Time};
 
 use super::QueueOptions;
-use super::judge::has_rejectors;
+use super::hints::has_rejectors;
 
 /// Exponential backoff with an upper limit.
 #[derive(Clone, Copy, Debug)]

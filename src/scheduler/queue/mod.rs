@@ -15,11 +15,10 @@ mod active_queue;
 mod backoff_policy;
 mod backoff_queue;
 mod digest;
-mod judge;
+mod hints;
 mod move_log;
 mod nominator;
 mod pending;
-mod pod_groups;
 mod scheduling_queue;
 mod sorted_pods;
 #[cfg(test)]

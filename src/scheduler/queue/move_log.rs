@@ -49,7 +49,7 @@ pub enum QueueMove {
         event: ClusterEvent,
     },
     /// Queueing hints were evaluated for a pod and an event.
-    Judged {
+    HintsEvaluated {
         /// The pod.
         pod: NamespacedName,
         /// The event.
@@ -117,9 +117,9 @@ impl MoveLog {
 
 /// Collects hint results, one per plugin.
 #[derive(Debug, Default)]
-pub(super) struct Answers(BTreeMap<&'static str, HintResult>);
+pub(super) struct HintResults(BTreeMap<&'static str, HintResult>);
 
-impl Answers {
+impl HintResults {
     pub(super) fn add(&mut self, plugin: &'static str, result: HintResult) {
         let weight = |result: &HintResult| match result {
             HintResult::Skip => 0,

@@ -10,12 +10,13 @@ use crate::framework::{
     ClusterEvent, Code, Handle, Plugin, PodInfo, QueuedPodInfo, pod_scheduling_properties_change,
 };
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
+use schedscope_api::{Digest, Digestible, Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
 
 use super::active_queue::ActiveQueue;
 use super::backoff_policy::BackoffPolicy;
 use super::backoff_queue::BackoffQueue;
-use super::judge::{HintEvaluator, has_rejectors};
+use super::digest::{add_event, add_object};
+use super::hints::{HintEvaluator, has_rejectors};
 use super::move_log::{MoveLog, MoveLogLevel};
 use super::nominator::{NominationChange, NominationChanges};
 use super::unschedulable_pods::UnschedulablePods;
@@ -30,14 +31,14 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(30);
 /// The scheduling queue. Cloning is cheap: the contents are copy-on-write.
 #[derive(Clone, Debug)]
 pub struct SchedulingQueue {
-    pub(super) options: QueueOptions,
-    pub(super) start: Time,
+    options: QueueOptions,
+    start: Time,
     /// The tick of the last leftover flush of unschedulablePods.
-    pub(super) flushed_at: Time,
-    pub(super) active: ActiveQueue,
-    pub(super) backoff: BackoffQueue,
+    flushed_at: Time,
+    active: ActiveQueue,
+    backoff: BackoffQueue,
     backoff_policy: BackoffPolicy,
-    pub(super) unschedulable: UnschedulablePods,
+    unschedulable: UnschedulablePods,
     /// The keys of the pods in the three queues, by UID.
     keys: SharedHashMap<Uid, NamespacedName>,
     log: MoveLog,
@@ -133,22 +134,22 @@ impl SchedulingQueue {
         if self.log.level == MoveLogLevel::HintEvaluations
             && let Some(info) = self.unschedulable.get(&key).cloned()
         {
-            for judge in &judges {
-                self.log.extend(hint_evaluation(judge, &info, false));
+            for hints in &judges {
+                self.log.extend(hint_evaluation(hints, &info, false));
             }
         }
-        for judge in &judges {
+        for hints in &judges {
             let Some(info) = self.unschedulable.get(&key).cloned() else { break };
-            let strategy = judge.strategy(&info);
+            let strategy = hints.strategy(&info);
             if self.log.level == MoveLogLevel::Moves && strategy != QueueingStrategy::Skip {
-                self.log.extend(hint_evaluation(judge, &info, false));
+                self.log.extend(hint_evaluation(hints, &info, false));
             }
-            let queue = self.requeue(env, Arc::unwrap_or_clone(info), strategy, judge.event());
-            if queue == QueueName::Active && judge.event() == ClusterEvent::UNSCHEDULED_POD_UPDATE {
+            let queue = self.requeue(env, Arc::unwrap_or_clone(info), strategy, hints.event());
+            if queue == QueueName::Active && hints.event() == ClusterEvent::UNSCHEDULED_POD_UPDATE {
                 changes.0.push(NominationChange::Add(Arc::clone(&new)));
             }
-            // DIVERGES: without popping from backoffQ kube-scheduler goes on after a move to backoffQ, and another
-            // change that is not worth a retry then leaves the pod in unschedulablePods as well.
+            // DIVERGES: kube-scheduler keeps processing a pod update after moving the pod to backoffQ, so a second
+            // changed property that does not requeue the pod also leaves it in unschedulablePods.
             if queue != QueueName::Unschedulable {
                 break;
             }
@@ -182,7 +183,7 @@ impl SchedulingQueue {
         }
     }
 
-    pub(super) fn activate_one(&mut self, env: &QueueEnv<'_>, key: &NamespacedName) -> bool {
+    fn activate_one(&mut self, env: &QueueEnv<'_>, key: &NamespacedName) -> bool {
         let unschedulable =
             self.unschedulable.get(key).map(|info| (Arc::clone(info), QueueName::Unschedulable));
         let waiting = unschedulable.or_else(|| Some((self.backoff.remove(key)?, QueueName::Backoff)));
@@ -284,14 +285,14 @@ impl SchedulingQueue {
         };
         let mut result = QueueingStrategy::Skip;
         for event in &events {
-            let judge = HintEvaluator::new(env, event.event, event.old.as_ref(), event.new.as_ref());
+            let hints = HintEvaluator::new(env, event.event, event.old.as_ref(), event.new.as_ref());
             let is_decided = is_final(result);
-            let strategy = if is_decided { QueueingStrategy::Skip } else { judge.strategy(info) };
+            let strategy = if is_decided { QueueingStrategy::Skip } else { hints.strategy(info) };
             result = result.max(strategy);
             if self.log.level == MoveLogLevel::HintEvaluations
                 || self.log.level == MoveLogLevel::Moves && strategy != QueueingStrategy::Skip
             {
-                self.log.extend(hint_evaluation(&judge, info, true));
+                self.log.extend(hint_evaluation(&hints, info, true));
             } else if is_decided {
                 break;
             }
@@ -315,23 +316,16 @@ impl SchedulingQueue {
         if !is_of_interest(env, &event) {
             return NominationChanges::default();
         }
-        let judge = HintEvaluator::new(env, event, old, new);
+        let hints = HintEvaluator::new(env, event, old, new);
         let candidates = self.unschedulable.iter();
         let moves = evaluate_hints_for_pods(
             candidates.filter(|(_, info)| pre_check.is_none_or(|check| check(info.pod()))),
-            &judge,
+            &hints,
             &mut self.log,
         );
         let changes = self.move_pods(env, moves, event);
         self.active.add_event_if_any_in_flight(event, old, new);
         changes
-    }
-
-    /// Handles the addition of an assigned pod (`AssignedPodAdd`).
-    pub fn assigned_pod_added(&mut self, env: &QueueEnv<'_>, pod: &Arc<Pod>) {
-        let object = Object::Pod(Arc::clone(pod));
-        let event = ClusterEvent::ASSIGNED_POD_ADD;
-        let _none = self.move_all_to_active_or_backoff_queue(env, event, None, Some(&object), None);
     }
 
     /// Handles an update of an assigned pod, with one event per changed property.
@@ -371,9 +365,9 @@ impl SchedulingQueue {
             self.unschedulable.mark_flushed(key);
         }
         let event = ClusterEvent::UNSCHEDULABLE_TIMEOUT;
-        let judge = HintEvaluator::new(env, event, None, None);
+        let hints = HintEvaluator::new(env, event, None, None);
         let candidates = keys.iter().filter_map(|key| Some((key, self.unschedulable.get(key)?)));
-        let moves = evaluate_hints_for_pods(candidates, &judge, &mut self.log);
+        let moves = evaluate_hints_for_pods(candidates, &hints, &mut self.log);
         let _none = self.move_pods(env, moves, event);
         self.active.add_event_if_any_in_flight(event, None, None);
     }
@@ -506,7 +500,7 @@ impl SchedulingQueue {
         }
     }
 
-    pub(super) fn unindex_key(&mut self, uid: &Uid) {
+    fn unindex_key(&mut self, uid: &Uid) {
         self.keys.remove(uid);
     }
 
@@ -597,6 +591,25 @@ impl SchedulingQueue {
         }
         self.replace(key, info, QueueName::Unschedulable);
     }
+
+    /// Activates and pops the given pod from whichever queue contains it. Returns `None` if the pod is not
+    /// queued or PreEnqueue gates it (`PopSpecificPod`).
+    pub fn pop_specific_pod(&mut self, env: &QueueEnv<'_>, pod: &Arc<Pod>) -> Option<QueuedPodInfo> {
+        let key = pod.key();
+        self.activate_one(env, &key);
+        let info = self.active.remove(&key)?;
+        self.unindex_key(info.uid());
+        let mut info = Arc::unwrap_or_clone(info);
+        info.attempts += 1;
+        let is_new = self.active.mark_in_flight(Arc::clone(info.pod()), env.handle.now);
+        is_new.then_some(info)
+    }
+
+    /// Returns whether the pod is requeued regardless of in-flight events. Pod groups do not support queueing
+    /// hints yet.
+    fn requeues_without_hints(&self, info: &QueuedPodInfo) -> bool {
+        self.options.has_pod_groups && info.pod().pod_group_name().is_some()
+    }
 }
 
 /// A pod that an event moves.
@@ -610,40 +623,40 @@ struct Move {
 /// Evaluates queueing hints for pods in unschedulablePods and returns the pods that the event moves.
 fn evaluate_hints_for_pods<'a>(
     candidates: impl Iterator<Item = (&'a NamespacedName, &'a Arc<QueuedPodInfo>)>,
-    judge: &HintEvaluator<'_>,
+    hints: &HintEvaluator<'_>,
     log: &mut MoveLog,
 ) -> Vec<Move> {
-    let event = judge.event();
+    let event = hints.event();
     // Only events that the gating plugin registered can ungate the pod.
     let can_move = |info: &QueuedPodInfo| {
         !info.is_gated() || info.gating_plugin_events.iter().any(|gating| gating.matches(&event))
     };
     let mut moves = Vec::new();
     for (key, info) in candidates.filter(|(_, info)| can_move(info)) {
-        let strategy = judge.strategy(info);
+        let strategy = hints.strategy(info);
         if strategy != QueueingStrategy::Skip {
             let is_logged = log.level >= MoveLogLevel::Moves;
-            let hint_evaluation = if is_logged { hint_evaluation(judge, info, false) } else { None };
+            let hint_evaluation = if is_logged { hint_evaluation(hints, info, false) } else { None };
             moves.push(Move { key: key.clone(), strategy, hint_evaluation });
         } else if log.level == MoveLogLevel::HintEvaluations {
-            log.extend(hint_evaluation(judge, info, false));
+            log.extend(hint_evaluation(hints, info, false));
         }
     }
     moves
 }
 
 /// Returns the log entry for a hint evaluation, or `None` if the event is irrelevant to the pod.
-fn hint_evaluation(judge: &HintEvaluator<'_>, info: &QueuedPodInfo, in_flight: bool) -> Option<QueueMove> {
-    if in_flight && judge.is_other_pod_update(info) {
+fn hint_evaluation(hints: &HintEvaluator<'_>, info: &QueuedPodInfo, in_flight: bool) -> Option<QueueMove> {
+    if in_flight && hints.is_other_pod_update(info) {
         return None;
     }
-    Some(QueueMove::Judged {
+    Some(QueueMove::HintsEvaluated {
         pod: info.pod().key(),
-        event: judge.event(),
-        object: judge.object(),
+        event: hints.event(),
+        object: hints.object(),
         in_flight,
-        answers: judge.answers(info)?,
-        strategy: judge.strategy(info),
+        answers: hints.results(info)?,
+        strategy: hints.strategy(info),
     })
 }
 
@@ -682,4 +695,33 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo) {
         }
     }
     info.gating_plugin = "".into();
+}
+
+/// Covers all state that affects behavior and excludes state that is only displayed.
+impl Digestible for SchedulingQueue {
+    fn digest(&self, digest: &mut Digest) {
+        digest.u64(self.start.as_nanos()).u64(self.flushed_at.as_nanos());
+        for queue in [self.active.pods(), self.backoff.pods(), self.backoff.error_pods()] {
+            digest.len(queue.len());
+            for pod in queue.digests() {
+                digest.u64(pod);
+            }
+        }
+        digest.len(self.unschedulable.len());
+        for pod in self.unschedulable.digests() {
+            digest.u64(pod);
+        }
+
+        digest.len(self.active.in_flight_pods().len());
+        for (uid, in_flight) in self.active.in_flight_pods() {
+            digest.str(uid).u64(in_flight.sequence);
+        }
+        digest.len(self.active.in_flight_events().len());
+        for in_flight in self.active.in_flight_events() {
+            digest.u64(in_flight.sequence);
+            add_event(digest, &in_flight.event);
+            add_object(digest, in_flight.old.as_ref());
+            add_object(digest, in_flight.new.as_ref());
+        }
+    }
 }

@@ -111,7 +111,7 @@ impl SortedPods {
 
     /// Returns the digests of all pods in order.
     pub(super) fn digests(&self) -> impl Iterator<Item = u64> {
-        self.order.iter().map(|ranked| *ranked.digest.get_or_init(|| digest::of_pod(&ranked.info)))
+        self.order.iter().map(|ranked| *ranked.digest.get_or_init(|| digest::pod_digest(&ranked.info)))
     }
 
     /// Returns whether `a` is popped before `b`.

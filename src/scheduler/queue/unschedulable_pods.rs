@@ -57,7 +57,7 @@ impl UnschedulablePods {
 
     /// Returns the digests of all pods, sorted by pod name.
     pub(super) fn digests(&self) -> impl Iterator<Item = u64> {
-        self.by_key.values().map(|entry| *entry.digest.get_or_init(|| digest::of_pod(&entry.info)))
+        self.by_key.values().map(|entry| *entry.digest.get_or_init(|| digest::pod_digest(&entry.info)))
     }
 
     /// Inserts or updates a pod and returns the pod of the same name that it replaces.

@@ -96,17 +96,6 @@ impl fmt::Display for GateErrors {
     }
 }
 
-impl Gate {
-    /// Looks up a gate by name.
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL
-            .binary_search_by(|gate| gate.as_str().cmp(name))
-            .ok()
-            .and_then(|i| Self::ALL.get(i))
-            .copied()
-    }
-}
-
 impl fmt::Display for Gate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())

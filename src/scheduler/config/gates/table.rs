@@ -284,3 +284,14 @@ gates! {
     WorkloadAwarePreemption = Alpha false needs GangScheduling;
     WorkloadWithJob = Alpha false needs GenericWorkload;
 }
+
+impl Gate {
+    /// Looks up a gate by name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL
+            .binary_search_by(|gate| gate.as_str().cmp(name))
+            .ok()
+            .and_then(|i| Self::ALL.get(i))
+            .copied()
+    }
+}

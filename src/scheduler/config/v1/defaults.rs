@@ -31,9 +31,8 @@ fn or_default<T: Default + PartialEq>(value: &mut T, default: T) {
     }
 }
 
-impl KubeSchedulerConfiguration {
-    /// Applies defaults to all unset fields, including those of plugin args.
-    pub fn set_defaults(&mut self, gates: &FeatureGates) {
+impl SetDefaults for KubeSchedulerConfiguration {
+    fn set_defaults(&mut self, gates: &FeatureGates) {
         self.parallelism.get_or_insert(16);
         if self.profiles.is_empty() {
             self.profiles.push(KubeSchedulerProfile::default());
@@ -46,8 +45,8 @@ impl KubeSchedulerConfiguration {
             profile.set_defaults(gates);
         }
         self.percentage_of_nodes_to_score.get_or_insert(0);
-        self.leader_election.set_defaults();
-        self.client_connection.set_defaults();
+        self.leader_election.set_defaults(gates);
+        self.client_connection.set_defaults(gates);
         self.pod_initial_backoff_seconds.get_or_insert(1);
         self.pod_max_backoff_seconds.get_or_insert(10);
         let is_profiling = *self.enable_profiling.get_or_insert(true);
@@ -55,8 +54,8 @@ impl KubeSchedulerConfiguration {
     }
 }
 
-impl LeaderElectionConfiguration {
-    fn set_defaults(&mut self) {
+impl SetDefaults for LeaderElectionConfiguration {
+    fn set_defaults(&mut self, _: &FeatureGates) {
         or_default(&mut self.resource_lock, "leases".to_owned());
         or_default(&mut self.resource_namespace, "kube-system".to_owned());
         or_default(&mut self.resource_name, "kube-scheduler".to_owned());
@@ -67,15 +66,15 @@ impl LeaderElectionConfiguration {
     }
 }
 
-impl ClientConnectionConfiguration {
-    fn set_defaults(&mut self) {
+impl SetDefaults for ClientConnectionConfiguration {
+    fn set_defaults(&mut self, _: &FeatureGates) {
         or_default(&mut self.content_type, "application/vnd.kubernetes.protobuf".to_owned());
         or_default(&mut self.qps, 50.0);
         or_default(&mut self.burst, 100);
     }
 }
 
-impl KubeSchedulerProfile {
+impl SetDefaults for KubeSchedulerProfile {
     fn set_defaults(&mut self, gates: &FeatureGates) {
         let custom = self.plugins.take().unwrap_or_default();
         let plugins = merge_plugins(default_plugins(gates), &custom);
@@ -88,9 +87,9 @@ impl KubeSchedulerProfile {
 }
 
 /// Returns default args for the enabled plugins that have none configured, sorted by name.
-fn missing_args(plugins: &Plugins, given: &[PluginConfig], gates: &FeatureGates) -> Vec<PluginConfig> {
+fn missing_args(plugins: &Plugins, configured: &[PluginConfig], gates: &FeatureGates) -> Vec<PluginConfig> {
     let names: BTreeSet<&str> = plugins.enabled_names().into_iter().collect();
-    let missing = names.into_iter().filter(|name| given.iter().all(|config| config.name != *name));
+    let missing = names.into_iter().filter(|name| configured.iter().all(|config| config.name != *name));
     let default = |name: &str| {
         let mut args = PluginArgs::empty(name)?;
         args.set_defaults(gates);
@@ -99,7 +98,7 @@ fn missing_args(plugins: &Plugins, given: &[PluginConfig], gates: &FeatureGates)
     missing.filter_map(default).collect()
 }
 
-/// Plugin args that have defaults.
+/// A configuration type that has defaults.
 pub(in crate::config) trait SetDefaults {
     /// Applies defaults to all unset fields.
     fn set_defaults(&mut self, gates: &FeatureGates);

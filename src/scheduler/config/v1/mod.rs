@@ -1,7 +1,7 @@
 //! The API types of `kubescheduler.config.k8s.io/v1`.
 //!
 //! Follows `k8s.io/kube-scheduler/config/v1` and `k8s.io/component-base/config/v1alpha1`. A field is an `Option`
-//! where the API has a pointer; [`KubeSchedulerConfiguration::set_defaults`] fills them in.
+//! where the API has a pointer; loading a configuration fills them in.
 
 mod args;
 mod configuration;

@@ -55,20 +55,20 @@ impl Validate for DefaultPreemptionArgs {
         let percentage_path = child(path, "minCandidateNodesPercentage");
         let absolute_path = child(path, "minCandidateNodesAbsolute");
         let mut errors = Vec::new();
-        let mut refuse = |path: &str, value: i32, detail: &str| {
+        let mut reject = |path: &str, value: i32, detail: &str| {
             errors.push(FieldError::invalid(path, value, detail));
         };
         if !(0..=100).contains(&percentage) {
-            refuse(&percentage_path, percentage, "not in valid range [0, 100]");
+            reject(&percentage_path, percentage, "not in valid range [0, 100]");
         }
         if absolute < 0 {
-            refuse(&absolute_path, absolute, "not in valid range [0, inf)");
+            reject(&absolute_path, absolute, "not in valid range [0, inf)");
         }
         if percentage == 0 && absolute == 0 {
             let detail = "cannot be zero at the same time as minCandidateNodesAbsolute";
-            refuse(&percentage_path, percentage, detail);
+            reject(&percentage_path, percentage, detail);
             let detail = "cannot be zero at the same time as minCandidateNodesPercentage";
-            refuse(&absolute_path, absolute, detail);
+            reject(&absolute_path, absolute, detail);
         }
         errors
     }

@@ -209,8 +209,8 @@ impl Rows {
         let margin = " ".repeat(indent);
         let width = self.rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
         for (name, value) in &self.rows {
-            let room = WIDTH.saturating_sub(indent + width + 2).max(20);
-            for (i, line) in wrapped(value, room).iter().enumerate() {
+            let available = WIDTH.saturating_sub(indent + width + 2).max(20);
+            for (i, line) in wrapped(value, available).iter().enumerate() {
                 let name = if i == 0 { name.as_str() } else { "" };
                 let row = format!("{margin}{name:<width$}  {line}");
                 text.push_str(row.trim_end());

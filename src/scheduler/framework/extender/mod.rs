@@ -5,7 +5,6 @@
 //! comes back as an [`ExtenderAnswer`]. The scheduler decides when to call an extender and how to act on the
 //! response.
 
-mod from_config;
 mod go_json;
 mod results;
 mod schema;
@@ -13,18 +12,21 @@ mod schema;
 mod tests;
 mod wire;
 
-pub use go_json::is_complete;
+pub use go_json::{JsonError, TimeError, is_complete};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::go_quoted;
+use crate::config::v1;
 use schedscope_api::objects::{Container, Pod};
-use schedscope_api::{Duration, Str, Url};
+use schedscope_api::{Duration, GoDuration, Str, Url, go_quoted};
 
 use super::node_info::NodeInfo;
 use super::preemption::Victims;
 use super::snapshot::Snapshot;
+
+/// The plugin name that is recorded for rejections by an extender (`framework.ExtenderName`).
+pub(crate) const EXTENDER_NAME: &str = "Extender";
 
 /// The timeout of a call if none is configured (`DefaultExtenderTimeout`).
 pub const DEFAULT_HTTP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -154,6 +156,41 @@ pub enum ExtenderAnswer {
     Failed(String),
 }
 
+/// An error from a call to an extender. The messages match kube-scheduler's.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the fields")]
+pub enum ExtenderError {
+    /// The extender could not be reached. Holds the transport's message.
+    #[error("{0}")]
+    Transport(String),
+    /// The response has a status other than 200.
+    #[error("failed {verb} with extender at URL {url}, code {status}")]
+    Status { verb: String, url: String, status: u16 },
+    /// The response body is invalid.
+    #[error(transparent)]
+    Json(#[from] JsonError),
+    /// The response reports an error. Holds the extender's message.
+    #[error("{0}")]
+    Reported(String),
+    /// A filter response names a node that was not sent.
+    #[error(
+        "extender {} claims a filtered node {} which is not found in the input node list",
+        go_quoted(extender),
+        go_quoted(node)
+    )]
+    NodeNotSent { extender: String, node: String },
+    /// A preempt response names a node that is not in the snapshot.
+    #[error("nodeinfo not found for node name {}", go_quoted(.0))]
+    NodeNotFound(Str),
+    /// A preempt response names a pod that is not on its node. Upstream prints a pointer to a struct with the
+    /// UID as its only field, and panics if the pointer is nil.
+    #[error(
+        "extender: {extender} claims to preempt pod (UID: {}) on node: {node}, but the pod is not found on that node",
+        uid.as_ref().map_or("<nil>".to_owned(), |uid| format!("&{{{uid}}}"))
+    )]
+    VictimNotFound { extender: String, uid: Option<String>, node: Str },
+}
+
 /// The result of a filter call.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct ExtenderFilterResult {
@@ -166,6 +203,44 @@ pub struct ExtenderFilterResult {
 }
 
 impl Extender {
+    /// Builds all configured extenders in call order, with ignorable ones last.
+    pub fn all_from_config(configured: &[v1::Extender]) -> Vec<Self> {
+        let mut extenders: Vec<Self> = configured.iter().map(Self::from_config).collect();
+        extenders.sort_by_key(|extender| extender.ignorable);
+        extenders
+    }
+
+    /// Builds one extender from its configuration.
+    pub fn from_config(configured: &v1::Extender) -> Self {
+        Self {
+            url_prefix: configured.url_prefix.clone(),
+            filter_verb: configured.filter_verb.clone(),
+            prioritize_verb: configured.prioritize_verb.clone(),
+            preempt_verb: configured.preempt_verb.clone(),
+            bind_verb: configured.bind_verb.clone(),
+            weight: configured.weight,
+            node_cache_capable: configured.node_cache_capable,
+            managed_resources: configured
+                .managed_resources
+                .iter()
+                .map(|resource| Str::from(resource.name.as_str()))
+                .collect(),
+            ignorable: configured.ignorable,
+            http_timeout: http_timeout(configured.http_timeout),
+            enable_https: configured.enable_https,
+            tls: configured.tls_config.as_ref().map(|tls| ExtenderTls {
+                insecure: tls.insecure,
+                server_name: tls.server_name.clone(),
+                cert_file: tls.cert_file.clone(),
+                key_file: tls.key_file.clone(),
+                ca_file: tls.ca_file.clone(),
+                cert_data: tls.cert_data.0.clone(),
+                key_data: tls.key_data.0.clone(),
+                ca_data: tls.ca_data.0.clone(),
+            }),
+        }
+    }
+
     /// Returns the name used in messages: the redacted URL prefix.
     pub fn name(&self) -> &str {
         // DIVERGES: kube-scheduler hides only the password of an extender's URL, and only in transport errors; here every
@@ -222,21 +297,17 @@ impl Extender {
         &self,
         answer: &ExtenderAnswer,
         nodes: &[Arc<NodeInfo>],
-    ) -> Result<ExtenderFilterResult, String> {
+    ) -> Result<ExtenderFilterResult, ExtenderError> {
         let result = results::filter(self.body(ExtenderVerb::Filter, answer)?)?;
         if !result.error.is_empty() {
-            return Err(result.error);
+            return Err(ExtenderError::Reported(result.error));
         }
         let passed = match (result.node_names, result.nodes) {
             (Some(names), _) if self.node_cache_capable => names
                 .iter()
                 .map(|name| {
                     nodes.iter().find(|node| node.name().as_ref() == name).cloned().ok_or_else(|| {
-                        format!(
-                            "extender {} claims a filtered node {} which is not found in the input node list",
-                            go_quoted(self.name()),
-                            go_quoted(name)
-                        )
+                        ExtenderError::NodeNotSent { extender: self.name().to_owned(), node: name.clone() }
                     })
                 })
                 .collect::<Result<_, _>>()?,
@@ -264,8 +335,8 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed or the response is invalid.
-    pub fn prioritize_answer(&self, answer: &ExtenderAnswer) -> Result<Vec<(Str, i64)>, String> {
-        results::prioritize(self.body(ExtenderVerb::Prioritize, answer)?)
+    pub fn prioritize_answer(&self, answer: &ExtenderAnswer) -> Result<Vec<(Str, i64)>, ExtenderError> {
+        Ok(results::prioritize(self.body(ExtenderVerb::Prioritize, answer)?)?)
     }
 
     /// Builds the preempt request from the candidate nodes and their victims.
@@ -283,25 +354,25 @@ impl Extender {
         &self,
         answer: &ExtenderAnswer,
         snapshot: &Snapshot,
-    ) -> Result<BTreeMap<Str, Victims>, String> {
+    ) -> Result<BTreeMap<Str, Victims>, ExtenderError> {
         let result = results::preempt(self.body(ExtenderVerb::Preempt, answer)?)?;
         let mut candidates = BTreeMap::new();
         for (node_name, meta) in result {
             let Some(node) = snapshot.get(&node_name) else {
-                return Err(format!("nodeinfo not found for node name {}", go_quoted(&node_name)));
+                return Err(ExtenderError::NodeNotFound(node_name));
             };
             let mut victims =
                 Victims { num_pdb_violations: meta.num_pdb_violations.unwrap_or(0), ..Victims::default() };
             for meta_pod in meta.pods.unwrap_or_default() {
                 let uid = meta_pod.as_ref().map(|pod| pod.uid.as_str());
-                let pod = node.pods().iter().find(|pod| Some(pod.uid().as_ref()) == uid).ok_or_else(|| {
-                    // Upstream prints a pointer to a one-field struct, and panics if the pointer is nil.
-                    let shown = uid.map_or("<nil>".to_owned(), |uid| format!("&{{{uid}}}"));
-                    format!(
-                        "extender: {} claims to preempt pod (UID: {shown}) on node: {node_name}, but the pod is not found on that node",
-                        self.url_prefix
-                    )
-                })?;
+                let pod =
+                    node.pods().iter().find(|pod| Some(pod.uid().as_ref()) == uid).ok_or_else(|| {
+                        ExtenderError::VictimNotFound {
+                            extender: self.url_prefix.to_string(),
+                            uid: uid.map(str::to_owned),
+                            node: node_name.clone(),
+                        }
+                    })?;
                 victims.pods.push(pod.clone());
             }
             candidates.insert(node_name, victims);
@@ -318,9 +389,9 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed, or if the response is invalid or reports an error.
-    pub fn bind_answer(&self, answer: &ExtenderAnswer) -> Result<(), String> {
+    pub fn bind_answer(&self, answer: &ExtenderAnswer) -> Result<(), ExtenderError> {
         let error = results::bind(self.body(ExtenderVerb::Bind, answer)?)?;
-        if error.is_empty() { Ok(()) } else { Err(error) }
+        if error.is_empty() { Ok(()) } else { Err(ExtenderError::Reported(error)) }
     }
 
     /// Returns the configured verb for a kind of call.
@@ -341,16 +412,24 @@ impl Extender {
         ExtenderCall { extender, verb, url: self.url(verb), body, timeout: self.http_timeout }
     }
 
-    /// Returns the body of a 200 response, or else an error message.
-    fn body<'a>(&self, verb: ExtenderVerb, answer: &'a ExtenderAnswer) -> Result<&'a str, String> {
+    /// Returns the body of a 200 response.
+    fn body<'a>(&self, verb: ExtenderVerb, answer: &'a ExtenderAnswer) -> Result<&'a str, ExtenderError> {
         match answer {
             ExtenderAnswer::Http { status: 200, body } => Ok(body),
-            ExtenderAnswer::Http { status, .. } => Err(format!(
-                "failed {} with extender at URL {}, code {status}",
-                self.verb(verb),
-                self.url(verb)
-            )),
-            ExtenderAnswer::Failed(text) => Err(text.clone()),
+            ExtenderAnswer::Http { status, .. } => Err(ExtenderError::Status {
+                verb: self.verb(verb).to_string(),
+                url: self.url(verb).to_string(),
+                status: *status,
+            }),
+            ExtenderAnswer::Failed(text) => Err(ExtenderError::Transport(text.clone())),
         }
+    }
+}
+
+/// Converts the configured timeout. Zero selects the default, and a negative value disables the timeout.
+fn http_timeout(configured: GoDuration) -> Duration {
+    match configured.0 {
+        0 => DEFAULT_HTTP_TIMEOUT,
+        nanos => u64::try_from(nanos).map_or(Duration::MAX, Duration::from_nanos),
     }
 }

@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use crate::framework::pod_info::PodInfo;
 
 fn pod(value: Value) -> Pod {
@@ -104,7 +105,9 @@ fn extender_is_interested_only_in_pods_with_managed_resources() {
 #[test]
 fn returned_node_names_resolve_to_the_nodes_that_were_sent() {
     let snapshot = snapshot();
-    let filter = |extender: &Extender, text: &str| extender.filter_answer(&ok(text), snapshot.list());
+    let filter = |extender: &Extender, text: &str| {
+        extender.filter_answer(&ok(text), snapshot.list()).map_err(|error| error.to_string())
+    };
     let passed = filter(&by_name(), r#"{"NodeNames":["b","a","b"],"FailedNodes":{"c":"full"}}"#).unwrap();
     assert_eq!(names(&passed.nodes), ["b", "a", "b"]);
     assert_eq!(passed.nodes[1].pods().len(), 1);
@@ -158,7 +161,7 @@ fn empty_filter_response_passes_no_node() {
 
 #[test]
 fn scores_are_returned_unchanged() {
-    let scores = |text: &str| extender().prioritize_answer(&ok(text));
+    let scores = |text: &str| extender().prioritize_answer(&ok(text)).map_err(|error| error.to_string());
     assert_eq!(
         scores(r#"[{"Host":"a","Score":11},{"host":"x","score":-1},{"Host":"a","Score":3}]"#),
         Ok(vec![("a".into(), 11), ("x".into(), -1), ("a".into(), 3)])
@@ -194,7 +197,7 @@ fn victims_are_sent_in_full_or_by_uid() {
 fn null_victim_is_reported_as_not_found() {
     let text = r#"{"NodeNameToMetaVictims":{"a":{"Pods":[null]}}}"#;
     assert_eq!(
-        extender().preempt_answer(&ok(text), &snapshot()),
+        extender().preempt_answer(&ok(text), &snapshot()).map_err(|error| error.to_string()),
         Err("extender: http://127.0.0.1:8888/ext// claims to preempt pod (UID: <nil>) on node: a, but the pod is not \
              found on that node"
             .to_owned())
@@ -203,7 +206,7 @@ fn null_victim_is_reported_as_not_found() {
 
 #[test]
 fn anything_but_a_complete_200_response_is_an_error() {
-    let message = |answer: &ExtenderAnswer| extender().bind_answer(answer).unwrap_err();
+    let message = |answer: &ExtenderAnswer| extender().bind_answer(answer).unwrap_err().to_string();
     for status in [201, 204, 404, 500] {
         let answer = ExtenderAnswer::Http { status, body: "{}".to_owned() };
         let text = format!("failed bind with extender at URL http://127.0.0.1:8888/ext/bind, code {status}");
@@ -215,5 +218,62 @@ fn anything_but_a_complete_200_response_is_an_error() {
     assert_eq!(message(&ok(r#"{"error":"no room"}"#)), "no room");
     assert_eq!(extender().bind_answer(&ok("{} trailing")), Ok(()));
     let filter = extender().filter_answer(&ok(r#"{"Error":"no room","Nodes":{}}"#), &[]);
-    assert_eq!(filter, Err("no room".to_owned()));
+    assert_eq!(filter, Err(ExtenderError::Reported("no room".to_owned())));
+}
+
+fn extenders(entries: &str) -> Vec<Extender> {
+    let text = format!(
+        "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nextenders:\n{entries}"
+    );
+    let gates = FeatureGates::default();
+    let options = LoadOptions { gates: &gates, has_plugin: &|_| true };
+    Extender::all_from_config(&SchedulerConfig::load(&text, options).unwrap().extenders)
+}
+
+#[test]
+fn ignorable_extenders_are_called_last() {
+    let order = extenders(
+        "- {urlPrefix: a, ignorable: true}\n- {urlPrefix: b}\n- {urlPrefix: c, ignorable: true}\n- {urlPrefix: d}\n",
+    );
+    assert_eq!(order.iter().map(Extender::name).collect::<Vec<_>>(), ["b", "d", "a", "c"]);
+}
+
+#[test]
+fn all_configured_fields_are_preserved() {
+    let found = extenders(
+        "- urlPrefix: https://x\n  filterVerb: f\n  prioritizeVerb: p\n  preemptVerb: e\n  bindVerb: b\n  weight: 7\n  \
+             nodeCacheCapable: true\n  enableHTTPS: true\n  httpTimeout: 1m1.5s\n  managedResources:\n  - {name: a.b/c}\n  \
+             - {name: a.b/d, ignoredByScheduler: true}\n  tlsConfig: {serverName: s, certFile: c, keyFile: k, caFile: r}\n",
+    );
+    let expected = Extender {
+        url_prefix: "https://x".into(),
+        filter_verb: "f".into(),
+        prioritize_verb: "p".into(),
+        preempt_verb: "e".into(),
+        bind_verb: "b".into(),
+        weight: 7,
+        node_cache_capable: true,
+        managed_resources: ["a.b/c".into(), "a.b/d".into()].into(),
+        ignorable: false,
+        http_timeout: Duration::from_millis(61_500),
+        enable_https: true,
+        tls: Some(ExtenderTls {
+            server_name: "s".to_owned(),
+            cert_file: "c".to_owned(),
+            key_file: "k".to_owned(),
+            ca_file: "r".to_owned(),
+            ..ExtenderTls::default()
+        }),
+    };
+    assert_eq!(found, [expected]);
+}
+
+#[test]
+fn http_timeout_defaults_to_five_seconds() {
+    let timeouts = extenders(
+        "- {urlPrefix: a}\n- {urlPrefix: b, httpTimeout: 0s}\n- {urlPrefix: c, httpTimeout: 300ms}\n- {urlPrefix: d, httpTimeout: -1s}\n",
+    );
+    let timeouts: Vec<Duration> = timeouts.iter().map(|extender| extender.http_timeout).collect();
+    let five = Duration::from_secs(5);
+    assert_eq!(timeouts, [five, five, Duration::from_millis(300), Duration::MAX]);
 }

@@ -1,17 +1,12 @@
-//! Builds a profile's framework: instantiates its plugins and registers them at their extension points.
+//! Builds the frameworks of all profiles and checks that they can share one queue.
 //!
-//! Follows `NewFramework` of `pkg/scheduler/framework/runtime/framework.go`, and `pkg/scheduler/profile`.
-
-use std::collections::BTreeMap;
-use std::sync::Arc;
+//! Follows `pkg/scheduler/profile`.
 
 use indexmap::IndexMap;
 
-use super::registry::{FactoryContext, Registry, RegistryError};
-use super::{Framework, PluginsByPoint, WeightedPlugin};
-use crate::config::{EffectivePlugins, ExpansionError, ExtensionPoint, FeatureGates, Profile};
-use crate::framework::explained::Explainers;
-use crate::framework::plugin::Plugin;
+use super::Framework;
+use super::registry::{Registry, RegistryError};
+use crate::config::{ExpansionError, FeatureGates, Profile};
 use schedscope_api::Str;
 
 /// An error building a profile. The messages match kube-scheduler's.
@@ -53,98 +48,6 @@ pub enum ProfileError {
     /// The profiles use the same QueueSort plugin with different arguments.
     #[error("different queue sort plugin args for profile {0:?}")]
     OtherQueueSortArgs(Str),
-}
-
-/// Returns whether the plugin implements the extension point.
-pub(super) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
-    match point {
-        ExtensionPoint::PreEnqueue => plugin.as_pre_enqueue().is_some(),
-        ExtensionPoint::QueueSort => plugin.as_queue_sort().is_some(),
-        ExtensionPoint::PreFilter => plugin.as_pre_filter().is_some(),
-        ExtensionPoint::Filter => plugin.as_filter().is_some(),
-        ExtensionPoint::PostFilter => plugin.as_post_filter().is_some(),
-        ExtensionPoint::PreScore => plugin.as_pre_score().is_some(),
-        ExtensionPoint::Score => plugin.as_score().is_some(),
-        ExtensionPoint::Reserve => plugin.as_reserve().is_some(),
-        ExtensionPoint::Permit => plugin.as_permit().is_some(),
-        ExtensionPoint::PreBind => plugin.as_pre_bind().is_some(),
-        ExtensionPoint::Bind => plugin.as_bind().is_some(),
-        ExtensionPoint::PostBind => plugin.as_post_bind().is_some(),
-        ExtensionPoint::PlacementGenerate => plugin.as_placement_generate().is_some(),
-        ExtensionPoint::PlacementScore => plugin.as_placement_score().is_some(),
-    }
-}
-
-/// The plugin instances of a profile, by name.
-type Instances = BTreeMap<String, Arc<dyn Plugin>>;
-
-impl Framework {
-    /// Instantiates the plugins of a profile and registers them at their extension points.
-    ///
-    /// # Errors
-    /// Returns an error if a plugin is unknown, does not implement the extension point, is enabled twice or
-    /// has invalid arguments, or if the profile does not have exactly one QueueSort plugin and at least one
-    /// Bind plugin.
-    pub fn new(profile: &Profile, registry: &Registry, gates: &FeatureGates) -> Result<Self, ProfileError> {
-        let mut args = BTreeMap::new();
-        for config in &profile.plugin_config {
-            if args.insert(config.name.as_str(), &config.args).is_some() {
-                return Err(ProfileError::RepeatedConfig(config.name.clone()));
-            }
-        }
-        let context = FactoryContext { gates, profile_name: &profile.scheduler_name };
-        let mut instances = Instances::new();
-        let mut all = Vec::new();
-        for name in profile.plugins.enabled_names() {
-            match registry.build(name, args.get(name).copied(), &context) {
-                Ok(plugin) => {
-                    all.push(Arc::clone(&plugin));
-                    instances.insert(name.to_owned(), plugin);
-                }
-                // Reported below, together with the extension point at which the plugin is enabled.
-                Err(RegistryError::Unknown(_)) => {}
-                Err(error) => return Err(ProfileError::Factory(error)),
-            }
-        }
-        let mut framework = Self {
-            profile_name: profile.scheduler_name.clone(),
-            percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,
-            explainers: Explainers::of(&all),
-            all,
-            registry: registry.clone(),
-            ..Self::default()
-        };
-        let has_point = |name: &str, point| instances.get(name).map(|plugin| extends(plugin.as_ref(), point));
-        let effective = EffectivePlugins::expand(&profile.plugins, &profile.scheduler_name, &has_point)?;
-        let at = |point| -> Vec<Arc<dyn Plugin>> {
-            effective.at(point).iter().filter_map(|plugin| instances.get(&plugin.name).cloned()).collect()
-        };
-        let weighted = |point| -> Vec<WeightedPlugin> {
-            let weights = effective.at(point).iter().map(|plugin| i64::from(plugin.weight));
-            at(point)
-                .into_iter()
-                .zip(weights)
-                .map(|(plugin, weight)| WeightedPlugin { weight, plugin })
-                .collect()
-        };
-        framework.plugins = PluginsByPoint {
-            pre_enqueue: at(ExtensionPoint::PreEnqueue),
-            queue_sort: at(ExtensionPoint::QueueSort),
-            pre_filter: at(ExtensionPoint::PreFilter),
-            filter: at(ExtensionPoint::Filter),
-            post_filter: at(ExtensionPoint::PostFilter),
-            pre_score: at(ExtensionPoint::PreScore),
-            score: weighted(ExtensionPoint::Score),
-            reserve: at(ExtensionPoint::Reserve),
-            permit: at(ExtensionPoint::Permit),
-            pre_bind: at(ExtensionPoint::PreBind),
-            bind: at(ExtensionPoint::Bind),
-            post_bind: at(ExtensionPoint::PostBind),
-            placement_generate: at(ExtensionPoint::PlacementGenerate),
-            placement_score: weighted(ExtensionPoint::PlacementScore),
-        };
-        Ok(framework)
-    }
 }
 
 /// Builds the frameworks of all profiles, keyed by `schedulerName`, in configuration order
@@ -191,10 +94,12 @@ pub fn build_profiles(
 mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
+    use std::sync::Arc;
+
     use super::*;
-    use crate::config::{PluginRef, Plugins};
+    use crate::config::{ExtensionPoint, PluginRef, Plugins};
     use crate::framework::{
-        BindAction, BindPlugin, CycleState, FilterPlugin, Handle, NodeInfo, PodInfo, QueueSortPlugin,
+        BindAction, BindPlugin, CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, QueueSortPlugin,
         QueuedPodInfo, ScorePlugin, Status,
     };
 

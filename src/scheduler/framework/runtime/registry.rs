@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use super::profile::extends;
 use crate::config::{ExtensionPoint, FeatureGates, PluginCatalog};
 use crate::framework::plugin::Plugin;
 
@@ -157,7 +156,7 @@ impl Registry {
     /// Returns the plugins that a configuration may enable, in-tree and out-of-tree, with their extension
     /// points.
     pub fn catalog(&self, gates: &FeatureGates) -> PluginCatalog {
-        let others = self.entries.values().filter(|plugin| !PluginCatalog::default().knows(&plugin.name));
+        let others = self.entries.values().filter(|plugin| !PluginCatalog::default().contains(&plugin.name));
         others.fold(PluginCatalog::default(), |catalog, plugin| {
             let context = FactoryContext { gates, profile_name: "" };
             let made = if plugin.points.is_empty() { (plugin.factory)(None, &context).ok() } else { None };
@@ -190,6 +189,26 @@ impl Registry {
 impl fmt::Debug for Registry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.entries.keys()).finish()
+    }
+}
+
+/// Returns whether the plugin implements the extension point.
+pub(super) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
+    match point {
+        ExtensionPoint::PreEnqueue => plugin.as_pre_enqueue().is_some(),
+        ExtensionPoint::QueueSort => plugin.as_queue_sort().is_some(),
+        ExtensionPoint::PreFilter => plugin.as_pre_filter().is_some(),
+        ExtensionPoint::Filter => plugin.as_filter().is_some(),
+        ExtensionPoint::PostFilter => plugin.as_post_filter().is_some(),
+        ExtensionPoint::PreScore => plugin.as_pre_score().is_some(),
+        ExtensionPoint::Score => plugin.as_score().is_some(),
+        ExtensionPoint::Reserve => plugin.as_reserve().is_some(),
+        ExtensionPoint::Permit => plugin.as_permit().is_some(),
+        ExtensionPoint::PreBind => plugin.as_pre_bind().is_some(),
+        ExtensionPoint::Bind => plugin.as_bind().is_some(),
+        ExtensionPoint::PostBind => plugin.as_post_bind().is_some(),
+        ExtensionPoint::PlacementGenerate => plugin.as_placement_generate().is_some(),
+        ExtensionPoint::PlacementScore => plugin.as_placement_score().is_some(),
     }
 }
 

@@ -44,10 +44,10 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
     world.extenders = extenders;
     let mut sent: Vec<Value> = Vec::new();
     loop {
-        world.answers.borrow_mut().rewind();
+        world.call_results.borrow_mut().rewind();
         world.requests.borrow_mut().clear();
         let (_, status) = post_filter(&mut world, &pending(1000, 2, ""));
-        let missing = world.answers.borrow_mut().take_missing();
+        let missing = world.call_results.borrow_mut().take_missing();
         if missing.is_empty() {
             let taken = world.requests.borrow().first().map(|request| {
                 let HandleRequest::Preempt { candidate, .. } = request else { unreachable!("{request:?}") };
@@ -60,7 +60,7 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
             let Question::Extender(call) = &question else { unreachable!("{question:?}") };
             let answer = answers[sent.len()].clone();
             sent.push(serde_json::from_str(&call.body).unwrap());
-            world.answers.borrow_mut().add([(question, Answer::Extender(answer))]);
+            world.call_results.borrow_mut().add([(question, Answer::Extender(answer))]);
         }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::*;
 use crate::config::{LoadOptions, SchedulerConfig};
 use crate::framework::preemption::{Criterion, PendingVictim};
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{Framework, NodeToStatus};
 use crate::plugins::{
     fixtures::{hint, pod, pod_info, pod_object, world},
@@ -38,7 +38,7 @@ pub(super) fn pending(priority: i32, cpu: i32, more: &str) -> String {
 
 /// Builds the test cluster. Node a runs a1 (protected by a PDB that allows no disruptions) and a2, with 2
 /// CPUs each. Node b runs b1, with 4 CPUs.
-pub(super) fn cluster() -> TestWorld {
+pub(super) fn cluster() -> HandleFixture {
     let pods = [
         placed("a1", "a", 100, 2, "app: db"),
         placed("a2", "a", 200, 2, "app: web"),
@@ -60,7 +60,7 @@ fn default_framework() -> Framework {
 }
 
 /// Filters the pod on every node and runs PostFilter.
-pub(super) fn post_filter(world: &mut TestWorld, pod_yaml: &str) -> (Option<PostFilterResult>, Status) {
+pub(super) fn post_filter(world: &mut HandleFixture, pod_yaml: &str) -> (Option<PostFilterResult>, Status) {
     let pod = pod_info(pod_yaml);
     world.objects.insert(Object::Pod(Arc::clone(&pod.pod)));
     let handle = world.handle();
@@ -79,7 +79,7 @@ pub(super) fn post_filter(world: &mut TestWorld, pod_yaml: &str) -> (Option<Post
 }
 
 /// Returns the nominated node, the victims and the deciding criterion.
-fn preempted(world: &mut TestWorld, pod_yaml: &str) -> (String, Vec<String>, Criterion) {
+fn preempted(world: &mut HandleFixture, pod_yaml: &str) -> (String, Vec<String>, Criterion) {
     let (result, status) = post_filter(world, pod_yaml);
     assert!(status.is_success(), "{status:?}");
     let result = result.unwrap();
@@ -131,8 +131,8 @@ fn reprieve_attempts_are_recorded_with_their_rejections_protected_pods_first() {
         .tried
         .iter()
         .map(|tried| {
-            let refusal = tried.refusal.as_ref().map(Status::message);
-            (tried.pod.pod.metadata.name.as_ref(), tried.violates_budget, refusal)
+            let rejection = tried.rejection.as_ref().map(Status::message);
+            (tried.pod.pod.metadata.name.as_ref(), tried.violates_budget, rejection)
         })
         .collect();
     assert_eq!(tried, [("a1", true, None), ("a2", false, Some("Insufficient cpu".to_owned()))]);
@@ -213,7 +213,7 @@ fn preemptor_is_gated_until_its_last_victim_is_terminating() {
     let plugin = DefaultPreemption::new(DefaultPreemptionArgs::default(), &FeatureGates::default());
     let preemptor = pod("{metadata: {namespace: default, name: new}}");
     let mut world = cluster();
-    let ask = |world: &TestWorld| plugin.pre_enqueue(&world.handle(), &preemptor);
+    let ask = |world: &HandleFixture| plugin.pre_enqueue(&world.handle(), &preemptor);
     let held = Status::unresolvable("waiting for the preemption for this pod to be finished");
     assert_eq!(ask(&world), Status::SUCCESS);
     world.preemption.preempting.insert(Str::from("new"));

@@ -70,7 +70,7 @@ fn rank(info: &PodInfo, now: Time) -> (Reverse<i32>, Time) {
 /// each group sorted by rank.
 fn reprieve_order(pods: Vec<Arc<PodInfo>>, budgets: &[DisruptionBudget], now: Time) -> Vec<Reprieve> {
     let mut order: Vec<Reprieve> =
-        pods.into_iter().map(|pod| Reprieve { pod, violates_budget: false, refusal: None }).collect();
+        pods.into_iter().map(|pod| Reprieve { pod, violates_budget: false, rejection: None }).collect();
     order.sort_by_key(|entry| rank(&entry.pod, now));
     for budget in budgets {
         // The allowed disruptions are spent on the most important pods that the budget covers.
@@ -85,7 +85,7 @@ fn reprieve_order(pods: Vec<Arc<PodInfo>>, budgets: &[DisruptionBudget], now: Ti
 
 /// Derives the victims from the recorded reprieve attempts.
 fn victims_of(tried: Vec<Reprieve>, now: Time) -> Victims {
-    let evicted = || tried.iter().filter(|entry| entry.refusal.is_some());
+    let evicted = || tried.iter().filter(|entry| entry.rejection.is_some());
     let num_pdb_violations = evicted().map(|entry| i64::from(entry.violates_budget)).sum();
     let mut pods: Vec<Arc<PodInfo>> = evicted().map(|entry| Arc::clone(&entry.pod)).collect();
     pods.sort_by_key(|pod| rank(pod, now));
@@ -120,8 +120,9 @@ impl DefaultPreemption {
         }
         let mut tried = reprieve_order(preemptible, budgets, handle.now);
         for entry in &mut tried {
-            entry.refusal = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
-            if entry.refusal.is_some() {
+            entry.rejection =
+                simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
+            if entry.rejection.is_some() {
                 simulation.apply(Change::Evict, &entry.pod)?;
             }
         }

@@ -346,7 +346,7 @@ impl Binder<'_> {
             devices.claims.assume(handle.objects, Arc::clone(claim))
         });
         if let Some(change) = assumed.transpose()?.flatten() {
-            handle.request(HandleRequest::TellOf(change));
+            handle.request(HandleRequest::NotifyQueue(change));
         }
         Ok(())
     }

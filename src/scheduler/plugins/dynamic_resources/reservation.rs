@@ -100,7 +100,7 @@ fn give_up(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
         devices.claims.restore(handle.objects, key)
     });
     if let Some(change) = restored.flatten() {
-        handle.request(HandleRequest::TellOf(change));
+        handle.request(HandleRequest::NotifyQueue(change));
     }
 }
 

@@ -4,7 +4,7 @@
 
 use super::super::fixtures::{pod_info, world};
 use super::*;
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     Code, CycleState, HandleRequest, NodeToStatus, PodInfo, PreBindProgress, QueueingHint, WriteVerb,
 };
@@ -35,7 +35,7 @@ fn unsupported_feature_gates_are_rejected() {
 }
 
 /// Builds a fixture with the nodes `one` and `two`, each with one GPU, and the given objects.
-fn cluster(plugin: &DynamicResources, manifests: &str) -> TestWorld {
+fn cluster(plugin: &DynamicResources, manifests: &str) -> HandleFixture {
     let mut world = world(&["{metadata: {name: one}}", "{metadata: {name: two}}"], &[]);
     plugin.add_states(&mut world.states);
     let slice = |node: &str| {
@@ -88,7 +88,7 @@ fn answer(status: &Status) -> (Code, String) {
 /// node.
 fn attempt(
     plugin: &DynamicResources,
-    world: &TestWorld,
+    world: &HandleFixture,
     pod: &PodInfo,
 ) -> (CycleState, Status, Vec<(Code, String)>) {
     let mut state = CycleState::new();
@@ -103,7 +103,7 @@ fn attempt(
 /// is not Success.
 fn attempt_in_group(
     plugin: &DynamicResources,
-    world: &TestWorld,
+    world: &HandleFixture,
     pod: &PodInfo,
     cycle: u64,
 ) -> (CycleState, Vec<(Code, String)>) {
@@ -278,7 +278,7 @@ fn pre_bind_writes_finalizer_allocation_and_reservation() {
     assert_eq!(progress, PreBindProgress::Done(Status::SUCCESS));
     // The in-flight allocation is now assumed, and the queue is notified.
     let reported = world.requests.borrow_mut().pop();
-    assert!(matches!(reported, Some(HandleRequest::TellOf((Some(_), Some(_))))), "{reported:?}");
+    assert!(matches!(reported, Some(HandleRequest::NotifyQueue((Some(_), Some(_))))), "{reported:?}");
     let in_flight = world.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
     assert_eq!(in_flight, Some(0));
     let (_, _, nodes) = attempt(&plugin, &world, &pod);
@@ -366,7 +366,7 @@ fn evidence_lists_each_device_and_the_claims_using_it() {
         let is_first = id.to_string() == "gpu.example.com/one/d0";
         if is_first { vec![NamespacedName::new("default", "b")] } else { Vec::new() }
     };
-    let explain = |world: &TestWorld, node: usize| {
+    let explain = |world: &HandleFixture, node: usize| {
         let pod = pod(&["a"]);
         let (state, _, _) = attempt(&plugin, world, &pod);
         let node = &world.snapshot.list()[node];

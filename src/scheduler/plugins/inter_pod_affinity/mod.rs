@@ -26,7 +26,7 @@ pub use explain::{AffinityOnNode, PodsInDomain, explain_affinity, explain_affini
 
 use super::helper::signers;
 use super::names;
-use crate::config::topology_args::InterPodAffinityArgs;
+use crate::config::plugin_args::InterPodAffinityArgs;
 use crate::framework::{
     AffinityTerm, Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin,
     ScorePlugin, SignFragment, SignPlugin, Status,

@@ -2,8 +2,8 @@
 
 use super::super::fixtures::{hint, node_object, pod, pod_info, pod_object, world};
 use super::InterPodAffinity;
-use crate::config::topology_args::InterPodAffinityArgs;
-use crate::framework::testing::TestWorld;
+use crate::config::plugin_args::InterPodAffinityArgs;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     CycleState, FilterPlugin, NodeScore, PreFilterExtensions, PreFilterPlugin, PreScorePlugin, QueueingHint,
     ScoreExtensions, ScorePlugin, SignPlugin, Status,
@@ -60,7 +60,7 @@ fn preferred(kind: &str, terms: &[(i32, String)]) -> String {
 }
 
 /// Builds the four nodes with the given pods, and a namespace `other` with the label `team: x`.
-fn cluster(pods: &[String]) -> TestWorld {
+fn cluster(pods: &[String]) -> HandleFixture {
     let pods: Vec<&str> = pods.iter().map(String::as_str).collect();
     let mut world = world(&NODES, &pods);
     let mut namespace = Namespace::default();

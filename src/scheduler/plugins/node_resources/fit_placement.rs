@@ -32,7 +32,7 @@ mod tests {
     use crate::config::FeatureGates;
     use crate::config::plugin_args::NodeResourcesFitArgs;
     use crate::framework::pod_group::Placement;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{node_info, pod};
 
     fn requests(list: &str) -> String {
@@ -56,7 +56,9 @@ mod tests {
         let group =
             PodGroupInfo { namespace: "default".into(), name: "g".into(), unscheduled_pods: Vec::new() };
         let assignments = PodGroupAssignments { placement, proposed };
-        Fit::new(args, &gates).score_placement(&TestWorld::default().handle(), &group, &assignments).unwrap()
+        Fit::new(args, &gates)
+            .score_placement(&HandleFixture::default().handle(), &group, &assignments)
+            .unwrap()
     }
 
     /// The expected scores are those of kube-scheduler v1.36.3.

@@ -334,7 +334,7 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
         world.states.object_changed(&world.objects, None, Some(&object));
     }
     let mut node = NodeInfo::clone(&world.snapshot.list()[0]);
-    let ask = |world: &crate::framework::testing::TestWorld, node: &NodeInfo| {
+    let ask = |world: &crate::framework::testing::HandleFixture, node: &NodeInfo| {
         let kept = node_usage(&world.handle(), node);
         let attachments = world.states.read(|known: &OnNodes| known.attachments.clone()).unwrap_or_default();
         assert_eq!(*kept, OnNode::of(node, &world.objects, &attachments));

@@ -21,7 +21,7 @@ mod tests;
 pub use explain::{SpreadOnNode, SpreadScore, explain_spread, explain_spread_score};
 
 use super::names;
-use crate::config::topology_args::PodTopologySpreadArgs;
+use crate::config::plugin_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
     Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin, ScorePlugin,

@@ -4,9 +4,9 @@ use serde_json::json;
 
 use super::super::fixtures::{hint, node_object, pod, pod_info, pod_object, world};
 use super::PodTopologySpread;
-use crate::config::topology_args::PodTopologySpreadArgs;
+use crate::config::plugin_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     CycleState, FilterPlugin, NodeScore, PreFilterExtensions, PreFilterPlugin, PreScorePlugin, QueueingHint,
     ScoreExtensions, ScorePlugin, SignPlugin, Status,
@@ -61,7 +61,7 @@ fn web(constraints: &[String]) -> String {
     pod_with("p", "app: web", &spread(constraints))
 }
 
-fn cluster(nodes: &[&str], pods: &[String]) -> TestWorld {
+fn cluster(nodes: &[&str], pods: &[String]) -> HandleFixture {
     let pods: Vec<&str> = pods.iter().map(String::as_str).collect();
     world(nodes, &pods)
 }
@@ -205,7 +205,7 @@ fn add_pod_and_remove_pod_update_the_counts() {
 }
 
 /// Returns the raw and normalized score of each node, or `None` if the plugin is skipped.
-fn scores_of(plugin: &PodTopologySpread, world: &TestWorld, pod: &str) -> Option<Vec<(i64, i64)>> {
+fn scores_of(plugin: &PodTopologySpread, world: &HandleFixture, pod: &str) -> Option<Vec<(i64, i64)>> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     let (handle, nodes) = (world.handle(), world.snapshot.list());
     let status = plugin.pre_score(&handle, &mut state, &pod, nodes);

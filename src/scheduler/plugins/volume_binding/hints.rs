@@ -17,10 +17,10 @@ use super::claims::claim_names;
 use super::provisioning::volume_limit;
 
 /// A queueing hint, or an error message.
-type Judged = Result<QueueingHint, String>;
+type HintsEvaluated = Result<QueueingHint, String>;
 
 /// A queueing hint function.
-type Hint = fn(&Pod, Option<&Object>, Option<&Object>) -> Judged;
+type Hint = fn(&Pod, Option<&Object>, Option<&Object>) -> HintsEvaluated;
 
 /// Returns the registered events with their hint functions.
 pub fn events() -> Vec<ClusterEventWithHint> {
@@ -46,7 +46,7 @@ const fn queue_if(may_help: bool) -> QueueingHint {
     if may_help { QueueingHint::Queue } else { QueueingHint::QueueSkip }
 }
 
-fn after_csi_node_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
+fn after_csi_node_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> HintsEvaluated {
     if old.is_none() {
         return Ok(QueueingHint::Queue);
     }
@@ -57,19 +57,19 @@ fn after_csi_node_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) ->
     Ok(queue_if(old.map(|old| migrated(old)) != Some(migrated(new))))
 }
 
-fn after_claim_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
+fn after_claim_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> HintsEvaluated {
     let (_, claim) = changed::<PersistentVolumeClaim>(old, new)?;
     let is_used = claim.metadata.namespace == pod.metadata.namespace
         && claim_names(pod).any(|name| name == *claim.metadata.name);
     Ok(queue_if(is_used))
 }
 
-fn after_storage_class_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
+fn after_storage_class_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> HintsEvaluated {
     let (old, new) = changed::<StorageClass>(old, new)?;
     Ok(queue_if(old.is_none_or(|old| old.allowed_topologies != new.allowed_topologies)))
 }
 
-fn after_capacity_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
+fn after_capacity_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> HintsEvaluated {
     let (old, new) = changed::<CSIStorageCapacity>(old, new)?;
     let Some(old) = old else { return Ok(QueueingHint::Queue) };
     let limit = |capacity| volume_limit(capacity).map(schedscope_api::Quantity::value);
@@ -80,7 +80,7 @@ fn after_capacity_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) ->
     }))
 }
 
-fn after_csi_driver_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
+fn after_csi_driver_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> HintsEvaluated {
     let (old, new) = changed::<CSIDriver>(old, new)?;
     let looks = |driver: &CSIDriver| driver.spec.storage_capacity == Some(true);
     let has_stopped_looking = old.is_some_and(|old| looks(old)) && !looks(new);

@@ -10,7 +10,7 @@ fn released_after(count: u32, options: QueueOptions, plugins: &[&str]) -> u64 {
         let popped = bench.pop();
         bench.fail(popped.info, plugins, &[]);
         if i < count {
-            let pod = bench.world.objects.pods.values().next().cloned();
+            let pod = bench.fixture.objects.pods.values().next().cloned();
             bench.queue.activate(env_of!(bench), pod.as_slice());
         }
     }
@@ -64,17 +64,17 @@ fn zero_maximum_disables_backoff() {
 #[test]
 fn expiry_is_truncated_to_the_second_and_includes_that_second() {
     let mut bench = Bench::new();
-    bench.world.now = START + Duration::from_millis(900);
+    bench.fixture.now = START + Duration::from_millis(900);
     bench.add_rejected(pod("p"), "Room");
     bench.add_node(node_with("n", "room", "yes"));
-    let pod = bench.queue.pending_pods(bench.world.now).backoff.remove(0);
+    let pod = bench.queue.pending_pods(bench.fixture.now).backoff.remove(0);
     assert_eq!(pod.info.backoff_expiration, at(1));
     assert_eq!((pod.remaining, pod.duration), (Duration::from_millis(100), Duration::from_secs(1)));
 
     bench.set_time(1);
     bench.flush();
     assert_eq!(bench.queues(), "|p|");
-    assert_eq!(bench.queue.pending_pods(bench.world.now).backoff[0].remaining, Duration::ZERO);
+    assert_eq!(bench.queue.pending_pods(bench.fixture.now).backoff[0].remaining, Duration::ZERO);
     bench.set_time(2);
     bench.flush();
     assert_eq!(bench.queues(), "p||");
@@ -83,12 +83,12 @@ fn expiry_is_truncated_to_the_second_and_includes_that_second() {
 #[test]
 fn expiry_is_not_truncated_without_pop_from_backoff_q() {
     let mut bench = Bench::with(QueueOptions { pop_from_backoff_q: false, ..QueueOptions::default() });
-    bench.world.now = START + Duration::from_millis(900);
+    bench.fixture.now = START + Duration::from_millis(900);
     bench.add_rejected(pod("p"), "Room");
     bench.add_node(node_with("n", "room", "yes"));
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(2)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(2)));
     // backoffQ is still flushed only at whole seconds.
-    bench.world.now = START + Duration::from_millis(1999);
+    bench.fixture.now = START + Duration::from_millis(1999);
     bench.flush();
     assert_eq!(bench.queues(), "|p|");
     bench.set_time(2);
@@ -161,7 +161,7 @@ fn pending_pods_merges_both_backoff_queues() {
         bench.set_time(1);
     }
     bench.add_node(node_with("n", "room", "yes"));
-    let backoff = bench.queue.pending_pods(bench.world.now).backoff;
+    let backoff = bench.queue.pending_pods(bench.fixture.now).backoff;
     let shown: Vec<_> =
         backoff.iter().map(|pod| (pod.info.pod().metadata.name.as_ref(), pod.is_error)).collect();
     assert_eq!(shown, [("rejected", false), ("error", true), ("later-error", true)]);
@@ -174,7 +174,7 @@ fn an_update_leaves_the_pod_in_its_backoff_queue() {
     let popped = bench.pop();
     bench.fail(popped.info, &[], &[]);
     bench.update(&p, |pod| pod.metadata.generation = 7);
-    let pods = bench.queue.pending_pods(bench.world.now);
+    let pods = bench.queue.pending_pods(bench.fixture.now);
     assert!(pods.backoff[0].is_error);
     assert_eq!(pods.backoff[0].info.pod().metadata.generation, 7);
 }

@@ -27,9 +27,9 @@ fn flush_moves_pods_unschedulable_for_more_than_five_minutes() {
 fn the_flush_runs_every_thirty_seconds_from_the_start() {
     let mut bench = Bench::new();
     bench.queue.set_start(START + Duration::from_secs(7));
-    bench.world.now = START + Duration::from_secs(20);
+    bench.fixture.now = START + Duration::from_secs(20);
     bench.add_rejected(pod("p"), "Room");
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(337)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(337)));
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn the_age_counts_from_the_last_failure() {
     bench.queue.activate(env_of!(bench), &[p]);
     let popped = bench.pop();
     bench.fail(popped.info, &["Room"], &[]);
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(420)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(420)));
 }
 
 #[test]
@@ -50,11 +50,11 @@ fn late_flush_uses_the_time_of_its_tick() {
     bench.set_time(40);
     bench.add_rejected(pod("q"), "Room");
     bench.set_time(345);
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(345)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(345)));
     // At 330 s the second pod had not waited for five minutes.
     bench.flush();
     assert_eq!(bench.queues(), "p||q");
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(360)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(360)));
 }
 
 #[test]
@@ -76,12 +76,12 @@ fn flush_is_an_in_flight_event_even_if_all_overdue_pods_are_gated() {
     bench.add(gated("gated"));
     bench.set_time(310);
     bench.add(pod("p"));
-    assert_eq!(bench.queue.next_timeout(bench.world.now), None);
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), None);
     let popped = bench.pop();
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(330)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(330)));
     bench.set_time(330);
     bench.flush();
-    assert_eq!(bench.queue.next_timeout(bench.world.now), Some(at(360)));
+    assert_eq!(bench.queue.next_timeout(bench.fixture.now), Some(at(360)));
     bench.fail(popped.info, &["Room"], &[]);
     assert_eq!(bench.queues(), "|p|gated");
 }

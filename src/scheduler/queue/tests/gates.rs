@@ -74,7 +74,7 @@ fn pod_can_be_gated_after_a_failed_attempt() {
     bench.add_node(node("n"));
     let p = bench.add(labelled(pod("p"), "needs", "n"));
     let popped = bench.pop();
-    bench.world.objects.nodes.clear();
+    bench.fixture.objects.nodes.clear();
     bench.fail(popped.info, &[], &[]);
     assert_eq!(bench.queues(), "||p");
     assert_eq!(bench.info(&p).gating_plugin.as_ref(), "NeedsNode");
@@ -87,7 +87,7 @@ fn pre_enqueue_runs_after_backoff_without_pop_from_backoff_q() {
     bench.add_node(node("n"));
     bench.add(labelled(pod("p"), "needs", "n"));
     let popped = bench.pop();
-    bench.world.objects.nodes.clear();
+    bench.fixture.objects.nodes.clear();
     bench.fail(popped.info, &[], &[]);
     assert_eq!(bench.queues(), "|p|");
     bench.advance_to(2);
@@ -101,7 +101,7 @@ fn pre_enqueue_does_not_run_again_when_a_pod_leaves_backoff_q() {
     bench.add(labelled(pod("p"), "needs", "n"));
     let popped = bench.pop();
     bench.fail(popped.info, &[], &[]);
-    bench.world.objects.nodes.clear();
+    bench.fixture.objects.nodes.clear();
     bench.advance_to(2);
     assert_eq!(bench.queues(), "p||");
 }

@@ -125,7 +125,7 @@ fn pods_in_flight_are_shown_in_the_order_in_which_they_were_popped() {
     bench.set_time(3);
     bench.add(pod("a"));
     bench.pop();
-    let in_flight = bench.queue.pending_pods(bench.world.now).in_flight;
+    let in_flight = bench.queue.pending_pods(bench.fixture.now).in_flight;
     let shown: Vec<_> = in_flight.iter().map(|pod| (pod.pod.metadata.name.as_ref(), pod.since)).collect();
     assert_eq!(shown, [("z", START), ("a", at(3))]);
 }

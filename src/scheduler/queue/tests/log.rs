@@ -10,7 +10,7 @@ fn message(bench: &mut Bench) -> Vec<String> {
         .into_iter()
         .map(|entry| match entry {
             QueueMove::Entered { pod, queue, event } => format!("{pod} to {queue} by {}", event.label()),
-            QueueMove::Judged { pod, event, in_flight, answers, strategy, .. } => {
+            QueueMove::HintsEvaluated { pod, event, in_flight, answers, strategy, .. } => {
                 let answers: Vec<_> = answers
                     .iter()
                     .map(|answer| match &answer.result {
@@ -106,7 +106,7 @@ fn gating_during_a_requeue_is_logged() {
     bench.add_node(node("n"));
     bench.add(labelled(pod("p"), "needs", "n"));
     let popped = bench.pop();
-    bench.world.objects.nodes.clear();
+    bench.fixture.objects.nodes.clear();
     message(&mut bench);
     bench.fail(popped.info, &[], &[]);
     assert_eq!(

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::framework::runtime::QueueingHintMap;
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
     FilterPlugin, Framework, Handle, NodeInfo, PermitPlugin, Plugin, PodInfo, PreEnqueuePlugin,
@@ -148,9 +148,9 @@ impl EnqueueExtensions for Room {
             ClusterEventWithHint::hinted(
                 ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_LABEL),
                 |_, pod, _, new| {
-                    let goes =
+                    let is_relevant =
                         matches!(new, Some(Object::Pod(new)) if new.metadata.labels.contains_key("go"));
-                    Ok(queue_if(is_pod(new, pod) && goes))
+                    Ok(queue_if(is_pod(new, pod) && is_relevant))
                 },
             ),
         ]
@@ -243,7 +243,7 @@ fn profile() -> QueueProfile {
 
 /// A queue with its cluster state, profiles and nominator.
 struct Bench {
-    world: TestWorld,
+    fixture: HandleFixture,
     profiles: BTreeMap<Str, QueueProfile>,
     queue: SchedulingQueue,
     nominator: Nominator,
@@ -251,7 +251,7 @@ struct Bench {
 
 macro_rules! env_of {
     ($bench:expr) => {
-        &QueueEnv { handle: $bench.world.handle(), profiles: &$bench.profiles }
+        &QueueEnv { handle: $bench.fixture.handle(), profiles: &$bench.profiles }
     };
 }
 use env_of;
@@ -265,7 +265,7 @@ impl Bench {
         let mut queue = SchedulingQueue::new(options, Arc::new(ByPriority));
         queue.set_start(START);
         Self {
-            world: TestWorld { now: START, ..TestWorld::default() },
+            fixture: HandleFixture { now: START, ..HandleFixture::default() },
             profiles: BTreeMap::from([("default-scheduler".into(), profile())]),
             queue,
             nominator: Nominator::default(),
@@ -273,13 +273,13 @@ impl Bench {
     }
 
     fn set_time(&mut self, secs: u64) {
-        self.world.now = at(secs);
+        self.fixture.now = at(secs);
     }
 
     /// Advances the clock to `secs`, running both flushes whenever they are due.
     fn advance_to(&mut self, secs: u64) {
-        while let Some(due) = self.queue.next_timeout(self.world.now).filter(|due| *due <= at(secs)) {
-            self.world.now = due;
+        while let Some(due) = self.queue.next_timeout(self.fixture.now).filter(|due| *due <= at(secs)) {
+            self.fixture.now = due;
             self.flush();
         }
         self.set_time(secs);
@@ -292,9 +292,9 @@ impl Bench {
 
     fn add(&mut self, pod: Pod) -> Arc<Pod> {
         let pod = Arc::new(pod);
-        self.world.objects.insert(Object::Pod(Arc::clone(&pod)));
+        self.fixture.objects.insert(Object::Pod(Arc::clone(&pod)));
         let changes = self.queue.add(env_of!(self), Arc::new(PodInfo::new(Arc::clone(&pod))));
-        self.nominator.apply(&self.world.objects, changes);
+        self.nominator.apply(&self.fixture.objects, changes);
         pod
     }
 
@@ -302,20 +302,20 @@ impl Bench {
         let mut new = Pod::clone(old);
         change(&mut new);
         let new = Arc::new(new);
-        self.world.objects.insert(Object::Pod(Arc::clone(&new)));
+        self.fixture.objects.insert(Object::Pod(Arc::clone(&new)));
         let changes = self.queue.update(env_of!(self), Some(old), Arc::new(PodInfo::new(Arc::clone(&new))));
-        self.nominator.apply(&self.world.objects, changes);
+        self.nominator.apply(&self.fixture.objects, changes);
         new
     }
 
     fn delete(&mut self, pod: &Pod) {
-        self.world.objects.remove(schedscope_api::Kind::Pod, &pod.key());
+        self.fixture.objects.remove(schedscope_api::Kind::Pod, &pod.key());
         let changes = self.queue.delete(pod);
-        self.nominator.apply(&self.world.objects, changes);
+        self.nominator.apply(&self.fixture.objects, changes);
     }
 
     fn pop(&mut self) -> Popped {
-        self.queue.pop(self.world.now).unwrap()
+        self.queue.pop(self.fixture.now).unwrap()
     }
 
     /// Fails the attempt with the given rejecting plugins, or with an error if there are none.
@@ -323,7 +323,7 @@ impl Bench {
         info.unschedulable_plugins = unschedulable.iter().map(|name| Str::from(*name)).collect();
         info.pending_plugins = pending.iter().map(|name| Str::from(*name)).collect();
         let key = info.pod().key();
-        if let Some(pod) = self.world.objects.pods.get(&key) {
+        if let Some(pod) = self.fixture.objects.pods.get(&key) {
             info.pod_info = Arc::new(PodInfo::new(Arc::clone(pod)));
         }
         self.queue.add_unschedulable_pod_if_not_present(env_of!(self), info).unwrap();
@@ -343,7 +343,7 @@ impl Bench {
 
     fn add_node(&mut self, node: Node) {
         let node = Object::from(node);
-        self.world.objects.insert(node.clone());
+        self.fixture.objects.insert(node.clone());
         self.event(ClusterEvent::NODE_ADD, None, Some(&node));
     }
 
@@ -353,7 +353,7 @@ impl Bench {
     }
 
     fn names(&self, queue: QueueName) -> Vec<String> {
-        let pending = self.queue.pending_pods(self.world.now);
+        let pending = self.queue.pending_pods(self.fixture.now);
         let name = |info: &Arc<QueuedPodInfo>| info.pod().metadata.name.to_string();
         match queue {
             QueueName::Active => pending.active.iter().map(name).collect(),

@@ -16,7 +16,7 @@ fn info_of(pod: &Arc<Pod>) -> Arc<PodInfo> {
 impl Bench {
     fn nominate(&mut self, pod: &Arc<Pod>, node: &str) {
         let info = NominatingInfo::Override(node.into());
-        self.nominator.add_nominated_pod(&self.world.objects, info_of(pod), &info);
+        self.nominator.add_nominated_pod(&self.fixture.objects, info_of(pod), &info);
     }
 
     fn nominations(&self) -> Vec<String> {
@@ -59,7 +59,7 @@ fn override_takes_precedence_over_status_and_an_empty_one_clears() {
     let p = bench.add(nominated("p", "n"));
     bench.nominate(&p, "m");
     assert_eq!(bench.nominations(), ["p -> m"]);
-    bench.nominator.add_nominated_pod(&bench.world.objects, info_of(&p), &NominatingInfo::clear());
+    bench.nominator.add_nominated_pod(&bench.fixture.objects, info_of(&p), &NominatingInfo::clear());
     assert!(bench.nominations().is_empty());
 }
 
@@ -121,7 +121,7 @@ fn deleted_or_assigned_pod_is_not_nominated() {
     bench.nominate(&gone, "n");
     let mut bound = pod("bound");
     bound.spec.node_name = "m".into();
-    bench.world.objects.insert(bound.into());
+    bench.fixture.objects.insert(bound.into());
     bench.nominate(&Arc::new(pod("bound")), "n");
     assert!(bench.nominator.is_empty());
 }

@@ -14,7 +14,7 @@ fn pods_are_popped_by_priority_and_then_by_age() {
     let popped: Vec<_> = (0..3).map(|_| bench.pop().info.pod().metadata.name.to_string()).collect();
     assert_eq!(popped, ["urgent", "old", "young"]);
     assert!(!bench.queue.can_pop());
-    assert_eq!(bench.queue.pop(bench.world.now), None);
+    assert_eq!(bench.queue.pop(bench.fixture.now), None);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn backoff_q_is_not_popped_when_the_feature_is_disabled() {
     bench.add_node(node_with("n", "room", "yes"));
     assert_eq!(bench.queues(), "|p|");
     assert!(!bench.queue.can_pop());
-    assert_eq!(bench.queue.pop(bench.world.now), None);
+    assert_eq!(bench.queue.pop(bench.fixture.now), None);
 }
 
 #[test]

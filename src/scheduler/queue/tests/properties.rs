@@ -15,7 +15,7 @@ const NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 enum Op {
     Add { name: usize, priority: i32, is_gated: bool, needs: bool },
     Recreate { name: usize },
-    Label { name: usize, goes: bool },
+    Label { name: usize, is_relevant: bool },
     Ungate { name: usize },
     Touch { name: usize },
     Delete { name: usize },
@@ -36,7 +36,7 @@ fn op() -> impl Strategy<Value = Op> {
         4 => (name(), 0..3, any::<bool>(), any::<bool>())
             .prop_map(|(name, priority, is_gated, needs)| Op::Add { name, priority, is_gated, needs }),
         1 => name().prop_map(|name| Op::Recreate { name }),
-        2 => (name(), any::<bool>()).prop_map(|(name, goes)| Op::Label { name, goes }),
+        2 => (name(), any::<bool>()).prop_map(|(name, is_relevant)| Op::Label { name, is_relevant }),
         2 => name().prop_map(|name| Op::Ungate { name }),
         1 => name().prop_map(|name| Op::Touch { name }),
         2 => name().prop_map(|name| Op::Delete { name }),
@@ -127,8 +127,8 @@ impl Model {
                 self.delete(*name);
                 self.add(*name, 0, false, false);
             }
-            Op::Label { name, goes } => self.update(*name, |pod| {
-                let key = if *goes { "go" } else { "other" };
+            Op::Label { name, is_relevant } => self.update(*name, |pod| {
+                let key = if *is_relevant { "go" } else { "other" };
                 let value = if pod.metadata.labels.contains_key(key) { "again" } else { "" };
                 pod.metadata.labels.insert(key.into(), value.into());
                 pod.spec.tolerations.push(schedscope_api::objects::Toleration::default());
@@ -138,7 +138,7 @@ impl Model {
             Op::Delete { name } => self.delete(*name),
             Op::Pop => {
                 let can_pop = self.bench.queue.can_pop();
-                let popped = self.bench.queue.pop(self.bench.world.now);
+                let popped = self.bench.queue.pop(self.bench.fixture.now);
                 assert_eq!(popped.is_some(), can_pop);
                 self.in_flight.extend(popped.map(|popped| popped.info));
             }
@@ -161,7 +161,7 @@ impl Model {
             }
             Op::NodeAdd { kind } => self.bench.add_node(Self::node_of(*kind)),
             Op::NodeLabel { kind } => self.bench.label_node(Self::node_of(*kind)),
-            Op::NodesGone => self.bench.world.objects.nodes.clear(),
+            Op::NodesGone => self.bench.fixture.objects.nodes.clear(),
             Op::PodDeleted => {
                 let gone = Object::from(pod("assigned"));
                 self.bench.event(ClusterEvent::ASSIGNED_POD_DELETE, Some(&gone), None);
@@ -177,25 +177,26 @@ impl Model {
 
     /// Advances the clock, running both flushes whenever they are due.
     fn wait(&mut self, by: Duration) {
-        let end = self.bench.world.now + by;
-        while let Some(due) = self.bench.queue.next_timeout(self.bench.world.now).filter(|due| *due <= end) {
-            self.bench.world.now = due;
-            let before = self.bench.queue.next_timeout(self.bench.world.now);
+        let end = self.bench.fixture.now + by;
+        while let Some(due) = self.bench.queue.next_timeout(self.bench.fixture.now).filter(|due| *due <= end)
+        {
+            self.bench.fixture.now = due;
+            let before = self.bench.queue.next_timeout(self.bench.fixture.now);
             self.bench.flush();
             assert_ne!(
-                self.bench.queue.next_timeout(self.bench.world.now),
+                self.bench.queue.next_timeout(self.bench.fixture.now),
                 before,
                 "nothing came of {due:?}"
             );
         }
-        self.bench.world.now = end;
+        self.bench.fixture.now = end;
     }
 
     /// Asserts that every existing pod that is not in flight is in exactly one queue, and that no other pod
     /// is queued.
     fn check(&self) {
         let queue = &self.bench.queue;
-        let pending = queue.pending_pods(self.bench.world.now);
+        let pending = queue.pending_pods(self.bench.fixture.now);
         let queued = uids(&pending);
         let unique: BTreeSet<_> = queued.iter().collect();
         assert_eq!(unique.len(), queued.len(), "a pod is in two places");
@@ -235,7 +236,7 @@ impl Model {
 
     /// Asserts that no pod waits longer than the flushes allow.
     fn check_waits(&self, pending: &PendingPods) {
-        let now = self.bench.world.now;
+        let now = self.bench.fixture.now;
         for pod in &pending.backoff {
             assert!(now < pod.info.backoff_expiration.truncate_to_second() + Duration::from_secs(1));
             assert_eq!(pod.is_error, pod.info.rejector_plugins().next().is_none());
@@ -296,7 +297,7 @@ proptest! {
             .collect();
         for _ in 0..360 {
             model.wait(Duration::from_secs(1));
-            while let Some(popped) = model.bench.queue.pop(model.bench.world.now) {
+            while let Some(popped) = model.bench.queue.pop(model.bench.fixture.now) {
                 waiting.remove(popped.info.uid());
                 model.bench.queue.done(popped.info.uid());
             }

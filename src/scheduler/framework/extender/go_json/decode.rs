@@ -3,12 +3,11 @@
 use serde_json::{Map, Value};
 
 use super::text::{is_name, unquote};
-use super::{GoField, GoStruct, GoType, time};
+use super::{GoField, GoStruct, GoType, JsonError, time};
 use schedscope_api::Quantity;
-use schedscope_api::quantity::QuantityReason;
 
 /// Decodes a well-formed JSON value as `ty`.
-pub(super) fn decode(text: &str, ty: &GoType) -> Result<Value, String> {
+pub(super) fn decode(text: &str, ty: &GoType) -> Result<Value, JsonError> {
     let mut decoder = Decoder { text, at: 0, context: Context::default(), saved: None };
     let mut value = Value::Null;
     // An error that aborts decoding takes precedence over a saved type error.
@@ -30,7 +29,7 @@ struct Decoder<'a> {
     at: usize,
     context: Context,
     /// The error for the first value of a wrong type.
-    saved: Option<String>,
+    saved: Option<JsonError>,
 }
 
 impl<'a> Decoder<'a> {
@@ -89,86 +88,82 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    /// Decodes the next value into `place`.
-    fn value(&mut self, place: &mut Value, ty: &GoType) -> Result<(), String> {
+    /// Decodes the next value into `target`.
+    fn value(&mut self, target: &mut Value, ty: &GoType) -> Result<(), JsonError> {
         let first = self.peek();
         if let GoType::Pointer(to) = ty {
             if first == b'n' {
                 self.take();
-                *place = Value::Null;
+                *target = Value::Null;
                 return Ok(());
             }
-            return self.value(place, to);
+            return self.value(target, to);
         }
         match (first, ty) {
             (_, GoType::Quantity | GoType::Time | GoType::Anything) => {
-                *place = self.by_itself(ty)?;
+                *target = self.custom(ty)?;
                 Ok(())
             }
-            (b'[', GoType::Slice(_, element)) => self.array(place, element),
-            (b'{', GoType::Map(_, element)) => self.map(place, element),
-            (b'{', GoType::Struct(of)) => self.object(place, of),
+            (b'[', GoType::Slice(_, element)) => self.array(target, element),
+            (b'{', GoType::Map(_, element)) => self.map(target, element),
+            (b'{', GoType::Struct(go_struct)) => self.object(target, go_struct),
             (b'[', _) => {
-                self.wrong("array", ty);
+                self.skip_mismatch("array", ty);
                 Ok(())
             }
             (b'{', _) => {
-                self.wrong("object", ty);
+                self.skip_mismatch("object", ty);
                 Ok(())
             }
             _ => {
-                self.literal(place, ty);
+                self.literal(target, ty);
                 Ok(())
             }
         }
     }
 
     /// Skips the next value and saves a type error for it.
-    fn wrong(&mut self, value: &str, ty: &GoType) {
+    fn skip_mismatch(&mut self, value: &str, ty: &GoType) {
         self.take();
         self.save(value, ty.name());
     }
 
-    fn save(&mut self, value: &str, ty: &str) {
+    fn save(&mut self, value: &str, ty: &'static str) {
         if self.saved.is_none() {
             self.saved = Some(self.type_error(value, ty));
         }
     }
 
-    /// Formats a type error like `UnmarshalTypeError.Error`.
-    fn type_error(&self, value: &str, ty: &str) -> String {
+    fn type_error(&self, value: &str, ty: &'static str) -> JsonError {
+        let value = value.to_owned();
         if self.context.fields.is_empty() {
-            return format!("json: cannot unmarshal {value} into Go value of type {ty}");
+            return JsonError::ValueType { value, ty };
         }
-        let field = self.context.fields.join(".");
-        format!(
-            "json: cannot unmarshal {value} into Go struct field {}.{field} of type {ty}",
-            self.context.name
-        )
+        JsonError::FieldType { value, owner: self.context.name, path: self.context.fields.clone(), ty }
     }
 
-    fn literal(&mut self, place: &mut Value, ty: &GoType) {
+    fn literal(&mut self, target: &mut Value, ty: &GoType) {
         let item = self.take();
         match (item.as_bytes().first(), ty) {
             // `null` resets only types that can be nil.
-            (Some(b'n'), GoType::Slice(..) | GoType::Map(..)) => *place = Value::Null,
+            (Some(b'n'), GoType::Slice(..) | GoType::Map(..)) => *target = Value::Null,
             (Some(b'n'), _) => {}
-            (Some(b't' | b'f'), GoType::Bool) => *place = Value::Bool(item == "true"),
+            (Some(b't' | b'f'), GoType::Bool) => *target = Value::Bool(item == "true"),
             (Some(b't' | b'f'), _) => self.save("bool", ty.name()),
-            (Some(b'"'), GoType::Text(_)) => *place = Value::String(unquote(item)),
+            (Some(b'"'), GoType::Text(_)) => *target = Value::String(unquote(item)),
             (Some(b'"'), _) => self.save("string", ty.name()),
-            (_, GoType::Int32) if item.parse::<i32>().is_ok() => *place = number(item),
-            (_, GoType::Int64) if item.parse::<i64>().is_ok() => *place = number(item),
+            (_, GoType::Int32) if item.parse::<i32>().is_ok() => *target = number(item),
+            (_, GoType::Int64) if item.parse::<i64>().is_ok() => *target = number(item),
             (_, GoType::Int32 | GoType::Int64) => self.save(&format!("number {item}"), ty.name()),
             _ => self.save("number", ty.name()),
         }
     }
 
-    fn array(&mut self, place: &mut Value, element: &GoType) -> Result<(), String> {
-        if !place.is_array() {
-            *place = Value::Array(Vec::new());
+    fn array(&mut self, target: &mut Value, element: &GoType) -> Result<(), JsonError> {
+        if !target.is_array() {
+            *target = Value::Array(Vec::new());
         }
-        let Value::Array(elements) = place else { return Ok(()) };
+        let Value::Array(elements) = target else { return Ok(()) };
         let mut count = 0;
         self.at += 1;
         self.skip_space();
@@ -205,11 +200,11 @@ impl<'a> Decoder<'a> {
         key
     }
 
-    fn map(&mut self, place: &mut Value, element: &GoType) -> Result<(), String> {
-        if !place.is_object() {
-            *place = Value::Object(Map::new());
+    fn map(&mut self, target: &mut Value, element: &GoType) -> Result<(), JsonError> {
+        if !target.is_object() {
+            *target = Value::Object(Map::new());
         }
-        let Value::Object(entries) = place else { return Ok(()) };
+        let Value::Object(entries) = target else { return Ok(()) };
         self.at += 1;
         self.skip_space();
         while self.peek() != b'}' {
@@ -223,19 +218,19 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    fn object(&mut self, place: &mut Value, of: &'static GoStruct) -> Result<(), String> {
-        if !place.is_object() {
-            *place = empty_struct(of);
+    fn object(&mut self, target: &mut Value, go_struct: &'static GoStruct) -> Result<(), JsonError> {
+        if !target.is_object() {
+            *target = empty_struct(go_struct);
         }
-        let Value::Object(members) = place else { return Ok(()) };
+        let Value::Object(members) = target else { return Ok(()) };
         self.at += 1;
         self.skip_space();
         while self.peek() != b'}' {
             let key = self.key();
-            match find(of, &key) {
+            match find(go_struct, &key) {
                 Some(field) => {
                     let (name, depth) = (self.context.name, self.context.fields.len());
-                    self.context.name = of.name;
+                    self.context.name = go_struct.name;
                     if !field.embedded.is_empty() {
                         self.context.fields.push(field.embedded);
                     }
@@ -256,16 +251,14 @@ impl<'a> Decoder<'a> {
     }
 
     /// Decodes a type that has its own `UnmarshalJSON`. An error aborts decoding.
-    fn by_itself(&mut self, ty: &GoType) -> Result<Value, String> {
+    fn custom(&mut self, ty: &GoType) -> Result<Value, JsonError> {
         let item = self.take();
         match ty {
             _ if item == "null" => Ok(Value::Null),
             GoType::Quantity => quantity(item),
             GoType::Time => {
                 let value = match item.as_bytes().first() {
-                    Some(b'"') => {
-                        return time::normalize(&unquote(item)).map(Value::String);
-                    }
+                    Some(b'"') => return Ok(Value::String(time::normalize(&unquote(item))?)),
                     Some(b'[') => "array",
                     Some(b'{') => "object",
                     Some(b't' | b'f') => "bool",
@@ -283,37 +276,30 @@ fn number(item: &str) -> Value {
 }
 
 /// Decodes like `Quantity.UnmarshalJSON`, which does not resolve escapes.
-fn quantity(item: &str) -> Result<Value, String> {
+fn quantity(item: &str) -> Result<Value, JsonError> {
     let text = item.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(item).trim();
     match text.parse::<Quantity>() {
         Ok(_) => Ok(Value::String(text.to_owned())),
-        Err(error) => Err(match error.reason {
-            QuantityReason::Format => {
-                "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
-            }
-            QuantityReason::Number => "unable to parse numeric part of quantity",
-            QuantityReason::Suffix(_) => "unable to parse quantity's suffix",
-        }
-        .to_owned()),
+        Err(error) => Err(JsonError::Quantity(error.reason)),
     }
 }
 
 /// Returns the field for a key: an exact match, or else a case-insensitive one.
-fn find(of: &'static GoStruct, key: &str) -> Option<&'static GoField> {
-    let exact = of.fields.iter().find(|field| field.name == key);
-    exact.or_else(|| of.fields.iter().find(|field| is_name(key, field.name)))
+fn find(go_struct: &'static GoStruct, key: &str) -> Option<&'static GoField> {
+    let exact = go_struct.fields.iter().find(|field| field.name == key);
+    exact.or_else(|| go_struct.fields.iter().find(|field| is_name(key, field.name)))
 }
 
 fn empty(ty: &GoType) -> Value {
     match ty {
         GoType::Text(_) => Value::String(String::new()),
-        GoType::Struct(of) => empty_struct(of),
+        GoType::Struct(go_struct) => empty_struct(go_struct),
         _ => Value::Null,
     }
 }
 
 /// Returns the zero value of a struct, in which only the string fields are present.
-fn empty_struct(of: &GoStruct) -> Value {
-    let texts = of.fields.iter().filter(|field| matches!(field.ty, GoType::Text(_)));
+fn empty_struct(go_struct: &GoStruct) -> Value {
+    let texts = go_struct.fields.iter().filter(|field| matches!(field.ty, GoType::Text(_)));
     Value::Object(texts.map(|field| (field.name.to_owned(), empty(field.ty))).collect())
 }

@@ -7,6 +7,7 @@
 //! serde.
 
 mod decode;
+mod error;
 mod scan;
 mod text;
 mod time;
@@ -15,6 +16,9 @@ mod time;
 mod tests;
 
 use serde_json::Value;
+
+pub use error::JsonError;
+pub use time::TimeError;
 
 /// A Go type, as far as decoding and its errors depend on it.
 #[derive(Debug)]
@@ -84,8 +88,8 @@ pub fn is_complete(text: &str) -> bool {
 /// null.
 ///
 /// # Errors
-/// Returns the error message that Go's decoder would return.
-pub(super) fn decode(text: &str, ty: &GoType) -> Result<Value, String> {
+/// Returns the error that Go's decoder would return.
+pub(super) fn decode(text: &str, ty: &GoType) -> Result<Value, JsonError> {
     let value = text.get(scan::first_value(text)?).unwrap_or_default();
     decode::decode(value, ty)
 }

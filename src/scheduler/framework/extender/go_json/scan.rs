@@ -3,6 +3,8 @@
 
 use std::ops::Range;
 
+use super::JsonError;
+
 /// Maximum nesting depth of arrays and objects.
 const MAX_NESTING_DEPTH: usize = 10_000;
 
@@ -36,25 +38,16 @@ struct Scanner<'a> {
 /// Returns the byte range of the first value in the text. Anything after it is ignored.
 ///
 /// # Errors
-/// Returns the error message of Go's decoder if the text does not start with a complete value.
-pub(super) fn first_value(text: &str) -> Result<Range<usize>, String> {
+/// Returns the error of Go's decoder if the text does not start with a complete value.
+pub(super) fn first_value(text: &str) -> Result<Range<usize>, JsonError> {
     let mut scanner = Scanner { text: text.as_bytes(), at: 0, open: Vec::new() };
     scanner.skip_space();
     let start = scanner.at;
-    match scanner.value() {
-        Ok(()) => Ok(start..scanner.at),
-        Err(Stop::Character(text)) => Err(text),
-        Err(Stop::End) if start == text.len() => Err("EOF".to_owned()),
-        Err(Stop::End) => Err("unexpected EOF".to_owned()),
+    if start == text.len() {
+        return Err(JsonError::Empty);
     }
-}
-
-/// Why a value is not complete.
-enum Stop {
-    /// The input ended.
-    End,
-    /// An unexpected character, with the error message.
-    Character(String),
+    scanner.value()?;
+    Ok(start..scanner.at)
 }
 
 impl Scanner<'_> {
@@ -64,17 +57,16 @@ impl Scanner<'_> {
         }
     }
 
-    fn peek(&self) -> Result<u8, Stop> {
-        self.text.get(self.at).copied().ok_or(Stop::End)
+    fn peek(&self) -> Result<u8, JsonError> {
+        self.text.get(self.at).copied().ok_or(JsonError::UnexpectedEnd)
     }
 
-    fn unexpected<T>(&self, context: &str) -> Result<T, Stop> {
-        let character = quote_char(self.peek()?);
-        Err(Stop::Character(format!("invalid character {character} {context}")))
+    fn unexpected<T>(&self, context: &str) -> Result<T, JsonError> {
+        Err(JsonError::InvalidCharacter { byte: self.peek()?, context: context.to_owned() })
     }
 
     /// Scans one complete value.
-    fn value(&mut self) -> Result<(), Stop> {
+    fn value(&mut self) -> Result<(), JsonError> {
         let mut expect = Expect::Value;
         loop {
             self.skip_space();
@@ -111,7 +103,7 @@ impl Scanner<'_> {
     }
 
     /// Scans a scalar value, or the opening bracket of a container.
-    fn begin(&mut self, byte: u8) -> Result<Expect, Stop> {
+    fn begin(&mut self, byte: u8) -> Result<Expect, JsonError> {
         match byte {
             b'{' => return self.open(Open::Object),
             b'[' => return self.open(Open::Array),
@@ -125,7 +117,7 @@ impl Scanner<'_> {
         Ok(Expect::Next)
     }
 
-    fn open(&mut self, container: Open) -> Result<Expect, Stop> {
+    fn open(&mut self, container: Open) -> Result<Expect, JsonError> {
         if self.open.len() == MAX_NESTING_DEPTH {
             return self.unexpected("exceeded max depth");
         }
@@ -135,7 +127,7 @@ impl Scanner<'_> {
     }
 
     /// Scans the comma or closing bracket after a value in a container.
-    fn next(&mut self, byte: u8) -> Result<Expect, Stop> {
+    fn next(&mut self, byte: u8) -> Result<Expect, JsonError> {
         match (self.open.last(), byte) {
             (Some(Open::Object), b'}') | (Some(Open::Array), b']') => {
                 self.close();
@@ -148,7 +140,7 @@ impl Scanner<'_> {
         Ok(if self.open.last() == Some(&Open::Object) { Expect::Key } else { Expect::Value })
     }
 
-    fn word(&mut self, word: &str) -> Result<(), Stop> {
+    fn word(&mut self, word: &str) -> Result<(), JsonError> {
         self.at += 1;
         for expected in word.chars().skip(1) {
             if char::from(self.peek()?) != expected {
@@ -159,7 +151,7 @@ impl Scanner<'_> {
         Ok(())
     }
 
-    fn string(&mut self) -> Result<(), Stop> {
+    fn string(&mut self) -> Result<(), JsonError> {
         self.at += 1;
         loop {
             match self.peek()? {
@@ -177,7 +169,7 @@ impl Scanner<'_> {
     }
 
     /// Scans the escape sequence after a backslash.
-    fn escape(&mut self) -> Result<(), Stop> {
+    fn escape(&mut self) -> Result<(), JsonError> {
         match self.peek()? {
             b'b' | b'f' | b'n' | b'r' | b't' | b'\\' | b'/' | b'"' => self.at += 1,
             b'u' => {
@@ -195,7 +187,7 @@ impl Scanner<'_> {
     }
 
     /// Scans one or more digits.
-    fn digits(&mut self, context: &str) -> Result<(), Stop> {
+    fn digits(&mut self, context: &str) -> Result<(), JsonError> {
         if !self.peek()?.is_ascii_digit() {
             return self.unexpected(context);
         }
@@ -205,7 +197,7 @@ impl Scanner<'_> {
         Ok(())
     }
 
-    fn number(&mut self) -> Result<(), Stop> {
+    fn number(&mut self) -> Result<(), JsonError> {
         if self.peek()? == b'-' {
             self.at += 1;
         }
@@ -229,24 +221,6 @@ impl Scanner<'_> {
     }
 }
 
-/// Quotes a byte as Go does. A byte of a multi-byte character is shown as the code point with that value.
-fn quote_char(byte: u8) -> String {
-    match byte {
-        b'\'' => "'\\''".to_owned(),
-        0x07 => "'\\a'".to_owned(),
-        0x08 => "'\\b'".to_owned(),
-        0x0b => "'\\v'".to_owned(),
-        0x0c => "'\\f'".to_owned(),
-        b'\n' => "'\\n'".to_owned(),
-        b'\r' => "'\\r'".to_owned(),
-        b'\t' => "'\\t'".to_owned(),
-        b'\\' => "'\\\\'".to_owned(),
-        0..=0x1f | 0x7f => format!("'\\x{byte:02x}'"),
-        0x80..=0xa0 | 0xad => format!("'\\u{byte:04x}'"),
-        _ => format!("'{}'", char::from(byte)),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -254,7 +228,7 @@ mod tests {
     fn found(text: &str) -> String {
         match first_value(text) {
             Ok(range) => text.get(range).unwrap_or_default().to_owned(),
-            Err(error) => error,
+            Err(error) => error.to_string(),
         }
     }
 

@@ -7,7 +7,7 @@ use super::{GoType, decode};
 use crate::framework::extender::schema;
 
 fn filter(text: &str) -> Result<Value, String> {
-    decode(text, &schema::FILTER_RESULT)
+    decode(text, &schema::FILTER_RESULT).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -294,6 +294,6 @@ fn decoding_errors_match_go() {
         (&schema::BINDING_RESULT, r#"{"Error":"a\q"}"#, r#"invalid character 'q' in string escape code"#),
     ];
     for (ty, text, error) in cases {
-        assert_eq!(decode(text, ty), Err((*error).to_owned()), "{text}");
+        assert_eq!(decode(text, ty).map_err(|error| error.to_string()), Err((*error).to_owned()), "{text}");
     }
 }

@@ -19,39 +19,41 @@ const NUMBERS: [(&str, &str, usize, i16, &str); 6] = [
     (":", "05", 2, 59, "second"),
 ];
 
-/// A time parsing error.
-enum Bad<'a> {
-    /// The remaining text does not match this layout element.
-    Part(&'a str, &'static str),
-    /// Any other error, with its message.
-    Message(String),
+/// A text that is not an RFC 3339 time (Go's `time.ParseError`).
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("parsing time {}{reason}", quote(text))]
+pub struct TimeError {
+    text: String,
+    reason: Reason,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum Reason {
+    /// The remaining text does not match a layout element.
+    #[error(" as {}: cannot parse {} as {}", quote(LAYOUT), quote(.0), quote(.1))]
+    Mismatch(String, &'static str),
+    #[error(": {0} out of range")]
+    OutOfRange(&'static str),
+    #[error(": extra text: {}", quote(.0))]
+    ExtraText(String),
 }
 
 /// Converts a time to UTC and whole seconds, as the API server serializes it.
 ///
 /// # Errors
-/// Returns Go's error message if the text is not a valid time.
-pub(super) fn normalize(text: &str) -> Result<String, String> {
-    parse(text).map(|time| time.to_string()).map_err(|bad| match bad {
-        Bad::Part(rest, part) => format!(
-            "parsing time {} as {}: cannot parse {} as {}",
-            quote(text),
-            quote(LAYOUT),
-            quote(rest),
-            quote(part)
-        ),
-        Bad::Message(message) => format!("parsing time {}: {message}", quote(text)),
-    })
+/// Returns Go's error if the text is not a valid time.
+pub(super) fn normalize(text: &str) -> Result<String, TimeError> {
+    parse(text).map(|time| time.to_string()).map_err(|reason| TimeError { text: text.to_owned(), reason })
 }
 
-fn parse(text: &str) -> Result<Timestamp, Bad<'_>> {
+fn parse(text: &str) -> Result<Timestamp, Reason> {
     let mut rest = text;
     let mut found = [0i16; 6];
     for ((prefix, part, digits, max, name), slot) in NUMBERS.into_iter().zip(&mut found) {
-        rest = rest.strip_prefix(prefix).ok_or(Bad::Part(rest, prefix))?;
-        let (number, after) = number(rest, digits).ok_or(Bad::Part(rest, part))?;
+        rest = rest.strip_prefix(prefix).ok_or_else(|| Reason::Mismatch(rest.to_owned(), prefix))?;
+        let (number, after) = number(rest, digits).ok_or_else(|| Reason::Mismatch(rest.to_owned(), part))?;
         if number > max || (name == "month" && number == 0) {
-            return Err(Bad::Message(format!("{name} out of range")));
+            return Err(Reason::OutOfRange(name));
         }
         *slot = number;
         rest = after;
@@ -64,14 +66,14 @@ fn parse(text: &str) -> Result<Timestamp, Bad<'_>> {
     }
     let (offset, after) = zone(rest)?;
     if !after.is_empty() {
-        return Err(Bad::Message(format!("extra text: {}", quote(after))));
+        return Err(Reason::ExtraText(after.to_owned()));
     }
     let [year, month, day, hour, minute, second] = found;
     let small = |number: i16| i8::try_from(number).unwrap_or(i8::MAX);
     let civil = DateTime::new(year, small(month), small(day), small(hour), small(minute), small(second), 0);
     let time = civil.and_then(|civil| TimeZone::UTC.to_timestamp(civil));
     let time = time.and_then(|time| time.checked_sub(SignedDuration::from_secs(offset)));
-    time.map_err(|_| Bad::Message("day out of range".to_owned()))
+    time.map_err(|_| Reason::OutOfRange("day"))
 }
 
 /// Parses a number with `digits` digits, or one or two if that is 0. Also returns the remaining text.
@@ -87,25 +89,25 @@ fn number(text: &str, digits: usize) -> Option<(i16, &str)> {
 }
 
 /// Parses a time zone offset in seconds. Also returns the remaining text.
-fn zone(text: &str) -> Result<(i64, &str), Bad<'_>> {
+fn zone(text: &str) -> Result<(i64, &str), Reason> {
     if let Some(after) = text.strip_prefix('Z') {
         return Ok((0, after));
     }
-    let bad = || Bad::Part(text, "Z07:00");
-    let (clock, after) = text.split_at_checked(6).ok_or_else(bad)?;
+    let mismatch = || Reason::Mismatch(text.to_owned(), "Z07:00");
+    let (clock, after) = text.split_at_checked(6).ok_or_else(mismatch)?;
     let sign = match clock.as_bytes().first() {
         Some(b'+') => 1,
         Some(b'-') => -1,
-        _ => return Err(bad()),
+        _ => return Err(mismatch()),
     };
-    let (hours, minutes) = clock.get(1..).and_then(|clock| clock.split_once(':')).ok_or_else(bad)?;
-    let (hours, _) = number(hours, 2).ok_or_else(bad)?;
-    let (minutes, _) = number(minutes, 2).ok_or_else(bad)?;
+    let (hours, minutes) = clock.get(1..).and_then(|clock| clock.split_once(':')).ok_or_else(mismatch)?;
+    let (hours, _) = number(hours, 2).ok_or_else(mismatch)?;
+    let (minutes, _) = number(minutes, 2).ok_or_else(mismatch)?;
     if minutes > 60 {
-        return Err(Bad::Message("time zone offset minute out of range".to_owned()));
+        return Err(Reason::OutOfRange("time zone offset minute"));
     }
     if hours > 24 {
-        return Err(Bad::Message("time zone offset hour out of range".to_owned()));
+        return Err(Reason::OutOfRange("time zone offset hour"));
     }
     Ok((sign * (i64::from(hours) * 60 + i64::from(minutes)) * 60, after))
 }
@@ -134,7 +136,7 @@ mod tests {
     use super::*;
 
     fn description(text: &str) -> String {
-        normalize(text).unwrap_or_else(|error| error)
+        normalize(text).unwrap_or_else(|error| error.to_string())
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::super::fixtures::{pod_info, world_of};
 use super::*;
 use crate::framework::ApiWrite;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use schedscope_api::{Digest, Digestible, NamespacedName, Object};
 
 /// Two nodes in two zones, a StorageClass for static volumes and two for dynamic provisioning.
@@ -33,7 +33,7 @@ const CLUSTER: &str = "\
 
 /// The plugin with a small test cluster.
 struct Bench {
-    world: TestWorld,
+    world: HandleFixture,
     plugin: VolumeBinding,
     version: u64,
 }

@@ -8,7 +8,7 @@ use crate::framework::runtime::QueueingHintFunction;
 use crate::framework::{ClusterEvent, EventResource, Handle, QueuedPodInfo, QueueingHint};
 use schedscope_api::{NamespacedName, Object, Str};
 
-use super::move_log::Answers;
+use super::move_log::HintResults;
 use super::{HintResult, PluginHint, QueueEnv, QueueingStrategy};
 
 /// A cluster event with its matching hint functions, reusable for any number of pods.
@@ -103,7 +103,7 @@ impl<'a> HintEvaluator<'a> {
 
     /// Returns the hint of every plugin that rejected the pod, for the move log. Returns `None` if the event
     /// is a wildcard or none of those plugins registered it.
-    pub(super) fn answers(&self, info: &QueuedPodInfo) -> Option<Vec<PluginHint>> {
+    pub(super) fn results(&self, info: &QueuedPodInfo) -> Option<Vec<PluginHint>> {
         if !has_rejectors(info) {
             return Some(Vec::new());
         }
@@ -111,13 +111,13 @@ impl<'a> HintEvaluator<'a> {
             return None;
         }
         let profile = self.profile(info)?;
-        let mut answers = Answers::default();
+        let mut results = HintResults::default();
         for function in &profile.functions {
             if info.rejector_plugins().any(|plugin| plugin.as_ref() == function.plugin) {
-                answers.add(function.plugin, self.ask(profile, function, info));
+                results.add(function.plugin, self.call_hint(profile, function, info));
             }
         }
-        Some(answers.into_vec()).filter(|answers| !answers.is_empty())
+        Some(results.into_vec()).filter(|results| !results.is_empty())
     }
 
     /// Calls a hint function and records its duration in the metrics.
@@ -129,7 +129,7 @@ impl<'a> HintEvaluator<'a> {
     ) -> HintResult {
         let metering = &profile.handle.framework.metering;
         let since = metering.stamp();
-        let result = self.ask(profile, function, info);
+        let result = self.call_hint(profile, function, info);
         if let Some(since) = since {
             let hint = match result {
                 HintResult::Skip => "QueueSkip",
@@ -142,7 +142,7 @@ impl<'a> HintEvaluator<'a> {
         result
     }
 
-    fn ask(
+    fn call_hint(
         &self,
         profile: &ProfileHints<'_>,
         function: &QueueingHintFunction,

@@ -13,7 +13,7 @@ use super::trace::CycleTrace;
 use super::view::{CycleSummary, ObjectEvent, Pods, QueueMoveRecord};
 
 /// Maximum number of entries of each kind.
-const LINES_MAX: usize = 2_000;
+const ENTRIES_MAX: usize = 2_000;
 
 /// The diagnostic log.
 #[derive(Clone, Debug, Default)]
@@ -48,26 +48,26 @@ impl DiagnosticLog {
         self.foreign_pods.remove(&pod.key());
     }
 
-    pub fn add_history(&mut self, line: CycleSummary) {
-        self.n_dropped += push_bounded(&mut self.history, line);
+    pub fn add_history(&mut self, entry: CycleSummary) {
+        self.n_dropped += push_bounded(&mut self.history, entry);
     }
 
     pub fn add_event(&mut self, event: ObjectEvent) {
         self.n_dropped += push_bounded(&mut self.events, event);
     }
 
-    pub fn add_move(&mut self, line: QueueMoveRecord) {
+    pub fn add_move(&mut self, entry: QueueMoveRecord) {
         self.n_moves += 1;
-        self.n_dropped += push_bounded(&mut self.moves, line);
+        self.n_dropped += push_bounded(&mut self.moves, entry);
     }
 }
 
 /// Appends an entry and returns the number of old entries dropped.
-fn push_bounded<T: Clone>(lines: &mut Arc<VecDeque<T>>, line: T) -> u64 {
-    let lines = Arc::make_mut(lines);
-    lines.push_back(line);
-    if lines.len() > LINES_MAX {
-        lines.pop_front();
+fn push_bounded<T: Clone>(entries: &mut Arc<VecDeque<T>>, entry: T) -> u64 {
+    let entries = Arc::make_mut(entries);
+    entries.push_back(entry);
+    if entries.len() > ENTRIES_MAX {
+        entries.pop_front();
         return 1;
     }
     0

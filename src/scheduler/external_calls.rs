@@ -4,13 +4,13 @@
 //! start when the response arrives.
 
 use crate::framework::extender::ExtenderAnswer;
-use crate::framework::{Answer, Framework, PluginStates, Question, WriteResult};
+use crate::framework::{CallResult, ExternalCall, Framework, PluginStates, WriteResult};
 use schedscope_api::Rng;
 
 use super::Scheduler;
 use super::cycle::Cycle;
 use super::effect::{EffectId, EffectKind};
-use super::pending::PendingEffect;
+use super::pending_effect::PendingEffect;
 use super::trace::Phase;
 
 /// A checkpoint from the start of a phase that may make external calls.
@@ -29,14 +29,14 @@ impl Scheduler {
                 framework.plugins.post_filter.iter().filter_map(|plugin| plugin.as_post_filter());
             plugins.any(|plugin| plugin.may_write(&cycle.state))
         };
-        if self.world.extenders.is_empty() && !(cycle.next == Phase::PostFilter && may_write()) {
+        if self.shared.extenders.is_empty() && !(cycle.next == Phase::PostFilter && may_write()) {
             return None;
         }
-        self.world.answers.borrow_mut().rewind();
+        self.shared.call_results.borrow_mut().rewind();
         Some(PhaseCheckpoint {
             cycle: cycle.clone(),
-            rng: self.world.rng.borrow().clone(),
-            states: self.world.states.clone(),
+            rng: self.shared.rng.borrow().clone(),
+            states: self.shared.states.clone(),
             next_start_node_index: self.next_start_node_index,
         })
     }
@@ -44,23 +44,23 @@ impl Scheduler {
     /// Rolls the phase back and emits its external calls, if any lack a response. Returns `false` if none do,
     /// which means that the phase is complete.
     pub(super) fn emit_external_calls(&mut self, before: PhaseCheckpoint) -> bool {
-        if !self.world.answers.borrow().has_missing() {
-            self.world.answers.borrow_mut().clear();
+        if !self.shared.call_results.borrow().has_missing() {
+            self.shared.call_results.borrow_mut().clear();
             return false;
         }
-        let questions = self.world.answers.borrow_mut().take_missing();
-        self.world.take_requests();
-        self.world.rng.replace(before.rng);
-        self.world.states = before.states;
+        let external_calls = self.shared.call_results.borrow_mut().take_missing();
+        self.shared.take_requests();
+        self.shared.rng.replace(before.rng);
+        self.shared.states = before.states;
         self.next_start_node_index = before.next_start_node_index;
         self.cycle = Some(before.cycle);
-        for question in questions {
-            let id = self.emit(match question.clone() {
-                Question::Extender(call) => EffectKind::CallExtender(call),
-                Question::Write(write) => EffectKind::Write(write),
+        for call in external_calls {
+            let id = self.emit(match call.clone() {
+                ExternalCall::Extender(call) => EffectKind::CallExtender(call),
+                ExternalCall::Write(write) => EffectKind::Write(write),
             });
-            self.questions.insert(id, None);
-            self.pending_effects.insert(id, PendingEffect::AttemptQuestion(question));
+            self.external_calls.insert(id, None);
+            self.pending_effects.insert(id, PendingEffect::ExternalCall(call));
         }
         true
     }
@@ -68,8 +68,8 @@ impl Scheduler {
     /// Handles the response of an extender.
     pub(super) fn handle_extender_response(&mut self, id: EffectId, answer: ExtenderAnswer) {
         match self.pending_effects.remove(&id) {
-            Some(PendingEffect::AttemptQuestion(question)) => {
-                self.handle_call_response(id, question, Answer::Extender(answer));
+            Some(PendingEffect::ExternalCall(call)) => {
+                self.handle_call_response(id, call, CallResult::Extender(answer));
             }
             Some(PendingEffect::ExtenderBind { uid, extender }) => {
                 self.handle_extender_bind_result(&uid, extender, &answer);
@@ -79,10 +79,10 @@ impl Scheduler {
     }
 
     /// Handles the result of a write that a plugin requested.
-    pub(super) fn written(&mut self, id: EffectId, result: WriteResult) {
+    pub(super) fn handle_write_result(&mut self, id: EffectId, result: WriteResult) {
         match self.pending_effects.remove(&id) {
-            Some(PendingEffect::AttemptQuestion(question)) => {
-                self.handle_call_response(id, question, Answer::Write(result));
+            Some(PendingEffect::ExternalCall(call)) => {
+                self.handle_call_response(id, call, CallResult::Write(result));
             }
             Some(PendingEffect::Write { uid, plugin, write }) => {
                 match (self.binding_cycles.get_mut(&uid), result) {
@@ -105,16 +105,16 @@ impl Scheduler {
     }
 
     /// Stores a response and reruns the phase once all responses have arrived.
-    fn handle_call_response(&mut self, id: EffectId, question: Question, answer: Answer) {
-        self.questions.insert(id, Some((question, answer)));
-        if self.questions.values().any(Option::is_none) {
+    fn handle_call_response(&mut self, id: EffectId, call: ExternalCall, answer: CallResult) {
+        self.external_calls.insert(id, Some((call, answer)));
+        if self.external_calls.values().any(Option::is_none) {
             return;
         }
-        let answers = std::mem::take(&mut self.questions);
-        self.world.answers.borrow_mut().add(answers.into_values().flatten());
+        let calls = std::mem::take(&mut self.external_calls);
+        self.shared.call_results.borrow_mut().add(calls.into_values().flatten());
         let is_stepped = self.cycle.as_ref().is_some_and(|cycle| cycle.is_stepped);
         self.next_phase(is_stepped);
-        if self.is_driving {
+        if self.runs_automatically {
             self.drive();
         }
     }

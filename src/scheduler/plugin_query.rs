@@ -11,22 +11,22 @@ impl Scheduler {
     ///
     /// The query does not affect scheduling: plugin requests are discarded and the random number generator is
     /// restored. Returns `None` if the profile does not exist or a cycle is in progress.
-    pub fn ask<R>(
+    pub fn query_plugins<R>(
         &mut self,
         scheduler_name: &str,
-        question: impl FnOnce(&Handle<'_>, &Framework) -> R,
+        query: impl FnOnce(&Handle<'_>, &Framework) -> R,
     ) -> Option<R> {
         if self.is_in_cycle() {
             return None;
         }
-        let profiles = Arc::clone(&self.world.profiles);
+        let profiles = Arc::clone(&self.shared.profiles);
         let framework = &profiles.get(scheduler_name)?.framework;
-        self.cache.update_snapshot(&mut self.world.snapshot);
-        let rng = self.world.rng.borrow().clone();
-        let answer = question(&self.world.handle(framework), framework);
-        self.world.rng.replace(rng);
-        self.world.take_requests();
-        self.world.answers.borrow_mut().clear();
-        Some(answer)
+        self.cache.update_snapshot(&mut self.shared.snapshot);
+        let rng = self.shared.rng.borrow().clone();
+        let result = query(&self.shared.handle(framework), framework);
+        self.shared.rng.replace(rng);
+        self.shared.take_requests();
+        self.shared.call_results.borrow_mut().clear();
+        Some(result)
     }
 }

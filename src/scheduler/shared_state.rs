@@ -7,23 +7,24 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::config::plugin_names::is_in_tree;
-use crate::framework::explained::Explainers;
-use crate::framework::extender::Extender;
+use crate::framework::explain::Explainers;
+use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::meter::Metering;
 use crate::framework::pod_group::PodGroupStates;
 use crate::framework::preemption::PreemptionState;
 use crate::framework::runtime::waiting_pods::WaitingPods;
 use crate::framework::{
-    Answers, Framework, Handle, HandleRequest, PluginStates, RequestOptions, Snapshot, TieBreak,
+    CallResults, Framework, Handle, HandleRequest, PluginStates, PodInfo, RequestOptions, Snapshot, TieBreak,
 };
 use crate::queue::{Nominator, QueueEnv, QueueProfile};
+use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Rng, Str, Time};
 
 use super::view::{OutOfTreePlugin, RegisteredEvents};
 
 /// The scheduler state that plugins can read.
 #[derive(Clone, Debug)]
-pub(super) struct World {
+pub(super) struct SharedState {
     pub now: Time,
     pub objects: ObjectStore,
     pub snapshot: Snapshot,
@@ -35,7 +36,7 @@ pub(super) struct World {
     pub preemption: PreemptionState,
     pub extenders: Arc<Vec<Extender>>,
     pub states: PluginStates,
-    pub answers: RefCell<Answers>,
+    pub call_results: RefCell<CallResults>,
     pub tie_break: TieBreak,
     pub rng: RefCell<Rng>,
     pub requests: RefCell<Vec<HandleRequest>>,
@@ -50,7 +51,7 @@ pub(super) struct World {
     no_framework: Arc<Framework>,
 }
 
-impl World {
+impl SharedState {
     pub fn new(
         profiles: BTreeMap<Str, QueueProfile>,
         extenders: Vec<Extender>,
@@ -72,12 +73,12 @@ impl World {
             waiting_pods: WaitingPods::default(),
             preemption: PreemptionState::default(),
             states,
-            answers: RefCell::default(),
+            call_results: RefCell::default(),
             tie_break,
             rng: RefCell::new(Rng::new(seed)),
             requests: RefCell::new(Vec::new()),
             out_of_tree_plugins: out_of_tree_plugins(&profiles),
-            listeners: Arc::new(super::waits::listeners(&profiles, !extenders.is_empty())),
+            listeners: Arc::new(registered_events(&profiles, !extenders.is_empty())),
             profiles: Arc::new(profiles),
             extenders: Arc::new(extenders),
             request_options,
@@ -99,7 +100,7 @@ impl World {
             preemption: &self.preemption,
             extenders: &self.extenders,
             states: &self.states,
-            answers: &self.answers,
+            call_results: &self.call_results,
             tie_break: self.tie_break,
             rng: &self.rng,
             requests: &self.requests,
@@ -138,6 +139,11 @@ impl World {
     pub fn take_requests(&self) -> Vec<HandleRequest> {
         std::mem::take(&mut *self.requests.borrow_mut())
     }
+
+    /// Parses a pod with the request options of this scheduler.
+    pub fn pod_info(&self, pod: Arc<Pod>) -> Arc<PodInfo> {
+        Arc::new(PodInfo::with_options(pod, self.request_options))
+    }
 }
 
 /// Returns the out-of-tree plugins of all profiles, sorted by name.
@@ -156,4 +162,15 @@ fn out_of_tree_plugins(profiles: &BTreeMap<Str, QueueProfile>) -> Arc<[OutOfTree
         });
     }
     own.into_values().collect()
+}
+
+/// Returns the registered events, by profile and plugin.
+fn registered_events(profiles: &BTreeMap<Str, QueueProfile>, has_extenders: bool) -> RegisteredEvents {
+    let profile_events = |(name, profile): (&Str, &QueueProfile)| {
+        let plugins = profile.framework.all.iter().map(|plugin| plugin.name());
+        let extenders = has_extenders.then_some(EXTENDER_NAME);
+        let events = |plugin: &'static str| (Str::from(plugin), profile.hints.events_of(plugin).collect());
+        (name.clone(), plugins.chain(extenders).map(events).collect())
+    };
+    profiles.iter().map(profile_events).collect()
 }

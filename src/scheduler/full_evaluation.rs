@@ -34,7 +34,7 @@ pub struct PodEvaluation {
     /// Number of feasible nodes in the whole cluster.
     pub n_feasible: usize,
     /// If a node was requested, its scores alongside all feasible nodes, or the scoring error.
-    pub scores: Option<Result<PairScores, String>>,
+    pub scores: Option<Result<PairScores, Status>>,
 }
 
 /// The rejections of one node.
@@ -43,12 +43,12 @@ pub struct NodeEvaluation {
     /// The node.
     pub node: Str,
     /// All rejections, in the profile's plugin order. Empty if the pod fits.
-    pub refusals: Vec<Refusal>,
+    pub rejections: Vec<Rejection>,
 }
 
 /// A plugin's rejection of a node.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Refusal {
+pub struct Rejection {
     /// The plugin.
     pub plugin: &'static str,
     /// The plugin's status.
@@ -78,105 +78,107 @@ impl Scheduler {
     /// responsible for the pod or the node does not exist.
     ///
     /// Costs one clone of the scheduler, which shares all objects, and one call per plugin and node.
-    pub fn read(&self, pod: &Arc<Pod>, node: Option<&Str>) -> Option<PodEvaluation> {
-        self.read_as(pod, node, false, &mut |_, _| true)
+    pub fn evaluate_fully(&self, pod: &Arc<Pod>, node: Option<&Str>) -> Option<PodEvaluation> {
+        self.run_full_evaluation(pod, node, false, &mut |_, _| true)
     }
 
-    /// Evaluates all nodes like `read`, and also runs PostFilter if no node is feasible.
-    pub fn read_with_post_filter(&self, pod: &Arc<Pod>) -> Option<PodEvaluation> {
-        self.read_as(pod, None, true, &mut |_, _| true)
+    /// Evaluates all nodes like `evaluate_fully`, and also runs PostFilter if no node is feasible.
+    pub fn evaluate_fully_with_post_filter(&self, pod: &Arc<Pod>) -> Option<PodEvaluation> {
+        self.run_full_evaluation(pod, None, true, &mut |_, _| true)
     }
 
-    /// Like [`Self::read`], but cancelable. `goes_on` receives the number of nodes evaluated and the total;
+    /// Like [`Self::evaluate_fully`], but cancelable. `on_progress` receives the number of nodes evaluated and the total;
     /// if it returns `false`, the result is `None`.
-    pub fn read_cancelable(
+    pub fn evaluate_fully_cancelable(
         &self,
         pod: &Arc<Pod>,
         node: Option<&Str>,
-        goes_on: &mut dyn FnMut(usize, usize) -> bool,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
     ) -> Option<PodEvaluation> {
-        self.read_as(pod, node, false, goes_on)
+        self.run_full_evaluation(pod, node, false, on_progress)
     }
 
-    fn read_as(
+    fn run_full_evaluation(
         &self,
         pod: &Arc<Pod>,
         node: Option<&Str>,
         has_post_filter: bool,
-        goes_on: &mut dyn FnMut(usize, usize) -> bool,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
     ) -> Option<PodEvaluation> {
         let assigned_to = (!pod.spec.node_name.is_empty()).then(|| pod.spec.node_name.clone());
-        let (mut copy, pod) = self.without(pod);
-        let profiles = Arc::clone(&copy.world.profiles);
+        let (mut scheduler, pod) = self.without_pod(pod);
+        let profiles = Arc::clone(&scheduler.shared.profiles);
         let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
-        let trace = copy.dry_run_in_place(&pod, has_post_filter)?;
-        copy.cache.update_snapshot(&mut copy.world.snapshot);
-        let handle = copy.world.handle(framework);
-        let mut reader = Reader::new(framework, handle, Arc::clone(&trace.pod_info));
-        reader.pre_filter();
+        let trace = scheduler.dry_run_in_place(&pod, has_post_filter)?;
+        scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);
+        let handle = scheduler.shared.handle(framework);
+        let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
+        evaluator.pre_filter();
         let listed = handle.snapshot.list();
         let mut all: Vec<NodeEvaluation> = Vec::with_capacity(listed.len());
         for (at, node) in listed.iter().enumerate() {
-            if !goes_on(at, listed.len()) {
+            if !on_progress(at, listed.len()) {
                 return None;
             }
-            all.push(reader.node(node));
+            all.push(evaluator.node(node));
         }
-        let n_feasible = all.iter().filter(|reading| reading.refusals.is_empty()).count();
+        let n_feasible = all.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
         let (nodes, scores) = match node {
             None => (all, None),
             Some(name) => {
-                let at = all.iter().position(|reading| reading.node == *name)?;
-                let scores = reader.scores(&all, at);
+                let at = all.iter().position(|evaluation| evaluation.node == *name)?;
+                let scores = evaluator.scores(&all, at);
                 (all.into_iter().nth(at).into_iter().collect(), Some(scores))
             }
         };
         Some(PodEvaluation {
             assigned_to,
             plugins: framework.plugins.filter.iter().map(|plugin| plugin.name()).collect(),
-            skipped: reader.state.skip_filter_plugins.clone(),
-            pre_filter: reader.answers,
+            skipped: evaluator.state.skip_filter_plugins.clone(),
+            pre_filter: evaluator.pre_filter,
             nodes,
             n_feasible,
             scores,
-            trace: CycleTrace { filter_state: reader.state.clone(), cycle_state: reader.state, ..trace },
+            trace: CycleTrace {
+                filter_state: evaluator.state.clone(),
+                cycle_state: evaluator.state,
+                ..trace
+            },
         })
     }
-}
 
-impl Scheduler {
     /// Returns a clone of the scheduler in which the pod is unassigned, and the unassigned pod.
-    fn without(&self, pod: &Arc<Pod>) -> (Self, Arc<Pod>) {
-        let mut copy = self.clone();
-        copy.disable_metrics();
-        let pod = match copy.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {
-            Ok(there) => {
+    fn without_pod(&self, pod: &Arc<Pod>) -> (Self, Arc<Pod>) {
+        let mut scheduler = self.clone();
+        scheduler.disable_metrics();
+        let pod = match scheduler.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {
+            Ok(cached) => {
                 // A removal error is harmless: the pod is then not in the cache.
-                copy.cache.remove_pod(&there).ok();
-                let mut free = Pod::clone(pod);
-                free.spec.node_name = Str::from("");
-                let free = Arc::new(free);
-                copy.world.objects.pods.insert(free.key(), Arc::clone(&free));
-                free
+                scheduler.cache.remove_pod(&cached).ok();
+                let mut unassigned = Pod::clone(pod);
+                unassigned.spec.node_name = Str::from("");
+                let unassigned = Arc::new(unassigned);
+                scheduler.shared.objects.pods.insert(unassigned.key(), Arc::clone(&unassigned));
+                unassigned
             }
             Err(_) => Arc::clone(pod),
         };
-        (copy, pod)
+        (scheduler, pod)
     }
 
     /// Returns a clone for repeatedly evaluating a pod, or variants of it, against single nodes.
     pub fn probe(&self, pod: &Arc<Pod>) -> Probe {
-        let (mut copy, _) = self.without(pod);
-        copy.world.extenders = Arc::default();
-        copy.cache.update_snapshot(&mut copy.world.snapshot);
-        Probe { copy }
+        let (mut scheduler, _) = self.without_pod(pod);
+        scheduler.shared.extenders = Arc::default();
+        scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);
+        Probe { scheduler }
     }
 }
 
 /// A read-only clone of the scheduler that evaluates a pod against a node.
 #[derive(Debug)]
 pub struct Probe {
-    copy: Scheduler,
+    scheduler: Scheduler,
 }
 
 impl Probe {
@@ -184,34 +186,34 @@ impl Probe {
     /// for the pod or the node does not exist.
     ///
     /// Runs every PreFilter plugin on the cluster and every Filter plugin on the node.
-    pub fn ask(&self, pod: &Arc<Pod>, node: &str) -> Option<Vec<Refusal>> {
-        let world = &self.copy.world;
-        let framework = framework_of(&world.profiles, &pod.spec.scheduler_name)?;
-        let handle = world.handle(framework);
+    pub fn rejections(&self, pod: &Arc<Pod>, node: &str) -> Option<Vec<Rejection>> {
+        let shared = &self.scheduler.shared;
+        let framework = framework_of(&shared.profiles, &pod.spec.scheduler_name)?;
+        let handle = shared.handle(framework);
         let info = handle.snapshot.get(node)?;
-        let pod = Arc::new(PodInfo::with_options(Arc::clone(pod), world.request_options));
-        let mut reader = Reader::new(framework, handle, pod);
-        reader.pre_filter();
-        Some(reader.node(info).refusals)
+        let pod = shared.pod_info(Arc::clone(pod));
+        let mut evaluator = Evaluator::new(framework, handle, pod);
+        evaluator.pre_filter();
+        Some(evaluator.node(info).rejections)
     }
 
     /// Dry-runs a cycle for this version of the pod, including PostFilter.
     pub fn attempt(&self, pod: &Arc<Pod>) -> Option<CycleTrace> {
-        self.copy.evaluate_with_post_filter(pod)
+        self.scheduler.evaluate_with_post_filter(pod)
     }
 }
 
-struct Reader<'a> {
+struct Evaluator<'a> {
     framework: &'a Framework,
     handle: Handle<'a>,
     pod: Arc<PodInfo>,
     state: CycleState,
-    answers: Vec<PluginVerdict>,
+    pre_filter: Vec<PluginVerdict>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Evaluator<'a> {
     fn new(framework: &'a Framework, handle: Handle<'a>, pod: Arc<PodInfo>) -> Self {
-        Self { framework, handle, pod, state: CycleState::new(), answers: Vec::new() }
+        Self { framework, handle, pod, state: CycleState::new(), pre_filter: Vec::new() }
     }
 
     /// Runs every PreFilter plugin, even after one rejects the pod.
@@ -225,18 +227,18 @@ impl<'a> Reader<'a> {
                 self.state.skip_filter_plugins.insert(plugin);
             }
             let node_names = result.map(|result| result.node_names);
-            self.answers.push(PluginVerdict { plugin, status, node_names });
+            self.pre_filter.push(PluginVerdict { plugin, status, node_names });
         }
     }
 
     /// Returns the plugin's status if it rejected the pod at PreFilter, which applies to every node.
     fn pre_filter_rejection(&self, plugin: &str) -> Option<&Status> {
-        let answer = self.answers.iter().find(|answer| answer.plugin == plugin)?;
-        (!answer.status.is_success() && !answer.status.is_skip()).then_some(&answer.status)
+        let verdict = self.pre_filter.iter().find(|verdict| verdict.plugin == plugin)?;
+        (!verdict.status.is_success() && !verdict.status.is_skip()).then_some(&verdict.status)
     }
 
     fn node(&self, node: &NodeInfo) -> NodeEvaluation {
-        let mut refusals = Vec::new();
+        let mut rejections = Vec::new();
         let with_nominated = self.with_nominated(node);
         for plugin in &self.framework.plugins.filter {
             let name = plugin.name();
@@ -251,25 +253,31 @@ impl<'a> Reader<'a> {
                 is_for_nominated = true;
             }
             if !status.is_success() {
-                refusals.push(Refusal { plugin: name, status: status.with_plugin(name), is_for_nominated });
+                rejections.push(Rejection {
+                    plugin: name,
+                    status: status.with_plugin(name),
+                    is_for_nominated,
+                });
             }
         }
-        for answer in &self.answers {
-            let is_left_out = answer.node_names.as_ref().is_some_and(|names| !names.contains(node.name()));
-            let status = match self.pre_filter_rejection(answer.plugin) {
+        for verdict in &self.pre_filter {
+            let is_excluded = verdict.node_names.as_ref().is_some_and(|names| !names.contains(node.name()));
+            let status = match self.pre_filter_rejection(verdict.plugin) {
                 Some(status) => status.clone(),
-                None if is_left_out && refusals.iter().all(|refusal| refusal.plugin != answer.plugin) => {
-                    Status::unresolvable(format!("node(s) didn't satisfy plugin(s) [{}]", answer.plugin))
+                None if is_excluded
+                    && rejections.iter().all(|rejection| rejection.plugin != verdict.plugin) =>
+                {
+                    Status::unresolvable(format!("node(s) didn't satisfy plugin(s) [{}]", verdict.plugin))
                 }
                 None => continue,
             };
-            refusals.push(Refusal {
-                plugin: answer.plugin,
-                status: status.with_plugin(answer.plugin),
+            rejections.push(Rejection {
+                plugin: verdict.plugin,
+                status: status.with_plugin(verdict.plugin),
                 is_for_nominated: false,
             });
         }
-        NodeEvaluation { node: node.name().clone(), refusals }
+        NodeEvaluation { node: node.name().clone(), rejections }
     }
 
     /// Returns the cycle state and the node with its nominated pods of equal or higher priority added, or
@@ -296,27 +304,26 @@ impl<'a> Reader<'a> {
     }
 
     /// Scores the node at index `at` together with all feasible nodes.
-    fn scores(&mut self, all: &[NodeEvaluation], at: usize) -> Result<PairScores, String> {
+    fn scores(&mut self, all: &[NodeEvaluation], at: usize) -> Result<PairScores, Status> {
         let list = self.handle.snapshot.list();
         let scored: Vec<(usize, &Arc<NodeInfo>)> = list
             .iter()
             .enumerate()
-            .filter(|(i, _)| *i == at || all.get(*i).is_some_and(|reading| reading.refusals.is_empty()))
+            .filter(|(i, _)| {
+                *i == at || all.get(*i).is_some_and(|evaluation| evaluation.rejections.is_empty())
+            })
             .collect();
-        let place = scored.iter().position(|(i, _)| *i == at).unwrap_or_default();
+        let index = scored.iter().position(|(i, _)| *i == at).unwrap_or_default();
         let nodes: Vec<Arc<NodeInfo>> = scored.into_iter().map(|(_, node)| Arc::clone(node)).collect();
         let (status, _) =
             self.framework.run_pre_score_plugins(&self.handle, &mut self.state, &self.pod, &nodes);
         if !status.is_success() {
-            return Err(status.message());
+            return Err(status);
         }
-        let outcome = self
-            .framework
-            .run_score_plugins(&self.handle, &self.state, &self.pod, &nodes)
-            .map_err(|status| status.message())?;
+        let outcome = self.framework.run_score_plugins(&self.handle, &self.state, &self.pod, &nodes)?;
         Ok(PairScores {
             nodes: nodes.iter().map(|node| node.name().clone()).collect(),
-            at: place,
+            at: index,
             outcome,
             skipped: self.state.skip_score_plugins.clone(),
         })

@@ -1,6 +1,5 @@
 //! The part of the read model that comes from plugin state: pending PreBind operations and assumed objects.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::framework::CycleState;
@@ -8,24 +7,23 @@ use crate::plugins::dynamic_resources::evidence::{DeviceWait, device_wait};
 use crate::plugins::helper::devices::{DeviceId, DeviceState};
 use crate::plugins::names;
 use crate::plugins::volume_binding::{SELECTED_NODE, VolumeState, VolumeWait, volume_wait};
-use crate::queue::QueueProfile;
 use schedscope_api::objects::ResourceClaim;
-use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_api::{Kind, NamespacedName};
 
 use super::Scheduler;
-use super::view::{Assumption, BindingWait, RegisteredEvents};
+use super::view::{Assumption, BindingWait};
 
 /// Returns the pending PreBind operations in a cycle state.
 pub(super) fn pending_pre_bind_operations(state: &CycleState) -> Vec<BindingWait> {
     let volumes = volume_wait(state).map(|wait| BindingWait {
         plugin: names::VOLUME_BINDING,
-        what: describe_volume_wait(&wait),
+        operations: describe_volume_wait(&wait),
         until: wait.until,
         next_poll: wait.next_poll,
     });
     let devices = device_wait(state).map(|wait| BindingWait {
         plugin: names::DYNAMIC_RESOURCES,
-        what: describe_device_wait(&wait),
+        operations: describe_device_wait(&wait),
         until: Some(wait.until),
         next_poll: Some(wait.next_poll),
     });
@@ -34,12 +32,12 @@ pub(super) fn pending_pre_bind_operations(state: &CycleState) -> Vec<BindingWait
 
 fn describe_volume_wait(wait: &VolumeWait) -> Vec<String> {
     let bound = wait.bound.iter().map(|(claim, volume)| format!("claim {claim} to be bound to {volume}"));
-    let made = wait.made.iter().map(|claim| format!("a volume to be made for claim {claim}"));
+    let provisioned = wait.made.iter().map(|claim| format!("volume provisioning for claim {claim}"));
     let written = |(index, text): (usize, String)| {
         let is_written = index < wait.n_written;
         if is_written { text } else { format!("{text} (not written yet)") }
     };
-    bound.chain(made).enumerate().map(written).collect()
+    bound.chain(provisioned).enumerate().map(written).collect()
 }
 
 fn describe_device_wait(wait: &DeviceWait) -> Vec<String> {
@@ -67,62 +65,51 @@ fn devices(claim: &ResourceClaim) -> Vec<String> {
     devices
 }
 
-/// Returns the registered events, by profile and plugin.
-pub(super) fn listeners(profiles: &BTreeMap<Str, QueueProfile>, has_extenders: bool) -> RegisteredEvents {
-    let of_profile = |(name, profile): (&Str, &QueueProfile)| {
-        let plugins = profile.framework.all.iter().map(|plugin| plugin.name());
-        let extenders = has_extenders.then_some(super::extender_calls::EXTENDER_NAME);
-        let events = |plugin: &'static str| (Str::from(plugin), profile.hints.events_of(plugin).collect());
-        (name.clone(), plugins.chain(extenders).map(events).collect())
-    };
-    profiles.iter().map(of_profile).collect()
-}
-
 impl Scheduler {
     /// Returns the changes that plugins have assumed and no watch event has confirmed.
     pub(super) fn assumptions(&self) -> Vec<Assumption> {
         let mut all = Vec::new();
-        self.world.states.read(|state: &VolumeState| {
-            for profile in self.world.profiles.keys() {
+        self.shared.states.read(|state: &VolumeState| {
+            for profile in self.shared.profiles.keys() {
                 let assumed = state.assumed(profile);
                 let volumes = assumed.volumes().map(|volume| Assumption {
                     plugin: names::VOLUME_BINDING,
                     kind: Kind::PersistentVolume,
                     object: volume.metadata.key(),
-                    what: match &volume.spec.claim_ref {
+                    change: match &volume.spec.claim_ref {
                         Some(claim) => {
                             let claim = NamespacedName::new(claim.namespace.clone(), claim.name.clone());
-                            format!("given to claim {claim}")
+                            format!("bound to claim {claim}")
                         }
-                        None => "given to a claim".to_owned(),
+                        None => "bound to a claim".to_owned(),
                     },
                 });
                 let claims = assumed.claims().map(|claim| Assumption {
                     plugin: names::VOLUME_BINDING,
                     kind: Kind::PersistentVolumeClaim,
                     object: claim.metadata.key(),
-                    what: match claim.metadata.annotations.get(SELECTED_NODE) {
-                        Some(node) => format!("gets a new volume on {node}"),
+                    change: match claim.metadata.annotations.get(SELECTED_NODE) {
+                        Some(node) => format!("to be provisioned on {node}"),
                         None => "bound".to_owned(),
                     },
                 });
                 all.extend(volumes.chain(claims));
             }
         });
-        self.world.states.read(|state: &DeviceState| {
-            let of_claim = |claim: &Arc<ResourceClaim>, what: String| Assumption {
+        self.shared.states.read(|state: &DeviceState| {
+            let assumption = |claim: &Arc<ResourceClaim>, change: String| Assumption {
                 plugin: names::DYNAMIC_RESOURCES,
                 kind: Kind::ResourceClaim,
                 object: claim.metadata.key(),
-                what,
+                change,
             };
             all.extend(state.claims.in_flight().map(|(_, claim)| {
-                of_claim(claim, format!("gets {}, not written yet", devices(claim).join(", ")))
+                assumption(claim, format!("allocated {}, not written yet", devices(claim).join(", ")))
             }));
             all.extend(state.claims.assumed().map(|claim| {
                 let devices = devices(claim);
                 let has = if devices.is_empty() { "no devices".to_owned() } else { devices.join(", ") };
-                of_claim(claim, format!("has {has}, written and not reported yet"))
+                assumption(claim, format!("has {has}, written but not observed yet"))
             }));
         });
         all
@@ -130,21 +117,21 @@ impl Scheduler {
 
     /// Returns the claims that have allocated devices, including in-flight allocations.
     pub(super) fn device_claims(&self) -> Vec<Arc<ResourceClaim>> {
-        let of_state = |state: &DeviceState| {
-            let known = self.world.objects.resource_claims.keys();
-            let known = known.filter_map(|key| state.claims.get(&self.world.objects, key));
+        let allocated_claims = |state: &DeviceState| {
+            let claims = self.shared.objects.resource_claims.keys();
+            let claims = claims.filter_map(|key| state.claims.get(&self.shared.objects, key));
             let in_flight = state.claims.in_flight().map(|(_, claim)| claim);
             let has_devices = |claim: &&Arc<ResourceClaim>| claim.status.allocation.is_some();
-            known.chain(in_flight).filter(has_devices).cloned().collect()
+            claims.chain(in_flight).filter(has_devices).cloned().collect()
         };
-        self.world.states.read(of_state).unwrap_or_default()
+        self.shared.states.read(allocated_claims).unwrap_or_default()
     }
 
     /// Records the start and the trigger of a pod's attempt, if tracing is enabled.
     pub(super) fn record_attempt_start(&mut self, pod: &NamespacedName) {
         if self.options.is_tracing {
             self.collect_moves();
-            self.journal.pods.begin_attempt(pod);
+            self.log.pods.begin_attempt(pod);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::framework::{ApiWrite, Question};
+use crate::framework::{ApiWrite, ExternalCall};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Str, Uid};
 
@@ -17,7 +17,7 @@ pub(super) enum PendingEffect {
         plugin: &'static str,
     },
     /// An external call that the current cycle is waiting for.
-    AttemptQuestion(Question),
+    ExternalCall(ExternalCall),
     /// Binds a pod through an extender.
     ExtenderBind {
         /// The pod.
@@ -59,6 +59,6 @@ pub(super) enum PendingEffect {
     /// A status patch whose result does not affect scheduling.
     Report {
         /// The context for the error message if the patch fails.
-        what: Str,
+        context: Str,
     },
 }

@@ -26,7 +26,7 @@ pub struct About {
 
 /// The inputs from which a plugin computed the result to explain.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'a> {
+pub struct ExplainContext<'a> {
     /// The start time of the scheduling cycle.
     pub now: Time,
     /// The cycle state at the end of the extension point.
@@ -41,7 +41,7 @@ pub struct Asked<'a> {
 
 /// A plugin's explanation of one of its results.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PluginWords {
+pub struct PluginExplanation {
     /// One or two sentences.
     pub sentence: String,
     /// The calculation behind the result, line by line.
@@ -58,12 +58,16 @@ pub trait ExplainPlugin: Plugin {
 
     /// Explains why Filter rejected the node with this status or, without a status, why the node passed.
     /// Return `None` to show the reasons of the status instead.
-    fn explain_filter(&self, _asked: &Asked<'_>, _refusal: Option<&Status>) -> Option<PluginWords> {
+    fn explain_filter(
+        &self,
+        _context: &ExplainContext<'_>,
+        _rejection: Option<&Status>,
+    ) -> Option<PluginExplanation> {
         None
     }
 
     /// Returns the calculation of a node's raw score, one line per step.
-    fn explain_score(&self, _asked: &Asked<'_>, _raw: i64) -> Vec<String> {
+    fn explain_score(&self, _context: &ExplainContext<'_>, _raw: i64) -> Vec<String> {
         Vec::new()
     }
 }

@@ -9,7 +9,7 @@ use super::extender::{ExtenderAnswer, ExtenderCall};
 
 /// An external request made by a phase.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Question {
+pub enum ExternalCall {
     /// A call to an extender.
     Extender(ExtenderCall),
     /// A write to the API server.
@@ -18,7 +18,7 @@ pub enum Question {
 
 /// The response to an external request.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
+pub enum CallResult {
     /// The extender's response, or the failure to reach it.
     Extender(ExtenderAnswer),
     /// The result of a write to the API server.
@@ -27,13 +27,13 @@ pub enum Answer {
 
 /// Responses in the order of their requests.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Answers {
-    answered: Vec<(Question, Answer)>,
+pub struct CallResults {
+    completed: Vec<(ExternalCall, CallResult)>,
     n_used: usize,
-    missing: Vec<Question>,
+    missing: Vec<ExternalCall>,
 }
 
-impl Answers {
+impl CallResults {
     /// Resets the cursor before the phase is run or rerun.
     pub fn rewind(&mut self) {
         self.n_used = 0;
@@ -41,17 +41,17 @@ impl Answers {
     }
 
     /// Returns the response to the next request, or records the request as missing and returns `None`.
-    pub fn answer(&mut self, question: Question) -> Option<Answer> {
+    pub fn next_result(&mut self, call: ExternalCall) -> Option<CallResult> {
         let index = self.n_used + self.missing.len();
-        match self.answered.get(index) {
-            Some((asked, answer)) if *asked == question && self.missing.is_empty() => {
+        match self.completed.get(index) {
+            Some((completed_call, result)) if *completed_call == call && self.missing.is_empty() => {
                 self.n_used += 1;
-                Some(answer.clone())
+                Some(result.clone())
             }
             // If the state changed between two runs, the responses from this position on are stale.
             Some(_) | None => {
-                self.answered.truncate(index);
-                self.missing.push(question);
+                self.completed.truncate(index);
+                self.missing.push(call);
                 None
             }
         }
@@ -63,23 +63,13 @@ impl Answers {
     }
 
     /// Removes and returns the requests to send, in order.
-    pub fn take_missing(&mut self) -> Vec<Question> {
+    pub fn take_missing(&mut self) -> Vec<ExternalCall> {
         std::mem::take(&mut self.missing)
     }
 
     /// Adds responses, in the order of their requests.
-    pub fn add(&mut self, answers: impl IntoIterator<Item = (Question, Answer)>) {
-        self.answered.extend(answers);
-    }
-
-    /// Returns the number of stored responses.
-    pub fn len(&self) -> usize {
-        self.answered.len()
-    }
-
-    /// Returns whether no responses are stored.
-    pub fn is_empty(&self) -> bool {
-        self.answered.is_empty()
+    pub fn add(&mut self, results: impl IntoIterator<Item = (ExternalCall, CallResult)>) {
+        self.completed.extend(results);
     }
 
     /// Discards all state at the end of the phase.

@@ -1,0 +1,889 @@
+//! A profile's framework: its plugins by extension point, and how each point is run.
+//!
+//! Mirrors `pkg/scheduler/framework/runtime/framework.go`. The order of the extension points within a cycle
+//! is implemented in the scheduler.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::outcomes::{
+    PlacementPluginScores, PlacementScoreOutcome, PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome,
+};
+use super::profile::ProfileError;
+use super::registry::{FactoryContext, Registry, RegistryError, extends};
+use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, Profile};
+use crate::framework::explain::Explainers;
+use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
+use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
+use crate::framework::{
+    Code, CycleState, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeScore, NodeToStatus,
+    NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions, PreFilterResult, Status,
+};
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, Str};
+
+/// Maximum time that a pod may wait at Permit (`maxTimeout`).
+const PERMIT_TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// A scoring plugin with its weight.
+#[derive(Clone, Debug)]
+pub struct WeightedPlugin {
+    /// The plugin.
+    pub plugin: Arc<dyn Plugin>,
+    /// The multiplier for the plugin's normalized scores.
+    pub weight: i64,
+}
+
+/// The plugins of a profile, by extension point, in the order in which they run.
+#[derive(Clone, Debug, Default)]
+#[expect(missing_docs, reason = "the fields are the extension points")]
+pub struct PluginsByPoint {
+    pub pre_enqueue: Vec<Arc<dyn Plugin>>,
+    pub queue_sort: Vec<Arc<dyn Plugin>>,
+    pub pre_filter: Vec<Arc<dyn Plugin>>,
+    pub filter: Vec<Arc<dyn Plugin>>,
+    pub post_filter: Vec<Arc<dyn Plugin>>,
+    pub pre_score: Vec<Arc<dyn Plugin>>,
+    pub score: Vec<WeightedPlugin>,
+    pub reserve: Vec<Arc<dyn Plugin>>,
+    pub permit: Vec<Arc<dyn Plugin>>,
+    pub pre_bind: Vec<Arc<dyn Plugin>>,
+    pub bind: Vec<Arc<dyn Plugin>>,
+    pub post_bind: Vec<Arc<dyn Plugin>>,
+    pub placement_generate: Vec<Arc<dyn Plugin>>,
+    pub placement_score: Vec<WeightedPlugin>,
+}
+
+/// The framework of one profile.
+#[derive(Clone, Debug, Default)]
+pub struct Framework {
+    /// `schedulerName` of the profile.
+    pub profile_name: Str,
+    /// The profile's own `percentageOfNodesToScore`.
+    pub percentage_of_nodes_to_score: Option<i32>,
+    /// The plugins.
+    pub plugins: PluginsByPoint,
+    /// Every plugin of the profile once, in the order in which they were configured.
+    pub all: Vec<Arc<dyn Plugin>>,
+    /// The meter, if any.
+    pub metering: Metering,
+    /// The registry from which the plugins were created.
+    pub registry: Registry,
+    /// The plugins that provide their own explanations.
+    pub explainers: Explainers,
+}
+
+impl Framework {
+    /// Instantiates the plugins of a profile and registers them at their extension points.
+    ///
+    /// # Errors
+    /// Returns an error if a plugin is unknown, does not implement the extension point, is enabled twice or
+    /// has invalid arguments, or if the profile does not have exactly one QueueSort plugin and at least one
+    /// Bind plugin.
+    pub fn new(profile: &Profile, registry: &Registry, gates: &FeatureGates) -> Result<Self, ProfileError> {
+        let mut args = BTreeMap::new();
+        for config in &profile.plugin_config {
+            if args.insert(config.name.as_str(), &config.args).is_some() {
+                return Err(ProfileError::RepeatedConfig(config.name.clone()));
+            }
+        }
+        let context = FactoryContext { gates, profile_name: &profile.scheduler_name };
+        let mut instances: BTreeMap<String, Arc<dyn Plugin>> = BTreeMap::new();
+        let mut all = Vec::new();
+        for name in profile.plugins.enabled_names() {
+            match registry.build(name, args.get(name).copied(), &context) {
+                Ok(plugin) => {
+                    all.push(Arc::clone(&plugin));
+                    instances.insert(name.to_owned(), plugin);
+                }
+                // Reported below, together with the extension point at which the plugin is enabled.
+                Err(RegistryError::Unknown(_)) => {}
+                Err(error) => return Err(ProfileError::Factory(error)),
+            }
+        }
+        let mut framework = Self {
+            profile_name: profile.scheduler_name.clone(),
+            percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,
+            explainers: Explainers::of(&all),
+            all,
+            registry: registry.clone(),
+            ..Self::default()
+        };
+        let has_point = |name: &str, point| instances.get(name).map(|plugin| extends(plugin.as_ref(), point));
+        let effective = EffectivePlugins::expand(&profile.plugins, &profile.scheduler_name, &has_point)?;
+        let at = |point| -> Vec<Arc<dyn Plugin>> {
+            effective.at(point).iter().filter_map(|plugin| instances.get(&plugin.name).cloned()).collect()
+        };
+        let weighted = |point| -> Vec<WeightedPlugin> {
+            let weights = effective.at(point).iter().map(|plugin| i64::from(plugin.weight));
+            at(point)
+                .into_iter()
+                .zip(weights)
+                .map(|(plugin, weight)| WeightedPlugin { weight, plugin })
+                .collect()
+        };
+        framework.plugins = PluginsByPoint {
+            pre_enqueue: at(ExtensionPoint::PreEnqueue),
+            queue_sort: at(ExtensionPoint::QueueSort),
+            pre_filter: at(ExtensionPoint::PreFilter),
+            filter: at(ExtensionPoint::Filter),
+            post_filter: at(ExtensionPoint::PostFilter),
+            pre_score: at(ExtensionPoint::PreScore),
+            score: weighted(ExtensionPoint::Score),
+            reserve: at(ExtensionPoint::Reserve),
+            permit: at(ExtensionPoint::Permit),
+            pre_bind: at(ExtensionPoint::PreBind),
+            bind: at(ExtensionPoint::Bind),
+            post_bind: at(ExtensionPoint::PostBind),
+            placement_generate: at(ExtensionPoint::PlacementGenerate),
+            placement_score: weighted(ExtensionPoint::PlacementScore),
+        };
+        Ok(framework)
+    }
+
+    /// Attaches a meter.
+    #[must_use]
+    pub fn measured_by(mut self, meter: Arc<dyn Meter>) -> Self {
+        self.metering = Metering::new(meter, self.plugins.filter.len());
+        self
+    }
+
+    /// Returns whether the profile has Filter plugins.
+    pub fn has_filter_plugins(&self) -> bool {
+        !self.plugins.filter.is_empty()
+    }
+
+    /// Returns whether the profile has PostFilter plugins.
+    pub fn has_post_filter_plugins(&self) -> bool {
+        !self.plugins.post_filter.is_empty()
+    }
+
+    /// Returns whether the profile has Score plugins.
+    pub fn has_score_plugins(&self) -> bool {
+        !self.plugins.score.is_empty()
+    }
+
+    /// Runs PreFilter (`RunPreFilterPlugins`) and records in `state` which Filter plugins to skip.
+    pub fn run_pre_filter_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+    ) -> PreFilterOutcome {
+        let since = self.metering.stamp();
+        let outcome = self.call_pre_filter_plugins(handle, state, pod);
+        self.metering.point(&self.profile_name, "PreFilter", outcome.status.code(), since);
+        self.record_evaluations("PreFilter", &outcome.verdicts);
+        let filters = self.plugins.filter.iter().take(64).enumerate();
+        let skipped = filters.filter(|(_, plugin)| state.skip_filter_plugins.contains(plugin.name()));
+        state.skip_filter_bits = skipped.fold(0, |bits, (i, _)| bits | 1 << i);
+        outcome
+    }
+
+    fn call_pre_filter_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+    ) -> PreFilterOutcome {
+        let nodes = handle.snapshot.list();
+        let mut outcome = PreFilterOutcome::default();
+        let mut rejection = Status::SUCCESS;
+        state.skip_filter_plugins.clear();
+        for plugin in &self.plugins.pre_filter {
+            let Some(pre_filter) = plugin.as_pre_filter() else { continue };
+            let name = plugin.name();
+            let since = self.metering.stamp_if(state.is_sample);
+            let (result, status) = pre_filter.pre_filter(handle, state, pod, nodes);
+            self.metering.plugin(name, "PreFilter", status.code(), since);
+            outcome.verdicts.push(PluginVerdict {
+                plugin: name,
+                status: status.clone(),
+                node_names: result.as_ref().map(|result| result.node_names.clone()),
+            });
+            match status.code() {
+                Code::Success => {}
+                Code::Skip => {
+                    state.skip_filter_plugins.insert(name);
+                    continue;
+                }
+                // Preemption cannot help, so the remaining plugins need not run.
+                Code::UnschedulableAndUnresolvable => {
+                    return outcome.ended(status.with_plugin(name));
+                }
+                // Preemption may help and needs the state of every plugin.
+                Code::Unschedulable => {
+                    rejection = status.with_plugin(name);
+                    continue;
+                }
+                Code::Error | Code::Wait | Code::Pending => {
+                    let text = format!("running PreFilter plugin {name:?}: {}", status.message());
+                    return outcome.ended(Status::error(text).with_plugin(name));
+                }
+            }
+            let Some(result) = result else { continue };
+            outcome.plugins_with_nodes.insert(Str::from(name));
+            let merged = match outcome.result.take() {
+                None => result,
+                Some(before) => PreFilterResult {
+                    node_names: before.node_names.intersection(&result.node_names).cloned().collect(),
+                },
+            };
+            let is_empty = merged.node_names.is_empty();
+            outcome.result = Some(merged);
+            if is_empty {
+                let names: Vec<&str> = outcome.plugins_with_nodes.iter().map(AsRef::as_ref).collect();
+                let text = match names.as_slice() {
+                    [only] => format!("node(s) didn't satisfy plugin {only}"),
+                    several => {
+                        format!("node(s) didn't satisfy plugin(s) [{}] simultaneously", several.join(" "))
+                    }
+                };
+                outcome.status = Status::unresolvable(text);
+                return outcome;
+            }
+        }
+        outcome.status = rejection;
+        outcome
+    }
+
+    /// Runs Filter for one node (`RunFilterPlugins`): the first plugin that fails decides.
+    pub fn run_filter_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        let mut last = None;
+        let mut outcome = Status::SUCCESS;
+        for (i, plugin) in self.plugins.filter.iter().enumerate() {
+            let is_skipped = match u32::try_from(i).ok().and_then(|i| 1_u64.checked_shl(i)) {
+                Some(bit) => state.skip_filter_bits & bit != 0,
+                None => state.skip_filter_plugins.contains(plugin.name()),
+            };
+            if is_skipped {
+                continue;
+            }
+            let Some(filter) = plugin.as_filter() else { continue };
+            last = Some(i);
+            let since = self.metering.stamp_if(state.is_sample);
+            let status = filter.filter(handle, state, pod, node);
+            self.metering.plugin(plugin.name(), "Filter", status.code(), since);
+            if status.is_success() {
+                continue;
+            }
+            let name = plugin.name();
+            outcome = if status.is_rejected() {
+                status.with_plugin(name)
+            } else {
+                let text = format!("running {name:?} filter plugin: {}", status.message());
+                Status::error(text).with_plugin(name)
+            };
+            break;
+        }
+        if let Some(last) = last {
+            self.metering.filtered(last);
+        }
+        outcome
+    }
+
+    /// Reports the duration of Filter and the number of evaluations of each plugin.
+    pub fn report_filter(&self, state: &CycleState, error: Option<&Status>, since: Option<Stamp>) {
+        let code = error.map_or(Code::Success, Status::code);
+        self.metering.point(&self.profile_name, "Filter", code, since);
+        self.record_filter_evaluations(state);
+    }
+
+    /// Reports the number of evaluations of each Filter plugin in this cycle, if a meter is set.
+    pub fn record_filter_evaluations(&self, state: &CycleState) {
+        let names = self.plugins.filter.iter().map(|plugin| plugin.name());
+        let is_skipped = |plugin: &str| state.skip_filter_plugins.contains(plugin);
+        self.metering.record_filter_evaluations(&self.profile_name, names, is_skipped);
+    }
+
+    /// Lets the Filter plugins store in `state` the data needed to explain their results for the snapshot's
+    /// nodes.
+    pub fn keep_filter_evidence(&self, handle: &Handle<'_>, state: &mut CycleState, pod: &PodInfo) {
+        for plugin in &self.plugins.filter {
+            if let Some(filter) = plugin.as_filter() {
+                filter.keep_evidence(handle, state, pod, handle.snapshot.list());
+            }
+        }
+    }
+
+    /// Runs Filter for one node, taking its nominated pods into account
+    /// (`RunFilterPluginsWithNominatedPods`).
+    ///
+    /// The first pass adds the nominated pods of equal or higher priority. If it succeeds, a second pass runs
+    /// without them, because affinity must also hold in their absence.
+    pub fn run_filter_plugins_with_nominated_pods(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        let nominated = handle.nominator.nominated_pods_for_node(node.name());
+        let ahead =
+            |other: &&Arc<PodInfo>| other.pod.priority() >= pod.pod.priority() && other.uid() != pod.uid();
+        if nominated.iter().any(|other| ahead(&other)) {
+            let mut state_with = state.clone();
+            let mut node_with = node.clone();
+            for other in nominated.iter().filter(ahead) {
+                node_with.add_pod(Arc::clone(other));
+                let status =
+                    self.run_pre_filter_extension_add_pod(handle, &mut state_with, pod, other, &node_with);
+                if !status.is_success() {
+                    return Status::error(status.message());
+                }
+            }
+            let status = self.run_filter_plugins(handle, &state_with, pod, &node_with);
+            if !status.is_success() {
+                return status;
+            }
+        }
+        self.run_filter_plugins(handle, state, pod, node)
+    }
+
+    /// Updates every PreFilter state for a dry run that adds `pod_to_add` to the node.
+    pub fn run_pre_filter_extension_add_pod(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod_to_schedule: &PodInfo,
+        pod_to_add: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        self.run_pre_filter_extensions("AddPod", state, |extensions, state| {
+            extensions.add_pod(handle, state, pod_to_schedule, pod_to_add, node)
+        })
+    }
+
+    /// Updates every PreFilter state for a dry run that removes `pod_to_remove` from the node.
+    pub fn run_pre_filter_extension_remove_pod(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod_to_schedule: &PodInfo,
+        pod_to_remove: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        self.run_pre_filter_extensions("RemovePod", state, |extensions, state| {
+            extensions.remove_pod(handle, state, pod_to_schedule, pod_to_remove, node)
+        })
+    }
+
+    fn run_pre_filter_extensions(
+        &self,
+        method: &str,
+        state: &mut CycleState,
+        call: impl Fn(&dyn PreFilterExtensions, &mut CycleState) -> Status,
+    ) -> Status {
+        for plugin in &self.plugins.pre_filter {
+            let Some(extensions) = plugin.as_pre_filter().and_then(|p| p.pre_filter_extensions()) else {
+                continue;
+            };
+            if state.skip_filter_plugins.contains(plugin.name()) {
+                continue;
+            }
+            let status = call(extensions, state);
+            if !status.is_success() {
+                let text = format!("running {method} on plugin {:?}: {}", plugin.name(), status.message());
+                return Status::error(text);
+            }
+        }
+        Status::SUCCESS
+    }
+
+    /// Runs PostFilter (`RunPostFilterPlugins`). Stops at the first success and otherwise merges the
+    /// rejection reasons.
+    pub fn run_post_filter_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_to_status: &NodeToStatus,
+    ) -> (Option<PostFilterResult>, Status, Vec<PluginVerdict>) {
+        let since = self.metering.stamp();
+        let outcome = self.call_post_filter_plugins(handle, state, pod, node_to_status);
+        self.metering.point(&self.profile_name, "PostFilter", outcome.1.code(), since);
+        self.record_filter_evaluations(state);
+        outcome
+    }
+
+    fn call_post_filter_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_to_status: &NodeToStatus,
+    ) -> (Option<PostFilterResult>, Status, Vec<PluginVerdict>) {
+        if state.skip_all_post_filter_plugins {
+            return (None, Status::unschedulable("All PostFilter plugins are skipped"), Vec::new());
+        }
+        let mut meaningful = None;
+        let mut reasons = Vec::new();
+        let mut rejector = "";
+        let mut verdicts = Vec::new();
+        for plugin in &self.plugins.post_filter {
+            let Some(post_filter) = plugin.as_post_filter() else { continue };
+            let name = plugin.name();
+            let since = self.metering.stamp_if(state.is_sample);
+            if name == "DefaultPreemption" {
+                self.metering.take(Measurement::PreemptionAttempted);
+            }
+            let (result, status) = post_filter.post_filter(handle, state, pod, node_to_status);
+            self.metering.plugin(name, "PostFilter", status.code(), since);
+            verdicts.push(PluginVerdict::new(name, &status));
+            match status.code() {
+                Code::Success => return (result, status, verdicts),
+                Code::UnschedulableAndUnresolvable => return (result, status.with_plugin(name), verdicts),
+                Code::Unschedulable | Code::Pending => {
+                    if result
+                        .as_ref()
+                        .is_some_and(|r| r.nominating_info != NominatingInfo::Noop || r.evidence.is_some())
+                    {
+                        meaningful = result;
+                    }
+                }
+                Code::Error | Code::Wait | Code::Skip => {
+                    return (None, Status::error(status.message()).with_plugin(name), verdicts);
+                }
+            }
+            reasons.extend(status.reasons().iter().cloned());
+            if rejector.is_empty() {
+                rejector = name;
+            }
+        }
+        (meaningful, Status::with_reasons(Code::Unschedulable, reasons).with_plugin(rejector), verdicts)
+    }
+
+    /// Runs PreScore (`RunPreScorePlugins`) and records in `state` which Score plugins to skip.
+    pub fn run_pre_score_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        nodes: &[Arc<NodeInfo>],
+    ) -> (Status, Vec<PluginVerdict>) {
+        let (status, verdicts) = self.run_point("PreScore", |verdicts| {
+            state.skip_score_plugins.clear();
+            for plugin in &self.plugins.pre_score {
+                let Some(pre_score) = plugin.as_pre_score() else { continue };
+                let name = plugin.name();
+                let since = self.metering.stamp_if(state.is_sample);
+                let status = pre_score.pre_score(handle, state, pod, nodes);
+                self.metering.plugin(name, "PreScore", status.code(), since);
+                verdicts.push(PluginVerdict::new(name, &status));
+                if status.is_skip() {
+                    state.skip_score_plugins.insert(name);
+                } else if !status.is_success() {
+                    let text = format!("running PreScore plugin {name:?}: {}", status.message());
+                    return Status::error(text);
+                }
+            }
+            Status::SUCCESS
+        });
+        self.record_evaluations("PreScore", &verdicts);
+        (status, verdicts)
+    }
+
+    /// Runs Score and NormalizeScore (`RunScorePlugins`).
+    ///
+    /// # Errors
+    /// Returns the status that ends the cycle if a plugin fails or a normalized score is outside 0 to 100.
+    pub fn run_score_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        nodes: &[Arc<NodeInfo>],
+    ) -> Result<ScoreOutcome, Status> {
+        let since = self.metering.stamp();
+        let outcome = self.call_score_plugins(handle, state, pod, nodes);
+        let code = outcome.as_ref().map_or_else(Status::code, |_| Code::Success);
+        self.metering.point(&self.profile_name, "Score", code, since);
+        self.metering.record_with(|meter| {
+            let n = u64::try_from(nodes.len()).unwrap_or(u64::MAX);
+            for plugin in outcome.iter().flat_map(|outcome| &outcome.plugins) {
+                let (profile, plugin) = (&*self.profile_name, plugin.plugin);
+                meter.take(Measurement::Evaluated { profile, plugin, point: "Score", n });
+            }
+        });
+        outcome
+    }
+
+    fn call_score_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        nodes: &[Arc<NodeInfo>],
+    ) -> Result<ScoreOutcome, Status> {
+        let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; nodes.len()] };
+        // The node names are the same for every plugin, so the list is reused.
+        let unscored = |node: &Arc<NodeInfo>| NodeScore { name: node.name().clone(), score: 0 };
+        let mut scores: Vec<NodeScore> = nodes.iter().map(unscored).collect();
+        for weighted in &self.plugins.score {
+            let name = weighted.plugin.name();
+            let Some(score) = weighted.plugin.as_score() else { continue };
+            if state.skip_score_plugins.contains(name) {
+                continue;
+            }
+            for (node, slot) in nodes.iter().zip(&mut scores) {
+                let since = self.metering.stamp_if(state.is_sample);
+                let scored = score.score(handle, state, pod, node);
+                let code = scored.as_ref().map_or_else(Status::code, |_| Code::Success);
+                self.metering.plugin(name, "Score", code, since);
+                slot.score = scored.map_err(|status| {
+                    let text = status.message();
+                    Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))
+                })?;
+            }
+            let raw = scores.iter().map(|score| score.score).collect();
+            if let Some(extensions) = score.score_extensions() {
+                let since = self.metering.stamp_if(state.is_sample);
+                let status = extensions.normalize_score(handle, state, pod, &mut scores);
+                self.metering.plugin(name, "ScoreExtensionNormalize", status.code(), since);
+                if !status.is_success() {
+                    let text = status.message();
+                    return Err(Status::error(format!(
+                        "running Normalize on Score plugins: plugin {name:?} failed with: {text}"
+                    )));
+                }
+            }
+            for (total, score) in outcome.totals.iter_mut().zip(&scores) {
+                if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(&score.score) {
+                    return Err(Status::error(format!(
+                        "applying score defaultWeights on Score plugins: plugin {name:?} returns an invalid score \
+                         {}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing",
+                        score.score
+                    )));
+                }
+                *total += score.score * weighted.weight;
+            }
+            outcome.plugins.push(PluginScores {
+                plugin: name,
+                weight: weighted.weight,
+                raw,
+                normalized: scores.iter().map(|score| score.score).collect(),
+            });
+        }
+        Ok(outcome)
+    }
+
+    /// Runs Reserve (`RunReservePluginsReserve`).
+    pub fn run_reserve_plugins_reserve(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) -> (Status, Vec<PluginVerdict>) {
+        self.run_point("Reserve", |verdicts| {
+            for plugin in &self.plugins.reserve {
+                let Some(reserve) = plugin.as_reserve() else { continue };
+                let name = plugin.name();
+                let since = self.metering.stamp_if(state.is_sample);
+                let status = reserve.reserve(handle, state, pod, node_name);
+                self.metering.plugin(name, "Reserve", status.code(), since);
+                verdicts.push(PluginVerdict::new(name, &status));
+                if status.is_success() {
+                    continue;
+                }
+                let status = if status.is_rejected() {
+                    status.with_plugin(name)
+                } else {
+                    Status::error(format!("running Reserve plugin {name:?}: {}", status.message()))
+                };
+                return status;
+            }
+            Status::SUCCESS
+        })
+    }
+
+    /// Runs Unreserve on every Reserve plugin in reverse order, including plugins whose Reserve did not run.
+    pub fn run_reserve_plugins_unreserve(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) {
+        let since = self.metering.stamp();
+        for plugin in self.plugins.reserve.iter().rev() {
+            if let Some(reserve) = plugin.as_reserve() {
+                let since = self.metering.stamp_if(state.is_sample);
+                reserve.unreserve(handle, state, pod, node_name);
+                self.metering.plugin(plugin.name(), "Unreserve", Code::Success, since);
+            }
+        }
+        self.metering.point(&self.profile_name, "Unreserve", Code::Success, since);
+    }
+
+    /// Runs Permit (`RunPermitPlugins`). If the status is Wait, the map holds the timeout of each plugin that
+    /// returned Wait.
+    pub fn run_permit_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) -> (BTreeMap<Str, Duration>, Status, Vec<PluginVerdict>) {
+        let since = self.metering.stamp();
+        let outcome = self.call_permit_plugins(handle, state, pod, node_name);
+        self.metering.point(&self.profile_name, "Permit", outcome.1.code(), since);
+        outcome
+    }
+
+    fn call_permit_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) -> (BTreeMap<Str, Duration>, Status, Vec<PluginVerdict>) {
+        let mut verdicts = Vec::new();
+        let mut waits = BTreeMap::new();
+        let mut wait_status = Status::SUCCESS;
+        for plugin in &self.plugins.permit {
+            let Some(permit) = plugin.as_permit() else { continue };
+            let name = plugin.name();
+            let since = self.metering.stamp_if(state.is_sample);
+            let (status, timeout) = permit.permit(handle, state, pod, node_name);
+            self.metering.plugin(name, "Permit", status.code(), since);
+            verdicts.push(PluginVerdict::new(name, &status));
+            match status.code() {
+                Code::Success => {}
+                Code::Wait => {
+                    waits.insert(Str::from(name), timeout.min(PERMIT_TIMEOUT_MAX));
+                    wait_status = status;
+                }
+                Code::Unschedulable | Code::UnschedulableAndUnresolvable | Code::Pending => {
+                    return (BTreeMap::new(), status.with_plugin(name), verdicts);
+                }
+                Code::Error | Code::Skip => {
+                    let text = format!("running Permit plugin {name:?}: {}", status.message());
+                    return (BTreeMap::new(), Status::error(text).with_plugin(name), verdicts);
+                }
+            }
+        }
+        wait_status.append_reason("one or more plugins asked to wait and no plugin rejected pod");
+        (waits, wait_status, verdicts)
+    }
+
+    /// Runs PreBindPreFlight (`RunPreBindPreFlights`). Returns Success if any PreBind plugin has work to do,
+    /// and Skip if none has.
+    pub fn run_pre_bind_pre_flights(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) -> (Status, Vec<PluginVerdict>) {
+        self.run_point("PreBindPreFlight", |verdicts| {
+let mut outcome = Status::skip();
+        state.skip_pre_bind_plugins.clear();
+        state.parallel_pre_bind_plugins.clear();
+        for plugin in &self.plugins.pre_bind {
+            let Some(pre_bind) = plugin.as_pre_bind() else { continue };
+            let name = plugin.name();
+            let since = self.metering.stamp_if(state.is_sample);
+            let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
+            self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
+            verdicts.push(PluginVerdict::new(name, &status));
+            if result.allow_parallel {
+                state.parallel_pre_bind_plugins.insert(name);
+            }
+            match status.code() {
+                Code::Success => outcome = Status::SUCCESS,
+                Code::Skip => {
+                    state.skip_pre_bind_plugins.insert(name);
+                }
+                Code::Error => {
+                    let text = format!("running PreBindPreFlight {name:?}: {}", status.message());
+                    return Status::error(text);
+                }
+                code @ (Code::Unschedulable
+                | Code::UnschedulableAndUnresolvable
+                | Code::Wait
+                | Code::Pending) => {
+                    let text = format!(
+                        "PreBindPreFlight {name} returned {:?}, which is unsupported. It is supposed to return \
+                         Success, Skip, or Error status",
+                        code.as_str()
+                    );
+                    return Status::error(text);
+                }
+            }
+        }
+outcome
+})
+    }
+
+    /// Runs PostBind.
+    pub fn run_post_bind_plugins(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+    ) {
+        let since = self.metering.stamp();
+        for plugin in &self.plugins.post_bind {
+            if let Some(post_bind) = plugin.as_post_bind() {
+                let since = self.metering.stamp_if(state.is_sample);
+                post_bind.post_bind(handle, state, pod, node_name);
+                self.metering.plugin(plugin.name(), "PostBind", Code::Success, since);
+            }
+        }
+        self.metering.point(&self.profile_name, "PostBind", Code::Success, since);
+    }
+
+    /// Runs PlacementGenerate (`RunPlacementGeneratePlugins`). The first plugin divides the nodes into
+    /// placements. Without a plugin, all nodes form one placement.
+    ///
+    /// # Errors
+    /// Returns an error if the plugin fails or finds no placement.
+    pub fn run_placement_generate_plugins(
+        &self,
+        handle: &Handle<'_>,
+        group: &PodGroupInfo,
+        nodes: &[Arc<NodeInfo>],
+    ) -> Result<Vec<Placement>, Status> {
+        let all = Placement { nodes: nodes.to_vec(), ..Placement::default() };
+        let first = self.plugins.placement_generate.first();
+        let Some((plugin, generate)) =
+            first.and_then(|plugin| Some((plugin, plugin.as_placement_generate()?)))
+        else {
+            return Ok(vec![all]);
+        };
+        let placements = generate
+            .generate_placements(handle, group, &all)
+            .map_err(|status| status.with_plugin(plugin.name()))?;
+        if placements.is_empty() {
+            return Err(Status::unschedulable("no feasible placements found").with_plugin(plugin.name()));
+        }
+        Ok(placements)
+    }
+
+    /// Runs PlacementScore and NormalizePlacementScore (`RunPlacementScorePlugins`).
+    ///
+    /// # Errors
+    /// Returns an error if a plugin fails or a normalized score is outside the range 0 to 100.
+    pub fn run_placement_score_plugins(
+        &self,
+        handle: &Handle<'_>,
+        group: &PodGroupInfo,
+        assignments: &[PodGroupAssignments],
+    ) -> Result<PlacementScoreOutcome, Status> {
+        let mut outcome = PlacementScoreOutcome { plugins: Vec::new(), totals: vec![0; assignments.len()] };
+        for weighted in &self.plugins.placement_score {
+            let name = weighted.plugin.name();
+            let Some(score) = weighted.plugin.as_placement_score() else { continue };
+            let failed = |point: &str, status: &Status| {
+                let text = status.message();
+                Status::error(format!("running {point}: plugin {name:?} failed with: {text}"))
+            };
+            let mut scores = Vec::with_capacity(assignments.len());
+            for assignment in assignments {
+                let raw = score
+                    .score_placement(handle, group, assignment)
+                    .map_err(|status| failed("PlacementScore plugins", &status))?;
+                scores.push(PlacementScore { name: assignment.placement.name.clone(), score: raw });
+            }
+            let raw = scores.iter().map(|score| score.score).collect();
+            if let Some(extensions) = score.placement_score_extensions() {
+                let status = extensions.normalize_placement_score(handle, group, &mut scores);
+                if !status.is_success() {
+                    return Err(failed("NormalizePlacementScore on PlacementScore plugins", &status));
+                }
+            }
+            for (total, score) in outcome.totals.iter_mut().zip(&scores) {
+                if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(&score.score) {
+                    return Err(Status::error(format!(
+                        "applying score defaultWeights on PlacementScore plugins: plugin {name:?} returns an invalid \
+                         score {}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing",
+                        score.score
+                    )));
+                }
+                *total += score.score * weighted.weight;
+            }
+            outcome.plugins.push(PlacementPluginScores {
+                plugin: name,
+                weight: weighted.weight,
+                raw,
+                normalized: scores.iter().map(|score| score.score).collect(),
+            });
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the PreFilter, Filter, PreScore and Score plugins, whose results depend on the pod and the
+    /// node.
+    fn deciding_plugins(&self) -> impl Iterator<Item = &Arc<dyn Plugin>> {
+        let points = &self.plugins;
+        let scores = points.score.iter().map(|weighted| &weighted.plugin);
+        points.pre_filter.iter().chain(&points.filter).chain(&points.pre_score).chain(scores)
+    }
+
+    /// Returns whether all filtering and scoring plugins support signing. If one does not, no pod of the
+    /// profile can be signed.
+    pub fn can_sign_pods(&self) -> bool {
+        self.deciding_plugins().all(|plugin| plugin.as_sign().is_some())
+    }
+
+    /// Returns the pod's signature, or `None` if a plugin cannot sign this pod or
+    /// [`Framework::can_sign_pods`] is false.
+    pub fn sign_pod(&self, handle: &Handle<'_>, pod: &Pod) -> Option<Str> {
+        let since = self.metering.stamp();
+        let signature = self.call_sign_plugins(handle, pod);
+        // Upstream counts a pod that cannot be signed as a success, too.
+        self.metering.point(&self.profile_name, "Sign", Code::Success, since);
+        signature
+    }
+
+    fn call_sign_plugins(&self, handle: &Handle<'_>, pod: &Pod) -> Option<Str> {
+        let mut fragments: BTreeMap<&'static str, String> = BTreeMap::new();
+        let mut signers: Vec<&'static str> = Vec::new();
+        for plugin in self.deciding_plugins() {
+            if signers.contains(&plugin.name()) {
+                continue;
+            }
+            signers.push(plugin.name());
+            let signer = plugin.as_sign().filter(|signer| signer.is_signable(handle, pod))?;
+            let signed = signer.sign_pod(pod).ok()?;
+            fragments.extend(signed.into_iter().map(|fragment| (fragment.key, fragment.value)));
+        }
+        let mut text = pod.spec.scheduler_name.to_string();
+        for (key, value) in fragments {
+            // The length prefix keeps adjacent values unambiguous.
+            text.push_str(&format!("\n{key} {} {value}", value.len()));
+        }
+        Some(Str::from(text))
+    }
+
+    /// Runs the plugins of an extension point and records its duration. `run` adds each plugin's verdict.
+    fn run_point(
+        &self,
+        point: &'static str,
+        run: impl FnOnce(&mut Vec<PluginVerdict>) -> Status,
+    ) -> (Status, Vec<PluginVerdict>) {
+        let since = self.metering.stamp();
+        let mut verdicts = Vec::new();
+        let status = run(&mut verdicts);
+        self.metering.point(&self.profile_name, point, status.code(), since);
+        (status, verdicts)
+    }
+
+    /// Records one evaluation for each plugin that did not return Skip.
+    fn record_evaluations(&self, point: &'static str, verdicts: &[PluginVerdict]) {
+        self.metering.record_with(|meter| {
+            for verdict in verdicts.iter().filter(|verdict| !verdict.status.is_skip()) {
+                let (profile, plugin) = (&*self.profile_name, verdict.plugin);
+                meter.take(Measurement::Evaluated { profile, plugin, point, n: 1 });
+            }
+        });
+    }
+}

@@ -1,0 +1,92 @@
+//! The results of running the plugins of an extension point.
+
+use std::collections::BTreeSet;
+
+use crate::framework::plugin::PreFilterResult;
+use crate::framework::status::Status;
+use schedscope_api::Str;
+
+/// The result of one plugin at one extension point, for the trace.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PluginVerdict {
+    /// The plugin.
+    pub plugin: &'static str,
+    /// The status that the plugin returned.
+    pub status: Status,
+    /// The nodes to which the plugin restricted the search, if any (PreFilter only).
+    pub node_names: Option<BTreeSet<Str>>,
+}
+
+impl PluginVerdict {
+    /// Creates the verdict of a plugin that did not restrict the nodes.
+    pub fn new(plugin: &'static str, status: &Status) -> Self {
+        Self { plugin, status: status.clone(), node_names: None }
+    }
+}
+
+/// The combined result of the PreFilter plugins.
+#[derive(Clone, Debug, Default)]
+pub struct PreFilterOutcome {
+    /// The nodes to evaluate, or `None` for all nodes.
+    pub result: Option<PreFilterResult>,
+    /// Success, or the reason why no node needs to be evaluated.
+    pub status: Status,
+    /// The plugins that restricted the search.
+    pub plugins_with_nodes: BTreeSet<Str>,
+    /// The result of each plugin, in order.
+    pub verdicts: Vec<PluginVerdict>,
+}
+
+impl PreFilterOutcome {
+    /// Ends PreFilter with a status that applies to every node.
+    pub(super) fn ended(mut self, status: Status) -> Self {
+        self.result = None;
+        self.plugins_with_nodes.clear();
+        self.status = status;
+        self
+    }
+}
+
+/// The scores of one plugin, in the order of the feasible nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PluginScores {
+    /// The plugin name.
+    pub plugin: &'static str,
+    /// The weight applied to the normalized scores.
+    pub weight: i64,
+    /// The scores returned by Score.
+    pub raw: Vec<i64>,
+    /// The scores after NormalizeScore, from 0 to 100.
+    pub normalized: Vec<i64>,
+}
+
+/// All scores of a cycle.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ScoreOutcome {
+    /// The scores of each plugin, in profile order.
+    pub plugins: Vec<PluginScores>,
+    /// The weighted total of each node.
+    pub totals: Vec<i64>,
+}
+
+/// The scores that one plugin gave, in the order of the placements.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlacementPluginScores {
+    /// The plugin.
+    pub plugin: &'static str,
+    /// The multiplier for the plugin's scores.
+    pub weight: i64,
+    /// The raw scores.
+    pub raw: Vec<i64>,
+    /// The normalized scores, from 0 to 100.
+    pub normalized: Vec<i64>,
+}
+
+/// The scores of all placements.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PlacementScoreOutcome {
+    /// The scores by plugin, in the profile's order.
+    pub plugins: Vec<PlacementPluginScores>,
+    /// Weighted sum by placement.
+    pub totals: Vec<i64>,
+}
