@@ -157,12 +157,12 @@ mod tests {
     #[test]
     fn object_names_are_dns_subdomains_and_namespaces_are_dns_labels() {
         assert!(name_errors("web-0.example.com").is_empty());
-        for wrong in ["", "A", "a_b", "a/b", "-a", "a-", "a..b", "a b"] {
-            assert_eq!(name_errors(wrong), [SUBDOMAIN_RULE], "{wrong:?}");
+        for invalid in ["", "A", "a_b", "a/b", "-a", "a-", "a..b", "a b"] {
+            assert_eq!(name_errors(invalid), [SUBDOMAIN_RULE], "{invalid:?}");
         }
         assert!(namespace_errors("kube-system").is_empty());
-        for wrong in ["", "A", "a-"] {
-            assert_eq!(namespace_errors(wrong), [LABEL_RULE], "{wrong:?}");
+        for invalid in ["", "A", "a-"] {
+            assert_eq!(namespace_errors(invalid), [LABEL_RULE], "{invalid:?}");
         }
         assert_eq!(namespace_errors("a.b"), ["must not contain dots"]);
         assert_eq!(namespace_errors(&"a".repeat(64)), ["must be no more than 63 characters"]);

@@ -145,10 +145,9 @@ pub fn parse_human_duration(text: &str) -> Option<Duration> {
     let mut rest = text;
     let mut total = Duration::ZERO;
     while !rest.is_empty() {
-        let (number, behind) =
-            rest.split_at_checked(rest.find(|c: char| !c.is_ascii_digit() && c != '.')?)?;
-        let unit_end = behind.find(|c: char| c.is_ascii_digit()).unwrap_or(behind.len());
-        let (unit, behind) = behind.split_at_checked(unit_end)?;
+        let (number, after) = rest.split_at_checked(rest.find(|c: char| !c.is_ascii_digit() && c != '.')?)?;
+        let unit_end = after.find(|c: char| c.is_ascii_digit()).unwrap_or(after.len());
+        let (unit, after) = after.split_at_checked(unit_end)?;
         let seconds = match unit {
             "ms" => 0.001,
             "s" => 1.0,
@@ -159,42 +158,15 @@ pub fn parse_human_duration(text: &str) -> Option<Duration> {
         };
         let number: f64 = number.parse().ok()?;
         total = total.checked_add(Duration::try_from_secs_f64(number * seconds).ok()?)?;
-        rest = behind;
+        rest = after;
     }
     (!text.is_empty()).then_some(total)
 }
 
 /// Formats a duration as Go does, to match upstream's messages: `500ms`, `1.5s`, `10s`, `1m30s`, `15m0s`.
+/// Saturates at Go's maximum of about 292 years.
 pub fn go_duration(duration: Duration) -> String {
-    let nanos = duration.as_nanos();
-    let with_fraction = |unit: u128, suffix: &str| {
-        let fraction = format!("{:0width$}", nanos % unit, width = unit.ilog10() as usize);
-        let fraction = fraction.trim_end_matches('0');
-        let dot = if fraction.is_empty() { "" } else { "." };
-        format!("{}{dot}{fraction}{suffix}", nanos / unit)
-    };
-    match nanos {
-        0 => "0s".to_owned(),
-        1..1_000 => format!("{nanos}ns"),
-        1_000..1_000_000 => with_fraction(1_000, "µs"),
-        1_000_000..1_000_000_000 => with_fraction(1_000_000, "ms"),
-        _ => {
-            let (hours, minutes) = (duration.as_secs() / 3600, duration.as_secs() / 60 % 60);
-            let rest = go_seconds(nanos % 60_000_000_000);
-            match (hours, minutes) {
-                (0, 0) => rest,
-                (0, _) => format!("{minutes}m{rest}"),
-                (_, _) => format!("{hours}h{minutes}m{rest}"),
-            }
-        }
-    }
-}
-
-fn go_seconds(nanos: u128) -> String {
-    let fraction = format!("{:09}", nanos % 1_000_000_000);
-    let fraction = fraction.trim_end_matches('0');
-    let dot = if fraction.is_empty() { "" } else { "." };
-    format!("{}{dot}{fraction}s", nanos / 1_000_000_000)
+    crate::GoDuration(i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)).to_string()
 }
 
 #[cfg(test)]
@@ -242,8 +214,8 @@ mod tests {
         assert_eq!(seconds("1.5h"), Some(5_400.0));
         assert_eq!(seconds("500ms"), Some(0.5));
         assert_eq!(seconds("2d"), Some(172_800.0));
-        for wrong in ["", "s", ".", "1x", "-1s", "1m30", "inf", "1e5", "99999999999999999999"] {
-            assert_eq!(seconds(wrong), None, "{wrong}");
+        for invalid in ["", "s", ".", "1x", "-1s", "1m30", "inf", "1e5", "99999999999999999999"] {
+            assert_eq!(seconds(invalid), None, "{invalid}");
         }
     }
 

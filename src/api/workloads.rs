@@ -59,9 +59,10 @@ impl WorkloadKind {
     /// Looks up a kind by name and API group, ignoring the version.
     pub fn find(api_version: &str, kind: &str) -> Option<Self> {
         let group = api_version.split_once('/').map_or("", |(group, _)| group);
-        let is_it =
-            |known: &Self| known.as_str() == kind && known.api_version().split('/').next() == Some(group);
-        Self::ALL.iter().copied().find(is_it)
+        let matches = |candidate: &Self| {
+            candidate.as_str() == kind && candidate.api_version().split('/').next() == Some(group)
+        };
+        Self::ALL.iter().copied().find(matches)
     }
 
     /// Parses a kind from its name, its plural or its kubectl short name, ignoring case.
@@ -251,7 +252,7 @@ pub struct WorkloadValidationError {
 }
 
 #[derive(Deserialize)]
-struct Whole<S: Default> {
+struct RawWorkload<S: Default> {
     #[serde(default, deserialize_with = "nullable")]
     metadata: ObjectMeta,
     #[serde(default, deserialize_with = "nullable", bound(deserialize = "S: Deserialize<'de>"))]
@@ -277,7 +278,7 @@ impl Workload {
             D: Deserializer<'de>,
             S: Default + Deserialize<'de>,
         {
-            let Whole { metadata, spec, status } = Whole::<S>::deserialize(deserializer)?;
+            let RawWorkload { metadata, spec, status } = RawWorkload::<S>::deserialize(deserializer)?;
             Ok(Workload { metadata, spec: make(Box::new(spec)), status })
         }
         match kind {
@@ -378,22 +379,25 @@ impl Workload {
     /// # Errors
     /// Returns the first invalid field.
     pub fn check(&self) -> Result<(), WorkloadValidationError> {
-        let wrong =
+        let invalid =
             |path: &str, reason: String| Err(WorkloadValidationError { path: path.to_owned(), reason });
         if let Some((field, reason)) = self.template().spec.negative_amount() {
             let template =
                 if self.kind() == WorkloadKind::CronJob { "spec.jobTemplate.spec" } else { "spec" };
-            return wrong(&format!("{template}.template.spec.{field}"), reason);
+            return invalid(&format!("{template}.template.spec.{field}"), reason);
         }
         let negative = self.replicas().filter(|replicas| *replicas < 0);
         if let Some(replicas) = negative {
             let path = if self.kind() == WorkloadKind::Job { "spec.parallelism" } else { "spec.replicas" };
-            return wrong(path, format!("{replicas} is negative"));
+            return invalid(path, format!("{replicas} is negative"));
         }
         if let WorkloadSpec::StatefulSet(spec) = &self.spec
             && spec.ordinals.start.checked_add(spec.replicas.unwrap_or(1)).is_none()
         {
-            return wrong("spec.ordinals.start", format!("start plus replicas must not exceed {}", i32::MAX));
+            return invalid(
+                "spec.ordinals.start",
+                format!("start plus replicas must not exceed {}", i32::MAX),
+            );
         }
         let restart = self.template().spec.restart_policy();
         match &self.spec {
@@ -404,32 +408,32 @@ impl Workload {
                     } else {
                         "spec.jobTemplate.spec.template.spec.restartPolicy"
                     };
-                    return wrong(path, "the pods of a job need OnFailure or Never here".to_owned());
+                    return invalid(path, "the pods of a job need OnFailure or Never here".to_owned());
                 }
                 if let WorkloadSpec::Job(spec) = &self.spec
                     && spec.completion_mode == "Indexed"
                     && spec.completions.is_none()
                 {
-                    return wrong("spec.completions", "it is missing: an Indexed job needs it".to_owned());
+                    return invalid("spec.completions", "it is missing: an Indexed job needs it".to_owned());
                 }
                 Ok(())
             }
             _ => {
                 if restart != "Always" {
                     let path = "spec.template.spec.restartPolicy";
-                    return wrong(path, format!("{restart:?} is not supported here, only Always is"));
+                    return invalid(path, format!("{restart:?} is not supported here, only Always is"));
                 }
                 let Some(selector) = self.label_selector() else {
-                    return wrong("spec.selector", "it is missing".to_owned());
+                    return invalid("spec.selector", "it is missing".to_owned());
                 };
                 match Selector::from_label_selector(Some(selector)) {
-                    Err(error) => wrong("spec.selector", error.to_string()),
+                    Err(error) => invalid("spec.selector", error.to_string()),
                     Ok(selector) if selector.is_empty() => {
-                        wrong("spec.selector", "it is empty: it would select every pod".to_owned())
+                        invalid("spec.selector", "it is empty: it would select every pod".to_owned())
                     }
                     Ok(selector) if !selector.matches(&self.template().metadata.labels) => {
                         let reason = "the selector does not match the labels of the template".to_owned();
-                        wrong("spec.template.metadata.labels", reason)
+                        invalid("spec.template.metadata.labels", reason)
                     }
                     Ok(_) => Ok(()),
                 }
@@ -481,7 +485,7 @@ pub enum ControllerObject {
     NodeGroup(Box<NodeGroup>),
 }
 
-/// The kind of a [`ControllerObject`] object.
+/// The kind of a [`ControllerObject`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControllerObjectKind {
     /// A workload of that kind.

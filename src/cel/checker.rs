@@ -46,15 +46,15 @@ pub(super) fn check(root: &Expr, places: &[Place], features: Features) -> Result
     };
     checker.infer(root);
     // A type can still grow after its node was checked, when a variable in it is constrained.
-    if checker.checked.types.iter().any(|of| checker.inference.is_too_large(of)) {
+    if checker.checked.types.iter().any(|ty| checker.inference.is_too_large(ty)) {
         checker.report(root.id, &TypeError::TooLarge);
     }
     let Checker { inference, mut checked, issues, .. } = checker;
     if !issues.is_empty() {
         return Err(issues);
     }
-    for of in &mut checked.types {
-        *of = inference.closed(of);
+    for ty in &mut checked.types {
+        *ty = inference.closed(ty);
     }
     Ok(checked)
 }
@@ -141,32 +141,32 @@ impl<'a> Checker<'a> {
 
     /// Computes and records the type of a node.
     fn infer(&mut self, expr: &'a Expr) -> Type {
-        let of = deep(|| self.apply_rule(expr));
-        let of = of
-            .and_then(|of| if self.inference.is_too_large(&of) { Err(TypeError::TooLarge) } else { Ok(of) });
-        let of = of.unwrap_or_else(|error| self.report(expr.id, &error));
+        let ty = deep(|| self.apply_rule(expr));
+        let ty = ty
+            .and_then(|ty| if self.inference.is_too_large(&ty) { Err(TypeError::TooLarge) } else { Ok(ty) });
+        let ty = ty.unwrap_or_else(|error| self.report(expr.id, &error));
         if let Some(slot) = self.checked.types.get_mut(expr.id) {
-            slot.clone_from(&of);
+            slot.clone_from(&ty);
         }
-        of
+        ty
     }
 
     fn apply_rule(&mut self, expr: &'a Expr) -> Result<Type, TypeError> {
         // The longest name that resolves wins over field selection.
-        if let Some((reference, of)) = dotted_name(expr).and_then(|name| self.resolve(absolute(&name))) {
+        if let Some((reference, ty)) = dotted_name(expr).and_then(|name| self.resolve(absolute(&name))) {
             self.refer(expr.id, reference);
-            return Ok(of);
+            return Ok(ty);
         }
         Ok(match &expr.kind {
             ExprKind::Broken => Type::Error,
             ExprKind::Literal(literal) => literal_type(literal),
             ExprKind::Ident(name) => return Err(TypeError::Undeclared(name.clone())),
             ExprKind::Select { operand, field, test_only } => {
-                let (of, optional) = self.selection(expr.id, operand, field);
+                let (ty, optional) = self.selection(expr.id, operand, field);
                 match (test_only, optional) {
                     (true, _) => Type::Bool,
-                    (false, true) => Type::optional(of),
-                    (false, false) => of,
+                    (false, true) => Type::optional(ty),
+                    (false, false) => ty,
                 }
             }
             ExprKind::Call { target, function, args } => {
@@ -185,7 +185,7 @@ impl<'a> Checker<'a> {
                     self.add_item(&mut keys, &entry.key, false);
                     self.add_item(&mut values, &entry.value, entry.optional);
                 }
-                let [key, value] = [keys, values].map(|of| of.unwrap_or_else(|| self.inference.variable()));
+                let [key, value] = [keys, values].map(|ty| ty.unwrap_or_else(|| self.inference.variable()));
                 Type::map(key, value)
             }
             ExprKind::Struct { name, fields } => self.message(expr.id, name, fields)?,
@@ -196,8 +196,8 @@ impl<'a> Checker<'a> {
     /// Looks up a variable or a type name.
     fn resolve(&self, name: &str) -> Option<(Reference, Type)> {
         let local = self.variables.iter().rfind(|(variable, _)| *variable == name);
-        if let Some(of) = local.map(|(_, of)| of.clone()).or_else(|| global_variable(name)) {
-            return Some((Reference::Variable(name.to_owned()), of));
+        if let Some(ty) = local.map(|(_, ty)| ty.clone()).or_else(|| global_variable(name)) {
+            return Some((Reference::Variable(name.to_owned()), ty));
         }
         let named = named_type(name)?;
         Some((Reference::TypeName(name.to_owned()), Type::Type(Some(named.into()))))
@@ -216,7 +216,7 @@ impl<'a> Checker<'a> {
     fn selection(&mut self, id: Id, operand: &'a Expr, field: &str) -> (Type, bool) {
         let operand = self.infer(operand);
         let (container, optional) = self.inference.current(&operand).unwrap_optional();
-        let of = match container {
+        let ty = match container {
             Type::Map(..) | Type::Struct(_) => {
                 self.field(&container, field).unwrap_or_else(|error| self.report(id, &error))
             }
@@ -230,7 +230,7 @@ impl<'a> Checker<'a> {
                 Type::Dyn
             }
         };
-        (of, optional)
+        (ty, optional)
     }
 
     fn field(&self, container: &Type, field: &str) -> Result<Type, TypeError> {
@@ -247,13 +247,13 @@ impl<'a> Checker<'a> {
 
     /// Returns the type that an item of a literal contributes. An item marked `?` contributes its content.
     fn item(&mut self, value: &'a Expr, optional: bool) -> Type {
-        let of = self.infer(value);
+        let ty = self.infer(value);
         if !optional {
-            return of;
+            return ty;
         }
-        let (content, is_optional) = of.unwrap_optional();
-        if !is_optional && !of.is_dyn() {
-            self.report(value.id, &TypeError::Mismatch { expected: Type::optional(of.clone()), found: of });
+        let (content, is_optional) = ty.unwrap_optional();
+        if !is_optional && !ty.is_dyn() {
+            self.report(value.id, &TypeError::Mismatch { expected: Type::optional(ty.clone()), found: ty });
         }
         content
     }
@@ -355,7 +355,7 @@ impl<'a> Checker<'a> {
 
     /// Formats argument types as `(a, b)`, or as `a.(b)` for a member call.
     fn signature(&self, member: bool, args: &[Type]) -> String {
-        let names: Vec<String> = args.iter().map(|of| self.inference.closed(of).to_string()).collect();
+        let names: Vec<String> = args.iter().map(|ty| self.inference.closed(ty).to_string()).collect();
         match names.split_first() {
             Some((receiver, rest)) if member => format!("{receiver}.({})", rest.join(", ")),
             _ => format!("({})", names.join(", ")),

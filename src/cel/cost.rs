@@ -17,7 +17,7 @@ pub(super) const MAP_CREATE: u64 = 30;
 pub(super) const MAX_ELEMENTS: usize = 4_000_000;
 
 /// Returns whether an argument is too large for the function to traverse.
-pub(super) fn too_heavy(function: &str, args: &[Value]) -> bool {
+pub(super) fn is_too_large(function: &str, args: &[Value]) -> bool {
     let most = u64::try_from(MAX_ELEMENTS).unwrap_or(u64::MAX);
     !matches!(function, "size" | operator::ADD | "dyn" | "type") && args.iter().any(|arg| arg.weight() > most)
 }
@@ -64,9 +64,9 @@ fn scaled(size: u64, factor: f64) -> u64 {
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "upstream computes with doubles and cuts like this"
+    reason = "upstream computes with doubles and truncates like this"
 )]
-fn cut(size: u64, factor: f64) -> u64 {
+fn scaled_down(size: u64, factor: f64) -> u64 {
     (size as f64 * factor) as u64
 }
 
@@ -79,8 +79,8 @@ fn regex_cost(text: u64, pattern: u64) -> u64 {
 
 fn traversal(value: &Value) -> u64 {
     match value {
-        Value::String(text) => cut(u64::try_from(text.len()).unwrap_or(u64::MAX), TRAVERSAL),
-        Value::Bytes(bytes) => cut(u64::try_from(bytes.len()).unwrap_or(u64::MAX), TRAVERSAL),
+        Value::String(text) => scaled_down(u64::try_from(text.len()).unwrap_or(u64::MAX), TRAVERSAL),
+        Value::Bytes(bytes) => scaled_down(u64::try_from(bytes.len()).unwrap_or(u64::MAX), TRAVERSAL),
         Value::List(list) => list.iter().map(|element| traversal(&element)).fold(0, u64::saturating_add),
         Value::Map(map) => map
             .entries()
@@ -92,7 +92,7 @@ fn traversal(value: &Value) -> u64 {
 }
 
 fn allocating(size: u64, factor: f64) -> u64 {
-    cut(size, factor).saturating_add(1 + LIST_CREATE)
+    scaled_down(size, factor).saturating_add(1 + LIST_CREATE)
 }
 
 /// Returns the cost of comparing the elements of a list with each other.
@@ -110,10 +110,10 @@ fn self_compare(list: &Value) -> u64 {
 }
 
 /// Returns the cost of a completed call.
-pub(super) fn of_call(function: &str, overload: Option<&str>, args: &[Value], outcome: &Outcome) -> u64 {
+pub(super) fn call_cost(function: &str, overload: Option<&str>, args: &[Value], outcome: &Outcome) -> u64 {
     let arg = |index: usize| args.get(index).map_or(1, size);
     let result = outcome.as_ref().map_or(1, size);
-    if let Some(cost) = overload.and_then(|overload| of_overload(overload, args, result)) {
+    if let Some(cost) = overload.and_then(|overload| overload_cost(overload, args, result)) {
         return cost;
     }
     match function {
@@ -169,7 +169,7 @@ fn contains_cost(function: &str, overload: Option<&str>, cidr: u64, other: u64) 
 }
 
 /// Returns the cost of an overload that has its own cost tracker.
-fn of_overload(overload: &str, args: &[Value], result: u64) -> Option<u64> {
+fn overload_cost(overload: &str, args: &[Value], result: u64) -> Option<u64> {
     let arg = |index: usize| args.get(index).map_or(1, size);
     Some(match overload {
         "list_sets_contains_list" | "list_sets_intersects_list" => {

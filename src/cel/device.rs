@@ -54,11 +54,11 @@ pub(super) type Domains<T> = Vec<(Str, Domain<T>)>;
 /// A device prepared for selectors, with qualified names split and versions parsed. Create it once per device
 /// and reuse it, so that selectors can read it without copying.
 #[derive(Clone, Debug)]
-pub struct Device(Arc<Inner>);
+pub struct Device(Arc<DeviceData>);
 
 /// The shared data of a device.
 #[derive(Debug)]
-pub(super) struct Inner {
+pub(super) struct DeviceData {
     pub(super) driver: Str,
     pub(super) allow_multiple_allocations: bool,
     pub(super) attributes: Domains<Prepared>,
@@ -102,7 +102,7 @@ impl Device {
             (domain, id, quantity)
         });
         let capacity = by_domain(capacity.collect());
-        Self(Arc::new(Inner {
+        Self(Arc::new(DeviceData {
             driver,
             allow_multiple_allocations: allow_multiple_allocations.unwrap_or(false),
             attributes: by_domain(prepared),
@@ -118,7 +118,7 @@ impl Device {
     }
 
     /// Returns the device's shared data.
-    pub(super) fn inner(&self) -> &Arc<Inner> {
+    pub(super) fn inner(&self) -> &Arc<DeviceData> {
         &self.0
     }
 

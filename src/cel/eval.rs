@@ -6,30 +6,30 @@ use std::sync::Arc;
 
 use super::cost;
 use super::deep::deep;
-use super::device::Inner;
+use super::device::DeviceData;
 use super::map::{Entries, Map};
 use super::plan::{
     Attribute, Base, Call, Fold, Node, Plan, Qualifier, QualifierKey, Slot, can_select, invoke,
 };
-use super::text::shown;
+use super::text::{go_type, go_value};
 use super::value::{Fatal, Fault, Outcome, Value};
 
 /// Evaluates a plan and returns the result and its cost.
-pub(super) fn evaluate(plan: &Plan, device: &Arc<Inner>, limit: u64) -> (Outcome, u64) {
-    let mut run = Run { plan, device, slots: vec![None; plan.inits.len()], cost: 0, limit };
-    let outcome = run.eval(&plan.root);
-    (outcome, run.cost)
+pub(super) fn evaluate(plan: &Plan, device: &Arc<DeviceData>, limit: u64) -> (Outcome, u64) {
+    let mut evaluator = Evaluator { plan, device, slots: vec![None; plan.inits.len()], cost: 0, limit };
+    let outcome = evaluator.eval(&plan.root);
+    (outcome, evaluator.cost)
 }
 
-struct Run<'p> {
+struct Evaluator<'p> {
     plan: &'p Plan,
-    device: &'p Arc<Inner>,
+    device: &'p Arc<DeviceData>,
     slots: Vec<Option<Outcome>>,
     cost: u64,
     limit: u64,
 }
 
-impl Run<'_> {
+impl Evaluator<'_> {
     fn charge(&mut self, cost: u64) -> Result<(), Fault> {
         self.cost = self.cost.saturating_add(cost);
         if self.cost > self.limit { Err(Fault::Fatal(Fatal::CostLimit)) } else { Ok(()) }
@@ -39,17 +39,17 @@ impl Run<'_> {
         if let Node::Constant(value) = node {
             return Ok(value.clone());
         }
-        deep(|| self.step_of(node))
+        deep(|| self.eval_node(node))
     }
 
-    fn step_of(&mut self, node: &Node) -> Outcome {
+    fn eval_node(&mut self, node: &Node) -> Outcome {
         match node {
             Node::Constant(value) => Ok(value.clone()),
             Node::Attribute(attribute) => self.attribute(attribute),
             Node::And(terms) => self.logical(terms, false),
             Node::Or(terms) => self.logical(terms, true),
             Node::Call(call) => self.call(call),
-            Node::Among(value, list) => self.among(value, list),
+            Node::InSet(value, list) => self.in_set(value, list),
             Node::List(elements) => self.list(elements),
             Node::Map(entries) => self.map(entries),
             Node::Fold(fold) => self.fold(fold),
@@ -85,10 +85,10 @@ impl Run<'_> {
         }
     }
 
-    fn among(&mut self, value: &Node, list: &Value) -> Outcome {
+    fn in_set(&mut self, value: &Node, list: &Value) -> Outcome {
         let value = self.eval(value)?;
         if matches!(value, Value::Semver(_) | Value::Bytes(_) | Value::Format(_)) {
-            return Err(Fault::Fatal(Fatal::Unhashable(super::text::go_type(&value))));
+            return Err(Fault::Fatal(Fatal::Unhashable(go_type(&value))));
         }
         let found = match list {
             Value::List(list) => list.contains(&value),
@@ -106,7 +106,7 @@ impl Run<'_> {
                 Err(error) => fault = Some(error),
                 Ok(Value::Optional(value)) if *optional => values.extend(value.map(|v| (*v).clone())),
                 Ok(value) if *optional => {
-                    let text = shown(&value);
+                    let text = go_value(&value);
                     fault = Some(Fault::new(format!(
                         "cannot initialize optional list element from non-optional value {text}"
                     )));
@@ -122,10 +122,10 @@ impl Run<'_> {
     }
 
     fn map(&mut self, entries: &[(Node, Node, bool)]) -> Outcome {
-        let mut made = Entries::default();
+        let mut built = Entries::default();
         let mut fault = None;
         for (key, value, optional) in entries {
-            match self.entry(&mut made, key, value, *optional) {
+            match self.entry(&mut built, key, value, *optional) {
                 Ok(()) => {}
                 Err(fatal @ Fault::Fatal(_)) => return Err(fatal),
                 Err(error) => {
@@ -135,22 +135,22 @@ impl Run<'_> {
             }
         }
         self.charge(cost::MAP_CREATE)?;
-        fault.map_or_else(|| Ok(Value::Map(Map::new(made))), Err)
+        fault.map_or_else(|| Ok(Value::Map(Map::new(built))), Err)
     }
 
-    fn entry(&mut self, made: &mut Entries, key: &Node, value: &Node, optional: bool) -> Result<(), Fault> {
+    fn entry(&mut self, built: &mut Entries, key: &Node, value: &Node, optional: bool) -> Result<(), Fault> {
         let key = self.eval(key)?;
         let value = self.eval(value)?;
         match value {
-            Value::Optional(Some(value)) if optional => made.put(key, (*value).clone()),
-            Value::Optional(None) if optional => made.remove(&key),
+            Value::Optional(Some(value)) if optional => built.put(key, (*value).clone()),
+            Value::Optional(None) if optional => built.remove(&key),
             value if optional => {
-                let (key, value) = (shown(&key), shown(&value));
+                let (key, value) = (go_value(&key), go_value(&value));
                 return Err(Fault::new(format!(
                     "cannot initialize optional entry '{key}' from non-optional value {value}"
                 )));
             }
-            value => made.put(key, value),
+            value => built.put(key, value),
         }
         Ok(())
     }
@@ -181,31 +181,22 @@ impl Run<'_> {
         }
         let outcome = match fault {
             Some(fault) => Err(fault),
-            None if cost::too_heavy(&call.function, &args) => return Err(Fault::Fatal(Fatal::CostLimit)),
+            None if cost::is_too_large(&call.function, &args) => return Err(Fault::Fatal(Fatal::CostLimit)),
             None => invoke(call, &args),
         };
-        self.charge(cost::of_call(&call.function, call.overload, &args, &outcome))?;
+        self.charge(cost::call_cost(&call.function, call.overload, &args, &outcome))?;
         outcome
     }
 
     /// Fails where upstream's cost tracker would treat a non-list value as a list.
     fn needs_list(&self, args: &[Value], failed: bool) -> Result<(), Fault> {
-        let no_list = |of, method| Err(Fault::Fatal(Fatal::NoList(of, method)));
+        let no_list = |type_name, method| Err(Fault::Fatal(Fatal::NoList(type_name, method)));
         match args.first() {
             _ if failed => no_list("*types.Err", "Add"),
             Some(Value::List(_)) | None => Ok(()),
             Some(value) => {
-                let adds = matches!(
-                    value,
-                    Value::Int(_)
-                        | Value::Uint(_)
-                        | Value::Double(_)
-                        | Value::String(_)
-                        | Value::Bytes(_)
-                        | Value::Duration(_)
-                        | Value::Timestamp(_)
-                );
-                no_list(super::text::go_type(value), if adds { "Contains" } else { "Add" })
+                let adds = super::functions::has_add(value);
+                no_list(go_type(value), if adds { "Contains" } else { "Add" })
             }
         }
     }
@@ -239,14 +230,14 @@ impl Run<'_> {
     }
 
     fn append(&mut self, slot: Slot, added: &Node) -> Outcome {
-        let known = self.read(slot).map(|_| ());
+        let initialized = self.read(slot).map(|_| ());
         self.charge(1)?;
         let added = self.eval(added);
         if matches!(added, Err(Fault::Fatal(_))) {
             return added;
         }
         self.charge(1)?;
-        known?;
+        initialized?;
         match (added?, self.take(slot)?) {
             (Value::List(added), Value::List(list)) => {
                 if list.len().saturating_add(added.len()) > cost::MAX_ELEMENTS {
@@ -259,10 +250,10 @@ impl Run<'_> {
     }
 
     fn insert(&mut self, slot: Slot, args: &[Node]) -> Outcome {
-        let known = self.read(slot).map(|_| ());
+        let initialized = self.read(slot).map(|_| ());
         self.charge(1)?;
         if args.len() > 1 {
-            known.clone()?;
+            initialized.clone()?;
         }
         let mut values = Vec::with_capacity(args.len());
         let mut fault = None;
@@ -275,23 +266,17 @@ impl Run<'_> {
             }
         }
         self.charge(1)?;
-        known?;
+        initialized?;
         if let Some(fault) = fault {
             return Err(fault);
         }
-        let Value::Map(mut map) = self.take(slot)? else { return Err(Fault::no_overload()) };
+        let Value::Map(map) = self.take(slot)? else { return Err(Fault::no_overload()) };
         let added = match values.as_slice() {
             [Value::Map(added)] => added.entries(),
             [key, value] => vec![(key.clone(), value.clone())],
             _ => return Err(Fault::no_overload()),
         };
-        for (key, value) in added {
-            let name = shown(&key);
-            map = map
-                .inserted(key, value)
-                .ok_or_else(|| Fault::new(format!("insert failed: key {name} already exists")))?;
-        }
-        Ok(Value::Map(map))
+        map.with_entries(added).map(Value::Map)
     }
 
     fn fold(&mut self, fold: &Fold) -> Outcome {
@@ -325,12 +310,12 @@ impl Run<'_> {
                 }
             }
             (other, Some(_)) => {
-                let of = super::text::go_type(other);
-                return Err(Fault::new(format!("unsupported comprehension range type: {of}")));
+                let type_name = go_type(other);
+                return Err(Fault::new(format!("unsupported comprehension range type: {type_name}")));
             }
             (other, None) => {
-                let of = super::text::go_type(other);
-                return Err(Fault::new(format!("got '{of}', expected iterable type")));
+                let type_name = go_type(other);
+                return Err(Fault::new(format!("got '{type_name}', expected iterable type")));
             }
         }
         self.eval(&fold.result)
@@ -405,7 +390,7 @@ impl Run<'_> {
             None => {
                 let problem =
                     if matches!(from, Value::List(_)) { "index out of bounds" } else { "no such key" };
-                Err(Fault::new(format!("{problem}: {}", shown(&key))))
+                Err(Fault::new(format!("{problem}: {}", go_value(&key))))
             }
         });
         if !matches!(outcome, Err(Fault::Fatal(_))) {
@@ -432,7 +417,7 @@ impl Run<'_> {
         if can_select(&key) {
             return Ok(key);
         }
-        Err(Fault::new(format!("invalid qualifier type: {}", super::text::go_type(&key))))
+        Err(Fault::new(format!("invalid qualifier type: {}", go_type(&key))))
     }
 }
 

@@ -42,9 +42,9 @@ impl Inference {
     }
 
     /// Compares two types. Unless they conflict, the variables in them are constrained accordingly.
-    pub(super) fn compare(&mut self, known: &Type, new: &Type) -> Fit {
+    pub(super) fn compare(&mut self, existing: &Type, new: &Type) -> Fit {
         let mut attempt = Attempt::new(self);
-        let fit = attempt.fit(known, new);
+        let fit = attempt.fit(existing, new);
         if fit != Fit::Conflict {
             self.commit(attempt.bounds);
         }
@@ -67,22 +67,22 @@ impl Inference {
     }
 
     /// Replaces the constrained variables in a type by their bounds.
-    pub(super) fn current(&self, of: &Type) -> Type {
-        of.replace(&mut |part| match part {
+    pub(super) fn current(&self, ty: &Type) -> Type {
+        ty.replace(&mut |part| match part {
             Type::Var(number) => self.bound(*number).map(|bound| self.current(bound)),
             _ => None,
         })
     }
 
     /// Replaces all variables in a type: unconstrained ones are `dyn`.
-    pub(super) fn closed(&self, of: &Type) -> Type {
-        self.current(of)
+    pub(super) fn closed(&self, ty: &Type) -> Type {
+        self.current(ty)
             .replace(&mut |part| matches!(part, Type::Var(_) | Type::Param(_)).then_some(Type::Dyn))
     }
 
     /// Returns whether a type, with its variables replaced, has more than [`MAX_TYPE_PARTS`] parts.
-    pub(super) fn is_too_large(&self, of: &Type) -> bool {
-        let mut unvisited = vec![of];
+    pub(super) fn is_too_large(&self, ty: &Type) -> bool {
+        let mut unvisited = vec![ty];
         for _ in 0..=MAX_TYPE_PARTS {
             match unvisited.pop() {
                 None => return false,
@@ -141,14 +141,14 @@ impl<'a> Attempt<'a> {
     }
 
     /// Of variables that were compared with each other, returns the one that holds their common bound.
-    fn representative(&self, of: &Type) -> Type {
-        let mut of = of;
-        while let Type::Var(number) = of
+    fn representative(&self, ty: &Type) -> Type {
+        let mut ty = ty;
+        while let Type::Var(number) = ty
             && let Some(linked @ Type::Var(_)) = self.bound(*number)
         {
-            of = linked;
+            ty = linked;
         }
-        of.clone()
+        ty.clone()
     }
 
     /// Matches an argument against its declared type, and records what it implies for the type parameters.
@@ -176,21 +176,21 @@ impl<'a> Attempt<'a> {
         fit != Fit::Conflict
     }
 
-    fn fit(&mut self, known: &Type, new: &Type) -> Fit {
-        deep(|| match (&self.representative(known), &self.representative(new)) {
-            (known, new) if known == new => Fit::Covers,
+    fn fit(&mut self, existing: &Type, new: &Type) -> Fit {
+        deep(|| match (&self.representative(existing), &self.representative(new)) {
+            (existing, new) if existing == new => Fit::Covers,
             (Type::Var(number), new @ (Type::Var(_) | Type::Dyn | Type::Any)) => self.constrain(*number, new),
             (Type::Var(number), new) => self.constrain(*number, new).min(Fit::Consistent),
-            (known, Type::Var(number)) => self.constrain(*number, known),
+            (existing, Type::Var(number)) => self.constrain(*number, existing),
             (_, Type::Dyn | Type::Any) => Fit::Covers,
             // An error has been reported where it arose; it causes no further ones.
             (Type::Dyn | Type::Any | Type::Error, _) | (_, Type::Error) => Fit::Consistent,
             (Type::Null, other) | (other, Type::Null) if other.is_nullable() => Fit::Consistent,
             // All types are values of the same type, `type`.
             (Type::Type(_), Type::Type(_)) => Fit::Covers,
-            (known, new) if known.has_same_constructor(new) => {
-                let pairs = known.parameters().into_iter().zip(new.parameters());
-                pairs.map(|(known, new)| self.fit(known, new)).min().unwrap_or(Fit::Covers)
+            (existing, new) if existing.has_same_constructor(new) => {
+                let pairs = existing.parameters().into_iter().zip(new.parameters());
+                pairs.map(|(existing, new)| self.fit(existing, new)).min().unwrap_or(Fit::Covers)
             }
             _ => Fit::Conflict,
         })

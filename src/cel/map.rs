@@ -6,23 +6,24 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::device::Inner;
-use super::value::Value;
+use super::device::DeviceData;
+use super::text::go_value;
+use super::value::{Fault, Value};
 
 /// A map.
 #[derive(Clone, Debug)]
 pub(super) enum Map {
     Entries(Arc<Entries>),
     /// The variable `device`.
-    Device(Arc<Inner>),
+    Device(Arc<DeviceData>),
     /// Attributes by domain.
-    Attributes(Arc<Inner>),
+    Attributes(Arc<DeviceData>),
     /// Capacities by domain.
-    Capacities(Arc<Inner>),
+    Capacities(Arc<DeviceData>),
     /// The attributes of one domain, by the index of the domain.
-    AttributesOf(Arc<Inner>, usize),
+    AttributesOf(Arc<DeviceData>, usize),
     /// The capacities of one domain.
-    CapacitiesOf(Arc<Inner>, usize),
+    CapacitiesOf(Arc<DeviceData>, usize),
 }
 
 /// Map entries in insertion order, with an index of those that have simple keys.
@@ -64,8 +65,8 @@ impl Entries {
     pub(super) fn put(&mut self, key: Value, value: Value) {
         self.weight = self.weight.saturating_add(key.weight()).saturating_add(value.weight());
         if let Some(simple) = simple_key(&key) {
-            if let Some(known) = self.index.get(&simple).copied()
-                && let Some(entry) = self.entries.get_mut(known)
+            if let Some(existing) = self.index.get(&simple).copied()
+                && let Some(entry) = self.entries.get_mut(existing)
             {
                 entry.1 = value;
                 return;
@@ -217,9 +218,7 @@ impl Map {
         if !matches!(self, Self::Attributes(_) | Self::Capacities(_)) {
             return self.clone();
         }
-        let mut entries = Entries::default();
-        self.entries().into_iter().for_each(|(key, value)| entries.put(key, value));
-        Self::new(entries)
+        Self::new(self.copy_entries())
     }
 
     pub(super) fn equal(&self, other: &Self) -> bool {
@@ -230,27 +229,32 @@ impl Map {
             })
     }
 
-    /// Returns the map with an entry added, or `None` if the key already exists.
-    pub(super) fn inserted(self, key: Value, value: Value) -> Option<Self> {
-        if self.find(&key).is_some() {
-            return None;
-        }
-        let mut entries = match self {
-            Self::Entries(entries) => entries,
-            other => {
-                let mut entries = Entries::default();
-                other.entries().into_iter().for_each(|(key, value)| entries.put(key, value));
-                Arc::new(entries)
+    /// Returns the map with entries added (`cel.@mapInsert`). A key that already exists is an error.
+    pub(super) fn with_entries(mut self, added: Vec<(Value, Value)>) -> Result<Self, Fault> {
+        for (key, value) in added {
+            if self.find(&key).is_some() {
+                return Err(Fault::new(format!("insert failed: key {} already exists", go_value(&key))));
             }
-        };
-        Arc::make_mut(&mut entries).put(key, value);
-        Some(Self::Entries(entries))
+            let mut entries = match self {
+                Self::Entries(entries) => entries,
+                other => Arc::new(other.copy_entries()),
+            };
+            Arc::make_mut(&mut entries).put(key, value);
+            self = Self::Entries(entries);
+        }
+        Ok(self)
+    }
+
+    fn copy_entries(&self) -> Entries {
+        let mut entries = Entries::default();
+        self.entries().into_iter().for_each(|(key, value)| entries.put(key, value));
+        entries
     }
 }
 
 const DEVICE_FIELDS: [&str; 4] = ["allowMultipleAllocations", "attributes", "capacity", "driver"];
 
-fn device_field(device: &Arc<Inner>, name: &str) -> Option<Value> {
+fn device_field(device: &Arc<DeviceData>, name: &str) -> Option<Value> {
     match name {
         "driver" => Some(Value::String(device.driver.clone())),
         "attributes" => Some(Value::Map(Map::Attributes(device.clone()))),
@@ -262,5 +266,5 @@ fn device_field(device: &Arc<Inner>, name: &str) -> Option<Value> {
 
 /// Returns the index of a name in sorted entries.
 fn position<T>(entries: &[(Arc<str>, T)], name: &str) -> Option<usize> {
-    entries.binary_search_by(|(known, _)| (**known).cmp(name)).ok()
+    entries.binary_search_by(|(existing, _)| (**existing).cmp(name)).ok()
 }

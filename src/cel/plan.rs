@@ -39,7 +39,7 @@ pub(super) enum Node {
     Or(Box<[Self; 2]>),
     Call(Box<Call>),
     /// `value in [constants]`.
-    Among(Box<Self>, Value),
+    InSet(Box<Self>, Value),
     List(Vec<(Self, bool)>),
     Map(Vec<(Self, Self, bool)>),
     Fold(Box<Fold>),
@@ -235,7 +235,8 @@ impl Planner<'_> {
                 Some(Err(PlanError::UndefinedType(name.clone())))
             }
             Reference::Variable(name) => {
-                let slot = self.scopes.iter().rev().find(|(known, _)| known == name).map(|(_, slot)| *slot);
+                let slot =
+                    self.scopes.iter().rev().find(|(variable, _)| variable == name).map(|(_, slot)| *slot);
                 let base = slot.map_or(Base::Device, Base::Variable);
                 Some(Ok(Node::Attribute(Box::new(Attribute::new(base)))))
             }
@@ -329,7 +330,7 @@ impl Planner<'_> {
                         let [value, Node::Constant(list)] = *exactly_two(args)? else {
                             return Err(PlanError::Malformed("unexpected list"));
                         };
-                        return Ok(Node::Among(Box::new(value), list));
+                        return Ok(Node::InSet(Box::new(value), list));
                     }
                 }
             }

@@ -6,11 +6,8 @@ use super::value::Value;
 /// Formats a double for `%g`: the shortest form that round-trips, with an exponent for very small or large
 /// values.
 pub(super) fn go_general(value: f64) -> String {
-    if value.is_nan() {
-        return "NaN".to_owned();
-    }
-    if value.is_infinite() {
-        return if value > 0.0 { "+Inf" } else { "-Inf" }.to_owned();
+    if !value.is_finite() {
+        return plain_double(value);
     }
     let scientific = format!("{value:e}");
     let (mantissa, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
@@ -34,7 +31,7 @@ pub(super) fn plain_double(value: f64) -> String {
 }
 
 /// Formats a value like `%v`, for error messages.
-pub(super) fn shown(value: &Value) -> String {
+pub(super) fn go_value(value: &Value) -> String {
     match value {
         value if value.weight() > 100_000 => "...".to_owned(),
         Value::Null => "0".to_owned(),
@@ -48,21 +45,21 @@ pub(super) fn shown(value: &Value) -> String {
             format!("[{}]", bytes.join(" "))
         }
         Value::List(list) => {
-            let elements: Vec<String> = list.iter().map(|element| shown(&element)).collect();
+            let elements: Vec<String> = list.iter().map(|element| go_value(&element)).collect();
             format!("[{}]", elements.join(", "))
         }
         Value::Map(map) => {
             let entries: Vec<String> = map
                 .entries()
                 .iter()
-                .map(|(key, value)| format!("{}: {}", shown(key), shown(value)))
+                .map(|(key, value)| format!("{}: {}", go_value(key), go_value(value)))
                 .collect();
             format!("{{{}}}", entries.join(", "))
         }
         Value::Optional(None) => "optional.none()".to_owned(),
-        Value::Optional(Some(value)) => format!("optional({})", shown(value)),
+        Value::Optional(Some(value)) => format!("optional({})", go_value(value)),
         Value::Type(name) => name.to_string(),
-        Value::Duration(nanos) => super::time::go_duration(*nanos),
+        Value::Duration(nanos) => schedscope_api::GoDuration(*nanos).to_string(),
         Value::Timestamp(value) => value.go_text(),
         Value::Quantity { amount, .. } => amount.to_string(),
         Value::Semver(version) => version.to_string(),
@@ -137,7 +134,7 @@ pub(super) fn parse_double(text: &str) -> Option<f64> {
 /// Returns upstream's error message for a selector result that is not a bool.
 pub(super) fn not_a_bool(value: &Value) -> String {
     let name = value.type_name();
-    let why = match value {
+    let reason = match value {
         Value::Optional(None) => "optional.none() dereference".to_owned(),
         Value::Optional(Some(inner)) => return not_a_bool(inner).replacen(inner.type_name(), name, 1),
         Value::Int(_) => "unsupported type conversion from 'int' to bool".to_owned(),
@@ -158,7 +155,7 @@ pub(super) fn not_a_bool(value: &Value) -> String {
         Value::Format(_) => "type conversion error from 'Format' to 'bool'".to_owned(),
         Value::Null | Value::Bool(_) => "type conversion error from 'null_type' to 'bool'".to_owned(),
     };
-    format!("CEL result of type {name} could not be converted to bool: {why}")
+    format!("CEL result of type {name} could not be converted to bool: {reason}")
 }
 
 /// Returns the type name of a value, with type parameters.

@@ -270,34 +270,3 @@ fn fraction_of(digits: &str, unit: i128) -> i128 {
     let scale = 10_i128.pow(u32::try_from(significant.len()).unwrap_or(0));
     significant.parse::<i128>().map_or(0, |value| value * unit / scale)
 }
-
-/// Formats a duration like Go's `Duration.String`.
-pub(super) fn go_duration(nanos: i64) -> String {
-    let amount = nanos.unsigned_abs();
-    let sign = if nanos < 0 { "-" } else { "" };
-    let decimal = |value: u64, unit: u64, digits: usize| {
-        let fraction = format!("{:0digits$}", value % unit);
-        let fraction = fraction.trim_end_matches('0');
-        let dot = if fraction.is_empty() { "" } else { "." };
-        format!("{}{dot}{fraction}", value / unit)
-    };
-    if amount == 0 {
-        return "0s".to_owned();
-    }
-    if amount < 1_000 {
-        return format!("{sign}{amount}ns");
-    }
-    if amount < 1_000_000 {
-        return format!("{sign}{}\u{b5}s", decimal(amount, 1_000, 3));
-    }
-    if amount < 1_000_000_000 {
-        return format!("{sign}{}ms", decimal(amount, 1_000_000, 6));
-    }
-    let minutes = amount / 60_000_000_000;
-    let seconds = decimal(amount % 60_000_000_000, 1_000_000_000, 9);
-    match (minutes / 60, minutes % 60) {
-        (0, 0) => format!("{sign}{seconds}s"),
-        (0, minutes) => format!("{sign}{minutes}m{seconds}s"),
-        (hours, minutes) => format!("{sign}{hours}h{minutes}m{seconds}s"),
-    }
-}

@@ -62,7 +62,7 @@ impl Type {
         match self {
             Self::List(element) => vec![element],
             Self::Map(key, value) => vec![key, value],
-            Self::Type(of) => of.as_deref().into_iter().collect(),
+            Self::Type(ty) => ty.as_deref().into_iter().collect(),
             Self::Opaque(_, parameters) => parameters.iter().collect(),
             _ => Vec::new(),
         }
@@ -138,9 +138,9 @@ impl Type {
             replacement(self).unwrap_or_else(|| match self {
                 Self::List(element) => Self::list(element.replace(replacement)),
                 Self::Map(key, value) => Self::map(key.replace(replacement), value.replace(replacement)),
-                Self::Type(Some(of)) => Self::Type(Some(of.replace(replacement).into())),
+                Self::Type(Some(ty)) => Self::Type(Some(ty.replace(replacement).into())),
                 Self::Opaque(name, parameters) => {
-                    Self::Opaque(name, parameters.iter().map(|of| of.replace(replacement)).collect())
+                    Self::Opaque(name, parameters.iter().map(|ty| ty.replace(replacement)).collect())
                 }
                 other => other.clone(),
             })

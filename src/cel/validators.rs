@@ -74,17 +74,17 @@ impl Validator<'_> {
         self.checked.types.get(expr.id).cloned().unwrap_or(Type::Dyn)
     }
 
-    fn literal_argument(&mut self, expr: &Expr, wanted: &str) {
+    fn literal_argument(&mut self, expr: &Expr, name: &str) {
         let ExprKind::Call { function, args, .. } = &expr.kind else { return };
-        let Some(arg) = args.first().filter(|_| function == wanted) else { return };
+        let Some(arg) = args.first().filter(|_| function == name) else { return };
         let ExprKind::Literal(literal) = &arg.kind else { return };
-        let good = match (wanted, literal) {
+        let is_valid = match (name, literal) {
             ("matches", Literal::String(pattern)) => Regex::new(pattern).is_ok(),
             ("matches", _) => true,
-            _ => converts(wanted, constant(literal)),
+            _ => converts(name, constant(literal)),
         };
-        if !good {
-            self.report(arg.id, format!("invalid {wanted} argument"));
+        if !is_valid {
+            self.report(arg.id, format!("invalid {name} argument"));
         }
     }
 
@@ -100,12 +100,12 @@ impl Validator<'_> {
         let ExprKind::List(elements) = &expr.kind else { return };
         let mut expected: Option<Type> = None;
         for element in elements {
-            let of = self.type_of(&element.value);
-            let of = if element.optional { of.unwrap_optional().0 } else { of };
+            let ty = self.type_of(&element.value);
+            let ty = if element.optional { ty.unwrap_optional().0 } else { ty };
             match &expected {
-                None => expected = Some(of),
+                None => expected = Some(ty),
                 Some(expected) => {
-                    if !self.compare(element.value.id, &expected.clone(), &of) {
+                    if !self.compare(element.value.id, &expected.clone(), &ty) {
                         break;
                     }
                 }

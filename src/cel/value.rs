@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
-use super::device::{Inner, Prepared};
+use super::device::{DeviceData, Prepared};
 use super::map::Map;
 use super::semver::Version;
 use super::time::Timestamp;
@@ -62,6 +62,14 @@ pub(super) type Outcome = Result<Value, Fault>;
 
 /// The implementation of an overload.
 pub(super) type Native = fn(&[Value]) -> Outcome;
+
+/// Applies a function to its only argument, which must be a string.
+pub(super) fn with_string(args: &[Value], apply: impl Fn(&str) -> Outcome) -> Outcome {
+    match args {
+        [Value::String(text)] => apply(text),
+        _ => Err(Fault::no_overload()),
+    }
+}
 
 /// A value.
 #[derive(Clone, Debug)]
@@ -239,7 +247,7 @@ impl Value {
     }
 
     /// Returns the value of the variable `device`.
-    pub(super) fn device(device: &Arc<Inner>) -> Self {
+    pub(super) fn device(device: &Arc<DeviceData>) -> Self {
         Self::Map(Map::Device(device.clone()))
     }
 
@@ -377,7 +385,10 @@ impl Value {
             Self::Url(_) => "*url.URL",
             other => return Ok(other.clone()),
         };
-        Err(Fault::new(format!("unsupported conversion to ref.Val: ({plain}){}", super::text::shown(self))))
+        Err(Fault::new(format!(
+            "unsupported conversion to ref.Val: ({plain}){}",
+            super::text::go_value(self)
+        )))
     }
 
     /// Returns whether values of this type are ordered.

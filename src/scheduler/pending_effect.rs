@@ -10,17 +10,11 @@ use schedscope_api::{Str, Uid};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum PendingEffect {
     /// Binds a pod.
-    Bind {
-        /// The pod.
-        uid: Uid,
-        /// The Bind plugin.
-        plugin: &'static str,
-    },
+    Bind { uid: Uid, plugin: &'static str },
     /// An external call that the current cycle is waiting for.
     ExternalCall(ExternalCall),
     /// Binds a pod through an extender.
     ExtenderBind {
-        /// The pod.
         uid: Uid,
         /// The extender's position in the list.
         extender: usize,
@@ -29,33 +23,21 @@ pub(super) enum PendingEffect {
     Write {
         /// The pod that the write is for.
         uid: Uid,
-        /// The plugin.
         plugin: &'static str,
-        /// The requested write.
         write: ApiWrite,
     },
     /// Marks or deletes a preemption victim.
     Preemption {
         /// The ID of the preemption. A preemptor may have more than one.
         run: u64,
-        /// The victim.
         victim: Uid,
     },
     /// Clears the nomination of a lower-priority pod on the node of a preemption.
-    ClearNomination {
-        /// The ID of the preemption.
-        run: u64,
-    },
+    ClearNomination { run: u64 },
     /// Sets `nominatedNodeName` to the pod's expected node. The binding cycle resumes afterward.
-    Nomination {
-        /// The pod.
-        uid: Uid,
-    },
+    Nomination { uid: Uid },
     /// Reports that a waiting pod was rejected. Pods that may use its capacity are requeued afterward.
-    RejectionReport {
-        /// The assumed pod.
-        pod: Arc<Pod>,
-    },
+    RejectionReport { pod: Arc<Pod> },
     /// A status patch whose result does not affect scheduling.
     Report {
         /// The context for the error message if the patch fails.

@@ -189,7 +189,7 @@ fn diff_prints_one_line_per_difference_from_the_default() {
             "Filter - NodeName",
             "Score TaintToleration: weight 3 -> 9",
             "NodeResourcesFit scoringStrategy.type LeastAllocated -> MostAllocated",
-            "profile default-scheduler (not there)",
+            "profile default-scheduler (removed)",
         ]
     );
 }

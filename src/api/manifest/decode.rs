@@ -67,7 +67,7 @@ pub(super) struct Decoder<'t, 'a> {
 }
 
 /// Placeholder for an out-of-range index. Never used with a complete tree.
-static NOTHING: Value<'static> = Value::Plain(std::borrow::Cow::Borrowed(""));
+static PLACEHOLDER: Value<'static> = Value::Plain(std::borrow::Cow::Borrowed(""));
 
 impl<'t, 'a> Decoder<'t, 'a> {
     /// Creates a deserializer for the value at `index`.
@@ -76,7 +76,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
     }
 
     fn value(self) -> &'t Value<'a> {
-        self.nodes.get(self.index).map_or(&NOTHING, |node| &node.value)
+        self.nodes.get(self.index).map_or(&PLACEHOLDER, |node| &node.value)
     }
 
     fn start(self) -> usize {
@@ -96,7 +96,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
     }
 
     /// Returns a type mismatch error.
-    fn not(self, expected: &str) -> DecodeError {
+    fn mismatch(self, expected: &str) -> DecodeError {
         self.error(format_args!("{expected} is expected here, not {}", describe(self.value())))
     }
 
@@ -129,7 +129,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
                     )));
                 }
             },
-            Value::Map | Value::Seq => return Err(self.not("text")),
+            Value::Map | Value::Seq => return Err(self.mismatch("text")),
         }
         .map_err(|error: DecodeError| error.at(self.start()))
     }
@@ -139,18 +139,18 @@ impl<'t, 'a> Decoder<'t, 'a> {
             Value::Plain(text) => match resolve(text) {
                 Scalar::Bool(value) => Ok(value),
                 Scalar::Null => Ok(false),
-                _ => Err(self.not("true or false")),
+                _ => Err(self.mismatch("true or false")),
             },
             Value::Text(text) if matches!(resolve(text), Scalar::Bool(_)) => {
                 Err(self.error(format_args!("true or false is expected here: write {text} without quotes")))
             }
-            _ => Err(self.not("true or false")),
+            _ => Err(self.mismatch("true or false")),
         }
     }
 
     /// Decodes an integer in `min..=max`. A float without a fractional part is accepted, because a round trip
     /// through JSON can produce one.
-    fn whole(self, min: i64, max: i64) -> Result<i64, DecodeError> {
+    fn integer(self, min: i64, max: i64) -> Result<i64, DecodeError> {
         const EXPECTED: &str = "a whole number";
         let text = match self.value() {
             Value::Plain(text) => text,
@@ -159,7 +159,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
                     self.error(format_args!("{EXPECTED} is expected here: write {text} without quotes"))
                 );
             }
-            _ => return Err(self.not(EXPECTED)),
+            _ => return Err(self.mismatch(EXPECTED)),
         };
         let number = match resolve(text) {
             Scalar::Null => Some(0),
@@ -170,7 +170,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
             }
             Scalar::Float(float) if float.fract().abs() < f64::EPSILON => None,
             Scalar::Large(_) => None,
-            _ => return Err(self.not(EXPECTED)),
+            _ => return Err(self.mismatch(EXPECTED)),
         };
         match number {
             Some(number) if (min..=max).contains(&number) => Ok(number),
@@ -203,11 +203,11 @@ fn shorten(text: &str) -> String {
 }
 
 /// Implements the `deserialize_*` methods for integer types.
-macro_rules! whole_numbers {
+macro_rules! integers {
     ($($method:ident $visit:ident $type:ty),+ $(,)?) => {
         $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
-            let number = self.whole(i64::from(<$type>::MIN), i64::from(<$type>::MAX))?;
-            let number = <$type>::try_from(number).map_err(|_| self.not("a whole number"))?;
+            let number = self.integer(i64::from(<$type>::MIN), i64::from(<$type>::MAX))?;
+            let number = <$type>::try_from(number).map_err(|_| self.mismatch("a whole number"))?;
             visitor.$visit(number).map_err(|error: DecodeError| error.at(self.start()))
         })+
     };
@@ -240,7 +240,7 @@ impl<'de> Deserializer<'de> for Decoder<'_, '_> {
         visitor.visit_bool(self.boolean()?)
     }
 
-    whole_numbers!(
+    integers!(
         deserialize_i8 visit_i8 i8,
         deserialize_i16 visit_i16 i16,
         deserialize_i32 visit_i32 i32,
@@ -251,7 +251,7 @@ impl<'de> Deserializer<'de> for Decoder<'_, '_> {
     );
 
     fn deserialize_u64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
-        let number = self.whole(0, i64::MAX)?;
+        let number = self.integer(0, i64::MAX)?;
         visitor.visit_i64(number).map_err(|error: DecodeError| error.at(self.start()))
     }
 
@@ -284,7 +284,7 @@ impl<'de> Deserializer<'de> for Decoder<'_, '_> {
             Value::Seq => self.seq(visitor),
             // A scalar node has no children, so null decodes as an empty list.
             _ if self.is_null() => self.seq(visitor),
-            _ => Err(self.not("a list")),
+            _ => Err(self.mismatch("a list")),
         }
     }
 
@@ -292,7 +292,7 @@ impl<'de> Deserializer<'de> for Decoder<'_, '_> {
         match self.value() {
             Value::Map => self.map(visitor),
             _ if self.is_null() => self.map(visitor),
-            _ => Err(self.not("a mapping")),
+            _ => Err(self.mismatch("a mapping")),
         }
     }
 
@@ -332,7 +332,7 @@ impl<'de, 't> MapAccess<'de> for Entries<'t, '_> {
         let key = Decoder::new(self.nodes, self.next);
         self.key = match key.value() {
             Value::Text(text) | Value::Plain(text) => text,
-            Value::Map | Value::Seq => return Err(key.not("a key")),
+            Value::Map | Value::Seq => return Err(key.mismatch("a key")),
         };
         self.next = key.end();
         let deserializer: StrDeserializer<'t, DecodeError> = self.key.into_deserializer();

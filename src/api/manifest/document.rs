@@ -26,7 +26,7 @@ use crate::{Kind, Object};
 pub(super) struct Document {
     /// The 1-based document number.
     pub number: usize,
-    pub objects: Vec<Found>,
+    pub objects: Vec<DecodedObject>,
     /// Number of skipped objects of unsupported kinds, by `apiVersion/kind`.
     pub unknown: BTreeMap<String, usize>,
     pub problems: Vec<DocumentProblem>,
@@ -37,12 +37,12 @@ pub(super) struct Document {
     /// Whether the document embeds a scheduler configuration, which is not decoded here.
     pub has_configuration: bool,
     /// Every object in unstructured form, or `None` if not requested.
-    pub whole: Option<Vec<serde_json::Value>>,
+    pub unstructured: Option<Vec<serde_json::Value>>,
 }
 
 impl Document {
     fn new(retains_unstructured: bool) -> Self {
-        Self { whole: retains_unstructured.then(Vec::new), ..Self::default() }
+        Self { unstructured: retains_unstructured.then(Vec::new), ..Self::default() }
     }
 }
 
@@ -60,7 +60,7 @@ const SNAPSHOT_LISTS: &[(&str, &str, &str)] = &[
 const SNAPSHOT_CONFIGURATION: &str = "schedulerConfig";
 
 /// A decoded object and its source offset.
-pub(super) struct Found {
+pub(super) struct DecodedObject {
     pub object: Object,
     pub offset: usize,
     /// Whether a namespace was removed because the kind is cluster-scoped.
@@ -79,8 +79,8 @@ pub(super) struct DocumentProblem {
 pub(super) fn read(text: &str, retains_unstructured: bool) -> Vec<Document> {
     if u32::try_from(text.len()).is_err() {
         let reason = "it is larger than 4 GiB".to_owned();
-        let wrong = DocumentProblem { object: String::new(), path: Vec::new(), reason, offset: 0 };
-        return vec![Document { number: 1, problems: vec![wrong], ..Document::default() }];
+        let problem = DocumentProblem { object: String::new(), path: Vec::new(), reason, offset: 0 };
+        return vec![Document { number: 1, problems: vec![problem], ..Document::default() }];
     }
     let mut documents = Vec::new();
     for (base, part) in split(text) {
@@ -107,8 +107,8 @@ pub(super) fn read(text: &str, retains_unstructured: bool) -> Vec<Document> {
             }
         };
         if let Err(Syntax { reason, offset }) = result {
-            let wrong = DocumentProblem { object: String::new(), path: Vec::new(), reason, offset };
-            documents.push(Document { problems: vec![wrong], ..Document::default() });
+            let problem = DocumentProblem { object: String::new(), path: Vec::new(), reason, offset };
+            documents.push(Document { problems: vec![problem], ..Document::default() });
         }
     }
     for (position, document) in documents.iter_mut().enumerate() {
@@ -218,7 +218,7 @@ fn locate_in<'a>(mut events: impl Events<'a>, offset: usize, path: &[Segment]) -
 }
 
 /// A list item that is buffered until the list's `kind` is known, which may follow `items`.
-struct Waiting<'a> {
+struct BufferedItem<'a> {
     nodes: Vec<Node<'a>>,
     problem: Option<Problem>,
     position: usize,
@@ -239,9 +239,9 @@ fn read_document<'a>(
     head.clear();
     let mut offset = first.offset;
     let mut complete = head.feed(first, anchors)?;
-    let retains_unstructured = document.whole.is_some();
+    let retains_unstructured = document.unstructured.is_some();
     let mut listed = Document::new(retains_unstructured);
-    let mut waiting = Vec::new();
+    let mut buffered = Vec::new();
     let mut has_items = false;
     let mut snapshot = None;
     while !complete {
@@ -251,12 +251,12 @@ fn read_document<'a>(
         if is_list && head.is_at("items") {
             has_items = true;
             let list = List { name: "items", default: item_type(&head.nodes, 0) };
-            read_items(events, offset, &list, item, anchors, &mut listed, &mut waiting)?;
+            read_items(events, offset, &list, item, anchors, &mut listed, &mut buffered)?;
             head.feed(Token { event: Event::SeqStart, ..token.clone() }, anchors)?;
             head.feed(Token { event: Event::SeqEnd, ..token }, anchors)?;
         } else if is_list && let Some(list) = snapshot_list(head) {
             let into = snapshot.get_or_insert_with(|| Document::new(retains_unstructured));
-            read_items(events, offset, &list, item, anchors, into, &mut waiting)?;
+            read_items(events, offset, &list, item, anchors, into, &mut buffered)?;
             head.feed(Token { event: Event::SeqStart, ..token.clone() }, anchors)?;
             head.feed(Token { event: Event::SeqEnd, ..token }, anchors)?;
         } else {
@@ -270,22 +270,23 @@ fn read_document<'a>(
         document.has_configuration =
             get(&head.nodes, 0, SNAPSHOT_CONFIGURATION).is_some_and(|at| !is_null(&head.nodes, at));
         if let Some(problem) = &head.problem {
-            document.problems.push(wrong(problem, String::new()));
+            document.problems.push(document_problem(problem, String::new()));
         }
     } else if has_items && kind.ends_with("List") {
         let default = item_type(&head.nodes, 0);
-        for Waiting { nodes, problem, position } in &waiting {
+        for BufferedItem { nodes, problem, position } in &buffered {
             let at = Some(*position);
-            Reading { nodes, problem: problem.as_ref(), default: default.as_ref(), list: "items", at }
+            ObjectReader { nodes, problem: problem.as_ref(), default: default.as_ref(), list: "items", at }
                 .object(0, &mut listed);
         }
         if let Some(problem) = &head.problem {
-            listed.problems.push(wrong(problem, kind.to_owned()));
+            listed.problems.push(document_problem(problem, kind.to_owned()));
         }
         *document = listed;
     } else {
         let problem = head.problem.as_ref();
-        Reading { nodes: &head.nodes, problem, default: None, list: "items", at: None }.object(0, document);
+        ObjectReader { nodes: &head.nodes, problem, default: None, list: "items", at: None }
+            .object(0, document);
     }
     Ok(())
 }
@@ -317,7 +318,7 @@ fn read_items<'a>(
     item: &mut Builder<'a>,
     anchors: &mut Anchors<'a>,
     listed: &mut Document,
-    waiting: &mut Vec<Waiting<'a>>,
+    buffered: &mut Vec<BufferedItem<'a>>,
 ) -> Result<(), Syntax> {
     let List { name, default } = list;
     let mut offset = offset;
@@ -335,7 +336,7 @@ fn read_items<'a>(
             token = next(events, offset)?;
         }
         if get(&item.nodes, 0, "kind").is_none() && default.is_none() {
-            waiting.push(Waiting {
+            buffered.push(BufferedItem {
                 nodes: std::mem::take(&mut item.nodes),
                 problem: item.problem.take(),
                 position,
@@ -343,14 +344,14 @@ fn read_items<'a>(
         } else {
             let problem = item.problem.as_ref();
             let at = Some(position);
-            Reading { nodes: &item.nodes, problem, default: default.as_ref(), list: name, at }
+            ObjectReader { nodes: &item.nodes, problem, default: default.as_ref(), list: name, at }
                 .object(0, listed);
         }
     }
     Ok(())
 }
 
-fn wrong(problem: &Problem, object: String) -> DocumentProblem {
+fn document_problem(problem: &Problem, object: String) -> DocumentProblem {
     DocumentProblem {
         object,
         path: problem.path.clone(),
@@ -360,7 +361,7 @@ fn wrong(problem: &Problem, object: String) -> DocumentProblem {
 }
 
 /// The value tree of an object to decode, with its list context.
-struct Reading<'t, 'a> {
+struct ObjectReader<'t, 'a> {
     nodes: &'t [Node<'a>],
     problem: Option<&'t Problem>,
     /// Default API version and kind if the object omits them.
@@ -371,7 +372,7 @@ struct Reading<'t, 'a> {
     at: Option<usize>,
 }
 
-impl Reading<'_, '_> {
+impl ObjectReader<'_, '_> {
     fn offset(&self, index: usize) -> usize {
         self.nodes.get(index).map_or(0, |node| node.start as usize)
     }
@@ -407,7 +408,7 @@ impl Reading<'_, '_> {
             _ => return,
         }
         if let Some(problem) = self.problem {
-            into.problems.push(wrong(problem, self.label(root, kind)));
+            into.problems.push(document_problem(problem, self.label(root, kind)));
             return;
         }
         let default_version = self.default.map_or("", |(version, _)| version);
@@ -418,59 +419,51 @@ impl Reading<'_, '_> {
                     Some(node) => format!("a name is expected here, not {}", describe(&node.value)),
                     None => "it is missing".to_owned(),
                 };
-                let place = get(self.nodes, root, field).map_or(offset, |at| self.offset(at));
-                fail(&[field], reason, place, into);
+                let location = get(self.nodes, root, field).map_or(offset, |at| self.offset(at));
+                fail(&[field], reason, location, into);
                 return;
             }
         }
         if kind.ends_with("List") && self.list(root, version, kind, into) {
             return;
         }
-        if let Some(whole) = &mut into.whole {
+        if let Some(unstructured) = &mut into.unstructured {
             // Errors are ignored here; typed decoding reports them.
             let value = serde_json::Value::deserialize(Decoder::new(self.nodes, root));
-            whole.extend(value.ok().map(|mut value| {
+            unstructured.extend(value.ok().map(|mut value| {
                 value["apiVersion"] = version.into();
                 value["kind"] = kind.into();
                 value
             }));
         }
-        if let Some(controller_objects) = ControllerObjectKind::find(version, kind) {
-            match self.read_controller_object(root, controller_objects) {
+        if let Some(controller_kind) = ControllerObjectKind::find(version, kind) {
+            match self.read_controller_object(root, controller_kind) {
                 Ok(found) => into.controller_objects.push(found),
-                Err(DecodeError { reason, mut path, offset: place }) => {
-                    path.reverse();
-                    let object = self.label(root, kind);
-                    let wrong = DocumentProblem { object, path, reason, offset: place.unwrap_or(offset) };
-                    into.controller_object_problems.push(wrong);
-                }
+                Err(error) => into.controller_object_problems.push(self.decode_problem(root, kind, error)),
             }
         }
-        let Some(known) = find_kind(version, kind) else {
+        let Some(supported) = find_kind(version, kind) else {
             *into.unknown.entry(format!("{version}/{kind}")).or_default() += 1;
             return;
         };
-        match self.read(root, known) {
+        match self.read(root, supported) {
             Ok(found) => into.objects.push(found),
-            Err(DecodeError { reason, mut path, offset: place }) => {
-                path.reverse();
-                let object = self.label(root, kind);
-                into.problems.push(DocumentProblem { object, path, reason, offset: place.unwrap_or(offset) });
-            }
+            Err(error) => into.problems.push(self.decode_problem(root, kind, error)),
         }
     }
 
     /// Decodes the items of a list that is nested in another list or has no items. Returns whether the object
     /// is a list.
     fn list(&self, root: usize, version: &str, kind: &str, into: &mut Document) -> bool {
-        let is_known =
-            kind.strip_suffix("List").is_some_and(|of| of.is_empty() || find_kind(version, of).is_some());
+        let is_supported = kind
+            .strip_suffix("List")
+            .is_some_and(|item| item.is_empty() || find_kind(version, item).is_some());
         let Some(list) = get(self.nodes, root, "items").filter(|list| !is_null(self.nodes, *list)) else {
-            return is_known;
+            return is_supported;
         };
         match self.nodes.get(list).map(|node| &node.value) {
             Some(Value::Seq) => {}
-            Some(value) if is_known => {
+            Some(value) if is_supported => {
                 into.problems.push(DocumentProblem {
                     object: self.label(root, kind),
                     path: vec![Segment::Key("items".into())],
@@ -484,7 +477,7 @@ impl Reading<'_, '_> {
         let default = item_type(self.nodes, root);
         for (position, index) in items(self.nodes, list).enumerate() {
             let (nodes, default, at) = (self.nodes, default.as_ref(), Some(position));
-            Reading { nodes, problem: None, default, list: "items", at }.object(index, into);
+            ObjectReader { nodes, problem: None, default, list: "items", at }.object(index, into);
         }
         true
     }
@@ -497,7 +490,7 @@ impl Reading<'_, '_> {
         let mut object = ControllerObject::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
         let metadata = object.metadata_mut();
         if metadata.name.is_empty() {
-            return Err(self.nameless(root));
+            return Err(self.missing_name(root));
         }
         if !kind.is_namespaced() {
             metadata.namespace = "".into();
@@ -507,31 +500,38 @@ impl Reading<'_, '_> {
         object.check().map_err(|problem| {
             let mut path = Segment::path(&problem.path);
             // Locate the deepest part of the path that exists in the source.
-            let mut place = root;
+            let mut location = root;
             for segment in &path {
                 let Segment::Key(key) = segment else { break };
-                match get(self.nodes, place, key) {
-                    Some(at) => place = at,
+                match get(self.nodes, location, key) {
+                    Some(at) => location = at,
                     None => break,
                 }
             }
             path.reverse();
-            DecodeError { reason: problem.reason, path, offset: Some(self.offset(place)) }
+            DecodeError { reason: problem.reason, path, offset: Some(self.offset(location)) }
         })?;
         Ok(object)
     }
 
-    fn nameless(&self, root: usize) -> DecodeError {
-        let place = get(self.nodes, root, "metadata").map_or(self.offset(root), |at| self.offset(at));
-        let path = ["name", "metadata"].map(|key| Segment::Key(key.into())).to_vec();
-        DecodeError { reason: "it is missing".to_owned(), path, offset: Some(place) }
+    fn decode_problem(&self, root: usize, kind: &str, error: DecodeError) -> DocumentProblem {
+        let DecodeError { reason, mut path, offset } = error;
+        path.reverse();
+        let offset = offset.unwrap_or_else(|| self.offset(root));
+        DocumentProblem { object: self.label(root, kind), path, reason, offset }
     }
 
-    fn read(&self, root: usize, kind: Kind) -> Result<Found, DecodeError> {
+    fn missing_name(&self, root: usize) -> DecodeError {
+        let location = get(self.nodes, root, "metadata").map_or(self.offset(root), |at| self.offset(at));
+        let path = ["name", "metadata"].map(|key| Segment::Key(key.into())).to_vec();
+        DecodeError { reason: "it is missing".to_owned(), path, offset: Some(location) }
+    }
+
+    fn read(&self, root: usize, kind: Kind) -> Result<DecodedObject, DecodeError> {
         let mut object = Object::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
         let offset = self.offset(root);
         if object.metadata().name.is_empty() {
-            return Err(self.nameless(root));
+            return Err(self.missing_name(root));
         }
         let in_namespace = !object.metadata().namespace.is_empty();
         let namespace_dropped = in_namespace && !kind.is_namespaced();
@@ -540,7 +540,7 @@ impl Reading<'_, '_> {
         } else if !in_namespace && kind.is_namespaced() {
             object.metadata_mut().namespace = "default".into();
         }
-        Ok(Found { object, offset, namespace_dropped })
+        Ok(DecodedObject { object, offset, namespace_dropped })
     }
 }
 
@@ -552,5 +552,5 @@ fn find_kind(version: &str, kind: &str) -> Option<Kind> {
     Kind::ALL
         .iter()
         .copied()
-        .find(|known| known.as_str() == kind && group(known.api_version()) == group(version))
+        .find(|supported| supported.as_str() == kind && group(supported.api_version()) == group(version))
 }

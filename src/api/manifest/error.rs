@@ -27,13 +27,13 @@ impl Segment {
         let mut path = Vec::new();
         let mut rest = text;
         while !rest.is_empty() {
-            let (step, behind) = match rest.strip_prefix('[') {
+            let (step, after) = match rest.strip_prefix('[') {
                 Some(inner) => inner.split_once(']').unwrap_or((inner, "")),
                 None => rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len())),
             };
             let position = step.parse().ok().filter(|_| rest.starts_with('['));
             path.push(position.map_or_else(|| Self::Key(step.into()), Self::Index));
-            rest = behind.strip_prefix('.').unwrap_or(behind);
+            rest = after.strip_prefix('.').unwrap_or(after);
         }
         path
     }

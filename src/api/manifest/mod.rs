@@ -27,8 +27,8 @@ use rustc_hash::FxHashMap;
 
 use super::workloads::ControllerObject;
 use super::{Kind, NamespacedName, Object};
-pub use error::printable_text;
-pub use error::{ManifestError, ManifestErrors, Place, Segment, path_text};
+use document::DocumentProblem;
+pub use error::{ManifestError, ManifestErrors, Place, Segment, path_text, printable_text};
 
 /// Maximum number of warnings stored. Further warnings are only counted.
 const MAX_WARNINGS: usize = 20;
@@ -113,9 +113,7 @@ impl LoadReport {
         }
         notes
     }
-}
 
-impl LoadReport {
     /// Removes the kinds that the simulated controllers use from the skipped kinds. Call this when the
     /// controllers are enabled.
     pub fn mark_controller_kinds_used(&mut self) {
@@ -160,9 +158,9 @@ fn object_text(object: &Object) -> String {
 
 /// Returns every object of the sources in unstructured form, with `apiVersion` and `kind` set, including
 /// unsupported kinds.
-pub fn whole(sources: &[Source]) -> impl Iterator<Item = serde_json::Value> {
+pub fn unstructured(sources: &[Source]) -> impl Iterator<Item = serde_json::Value> {
     let documents = sources.iter().flat_map(|source| document::read(&source.text, true));
-    documents.flat_map(|document| document.whole.unwrap_or_default())
+    documents.flat_map(|document| document.unstructured.unwrap_or_default())
 }
 
 /// Decodes all sources.
@@ -172,36 +170,30 @@ pub fn whole(sources: &[Source]) -> impl Iterator<Item = serde_json::Value> {
 pub fn load(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
     let mut loaded = Loaded::default();
     let mut errors = ManifestErrors::default();
-    let mut known: FxHashMap<(Kind, NamespacedName), usize> = FxHashMap::default();
+    let mut positions: FxHashMap<(Kind, NamespacedName), usize> = FxHashMap::default();
     for (index, source) in sources.iter().enumerate() {
         loaded.report.sources += 1;
         for document in document::read(&source.text, false) {
             loaded.report.documents += 1;
+            let to_error = |problem: DocumentProblem| ManifestError {
+                source: source.name.clone(),
+                document: document.number,
+                object: problem.object,
+                path: path_text(&problem.path),
+                reason: problem.reason,
+                place: Some(Place::find(&source.text, problem.offset)),
+            };
             for problem in document.problems {
-                errors.add(|| ManifestError {
-                    source: source.name.clone(),
-                    document: document.number,
-                    object: problem.object,
-                    path: path_text(&problem.path),
-                    reason: problem.reason,
-                    place: Some(Place::find(&source.text, problem.offset)),
-                });
+                errors.add(|| to_error(problem));
             }
             for problem in document.controller_object_problems {
-                loaded.controller_object_errors.add(|| ManifestError {
-                    source: source.name.clone(),
-                    document: document.number,
-                    object: problem.object,
-                    path: path_text(&problem.path),
-                    reason: problem.reason,
-                    place: Some(Place::find(&source.text, problem.offset)),
-                });
+                loaded.controller_object_errors.add(|| to_error(problem));
             }
             loaded.controller_objects.extend(document.controller_objects);
             if document.has_configuration {
                 loaded.report.warn(|| {
                     format!(
-                        "{}: its schedulerConfig is not read; `schedscope import` uses it, or give it with --config",
+                        "{}: its schedulerConfig is not read; `schedscope import` uses it, or pass it with --config",
                         source.name
                     )
                 });
@@ -220,7 +212,7 @@ pub fn load(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
                         )
                     });
                 }
-                add(&mut loaded, &mut known, found.object, origin, source);
+                add(&mut loaded, &mut positions, found.object, origin, source);
             }
         }
     }
@@ -232,12 +224,12 @@ pub fn load(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
 /// Adds an object. A duplicate replaces the earlier object at the same index.
 fn add(
     loaded: &mut Loaded,
-    known: &mut FxHashMap<(Kind, NamespacedName), usize>,
+    positions: &mut FxHashMap<(Kind, NamespacedName), usize>,
     object: Object,
     origin: Origin,
     source: &Source,
 ) {
-    let position = *known.entry((object.kind(), object.key())).or_insert(loaded.objects.len());
+    let position = *positions.entry((object.kind(), object.key())).or_insert(loaded.objects.len());
     match (loaded.objects.get_mut(position), loaded.origins.get_mut(position)) {
         (Some(earlier), Some(earlier_origin)) => {
             loaded.report.warn(|| {

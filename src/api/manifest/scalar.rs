@@ -55,8 +55,8 @@ fn number(text: &str) -> Scalar {
     } else {
         text
     };
-    if let Some(whole) = whole(plain) {
-        return whole;
+    if let Some(integer) = integer(plain) {
+        return integer;
     }
     match plain.parse::<f64>() {
         Ok(float) if is_float(plain) && float.is_finite() => Scalar::Float(float),
@@ -65,7 +65,7 @@ fn number(text: &str) -> Scalar {
 }
 
 /// Parses a decimal integer, or an integer with a base prefix. A leading zero means octal.
-fn whole(text: &str) -> Option<Scalar> {
+fn integer(text: &str) -> Option<Scalar> {
     let (negative, digits) = match text.strip_prefix('-') {
         Some(digits) => (true, digits),
         None => (false, text.strip_prefix('+').unwrap_or(text)),

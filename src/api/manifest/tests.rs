@@ -24,13 +24,13 @@ fn names(text: &str) -> Vec<String> {
     read(text).objects.iter().map(object_text).collect()
 }
 
-fn refused(text: &str) -> String {
+fn rejected(text: &str) -> String {
     load(&[source("test.yaml", text)]).unwrap_err().to_string()
 }
 
 /// Returns the first line of the error for `text`.
 fn diagnostic(text: &str) -> String {
-    refused(text).lines().next().unwrap_or_default().to_owned()
+    rejected(text).lines().next().unwrap_or_default().to_owned()
 }
 
 fn pod(text: &str) -> Pod {
@@ -178,9 +178,9 @@ spec:
     assert_eq!((found.spec.priority, found.spec.termination_grace_period_seconds), (Some(1000), Some(30)));
     assert_eq!(found.metadata.labels.keys().map(|key| &**key).collect::<Vec<_>>(), ["1", "true"]);
     let container = found.spec.containers.first().unwrap();
-    let shown: Vec<String> =
+    let rendered: Vec<String> =
         container.resources.requests.iter().map(|(name, amount)| format!("{name} {amount}")).collect();
-    assert_eq!(shown, ["cpu 500m", "ephemeral-storage 1Gi", "example.com/gpu 8", "memory 12M"]);
+    assert_eq!(rendered, ["cpu 500m", "ephemeral-storage 1Gi", "example.com/gpu 8", "memory 12M"]);
     assert_eq!(container.ports.first().unwrap().container_port, 80);
 }
 
@@ -222,7 +222,7 @@ spec:
         example.com/gpu: x
 ";
     assert_eq!(
-        refused(text),
+        rejected(text),
         "test.yaml:16:14: document 2: Pod shop/web: spec.containers[0].resources.requests.cpu: \"12Qm\" is not a \
          quantity: it must be a number and a suffix, like 500m, 1.5Gi or 2e3
    |
@@ -232,7 +232,7 @@ spec:
     let json = r#"{"apiVersion":"v1","kind":"Node","metadata":{"name":"n1"},"status":{"allocatable":{"cpu":"4","example.com/gpu":"many"},"padding":"012345678901234567890123456789"}}"#;
     // A long line is truncated around the location.
     assert_eq!(
-        refused(json),
+        rejected(json),
         "test.yaml:1:112: document 1: Node n1: status.allocatable[\"example.com/gpu\"]: \"many\" is not a quantity: \
          it must be a number and a suffix, like 500m, 1.5Gi or 2e3
   |
@@ -427,7 +427,7 @@ fn report_lists_skipped_kinds_and_finished_pods() {
 fn excerpts_contain_no_control_characters() {
     let text =
         "kind: Pod\napiVersion: v1\nmetadata: {name: \"\u{202e}x\u{1b}[31m\", labels: [\u{4f60}\u{597d}]}\n";
-    let message = refused(text);
+    let message = rejected(text);
     assert!(!message.contains(['\u{1b}', '\u{202e}']), "{message}");
     let wide = Place::find("\u{4f60}\u{597d}: x", "\u{4f60}\u{597d}: ".len());
     assert_eq!((wide.line, wide.column, wide.caret), (1, 5, 6));
@@ -451,16 +451,16 @@ fn hostile_input_is_rejected_in_bounded_time_and_space() {
     );
     for text in [deep_json, deep_flow, deep_block, laughs, huge, "a\0b: \0".to_owned(), "[".repeat(1_000_000)]
     {
-        let message = refused(&text);
+        let message = rejected(&text);
         assert!(message.len() < 100_000 + 1_000, "{} bytes", message.len());
     }
     let anchors: String = (0..200).map(|level| format!("&a{level} [")).collect();
     let kept = format!("kind: Pod\nx: {anchors}{}{}", "y, ".repeat(10_000), "]".repeat(200));
-    assert!(refused(&kept).contains("anchors keep more than 1000000 values"));
+    assert!(rejected(&kept).contains("anchors keep more than 1000000 values"));
     let pod = "kind: Pod\napiVersion: v1\nmetadata: {name: a}\nspec: {volumes: [{name: v, deep: ";
     let deep = format!("{pod}{}{}}}]}}", "[".repeat(250), "]".repeat(250));
     assert_eq!(names(&deep), ["Pod default/a"]);
-    assert!(refused("kind: Pod\na0: &a [*a]\n").contains("inside the value that it refers to"));
+    assert!(rejected("kind: Pod\na0: &a [*a]\n").contains("inside the value that it refers to"));
 }
 
 /// Generates manifest fragments, so that random inputs resemble manifests.

@@ -80,17 +80,17 @@ struct Frame {
 #[derive(Default)]
 pub(super) struct Anchors<'a> {
     values: BTreeMap<usize, Vec<Node<'a>>>,
-    /// Number of values stored by anchors (`kept`) and expanded by aliases (`copied`).
-    kept: usize,
+    /// Number of values stored by anchors (`stored`) and expanded by aliases (`copied`).
+    stored: usize,
     copied: usize,
 }
 
 impl<'a> Anchors<'a> {
     /// Stores the subtree at `index`, which extends to the end of `nodes`, under `anchor`.
-    fn keep(&mut self, anchor: usize, nodes: &[Node<'a>], index: usize) -> Result<(), Syntax> {
+    fn store(&mut self, anchor: usize, nodes: &[Node<'a>], index: usize) -> Result<(), Syntax> {
         let value = nodes.get(index..).unwrap_or_default();
-        self.kept += weight(value);
-        if self.kept > MAX_ANCHORED {
+        self.stored += weight(value);
+        if self.stored > MAX_ANCHORED {
             let offset = value.first().map_or(0, |node| node.start as usize);
             return Err(Syntax { reason: format!("anchors keep more than {MAX_ANCHORED} values"), offset });
         }
@@ -170,7 +170,7 @@ impl<'a> Builder<'a> {
             }
             self.frames.push(Frame { node: index, map, children: 0, key: 0, merge: false, anchor });
         } else if anchor > 0 {
-            anchors.keep(anchor, &self.nodes, index)?;
+            anchors.store(anchor, &self.nodes, index)?;
         }
         Ok(self.frames.is_empty())
     }
@@ -186,7 +186,7 @@ impl<'a> Builder<'a> {
         frame.key = index;
         let Some(node) = self.nodes.get_mut(index) else { return };
         let offset = node.start as usize;
-        let wrong = match &mut node.value {
+        let invalid = match &mut node.value {
             Value::Text(_) => None,
             Value::Plain(text) if text == "<<" => {
                 frame.merge = true;
@@ -209,13 +209,13 @@ impl<'a> Builder<'a> {
             },
             Value::Map | Value::Seq => Some("a key must be text, not a mapping or a list".to_owned()),
         };
-        if let Some(reason) = wrong {
-            self.note(reason, offset);
+        if let Some(reason) = invalid {
+            self.record_problem(reason, offset);
         }
     }
 
     /// Records an error at the path of the open container, unless one is already recorded.
-    fn note(&mut self, reason: String, offset: usize) {
+    fn record_problem(&mut self, reason: String, offset: usize) {
         if self.problem.is_some() {
             return;
         }
@@ -246,14 +246,14 @@ impl<'a> Builder<'a> {
         }
         if map {
             if let Some((key, offset)) = self.duplicate(index) {
-                self.note(format!("the key {key:?} appears twice in this mapping"), offset);
+                self.record_problem(format!("the key {key:?} appears twice in this mapping"), offset);
             }
             if merge {
                 self.merge(index);
             }
         }
         if anchor > 0 {
-            anchors.keep(anchor, &self.nodes, index)?;
+            anchors.store(anchor, &self.nodes, index)?;
         }
         self.frames.pop();
         Ok(())
@@ -265,12 +265,12 @@ impl<'a> Builder<'a> {
         let mut seen = FxHashSet::default();
         for (position, (key, _)) in entries(&self.nodes, map).enumerate() {
             let text = self.text(key)?;
-            let twice = if few {
+            let is_duplicate = if few {
                 entries(&self.nodes, map).take(position).any(|(earlier, _)| self.text(earlier) == Some(text))
             } else {
                 !seen.insert(text)
             };
-            if twice {
+            if is_duplicate {
                 return Some((text.to_owned(), self.nodes.get(key)?.start as usize));
             }
         }
@@ -304,7 +304,7 @@ impl<'a> Builder<'a> {
         let is_merge = |nodes: &[Node<'a>], key: usize| matches!(nodes.get(key).map(|node| &node.value), Some(Value::Plain(text)) if text == "<<");
         let mut merged: Vec<(usize, usize)> =
             own.iter().copied().filter(|(key, _)| !is_merge(&self.nodes, *key)).collect();
-        let mut wrong = None;
+        let mut invalid = None;
         for (key, value) in own {
             if !is_merge(&self.nodes, key) {
                 continue;
@@ -318,12 +318,12 @@ impl<'a> Builder<'a> {
                 .iter()
                 .all(|source| matches!(self.nodes.get(*source).map(|node| &node.value), Some(Value::Map)));
             if sources.is_empty() || !all_maps {
-                wrong = self.nodes.get(value).map(|node| node.start as usize);
+                invalid = self.nodes.get(value).map(|node| node.start as usize);
                 continue;
             }
             for source in sources {
                 for (key, value) in entries(&self.nodes, source) {
-                    if !merged.iter().any(|(known, _)| self.text(*known) == self.text(key)) {
+                    if !merged.iter().any(|(existing, _)| self.text(*existing) == self.text(key)) {
                         merged.push((key, value));
                     }
                 }
@@ -347,8 +347,11 @@ impl<'a> Builder<'a> {
         if let Some(node) = self.nodes.get_mut(map) {
             node.end = end;
         }
-        if let Some(offset) = wrong {
-            self.note("<< must be given an alias of a mapping, or a list of those".to_owned(), offset);
+        if let Some(offset) = invalid {
+            self.record_problem(
+                "<< must be given an alias of a mapping, or a list of those".to_owned(),
+                offset,
+            );
         }
     }
 }

@@ -13,7 +13,6 @@ pub type Labels = BTreeMap<Str, Str>;
 /// The fields of `metadata` that the scheduler reads.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ObjectMeta {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -54,7 +53,6 @@ impl ObjectMeta {
 /// An owner of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct OwnerReference {
     #[serde(default, deserialize_with = "nullable")]
     pub api_version: String,
@@ -71,7 +69,6 @@ pub struct OwnerReference {
 /// A `metav1.LabelSelector`: all of `match_labels` and all of `match_expressions` must hold; empty matches all.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct LabelSelector {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub match_labels: Labels,
@@ -81,7 +78,6 @@ pub struct LabelSelector {
 
 /// One expression of a [`LabelSelector`]; `operator` is `In`, `NotIn`, `Exists` or `DoesNotExist`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct LabelSelectorRequirement {
     pub key: String,
     pub operator: String,
@@ -92,7 +88,6 @@ pub struct LabelSelectorRequirement {
 /// A status condition of an object; the scheduler compares type and status.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Condition {
     #[serde(rename = "type", default, deserialize_with = "nullable")]
     pub type_: String,

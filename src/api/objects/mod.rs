@@ -3,6 +3,8 @@
 //! Field names and semantics follow the Kubernetes API v1.36; see the API reference for undocumented fields.
 //! As in Go's decoder, missing and `null` fields decode to the type's zero value.
 
+#![expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
+
 mod devices;
 mod meta;
 mod node;

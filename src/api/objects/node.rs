@@ -12,7 +12,6 @@ use crate::Str;
 
 /// A node of the cluster.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Node {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -36,7 +35,6 @@ impl Node {
 
 /// `spec` of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
     pub unschedulable: bool,
@@ -47,7 +45,6 @@ pub struct NodeSpec {
 /// `status` of a node.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "ResourceList::is_empty")]
     pub capacity: ResourceList,

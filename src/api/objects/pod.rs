@@ -14,7 +14,6 @@ pub type ResourceList = BTreeMap<Str, Quantity>;
 
 /// A pod.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Pod {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -85,7 +84,6 @@ impl Pod {
 /// `spec` of a pod.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodSpec {
     #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
     pub node_name: Str,
@@ -175,7 +173,6 @@ fn not_always<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Optio
 /// `status` of a pod.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub phase: String,
@@ -212,7 +209,6 @@ pub type PodCondition = Condition;
 /// The fields of a container that affect scheduling.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Container {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -239,7 +235,6 @@ pub struct ContainerRestartRule {
 
 /// Requests and limits.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceRequirements {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub requests: ResourceList,
@@ -257,7 +252,6 @@ impl ResourceRequirements {
 
 /// A reference from a container to one of the pod's claims, limited to one request if `request` is set.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ContainerResourceClaim {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -268,7 +262,6 @@ pub struct ContainerResourceClaim {
 /// A port of a container.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ContainerPort {
     #[serde(default, deserialize_with = "nullable")]
     pub container_port: i32,
@@ -288,7 +281,6 @@ pub struct ContainerPort {
 /// The status of a container. The scheduler reads its resources to account for in-place resizes.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ContainerStatus {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -309,7 +301,6 @@ pub struct PodSchedulingGate {
 /// The group of a pod.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodSchedulingGroup {
     #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
     pub pod_group_name: Str,
@@ -318,7 +309,6 @@ pub struct PodSchedulingGroup {
 /// A reference to a `ResourceClaim`, either by name or through a template.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodResourceClaim {
     #[serde(default, deserialize_with = "nullable")]
     pub name: String,
@@ -331,7 +321,6 @@ pub struct PodResourceClaim {
 /// The claim generated from a template. If the claim name is `None`, no claim was needed.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodResourceClaimStatus {
     #[serde(default, deserialize_with = "nullable")]
     pub name: String,
@@ -342,7 +331,6 @@ pub struct PodResourceClaimStatus {
 /// The claim that backs a pod's extended resources, with the mapping from containers to its requests.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodExtendedResourceClaimStatus {
     #[serde(default, deserialize_with = "nullable")]
     pub request_mappings: Vec<ContainerExtendedResourceRequest>,
@@ -353,7 +341,6 @@ pub struct PodExtendedResourceClaimStatus {
 /// The mapping from a container's extended resource to a device request.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ContainerExtendedResourceRequest {
     #[serde(default, deserialize_with = "nullable_str")]
     pub container_name: Str,
@@ -366,7 +353,6 @@ pub struct ContainerExtendedResourceRequest {
 /// The node allocatable resources that the devices of a claim consume.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeAllocatableResourceClaimStatus {
     #[serde(default, deserialize_with = "nullable_str")]
     pub resource_claim_name: Str,
@@ -379,7 +365,6 @@ pub struct NodeAllocatableResourceClaimStatus {
 /// A toleration. An empty operator means `Equal`; an empty effect tolerates all effects.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Toleration {
     #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
     pub key: Str,
@@ -396,7 +381,6 @@ pub struct Toleration {
 /// Affinity of a pod.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Affinity {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_affinity: Option<NodeAffinity>,
@@ -409,7 +393,6 @@ pub struct Affinity {
 /// Required and preferred node affinity.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeAffinity {
     #[serde(
         rename = "requiredDuringSchedulingIgnoredDuringExecution",
@@ -429,7 +412,6 @@ pub struct NodeAffinity {
 /// A node selector. Its terms are ORed.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeSelector {
     #[serde(default, deserialize_with = "nullable")]
     pub node_selector_terms: Vec<NodeSelectorTerm>,
@@ -438,7 +420,6 @@ pub struct NodeSelector {
 /// A node selector term. Its expressions and fields are ANDed; an empty term matches nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeSelectorTerm {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub match_expressions: Vec<NodeSelectorRequirement>,
@@ -448,7 +429,6 @@ pub struct NodeSelectorTerm {
 
 /// One requirement; `operator` is `In`, `NotIn`, `Exists`, `DoesNotExist`, `Gt` or `Lt`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeSelectorRequirement {
     #[serde(default, deserialize_with = "nullable")]
     pub key: String,
@@ -460,7 +440,6 @@ pub struct NodeSelectorRequirement {
 
 /// A preferred term with its weight, 1 to 100.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PreferredSchedulingTerm {
     #[serde(default, deserialize_with = "nullable")]
     pub weight: i32,
@@ -470,7 +449,6 @@ pub struct PreferredSchedulingTerm {
 
 /// Required and preferred inter-pod affinity or anti-affinity.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodAffinity {
     #[serde(
         rename = "requiredDuringSchedulingIgnoredDuringExecution",
@@ -491,7 +469,6 @@ pub struct PodAffinity {
 /// A term of pod affinity or anti-affinity.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodAffinityTerm {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label_selector: Option<LabelSelector>,
@@ -510,7 +487,6 @@ pub struct PodAffinityTerm {
 /// A preferred term with its weight, 1 to 100.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct WeightedPodAffinityTerm {
     #[serde(default, deserialize_with = "nullable")]
     pub weight: i32,
@@ -521,7 +497,6 @@ pub struct WeightedPodAffinityTerm {
 /// A constraint on how matching pods are spread across topology domains.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct TopologySpreadConstraint {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero_i32")]
     pub max_skew: i32,

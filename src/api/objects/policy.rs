@@ -9,7 +9,6 @@ use super::nullable;
 
 /// A namespace; the scheduler reads its labels.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Namespace {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -18,7 +17,6 @@ pub struct Namespace {
 /// A priority class. Only admission reads it: a scheduler sees `spec.priority` of the pod.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PriorityClass {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -32,7 +30,6 @@ pub struct PriorityClass {
 
 /// A disruption budget. The scheduler reads the selector and the status that the disruption controller wrote.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodDisruptionBudget {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -45,7 +42,6 @@ pub struct PodDisruptionBudget {
 /// `spec` of a disruption budget.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodDisruptionBudgetSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<LabelSelector>,
@@ -62,7 +58,6 @@ pub struct PodDisruptionBudgetSpec {
 /// `status` of a disruption budget.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodDisruptionBudgetStatus {
     #[serde(default, deserialize_with = "nullable")]
     pub disruptions_allowed: i32,

@@ -8,7 +8,6 @@ use crate::Str;
 
 /// A group of pods.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodGroup {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -49,7 +48,6 @@ impl PodGroup {
 /// `spec` of a pod group.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodGroupSpec {
     #[serde(default, deserialize_with = "nullable")]
     pub scheduling_policy: PodGroupSchedulingPolicy,
@@ -63,7 +61,6 @@ pub struct PodGroupSpec {
 
 /// `status` of a pod group.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodGroupStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
@@ -71,7 +68,6 @@ pub struct PodGroupStatus {
 
 /// The scheduling policy of a group: basic (pod by pod) or gang (all or nothing).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodGroupSchedulingPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basic: Option<BasicSchedulingPolicy>,
@@ -86,7 +82,6 @@ pub struct BasicSchedulingPolicy {}
 /// The policy that schedules pods all or nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct GangSchedulingPolicy {
     #[serde(default, deserialize_with = "nullable")]
     pub min_count: i32,
@@ -94,7 +89,6 @@ pub struct GangSchedulingPolicy {
 
 /// Placement constraints for the group as a whole.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PodGroupSchedulingConstraints {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub topology: Vec<TopologyConstraint>,
@@ -102,7 +96,6 @@ pub struct PodGroupSchedulingConstraints {
 
 /// Requires all pods of the group to run on nodes with the same value of a label.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct TopologyConstraint {
     #[serde(default, deserialize_with = "nullable_str")]
     pub key: Str,

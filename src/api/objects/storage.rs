@@ -19,7 +19,6 @@ pub const MIGRATED_PLUGINS_ANNOTATION: &str = "storage.alpha.kubernetes.io/migra
 
 /// A persistent volume.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolume {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -49,7 +48,6 @@ impl PersistentVolume {
 /// `spec` of a persistent volume.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolumeSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "ResourceList::is_empty")]
     pub capacity: ResourceList,
@@ -94,7 +92,6 @@ pub struct PersistentVolumeSpec {
 /// A reference to another object, such as a volume's `claimRef`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ObjectReference {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub kind: String,
@@ -119,7 +116,6 @@ impl ObjectReference {
 
 /// The nodes from which a volume is accessible.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct VolumeNodeAffinity {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required: Option<NodeSelector>,
@@ -128,7 +124,6 @@ pub struct VolumeNodeAffinity {
 /// The source of a volume that is managed by a CSI driver.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSIPersistentVolumeSource {
     #[serde(default, deserialize_with = "nullable_str")]
     pub driver: Str,
@@ -138,7 +133,6 @@ pub struct CSIPersistentVolumeSource {
 
 /// `status` of a persistent volume.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolumeStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub phase: String,
@@ -146,7 +140,6 @@ pub struct PersistentVolumeStatus {
 
 /// A persistent volume claim.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolumeClaim {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -177,7 +170,6 @@ impl PersistentVolumeClaim {
 /// `spec` of a claim.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolumeClaimSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub access_modes: Vec<String>,
@@ -199,7 +191,6 @@ pub struct PersistentVolumeClaimSpec {
 /// `status` of a claim.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct PersistentVolumeClaimStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub phase: String,
@@ -212,7 +203,6 @@ pub struct PersistentVolumeClaimStatus {
 /// A storage class.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct StorageClass {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -230,7 +220,6 @@ pub struct StorageClass {
 /// A topology in which volumes can be provisioned. Its expressions are ANDed; an empty term matches nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct TopologySelectorTerm {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub match_label_expressions: Vec<TopologySelectorLabelRequirement>,
@@ -238,7 +227,6 @@ pub struct TopologySelectorTerm {
 
 /// A requirement that a node label has one of the listed values.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct TopologySelectorLabelRequirement {
     #[serde(default, deserialize_with = "nullable")]
     pub key: String,
@@ -256,7 +244,6 @@ pub struct CSINodeSpec {
 
 /// The CSI drivers installed on a node. The object has the same name as the node.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSINode {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -267,7 +254,6 @@ pub struct CSINode {
 /// A CSI driver on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSINodeDriver {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -294,7 +280,6 @@ pub struct VolumeNodeResources {
 
 /// A CSI driver of the cluster. The object has the same name as the driver.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSIDriver {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -305,7 +290,6 @@ pub struct CSIDriver {
 /// `spec` of a CSI driver.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSIDriverSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attach_required: Option<bool>,
@@ -320,7 +304,6 @@ pub struct CSIDriverSpec {
 /// The capacity that a driver has available for a storage class in one topology segment.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CSIStorageCapacity {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -337,7 +320,6 @@ pub struct CSIStorageCapacity {
 
 /// A volume that is attached, or is to be attached, to a node.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct VolumeAttachment {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -350,7 +332,6 @@ pub struct VolumeAttachment {
 /// `spec` of an attachment.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct VolumeAttachmentSpec {
     #[serde(default, deserialize_with = "nullable_str")]
     pub attacher: Str,
@@ -363,7 +344,6 @@ pub struct VolumeAttachmentSpec {
 /// The volume to attach.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct VolumeAttachmentSource {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistent_volume_name: Option<Str>,
@@ -371,7 +351,6 @@ pub struct VolumeAttachmentSource {
 
 /// `status` of an attachment.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct VolumeAttachmentStatus {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
     pub attached: bool,

@@ -7,7 +7,6 @@ use super::nullable;
 
 /// A service.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Service {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -17,7 +16,6 @@ pub struct Service {
 
 /// A replication controller.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ReplicationController {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -27,7 +25,6 @@ pub struct ReplicationController {
 
 /// `spec` of a Service or a ReplicationController, which selects pods that have all of the labels.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct MapSelectorSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Labels::is_empty")]
     pub selector: Labels,
@@ -35,7 +32,6 @@ pub struct MapSelectorSpec {
 
 /// A replica set.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ReplicaSet {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -45,7 +41,6 @@ pub struct ReplicaSet {
 
 /// A stateful set.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct StatefulSet {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -55,7 +50,6 @@ pub struct StatefulSet {
 
 /// `spec` of a ReplicaSet or a StatefulSet, which selects pods with a label selector.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct LabelSelectorSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<LabelSelector>,

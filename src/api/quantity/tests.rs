@@ -481,8 +481,11 @@ fn unquoted_numbers_deserialize_as_quantities() {
     for text in ["true", "\"\"", "\"a\"", "[]", "{}"] {
         assert!(from_json(text).is_err(), "{text}");
     }
-    let refused = from_json("\"12Qm\"").unwrap_err().to_string();
-    assert!(refused.starts_with("\"12Qm\" is not a quantity: it must be a number and a suffix"), "{refused}");
+    let rejected = from_json("\"12Qm\"").unwrap_err().to_string();
+    assert!(
+        rejected.starts_with("\"12Qm\" is not a quantity: it must be a number and a suffix"),
+        "{rejected}"
+    );
 }
 
 #[test]

@@ -28,14 +28,14 @@ const NAMES: [(&str, u64); 13] = [
 
 /// Returns the regular expression length assumed for the cost of a format.
 pub(in super::super) fn size(name: &str) -> u64 {
-    NAMES.iter().find(|(known, _)| *known == name).map_or(1, |(_, size)| *size)
+    NAMES.iter().find(|(candidate, _)| *candidate == name).map_or(1, |(_, size)| *size)
 }
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
         "format-named" => |args| match args {
             [Value::String(name)] => {
-                let found = NAMES.iter().find(|(known, _)| *known == &**name);
+                let found = NAMES.iter().find(|(candidate, _)| *candidate == &**name);
                 Ok(Value::Optional(found.map(|(name, _)| Value::Format(name).into())))
             }
             _ => Err(Fault::no_overload()),
@@ -103,8 +103,8 @@ fn is_date(text: &str) -> bool {
     text.len() == 10 && Timestamp::parse(&format!("{text}T00:00:00Z")).is_some()
 }
 
-fn unless(good: bool, error: &str) -> Vec<String> {
-    if good { Vec::new() } else { vec![error.to_owned()] }
+fn unless(is_valid: bool, error: &str) -> Vec<String> {
+    if is_valid { Vec::new() } else { vec![error.to_owned()] }
 }
 
 fn matches(text: &str, pattern: &str) -> bool {

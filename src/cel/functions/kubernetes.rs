@@ -4,14 +4,14 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use super::super::semver::{Version, VersionError};
-use super::super::value::{Fault, Native, Outcome, Value};
+use super::super::value::{Fault, Native, Outcome, Value, with_string};
 use schedscope_api::Quantity;
 use schedscope_api::quantity::{Format, QuantityError};
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
-        "string_to_quantity" => |args| text(args, |text| parse(text).map(Value::quantity)),
-        "is_quantity_string" => |args| text(args, |text| Ok(Value::Bool(parse(text).is_ok()))),
+        "string_to_quantity" => |args| with_string(args, |text| parse(text).map(Value::quantity)),
+        "is_quantity_string" => |args| with_string(args, |text| Ok(Value::Bool(parse(text).is_ok()))),
         "quantity_sign" => |args| amount(args, |a| Ok(Value::Int(i64::from(a.signum())))),
         "quantity_is_greater_than" => |args| compare(args, |order| Value::Bool(order.is_gt())),
         "quantity_is_less_than" => |args| compare(args, |order| Value::Bool(order.is_lt())),
@@ -37,13 +37,6 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "semver_patch" => |args| part(args, Version::patch),
         _ => return None,
     })
-}
-
-fn text(args: &[Value], apply: impl Fn(&str) -> Outcome) -> Outcome {
-    match args {
-        [Value::String(text)] => apply(text),
-        _ => Err(Fault::no_overload()),
-    }
 }
 
 fn parse(text: &str) -> Result<Quantity, Fault> {

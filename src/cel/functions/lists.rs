@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use super::super::cost::MAX_ELEMENTS;
 use super::super::map::whole;
 use super::super::syntax::ast::operator;
-use super::super::text::{full_type, go_general, shown};
+use super::super::text::{full_type, go_general, go_value};
 use super::super::value::{Fatal, Fault, List, Native, Outcome, Value};
 use super::operators;
 
@@ -13,12 +13,12 @@ pub(super) fn singleton(function: &str) -> Option<Native> {
     Some(match function {
         "sort" => |args| match args {
             [Value::List(list)] => sort_by(list, list),
-            [first] => Err(operators::lacking("sort", first)),
+            [first] => Err(operators::unsupported_operator("sort", first)),
             _ => Err(Fault::no_overload()),
         },
         operator::SORT_BY_KEYS => |args| match args {
             [Value::List(list), Value::List(keys)] => sort_by(list, keys),
-            [first, _] => Err(operators::lacking(operator::SORT_BY_KEYS, first)),
+            [first, _] => Err(operators::unsupported_operator(operator::SORT_BY_KEYS, first)),
             _ => Err(Fault::no_overload()),
         },
         _ => return None,
@@ -68,12 +68,12 @@ pub(super) fn native(overload: &str) -> Option<Native> {
 /// Returns the implementation of a function that is declared once per element type.
 fn by_element(overload: &str) -> Option<Native> {
     let rest = overload.strip_prefix("list_")?;
-    let (of, function) = rest.split_once('_')?;
+    let (element_type, function) = rest.split_once('_')?;
     Some(match function {
         "is_sorted_bool" => is_sorted,
         _ if function.starts_with("max_") => |args| extreme(args, "max", Ordering::Less),
         _ if function.starts_with("min_") => |args| extreme(args, "min", Ordering::Greater),
-        _ if function.starts_with("sum_") => match of {
+        _ if function.starts_with("sum_") => match element_type {
             "int" => |args| sum(args, Value::Int(0)),
             "uint" => |args| sum(args, Value::Uint(0)),
             "double" => |args| sum(args, Value::Double(0.0)),
@@ -86,7 +86,7 @@ fn by_element(overload: &str) -> Option<Native> {
 
 /// Converts a value to a list index.
 pub(in super::super) fn index_of(value: &Value) -> Result<i64, Fault> {
-    let unsupported = |shown: String| Fault::new(format!("unsupported index value {shown} in list"));
+    let unsupported = |text: String| Fault::new(format!("unsupported index value {text} in list"));
     match value {
         Value::Int(index) => Ok(*index),
         Value::Uint(index) => i64::try_from(*index).map_err(|_| unsupported(index.to_string())),
@@ -141,9 +141,9 @@ fn extreme(args: &[Value], name: &str, loses: Ordering) -> Outcome {
 }
 
 fn position(args: &[Value], last: bool) -> Outcome {
-    let [Value::List(list), wanted] = args else { return Err(Fault::no_overload()) };
+    let [Value::List(list), target] = args else { return Err(Fault::no_overload()) };
     let mut matching =
-        list.iter().enumerate().filter(|(_, value)| value.equal_method(wanted) == Ok(true)).map(|(i, _)| i);
+        list.iter().enumerate().filter(|(_, value)| value.equal_method(target) == Ok(true)).map(|(i, _)| i);
     let found = if last { matching.last() } else { matching.next() };
     Ok(Value::Int(found.map_or(-1, |index| i64::try_from(index).unwrap_or(i64::MAX))))
 }
@@ -152,7 +152,7 @@ fn slice(args: &[Value]) -> Outcome {
     let [Value::List(list), Value::Int(start), Value::Int(end)] = args else {
         return Err(Fault::no_overload());
     };
-    let failed = |why: String| Err(Fault::new(format!("cannot slice({start}, {end}), {why}")));
+    let failed = |reason: String| Err(Fault::new(format!("cannot slice({start}, {end}), {reason}")));
     let (Ok(from), Ok(to)) = (usize::try_from(*start), usize::try_from(*end)) else {
         return failed("negative indexes not supported".to_owned());
     };
@@ -242,7 +242,7 @@ fn distinct(args: &[Value]) -> Outcome {
     }
     let mut out: Vec<Value> = Vec::new();
     for value in list.iter() {
-        if !out.iter().any(|known| value.equal_method(known) == Ok(true)) {
+        if !out.iter().any(|seen| value.equal_method(seen) == Ok(true)) {
             out.push(value);
         }
     }
@@ -276,25 +276,19 @@ fn unwrap(args: &[Value]) -> Outcome {
     for value in list.iter() {
         match value {
             Value::Optional(value) => out.extend(value.map(|value| (*value).clone())),
-            other => return Err(Fault::new(format!("value {} is not optional", shown(&other)))),
+            other => return Err(Fault::new(format!("value {} is not optional", go_value(&other)))),
         }
     }
     Ok(Value::list(out))
 }
 
 fn insert(args: &[Value]) -> Outcome {
-    let (mut map, added) = match args {
+    let (map, added) = match args {
         [Value::Map(map), key, value] => (map.clone(), vec![(key.clone(), value.clone())]),
         [Value::Map(map), Value::Map(added)] => (map.clone(), added.entries()),
         _ => return Err(Fault::no_overload()),
     };
-    for (key, value) in added {
-        let name = shown(&key);
-        map = map
-            .inserted(key, value)
-            .ok_or_else(|| Fault::new(format!("insert failed: key {name} already exists")))?;
-    }
-    Ok(Value::Map(map))
+    map.with_entries(added).map(Value::Map)
 }
 
 /// Maximum number of attribute values that `includes` examines.
@@ -302,20 +296,20 @@ const MAX_ATTRIBUTE_VALUES: usize = 48;
 
 fn includes(args: &[Value]) -> Outcome {
     match args {
-        [Value::List(list), wanted] => {
+        [Value::List(list), target] => {
             for (index, value) in list.iter().enumerate() {
                 if index >= MAX_ATTRIBUTE_VALUES {
                     return Err(Fault::new(format!(
                         "'includes' function cannot be applied to lists longer than {MAX_ATTRIBUTE_VALUES} values"
                     )));
                 }
-                if value.equal_method(wanted) == Ok(true) {
+                if value.equal_method(target) == Ok(true) {
                     return Ok(Value::Bool(true));
                 }
             }
             Ok(Value::Bool(false))
         }
-        [value, wanted] => Ok(Value::Bool(value.equal_method(wanted) == Ok(true))),
+        [value, target] => Ok(Value::Bool(value.equal_method(target) == Ok(true))),
         _ => Err(Fault::no_overload()),
     }
 }

@@ -17,6 +17,7 @@ use super::value::{Fault, Native, Outcome, Value};
 
 pub(super) use formats::size as format_size;
 pub(super) use lists::index_of;
+pub(super) use operators::has_add;
 pub(super) use printf::check as check_format;
 
 /// Returns the implementation of a function that has a single one for all its overloads.
@@ -37,12 +38,12 @@ pub(super) fn native(overload: &str) -> Option<Native> {
 
 /// Returns whether the values match the argument types of an overload.
 pub(super) fn fits(overload: &Overload, args: &[Value]) -> bool {
-    overload.args.len() == args.len() && overload.args.iter().zip(args).all(|(of, arg)| is_a(arg, of))
+    overload.args.len() == args.len() && overload.args.iter().zip(args).all(|(ty, arg)| has_type(arg, ty))
 }
 
 /// Returns whether a value has a type. For lists and maps only the first element is checked.
-fn is_a(value: &Value, of: &Type) -> bool {
-    match (of, value) {
+fn has_type(value: &Value, ty: &Type) -> bool {
+    match (ty, value) {
         (Type::Dyn | Type::Any | Type::Param(_) | Type::Var(_), _)
         | (Type::Null, Value::Null)
         | (Type::Bool, Value::Bool(_))
@@ -54,11 +55,11 @@ fn is_a(value: &Value, of: &Type) -> bool {
         | (Type::Duration, Value::Duration(_))
         | (Type::Timestamp, Value::Timestamp(_))
         | (Type::Type(_), Value::Type(_)) => true,
-        (Type::List(of), Value::List(list)) => list.get(0).is_none_or(|first| is_a(&first, of)),
-        (Type::Map(key, of), Value::Map(map)) => {
+        (Type::List(ty), Value::List(list)) => list.get(0).is_none_or(|first| has_type(&first, ty)),
+        (Type::Map(key, ty), Value::Map(map)) => {
             let first = map.keys().into_iter().next();
             first.is_none_or(|first| {
-                is_a(&first, key) && map.find(&first).is_none_or(|value| is_a(&value, of))
+                has_type(&first, key) && map.find(&first).is_none_or(|value| has_type(&value, ty))
             })
         }
         (Type::Opaque(types::OPTIONAL, _), Value::Optional(_)) => true,

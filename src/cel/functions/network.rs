@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use super::super::map::{Entries, Map};
 use super::super::url::Url;
-use super::super::value::{Fault, Native, Outcome, Value};
+use super::super::value::{Fault, Native, Outcome, Value, with_string};
 use schedscope_api::go_quoted;
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
-        "string_to_ip" => |args| text(args, |text| address(text).map(Value::Ip).map_err(Fault::from_error)),
-        "is_ip" => |args| text(args, |text| Ok(Value::Bool(address(text).is_ok()))),
+        "string_to_ip" => {
+            |args| with_string(args, |text| address(text).map(Value::Ip).map_err(Fault::from_error))
+        }
+        "is_ip" => |args| with_string(args, |text| Ok(Value::Bool(address(text).is_ok()))),
         "ip_is_canonical" => |args| {
-            text(args, |text| {
+            with_string(args, |text| {
                 let ip = address(text).map_err(Fault::from_error)?;
                 Ok(Value::Bool(ip.to_string() == text))
             })
@@ -25,8 +27,8 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "ip_is_link_local_unicast" => |args| ip(args, |ip| Value::Bool(is_link_local_unicast(ip))),
         "ip_is_global_unicast" => |args| ip(args, |ip| Value::Bool(is_global_unicast(ip))),
         "ip_to_string" => |args| ip(args, |ip| Value::string(ip.to_string())),
-        "string_to_cidr" => |args| text(args, cidr),
-        "is_cidr" => |args| text(args, |text| Ok(Value::Bool(cidr(text).is_ok()))),
+        "string_to_cidr" => |args| with_string(args, cidr),
+        "is_cidr" => |args| with_string(args, |text| Ok(Value::Bool(cidr(text).is_ok()))),
         "cidr_contains_ip_string" | "cidr_contains_ip_ip" => contains_ip,
         "cidr_contains_cidr_string" | "cidr_contains_cidr" => contains_cidr,
         "cidr_ip" => |args| network(args, |address, _| Value::Ip(address)),
@@ -36,14 +38,14 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         }
         "cidr_to_string" => |args| network(args, |address, bits| Value::string(format!("{address}/{bits}"))),
         "string_to_url" => |args| {
-            text(args, |text| {
+            with_string(args, |text| {
                 let url = Url::parse(text).map_err(|error| {
                     Fault::new(format!("URL parse error during conversion from string: {error}"))
                 })?;
                 Ok(Value::Url(Arc::new(url)))
             })
         },
-        "is_url_string" => |args| text(args, |text| Ok(Value::Bool(Url::validate(text).is_ok()))),
+        "is_url_string" => |args| with_string(args, |text| Ok(Value::Bool(Url::validate(text).is_ok()))),
         "url_get_scheme" => |args| url(args, |url| Value::string(url.scheme.as_str())),
         "url_get_host" => |args| url(args, |url| Value::string(url.host.as_str())),
         "url_get_hostname" => |args| url(args, |url| Value::string(url.hostname())),
@@ -52,13 +54,6 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "url_get_query" => |args| url(args, query),
         _ => return None,
     })
-}
-
-fn text(args: &[Value], apply: impl Fn(&str) -> Outcome) -> Outcome {
-    match args {
-        [Value::String(text)] => apply(text),
-        _ => Err(Fault::no_overload()),
-    }
 }
 
 fn ip(args: &[Value], apply: impl Fn(IpAddr) -> Value) -> Outcome {

@@ -43,11 +43,11 @@ pub(super) fn singleton(function: &str) -> Option<Native> {
         "dyn" => |args| args.first().cloned().ok_or_else(Fault::no_overload),
         "matches" => |args| match args {
             [Value::String(text), Value::String(pattern)] => {
-                let regex = Regex::new(pattern).map_err(|error| Fault::new(error.to_string()))?;
+                let regex = Regex::new(pattern).map_err(Fault::from_error)?;
                 Ok(Value::Bool(regex.is_match(text)))
             }
             [Value::String(_), _] => Err(Fault::no_overload()),
-            [first, ..] => Err(lacking("matches", first)),
+            [first, ..] => Err(unsupported_operator("matches", first)),
             [] => Err(Fault::no_overload()),
         },
         _ => return None,
@@ -55,7 +55,7 @@ pub(super) fn singleton(function: &str) -> Option<Native> {
 }
 
 /// Returns the error for an operator that the type of the first operand does not support.
-pub(super) fn lacking(function: &str, first: &Value) -> Fault {
+pub(super) fn unsupported_operator(function: &str, first: &Value) -> Fault {
     match first {
         // These types dispatch the call by name and report a generic error.
         Value::String(_) | Value::Duration(_) | Value::Timestamp(_) => Fault::no_overload(),
@@ -95,10 +95,10 @@ fn add(args: &[Value]) -> Outcome {
 /// Returns the error for mismatched operands, which depends on whether the first one supports the operator at
 /// all.
 fn missing(function: &str, first: &Value, has: bool) -> Fault {
-    if has { Fault::no_overload() } else { lacking(function, first) }
+    if has { Fault::no_overload() } else { unsupported_operator(function, first) }
 }
 
-pub(super) fn has_add(value: &Value) -> bool {
+pub(in super::super) fn has_add(value: &Value) -> bool {
     matches!(
         value,
         Value::Int(_)
@@ -178,7 +178,7 @@ fn negate(args: &[Value]) -> Outcome {
         [Value::Double(value)] => Ok(Value::Double(-value)),
         [Value::Duration(value)] => duration(value.checked_neg()),
         [Value::Bool(_)] => Err(Fault::no_overload()),
-        [first] => Err(lacking(operator::NEGATE, first)),
+        [first] => Err(unsupported_operator(operator::NEGATE, first)),
         _ => Err(Fault::no_overload()),
     }
 }
@@ -186,7 +186,7 @@ fn negate(args: &[Value]) -> Outcome {
 fn compare(function: &str, args: &[Value], accept: fn(Ordering) -> bool) -> Outcome {
     match args {
         [a, b] if a.is_comparable() => a.compare(b).map(|order| Value::Bool(accept(order))),
-        [a, _] => Err(lacking(function, a)),
+        [a, _] => Err(unsupported_operator(function, a)),
         _ => Err(Fault::no_overload()),
     }
 }
@@ -198,7 +198,7 @@ fn size(args: &[Value]) -> Outcome {
         [Value::List(list)] => list.len(),
         [Value::Map(map)] => map.len(),
         [Value::Ip(_) | Value::Cidr { .. }] => return Err(Fault::new("no such overload: size")),
-        [first, ..] => return Err(lacking("size", first)),
+        [first, ..] => return Err(unsupported_operator("size", first)),
         [] => return Err(Fault::no_overload()),
     };
     Ok(Value::Int(i64::try_from(size).unwrap_or(i64::MAX)))

@@ -328,7 +328,7 @@ pub(in super::super) fn check(
         })
         .collect();
     for (clause, arg) in clauses.iter().zip(args) {
-        if let Some(bad) = unfit(*clause, arg, checked) {
+        if let Some(bad) = find_rejected_argument(*clause, arg, checked) {
             let name = checked.types.get(bad).map(Type::name).unwrap_or_default();
             return Some((bad, wrong_type(*clause, &name)));
         }
@@ -338,21 +338,24 @@ pub(in super::super) fn check(
 }
 
 /// Returns the node whose type a clause does not accept, if any.
-fn unfit(clause: Clause, arg: &Expr, checked: &Checked) -> Option<Id> {
-    let of = checked.types.get(arg.id)?;
-    let fits = matches!(of, Type::Dyn)
+fn find_rejected_argument(clause: Clause, arg: &Expr, checked: &Checked) -> Option<Id> {
+    let ty = checked.types.get(arg.id)?;
+    let fits = matches!(ty, Type::Dyn)
         || match clause {
             Clause::Text => {
                 if let ExprKind::List(elements) = &arg.kind {
-                    return elements.iter().find_map(|element| unfit(clause, &element.value, checked));
+                    return elements
+                        .iter()
+                        .find_map(|element| find_rejected_argument(clause, &element.value, checked));
                 }
                 if let ExprKind::Map(entries) = &arg.kind {
                     return entries.iter().find_map(|entry| {
-                        unfit(clause, &entry.key, checked).or_else(|| unfit(clause, &entry.value, checked))
+                        find_rejected_argument(clause, &entry.key, checked)
+                            .or_else(|| find_rejected_argument(clause, &entry.value, checked))
                     });
                 }
                 matches!(
-                    of,
+                    ty,
                     Type::List(_)
                         | Type::Map(..)
                         | Type::Int
@@ -367,10 +370,10 @@ fn unfit(clause: Clause, arg: &Expr, checked: &Checked) -> Option<Id> {
                         | Type::Null
                 )
             }
-            Clause::Decimal | Clause::Octal => matches!(of, Type::Int | Type::Uint),
-            Clause::Fixed(_) | Clause::Scientific(_) => matches!(of, Type::Double | Type::String),
-            Clause::Binary => matches!(of, Type::Int | Type::Uint | Type::Bool),
-            Clause::Hex(_) => matches!(of, Type::Int | Type::Uint | Type::String | Type::Bytes),
+            Clause::Decimal | Clause::Octal => matches!(ty, Type::Int | Type::Uint),
+            Clause::Fixed(_) | Clause::Scientific(_) => matches!(ty, Type::Double | Type::String),
+            Clause::Binary => matches!(ty, Type::Int | Type::Uint | Type::Bool),
+            Clause::Hex(_) => matches!(ty, Type::Int | Type::Uint | Type::String | Type::Bytes),
         };
     (!fits).then_some(arg.id)
 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use super::super::cost::MAX_ELEMENTS;
 use super::super::regex::Regex;
-use super::super::text::shown;
-use super::super::value::{Fatal, Fault, Native, Outcome, Value};
+use super::super::text::go_value;
+use super::super::value::{Fatal, Fault, Native, Outcome, Value, with_string};
 use super::printf;
 
 /// A string size in bytes that no evaluation within the cost limit can reach. Exceeding it fails immediately,
@@ -17,20 +17,20 @@ const MAX_TEXT: usize = 32 << 20;
 
 pub(super) fn native(overload: &str) -> Option<Native> {
     Some(match overload {
-        "contains_string" => |args| both(args, |a, b| Ok(Value::Bool(a.contains(b)))),
-        "starts_with_string" => |args| both(args, |a, b| Ok(Value::Bool(a.starts_with(b)))),
-        "ends_with_string" => |args| both(args, |a, b| Ok(Value::Bool(a.ends_with(b)))),
+        "contains_string" => |args| with_strings(args, |a, b| Ok(Value::Bool(a.contains(b)))),
+        "starts_with_string" => |args| with_strings(args, |a, b| Ok(Value::Bool(a.starts_with(b)))),
+        "ends_with_string" => |args| with_strings(args, |a, b| Ok(Value::Bool(a.ends_with(b)))),
         "string_char_at_int" => char_at,
         "string_index_of_string" | "string_index_of_string_int" => index_of,
         "string_last_index_of_string" | "string_last_index_of_string_int" => last_index_of,
-        "string_lower_ascii" => |args| one(args, |text| Ok(Value::string(text.to_ascii_lowercase()))),
-        "string_upper_ascii" => |args| one(args, |text| Ok(Value::string(text.to_ascii_uppercase()))),
-        "string_trim" => |args| one(args, |text| Ok(Value::string(text.trim()))),
+        "string_lower_ascii" => |args| with_string(args, |text| Ok(Value::string(text.to_ascii_lowercase()))),
+        "string_upper_ascii" => |args| with_string(args, |text| Ok(Value::string(text.to_ascii_uppercase()))),
+        "string_trim" => |args| with_string(args, |text| Ok(Value::string(text.trim()))),
         "string_replace_string_string" | "string_replace_string_string_int" => replace,
         "string_split_string" | "string_split_string_int" => split,
         "string_substring_int" | "string_substring_int_int" => substring,
         "string_format" => format,
-        "strings_quote" => |args| one(args, |text| Ok(Value::string(quote(text)))),
+        "strings_quote" => |args| with_string(args, |text| Ok(Value::string(quote(text)))),
         "list_join" | "list_join_string" => join,
         "string_find_string" => find,
         "string_find_all_string" | "string_find_all_string_int" => find_all,
@@ -38,14 +38,7 @@ pub(super) fn native(overload: &str) -> Option<Native> {
     })
 }
 
-fn one(args: &[Value], apply: impl Fn(&str) -> Outcome) -> Outcome {
-    match args {
-        [Value::String(text)] => apply(text),
-        _ => Err(Fault::no_overload()),
-    }
-}
-
-fn both(args: &[Value], apply: impl Fn(&str, &str) -> Outcome) -> Outcome {
+fn with_strings(args: &[Value], apply: impl Fn(&str, &str) -> Outcome) -> Outcome {
     match args {
         [Value::String(a), Value::String(b)] => apply(a, b),
         _ => Err(Fault::no_overload()),
@@ -227,7 +220,7 @@ fn join(args: &[Value]) -> Outcome {
             out.push_str(&separator);
         }
         let Value::String(text) = element else {
-            return Err(Fault::new(format!("join: invalid input: {}", shown(&element))));
+            return Err(Fault::new(format!("join: invalid input: {}", go_value(&element))));
         };
         out.push_str(&text);
         if out.len() > MAX_TEXT {
@@ -242,7 +235,7 @@ fn compile(pattern: &str) -> Result<Regex, Fault> {
 }
 
 fn find(args: &[Value]) -> Outcome {
-    both(args, |text, pattern| Ok(Value::string(compile(pattern)?.find(text).unwrap_or_default())))
+    with_strings(args, |text, pattern| Ok(Value::string(compile(pattern)?.find(text).unwrap_or_default())))
 }
 
 fn find_all(args: &[Value]) -> Outcome {

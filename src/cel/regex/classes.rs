@@ -69,7 +69,7 @@ pub(super) fn ascii(name: &str) -> Option<String> {
 pub(super) fn unicode(name: &str, negated: bool) -> Option<String> {
     let (name, negated) = name.strip_prefix('^').map_or((name, negated), |name| (name, !negated));
     let name = name.replace([' ', '-', '_'], "").to_ascii_lowercase();
-    let is_in = |names: &str| names.split(' ').any(|known| known.eq_ignore_ascii_case(&name));
+    let is_in = |names: &str| names.split(' ').any(|candidate| candidate.eq_ignore_ascii_case(&name));
     let members = match name.as_str() {
         "cs" | "surrogate" => EMPTY.to_owned(),
         _ if is_in(CATEGORIES) => format!(r"\p{{gc={name}}}"),

@@ -59,8 +59,8 @@ impl Source {
     fn render_one(&self, issue: &Issue) -> String {
         let Some(offset) = issue.place else { return format!("ERROR: <input>:-1:0: {}", issue.message) };
         let (line, column) = self.position(offset);
-        let shown_column = if self.chars.is_empty() { 0 } else { column + 1 };
-        let mut text = format!("ERROR: <input>:{}:{shown_column}: {}", line + 1, issue.message);
+        let display_column = if self.chars.is_empty() { 0 } else { column + 1 };
+        let mut text = format!("ERROR: <input>:{}:{display_column}: {}", line + 1, issue.message);
         let Some(snippet) = self.line(line).filter(|line| line.len() <= MAX_SNIPPET) else { return text };
         let snippet = snippet.replace('\t', " ");
         let _ = write!(text, "\n | {snippet}\n | ");

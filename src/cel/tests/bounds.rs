@@ -3,7 +3,7 @@
 
 use crate::{Device, DeviceSelector, Features};
 
-fn ask(expression: &str) -> Result<bool, String> {
+fn evaluate_source(expression: &str) -> Result<bool, String> {
     let selector =
         DeviceSelector::compile(expression, Features::default()).map_err(|error| error.to_string())?;
     selector.matches(&Device::new("d", [], [], None)).map_err(|error| error.to_string())
@@ -18,25 +18,25 @@ const LIMIT: &str = "operation cancelled: actual cost limit exceeded";
 #[test]
 fn nesting_is_limited_to_250_levels() {
     let too_deep = "compilation failed: ERROR: <input>:-1:0: expression recursion limit exceeded: 250";
-    assert_eq!(ask(&nested("(", "true", ")", 249)), Ok(true));
-    assert_eq!(ask(&nested("(", "true", ")", 251)), Err(too_deep.to_owned()));
+    assert_eq!(evaluate_source(&nested("(", "true", ")", 249)), Ok(true));
+    assert_eq!(evaluate_source(&nested("(", "true", ")", 251)), Err(too_deep.to_owned()));
     let sum = |terms: usize| format!("1{} == {terms}", "+1".repeat(terms - 1));
-    assert_eq!(ask(&sum(250)), Ok(true));
+    assert_eq!(evaluate_source(&sum(250)), Ok(true));
     let deep = "compilation failed: ERROR: <input>:-1:0: max recursion depth exceeded";
-    assert_eq!(ask(&sum(251)), Err(deep.to_owned()));
+    assert_eq!(evaluate_source(&sum(251)), Err(deep.to_owned()));
 }
 
 #[test]
 fn logical_chains_may_be_long() {
-    assert_eq!(ask(&format!("true{}", " && true".repeat(3000))), Ok(true));
-    assert_eq!(ask(&format!("false{}", " || false".repeat(3000))), Ok(false));
+    assert_eq!(evaluate_source(&format!("true{}", " && true".repeat(3000))), Ok(true));
+    assert_eq!(evaluate_source(&format!("false{}", " || false".repeat(3000))), Ok(false));
 }
 
 #[test]
 fn expression_length_is_limited_to_100_000_characters() {
     let text = format!("\"{}\" == \"\"", "x".repeat(99_994));
-    assert_eq!(ask(&format!("{text} ")), Err("compilation failed: ERROR: <input>:-1:0: expression code point size exceeds limit: size: 100003, limit 100000".to_owned()));
-    assert_eq!(ask(&format!("\"{}\" == \"\"", "x".repeat(99_990))), Ok(false));
+    assert_eq!(evaluate_source(&format!("{text} ")), Err("compilation failed: ERROR: <input>:-1:0: expression code point size exceeds limit: size: 100003, limit 100000".to_owned()));
+    assert_eq!(evaluate_source(&format!("\"{}\" == \"\"", "x".repeat(99_990))), Ok(false));
 }
 
 #[test]
@@ -44,8 +44,8 @@ fn nested_folds_exceed_the_cost_limit() {
     let search = |side: usize| {
         format!("lists.range({side}).exists(row, lists.range({side}).exists(column, row * column < 0))")
     };
-    assert_eq!(ask(&search(332)), Ok(false));
-    assert_eq!(ask(&search(333)), Err(LIMIT.to_owned()));
+    assert_eq!(evaluate_source(&search(332)), Ok(false));
+    assert_eq!(evaluate_source(&search(333)), Err(LIMIT.to_owned()));
 }
 
 #[test]
@@ -58,10 +58,10 @@ fn exponentially_growing_values_exceed_the_cost_limit() {
     let joined = |of: usize| format!("a{of} + a{of}");
     let nested = |of: usize| format!("[a{of}, a{of}]");
     for end in ["a40.sum() > 1", "a40.exists(x, x == 3)", "3 in a40", "a40 == a40", "a40 != a40"] {
-        assert_eq!(ask(&doubling(joined, 40, end)), Err(LIMIT.to_owned()), "{end}");
+        assert_eq!(evaluate_source(&doubling(joined, 40, end)), Err(LIMIT.to_owned()), "{end}");
     }
     for end in ["a40 == a40", "a40.flatten(99).size() > 1", "a40.indexOf(a39) == 1"] {
-        assert_eq!(ask(&doubling(nested, 40, end)), Err(LIMIT.to_owned()), "{end}");
+        assert_eq!(evaluate_source(&doubling(nested, 40, end)), Err(LIMIT.to_owned()), "{end}");
     }
 }
 
@@ -73,30 +73,36 @@ fn long_lists_and_strings_exceed_the_cost_limit() {
         "sets.contains(lists.range(90000), lists.range(90000))",
         r#"cel.bind(s, lists.range(90000).map(x, "a").join(""), s.replace("", s).size() > 1)"#,
     ] {
-        assert_eq!(ask(expression), Err(LIMIT.to_owned()), "{expression}");
+        assert_eq!(evaluate_source(expression), Err(LIMIT.to_owned()), "{expression}");
     }
 }
 
 #[test]
 fn exponential_macro_expansion_is_rejected() {
     let expression = format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(100));
-    assert!(ask(&expression).unwrap_err().contains("expression expands to too many nodes"));
-    assert_eq!(ask(&format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))), Ok(true));
+    assert!(evaluate_source(&expression).unwrap_err().contains("expression expands to too many nodes"));
+    assert_eq!(
+        evaluate_source(&format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))),
+        Ok(true)
+    );
 }
 
 #[test]
 fn deep_nesting_does_not_overflow_the_stack() {
     // Test threads have a 2 MiB stack, which these expressions would overflow without stack growth.
-    assert_eq!(ask(&format!("{} == []", nested("[", "", "]", 245))), Ok(false));
-    assert_eq!(ask(&nested("(true ? ", "true", " : false)", 240)), Ok(true));
-    assert_eq!(ask(&nested("[1].exists(x, ", "true", ")", 240)), Ok(true));
-    assert_eq!(ask(&nested("cel.bind(a, [1], ", "a == [1]", ")", 240)), Ok(true));
-    assert_eq!(ask(&format!("dyn([1]){} == 1", "[dyn(0)]".repeat(200))), Err("no such key: 0".to_owned()));
+    assert_eq!(evaluate_source(&format!("{} == []", nested("[", "", "]", 245))), Ok(false));
+    assert_eq!(evaluate_source(&nested("(true ? ", "true", " : false)", 240)), Ok(true));
+    assert_eq!(evaluate_source(&nested("[1].exists(x, ", "true", ")", 240)), Ok(true));
+    assert_eq!(evaluate_source(&nested("cel.bind(a, [1], ", "a == [1]", ")", 240)), Ok(true));
+    assert_eq!(
+        evaluate_source(&format!("dyn([1]){} == 1", "[dyn(0)]".repeat(200))),
+        Err("no such key: 0".to_owned())
+    );
 }
 
 #[test]
 fn a_type_that_doubles_with_each_binding_is_rejected() {
     let binds: String = (0..40).map(|n| format!("cel.bind(a{}, {{a{n}: a{n}}}, ", n + 1)).collect();
-    let error = ask(&format!("cel.bind(a0, 1, {binds}true{})", ")".repeat(40))).unwrap_err();
+    let error = evaluate_source(&format!("cel.bind(a0, 1, {binds}true{})", ")".repeat(40))).unwrap_err();
     assert!(error.contains("the type of the expression is too large"), "{error}");
 }

@@ -51,9 +51,9 @@ fn list_attributes_require_their_feature_gate() {
 
 #[test]
 fn allow_multiple_allocations_defaults_to_false() {
-    let says = |value| Device::new("d", [], [], value);
-    assert_eq!(matches("device.allowMultipleAllocations", &says(None)), Ok(false));
-    assert_eq!(matches("device.allowMultipleAllocations", &says(Some(true))), Ok(true));
+    let device_with = |value| Device::new("d", [], [], value);
+    assert_eq!(matches("device.allowMultipleAllocations", &device_with(None)), Ok(false));
+    assert_eq!(matches("device.allowMultipleAllocations", &device_with(Some(true))), Ok(true));
 }
 
 #[test]

@@ -72,13 +72,13 @@ fn count_message_differences(lines: &str) -> BTreeMap<&'static str, usize> {
 
 #[test]
 fn edge_cases_match_upstream() {
-    let wrong: Vec<String> = evaluate(LIBRARY_ANSWERS)
+    let mismatches: Vec<String> = evaluate(LIBRARY_ANSWERS)
         .filter(|(_, expected, actual)| expected != actual && message_difference(expected, actual).is_none())
         .map(|(expression, expected, actual)| {
             format!("{expression}\n  expected {expected}\n  got      {actual}")
         })
         .collect();
-    assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} differ:\n{}", mismatches.len(), mismatches.join("\n"));
 }
 
 #[test]

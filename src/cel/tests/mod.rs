@@ -88,7 +88,7 @@ fn generated_expressions_match_upstream() {
 fn compare(answers: &str) -> usize {
     let devices: Vec<Device> =
         DEVICES.lines().map(|line| device(&serde_json::from_str(line).unwrap())).collect();
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     let mut count = 0;
     let mut shortened = 0;
     for line in answers.lines() {
@@ -107,9 +107,9 @@ fn compare(answers: &str) -> usize {
         }
         count += 1;
         if actual != expected && libraries::message_difference(&expected, &actual).is_none() {
-            wrong.push(format!("{expression}\n  expected {expected}\n  got      {actual}"));
+            mismatches.push(format!("{expression}\n  expected {expected}\n  got      {actual}"));
         }
     }
-    assert!(wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} of {count} differ:\n{}", mismatches.len(), mismatches.join("\n"));
     shortened
 }

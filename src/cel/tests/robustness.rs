@@ -15,7 +15,7 @@ fn device() -> Device {
     Device::new("d", attributes, [("c", schedscope_api::Quantity::from_value(8))], Some(true))
 }
 
-fn ask(expression: &str) {
+fn evaluate_source(expression: &str) {
     for list_type_attributes in [false, true] {
         let features = Features { list_type_attributes, ..Features::default() };
         if let Ok(selector) = DeviceSelector::compile(expression, features) {
@@ -173,7 +173,7 @@ proptest! {
 
     #[test]
     fn arbitrary_text_does_not_panic(text in ".{0,60}") {
-        ask(&text);
+        evaluate_source(&text);
     }
 
     #[test]
@@ -187,19 +187,19 @@ proptest! {
             0..14,
         ),
     ) {
-        ask(&tokens.concat());
+        evaluate_source(&tokens.concat());
     }
 
     #[test]
     fn arbitrary_expression_does_not_panic(expression in expression()) {
-        ask(&format!("{expression} == {expression}"));
-        ask(&format!("{expression} == 1 || {expression} == 2"));
+        evaluate_source(&format!("{expression} == {expression}"));
+        evaluate_source(&format!("{expression} == 1 || {expression} == 2"));
     }
 
     #[test]
     fn arbitrary_regex_does_not_panic(pattern in "[\\[\\](){}*+?|^$.\\\\a-cdwsbBQEpPx0-9:,=!<>-]{0,12}") {
         let literal = pattern.replace('\\', "\\\\");
-        ask(&format!("\"abc 12\".matches(\"{literal}\" + \"\")"));
-        ask(&format!("\"abc 12\".find(\"{literal}\") == \"\""));
+        evaluate_source(&format!("\"abc 12\".matches(\"{literal}\" + \"\")"));
+        evaluate_source(&format!("\"abc 12\".find(\"{literal}\") == \"\""));
     }
 }

@@ -58,7 +58,7 @@ impl ImageStates {
     }
 
     /// Returns the images of a node with their current counts.
-    pub(super) fn of_node(&self, node: &Node) -> BTreeMap<Str, ImageStateSummary> {
+    pub(super) fn for_node(&self, node: &Node) -> BTreeMap<Str, ImageStateSummary> {
         names(node)
             .into_iter()
             .filter_map(|name| self.by_name.get(name).map(|state| (name.clone(), *state)))

@@ -14,7 +14,7 @@ use super::node_tree::NodeTree;
 
 /// An error from a cache operation. The cache is left unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "the texts say it all")]
+#[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum CacheError {
     #[error("cannot get cache key for pod with empty UID")]
     EmptyUid,
@@ -270,20 +270,20 @@ impl Cache {
         }
         let nodes = Arc::make_mut(&mut self.nodes);
         let image_version = self.images.version();
-        let mut has_come = false;
+        let mut has_new_node = false;
         for (_, name) in self.by_generation.range(first_new..) {
             let Some(entry) = nodes.get_mut(name) else { continue };
             let Some(node) = entry.info.node().map(Arc::clone) else { continue };
             if entry.image_version != Some(image_version) {
                 entry.image_version = Some(image_version);
-                let states = self.images.of_node(&node);
+                let states = self.images.for_node(&node);
                 if *entry.info.image_states() != states {
                     Arc::make_mut(&mut entry.info).set_image_states(states);
                 }
             }
-            has_come |= !snapshot.replace(Arc::clone(&entry.info));
+            has_new_node |= !snapshot.replace(Arc::clone(&entry.info));
         }
-        if has_come || snapshot.num_nodes() != self.tree.len() {
+        if has_new_node || snapshot.num_nodes() != self.tree.len() {
             let list = self.tree.list().into_iter().filter_map(|name| nodes.get(name));
             *snapshot = Snapshot::new(list.map(|entry| Arc::clone(&entry.info)).collect());
         }

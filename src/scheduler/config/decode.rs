@@ -68,11 +68,11 @@ impl DecodeErrors {
     /// Records a type mismatch.
     pub(super) fn mismatch(&mut self, path: &Path<'_>, node: &Node, expected: &str) {
         let found = node.describe();
-        self.wrong(path, node.offset, format!("{path}: {expected} is expected, not {found}"));
+        self.invalid(path, node.offset, format!("{path}: {expected} is expected, not {found}"));
     }
 
     /// Records any other error that prevents decoding a value.
-    pub(super) fn wrong(&mut self, path: &Path<'_>, offset: usize, text: String) {
+    pub(super) fn invalid(&mut self, path: &Path<'_>, offset: usize, text: String) {
         self.list.push(DecodeError { path: path.to_string(), text, offset, is_strict: false });
     }
 
@@ -105,7 +105,7 @@ impl DecodeErrors {
 /// A type that can be decoded from a value. An invalid value is recorded as an error and decodes to the
 /// default.
 pub(super) trait Decode: Default {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self;
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self;
 }
 
 /// A type that can be encoded as a JSON value.
@@ -127,9 +127,9 @@ pub(super) struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     /// Starts decoding a mapping. Null counts as an empty mapping.
-    pub(super) fn new(node: &'a Node, path: &'a Path<'a>, findings: &mut DecodeErrors) -> Self {
+    pub(super) fn new(node: &'a Node, path: &'a Path<'a>, errors: &mut DecodeErrors) -> Self {
         if !matches!(node.value, Value::Map(_) | Value::Null) {
-            findings.mismatch(path, node, "a mapping");
+            errors.mismatch(path, node, "a mapping");
         }
         Self { node, path, known: Vec::new() }
     }
@@ -141,20 +141,20 @@ impl<'a> Fields<'a> {
     }
 
     /// Decodes a field, or returns the default if it is missing.
-    pub(super) fn take<T: Decode>(&mut self, name: &'a str, findings: &mut DecodeErrors) -> T {
+    pub(super) fn take<T: Decode>(&mut self, name: &'a str, errors: &mut DecodeErrors) -> T {
         match self.node(name) {
-            Some(node) => T::decode(node, &Path::Field(self.path, name), findings),
+            Some(node) => T::decode(node, &Path::Field(self.path, name), errors),
             None => T::default(),
         }
     }
 
     /// Records unknown and duplicate fields.
-    pub(super) fn finish(self, findings: &mut DecodeErrors) {
+    pub(super) fn finish(self, errors: &mut DecodeErrors) {
         let Value::Map(entries) = &self.node.value else { return };
         for (i, entry) in entries.iter().enumerate() {
             let path = Path::Field(self.path, &entry.key);
             if entries[..i].iter().any(|earlier| earlier.key == entry.key) {
-                findings.list.push(DecodeError::duplicate(&path.to_string(), entry.offset));
+                errors.list.push(DecodeError::duplicate(&path.to_string(), entry.offset));
             } else if !self.known.contains(&entry.key.as_str()) {
                 let hint = self
                     .known
@@ -163,7 +163,7 @@ impl<'a> Fields<'a> {
                     .map(|name| format!(", did you mean {name:?}?"))
                     .next();
                 let hint = hint.unwrap_or_default();
-                findings.strict(&path, entry.offset, format!("unknown field \"{path}\"{hint}"));
+                errors.strict(&path, entry.offset, format!("unknown field \"{path}\"{hint}"));
             }
         }
     }
@@ -182,12 +182,12 @@ fn is_likely_misspelling(known: &str, found: &str) -> bool {
 }
 
 impl Decode for bool {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match node.value {
             Value::Bool(value) => value,
             Value::Null => false,
             _ => {
-                findings.mismatch(path, node, "true or false");
+                errors.mismatch(path, node, "true or false");
                 false
             }
         }
@@ -203,25 +203,25 @@ impl Encode for bool {
     }
 }
 
-fn whole<T: std::str::FromStr + Default>(
+fn integer<T: std::str::FromStr + Default>(
     node: &Node,
     path: &Path<'_>,
-    findings: &mut DecodeErrors,
+    errors: &mut DecodeErrors,
     expected: &str,
 ) -> T {
     match &node.value {
         Value::Null => T::default(),
         Value::Number(text) if text.parse::<T>().is_ok() => text.parse().unwrap_or_default(),
         _ => {
-            findings.mismatch(path, node, expected);
+            errors.mismatch(path, node, expected);
             T::default()
         }
     }
 }
 
 impl Decode for i32 {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        whole(node, path, findings, "a whole number of 32 bits")
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        integer(node, path, errors, "a whole number of 32 bits")
     }
 }
 
@@ -235,8 +235,8 @@ impl Encode for i32 {
 }
 
 impl Decode for i64 {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        whole(node, path, findings, "a whole number of 64 bits")
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        integer(node, path, errors, "a whole number of 64 bits")
     }
 }
 
@@ -250,18 +250,18 @@ impl Encode for i64 {
 }
 
 impl Decode for f32 {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match &node.value {
             Value::Null => 0.0,
             Value::Number(text) => match text.parse::<Self>() {
                 Ok(number) if number.is_finite() => number,
                 _ => {
-                    findings.mismatch(path, node, "a number of 32 bits");
+                    errors.mismatch(path, node, "a number of 32 bits");
                     0.0
                 }
             },
             _ => {
-                findings.mismatch(path, node, "a number");
+                errors.mismatch(path, node, "a number");
                 0.0
             }
         }
@@ -275,16 +275,16 @@ impl Encode for f32 {
 }
 
 impl Decode for String {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match &node.value {
             Value::Text(text) => text.clone(),
             Value::Null => Self::new(),
             Value::Number(_) | Value::Bool(_) => {
-                findings.mismatch(path, node, "text (in quotes)");
+                errors.mismatch(path, node, "text (in quotes)");
                 Self::new()
             }
             Value::List(_) | Value::Map(_) => {
-                findings.mismatch(path, node, "text");
+                errors.mismatch(path, node, "text");
                 Self::new()
             }
         }
@@ -301,8 +301,8 @@ impl Encode for String {
 }
 
 impl Decode for Url {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        String::decode(node, path, findings).into()
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        String::decode(node, path, errors).into()
     }
 }
 
@@ -316,13 +316,13 @@ impl Encode for Url {
 }
 
 impl Decode for GoDuration {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         let duration = match &node.value {
             Value::Text(text) => Self::parse(text),
             _ => None,
         };
         duration.unwrap_or_else(|| {
-            findings.mismatch(path, node, "a duration such as 15s or 1m30s");
+            errors.mismatch(path, node, "a duration such as 15s or 1m30s");
             Self::default()
         })
     }
@@ -343,18 +343,18 @@ const BASE64: GeneralPurpose =
 pub struct Bytes(pub Vec<u8>);
 
 impl Decode for Bytes {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match &node.value {
             Value::Null => Self::default(),
             Value::Text(text) => match BASE64.decode(text.replace(['\r', '\n'], "")) {
                 Ok(bytes) => Self(bytes),
                 Err(error) => {
-                    findings.wrong(path, node.offset, format!("{path}: invalid base64: {error}"));
+                    errors.invalid(path, node.offset, format!("{path}: invalid base64: {error}"));
                     Self::default()
                 }
             },
             _ => {
-                findings.mismatch(path, node, "base64");
+                errors.mismatch(path, node, "base64");
                 Self::default()
             }
         }
@@ -371,8 +371,8 @@ impl Encode for Bytes {
 }
 
 impl<T: Decode> Decode for Option<T> {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        (node.value != Value::Null).then(|| T::decode(node, path, findings))
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        (node.value != Value::Null).then(|| T::decode(node, path, errors))
     }
 }
 
@@ -386,15 +386,15 @@ impl<T: Encode> Encode for Option<T> {
 }
 
 impl<T: Decode> Decode for Vec<T> {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match &node.value {
             Value::Null => Self::new(),
             Value::List(items) => {
-                let decode = |(i, item)| T::decode(item, &Path::Index(path, i), findings);
+                let decode = |(i, item)| T::decode(item, &Path::Index(path, i), errors);
                 items.iter().enumerate().map(decode).collect()
             }
             _ => {
-                findings.mismatch(path, node, "a list");
+                errors.mismatch(path, node, "a list");
                 Self::new()
             }
         }
@@ -427,8 +427,8 @@ impl<T> Slice<T> {
 }
 
 impl<T: Decode> Decode for Slice<T> {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        Self(Option::decode(node, path, findings))
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        Self(Option::decode(node, path, errors))
     }
 }
 
@@ -460,11 +460,11 @@ macro_rules! object {
             fn decode(
                 node: &$crate::config::document::Node,
                 path: &$crate::config::decode::Path<'_>,
-                findings: &mut $crate::config::decode::DecodeErrors,
+                errors: &mut $crate::config::decode::DecodeErrors,
             ) -> Self {
-                let mut fields = $crate::config::decode::Fields::new(node, path, findings);
-                let object = Self { $($field: fields.take($key, findings),)* };
-                fields.finish(findings);
+                let mut fields = $crate::config::decode::Fields::new(node, path, errors);
+                let object = Self { $($field: fields.take($key, errors),)* };
+                fields.finish(errors);
                 object
             }
         }
@@ -508,16 +508,16 @@ mod tests {
     fn decode(text: &str) -> (Sample, Vec<String>) {
         let root = Document::read(text).map(|document| document.root);
         let root = root.unwrap_or(Node { value: Value::Null, offset: 0 });
-        let mut findings = DecodeErrors::default();
-        let sample = Sample::decode(&root, &Path::Text(""), &mut findings);
-        (sample, findings.list.into_iter().map(|finding| finding.text).collect())
+        let mut errors = DecodeErrors::default();
+        let sample = Sample::decode(&root, &Path::Text(""), &mut errors);
+        (sample, errors.list.into_iter().map(|error| error.text).collect())
     }
 
     #[test]
     fn valid_input_round_trips() {
         let text = "{\"name\":\"a\",\"size\":3,\"wait\":\"1m30s\",\"data\":\"YWJj\",\"rate\":0.1,\"parts\":[{\"name\":\"\",\"wait\":\"0s\",\"rate\":0}]}";
-        let (sample, findings) = decode(text);
-        assert_eq!(findings.len(), 0);
+        let (sample, errors) = decode(text);
+        assert_eq!(errors.len(), 0);
         assert_eq!(sample.encode().to_string(), text);
     }
 
@@ -525,8 +525,8 @@ mod tests {
     #[test]
     fn base64_requires_padding_and_allows_line_breaks() {
         let data = |text: &str| {
-            let (sample, findings) = decode(&format!("data: {text:?}"));
-            findings.is_empty().then_some(sample.data.0)
+            let (sample, errors) = decode(&format!("data: {text:?}"));
+            errors.is_empty().then_some(sample.data.0)
         };
         for (text, bytes) in [
             ("", ""),
@@ -546,11 +546,11 @@ mod tests {
 
     #[test]
     fn all_decoding_errors_are_reported_with_their_paths() {
-        let (_, findings) = decode(
+        let (_, errors) = decode(
             "name: 5\nsize: 3000000000\nwait: 15\nrate: 1e40\ndata: '!'\nparts: [x, {nmae: a, size: 1.5}]\nname: b\nSize: 1\nother: 1\n",
         );
         assert_eq!(
-            findings,
+            errors,
             [
                 "size: a whole number of 32 bits is expected, not the number 3000000000",
                 "wait: a duration such as 15s or 1m30s is expected, not the number 15",
@@ -568,8 +568,8 @@ mod tests {
 
     #[test]
     fn null_is_the_zero_value_except_for_durations() {
-        let (sample, findings) = decode("name:\nsize:\ndata:\nrate:\nparts:\n");
-        assert_eq!((sample, findings.len()), (Sample::default(), 0));
+        let (sample, errors) = decode("name:\nsize:\ndata:\nrate:\nparts:\n");
+        assert_eq!((sample, errors.len()), (Sample::default(), 0));
         assert_eq!(decode("wait:\n").1, ["wait: a duration such as 15s or 1m30s is expected, not nothing"]);
     }
 }

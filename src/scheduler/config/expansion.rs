@@ -187,8 +187,8 @@ impl EffectivePlugins {
         let mut weights: Vec<(&str, i32)> = Vec::new();
         let mut total: i64 = 0;
         for plugin in plugins.at(point).enabled.iter().chain(&plugins.multi_point.enabled) {
-            let is_known = weights.iter().any(|(name, _)| *name == plugin.name);
-            if is_known || extends(&plugin.name, point) != Some(true) {
+            let is_counted = weights.iter().any(|(name, _)| *name == plugin.name);
+            if is_counted || extends(&plugin.name, point) != Some(true) {
                 continue;
             }
             let weight = if plugin.weight == 0 { 1 } else { plugin.weight };

@@ -156,11 +156,11 @@ object! {
 }
 
 impl Decode for PluginSet {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        let mut fields = Fields::new(node, path, findings);
-        let enabled: Vec<Plugin> = fields.take("enabled", findings);
-        let disabled: Vec<Plugin> = fields.take("disabled", findings);
-        fields.finish(findings);
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        let mut fields = Fields::new(node, path, errors);
+        let enabled: Vec<Plugin> = fields.take("enabled", errors);
+        let disabled: Vec<Plugin> = fields.take("disabled", errors);
+        fields.finish(errors);
         Self {
             enabled: enabled
                 .into_iter()
@@ -188,13 +188,13 @@ impl Encode for PluginSet {
 }
 
 impl Decode for Plugins {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        let mut fields = Fields::new(node, path, findings);
-        let mut plugins = Self { multi_point: fields.take("multiPoint", findings), ..Self::default() };
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        let mut fields = Fields::new(node, path, errors);
+        let mut plugins = Self { multi_point: fields.take("multiPoint", errors), ..Self::default() };
         for point in ExtensionPoint::ALL {
-            *plugins.at_mut(point) = fields.take(point.field_name(), findings);
+            *plugins.at_mut(point) = fields.take(point.field_name(), errors);
         }
-        fields.finish(findings);
+        fields.finish(errors);
         plugins
     }
 }

@@ -209,10 +209,7 @@ mod tests {
         let none = Labels::new();
         assert!(term.matches("a", &none, &none));
         assert!(term.matches("b", &none, &labels(&[("team", "x")])));
-        assert!(
-            !term.matches("own", &none, &none),
-            "the pod's own namespace is meant only where nothing is said"
-        );
+        assert!(!term.matches("own", &none, &none), "the pod's own namespace is only the default");
         let mut objects = ObjectStore::default();
         let mut selected = Namespace::default();
         selected.metadata.name = Str::from("b");

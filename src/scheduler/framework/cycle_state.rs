@@ -22,7 +22,7 @@ struct Entry {
     type_id: TypeId,
     plugin: &'static str,
     data: Arc<dyn Any + Send + Sync>,
-    show: fn(&(dyn Any + Send + Sync), &mut fmt::Formatter<'_>) -> fmt::Result,
+    debug: fn(&(dyn Any + Send + Sync), &mut fmt::Formatter<'_>) -> fmt::Result,
 }
 
 /// The plugin state of one scheduling cycle.
@@ -68,7 +68,7 @@ impl CycleState {
             type_id: TypeId::of::<T>(),
             plugin,
             data: Arc::new(data),
-            show: |any, f| match any.downcast_ref::<T>() {
+            debug: |any, f| match any.downcast_ref::<T>() {
                 Some(data) => fmt::Debug::fmt(data, f),
                 None => Ok(()),
             },
@@ -98,7 +98,7 @@ impl CycleState {
 
     /// Removes and returns the oldest result of a write that the plugin requested in PreBind.
     pub fn take_write_result(&mut self, plugin: &str) -> Option<(ApiWrite, WriteResult)> {
-        let index = self.write_results.iter().position(|(asked_by, ..)| *asked_by == plugin)?;
+        let index = self.write_results.iter().position(|(requester, ..)| *requester == plugin)?;
         let (_, write, result) = self.write_results.remove(index);
         Some((write, result))
     }
@@ -110,21 +110,21 @@ impl CycleState {
 
     /// Returns each entry's plugin and pretty-printed contents, in the order written.
     pub fn entries(&self) -> impl Iterator<Item = (&'static str, String)> + '_ {
-        self.entries.iter().map(|entry| (entry.plugin, format!("{:#?}", Shown(entry))))
+        self.entries.iter().map(|entry| (entry.plugin, format!("{:#?}", EntryDebug(entry))))
     }
 }
 
-struct Shown<'a>(&'a Entry);
+struct EntryDebug<'a>(&'a Entry);
 
-impl fmt::Debug for Shown<'_> {
+impl fmt::Debug for EntryDebug<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        (self.0.show)(self.0.data.as_ref(), f)
+        (self.0.debug)(self.0.data.as_ref(), f)
     }
 }
 
 impl fmt::Debug for CycleState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.entries.iter().map(|entry| (entry.plugin, Shown(entry)))).finish()
+        f.debug_list().entries(self.entries.iter().map(|entry| (entry.plugin, EntryDebug(entry)))).finish()
     }
 }
 

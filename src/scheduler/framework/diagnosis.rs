@@ -71,8 +71,8 @@ impl NodeToStatus {
 
     /// Returns the status of a node.
     pub fn get(&self, node_name: &str) -> &Status {
-        let known = self.position(node_name).and_then(|position| self.statuses.get(position));
-        known.map_or(&self.absent, |(_, status)| status)
+        let entry = self.position(node_name).and_then(|position| self.statuses.get(position));
+        entry.map_or(&self.absent, |(_, status)| status)
     }
 
     /// Returns the status of all nodes without an entry.
@@ -133,10 +133,7 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// Records the plugin that returned `status`, if it is a rejection (`AddPluginStatus`).
     pub fn add_plugin_status(&mut self, status: &Status) {
-        if status.plugin().is_empty() {
-            return;
-        }
-        if !status.is_rejected() {
+        if status.plugin().is_empty() || !status.is_rejected() {
             return;
         }
         // This runs for every rejected node, and the plugin is nearly always in the set already.

@@ -46,9 +46,7 @@ pub trait PluginState: Any + Clone + Send + Sync + fmt::Debug + Digestible {
 }
 
 /// A dyn-compatible version of [`PluginState`].
-trait AnyState: Send + Sync + fmt::Debug {
-    fn as_any(&self) -> &dyn Any;
-    fn as_any_mut(&mut self) -> &mut dyn Any;
+trait AnyState: Any + Send + Sync + fmt::Debug {
     fn copy(&self) -> Arc<dyn AnyState>;
     fn listens_to(&self, kind: Kind) -> bool;
     fn changed(&mut self, objects: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate;
@@ -56,12 +54,6 @@ trait AnyState: Send + Sync + fmt::Debug {
 }
 
 impl<T: PluginState> AnyState for T {
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-    fn as_any_mut(&mut self) -> &mut dyn Any {
-        self
-    }
     fn copy(&self) -> Arc<dyn AnyState> {
         Arc::new(self.clone())
     }
@@ -110,7 +102,7 @@ impl PluginStates {
     pub fn read<T: PluginState, R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
         let entries = self.0.borrow();
         let entry = entries.iter().find(|entry| entry.type_id == TypeId::of::<T>())?;
-        entry.state.as_any().downcast_ref().map(read)
+        (&*entry.state as &dyn Any).downcast_ref().map(read)
     }
 
     /// Modifies a state, or returns `None` if none of this type was added. `change` must not access any other
@@ -118,7 +110,7 @@ impl PluginStates {
     pub fn change<T: PluginState, R>(&self, change: impl FnOnce(&mut T) -> R) -> Option<R> {
         let mut entries = self.0.borrow_mut();
         let entry = entries.iter_mut().find(|entry| entry.type_id == TypeId::of::<T>())?;
-        entry.make_mut()?.as_any_mut().downcast_mut().map(change)
+        (entry.make_mut()? as &mut dyn Any).downcast_mut().map(change)
     }
 
     /// Passes a watch event to every state that registered its kind. Returns the changes to forward to the

@@ -130,8 +130,8 @@ impl PodGroupStates {
     /// If the pod was the last of its group and was deleted during its cycle, this recreates the group and
     /// counts the pod as assigned from then on, as upstream does.
     pub fn assume(&mut self, pod: &Arc<Pod>) {
-        let is_known = group_of(pod).is_none_or(|key| self.groups.contains_key(&key));
-        if is_known {
+        let has_group = group_of(pod).is_none_or(|key| self.groups.contains_key(&key));
+        if has_group {
             self.assume_member(pod);
         } else {
             self.put(pod);
@@ -239,7 +239,7 @@ mod tests {
         assert_eq!(counts(&states), (3, 1));
         states.put(&pod("b", "n"));
         states.forget(&pod("b", ""));
-        assert_eq!(counts(&states), (3, 2), "a pod that is bound cannot be given up");
+        assert_eq!(counts(&states), (3, 2), "a bound pod cannot be forgotten");
     }
 
     #[test]
@@ -261,7 +261,7 @@ mod tests {
         states.assume(&pod("a", "n"));
         assert_eq!(counts(&states), (1, 1));
         states.forget(&pod("a", ""));
-        assert_eq!(counts(&states), (1, 1), "nothing reports its end");
+        assert_eq!(counts(&states), (1, 1), "no watch event removes the pod");
     }
 
     #[test]

@@ -54,7 +54,7 @@ impl PodClass {
         self.nodes.iter().map(|(position, count)| (*position as usize, i64::from(*count)))
     }
 
-    fn holds(&self, pod: &PodInfo) -> bool {
+    fn contains(&self, pod: &PodInfo) -> bool {
         let (own, other) = (&self.sample, pod);
         own.pod.metadata.labels == other.pod.metadata.labels
             && own.pod.metadata.namespace == other.pod.metadata.namespace
@@ -72,16 +72,16 @@ pub struct PodIndex {
     /// Classes by the hash of namespace and labels.
     by_hash: FxHashMap<u64, Vec<u32>>,
     /// The class of each pod, indexed by the node's position and the pod's index on the node.
-    of_pods: Vec<Vec<u32>>,
+    pod_classes: Vec<Vec<u32>>,
 }
 
 impl PodIndex {
     /// Builds the index from all pods on `nodes`.
     pub fn new(nodes: &[Arc<NodeInfo>]) -> Self {
-        let mut index = Self { of_pods: Vec::with_capacity(nodes.len()), ..Self::default() };
+        let mut index = Self { pod_classes: Vec::with_capacity(nodes.len()), ..Self::default() };
         for (position, node) in nodes.iter().enumerate() {
-            let classes = node.pods().iter().map(|pod| index.enter(position, pod)).collect();
-            index.of_pods.push(classes);
+            let classes = node.pods().iter().map(|pod| index.add_pod(position, pod)).collect();
+            index.pod_classes.push(classes);
         }
         index
     }
@@ -93,37 +93,37 @@ impl PodIndex {
 
     /// Updates the index after the pods of the node at `position` have changed.
     pub fn replace_node(&mut self, position: usize, old: &NodeInfo, new: &NodeInfo) {
-        let Some(slot) = self.of_pods.get_mut(position) else { return };
+        let Some(slot) = self.pod_classes.get_mut(position) else { return };
         let (old_pods, old_classes) = (old.pods(), std::mem::take(slot));
         let mut classes = Vec::with_capacity(new.pods().len());
         for (i, pod) in new.pods().iter().enumerate() {
             let same = old_pods.get(i).zip(old_classes.get(i)).filter(|(old, _)| Arc::ptr_eq(old, pod));
             classes.push(match same {
                 Some((_, class)) => *class,
-                None => self.enter(position, pod),
+                None => self.add_pod(position, pod),
             });
         }
         for (i, class) in old_classes.into_iter().enumerate() {
-            let is_kept =
+            let is_unchanged =
                 old_pods.get(i).zip(new.pods().get(i)).is_some_and(|(old, new)| Arc::ptr_eq(old, new));
-            if !is_kept {
-                self.leave(position, class);
+            if !is_unchanged {
+                self.remove_pod(position, class);
             }
         }
-        if let Some(slot) = self.of_pods.get_mut(position) {
+        if let Some(slot) = self.pod_classes.get_mut(position) {
             *slot = classes;
         }
     }
 
     /// Counts a pod on the node at `position` and returns its class.
-    fn enter(&mut self, position: usize, pod: &Arc<PodInfo>) -> u32 {
+    fn add_pod(&mut self, position: usize, pod: &Arc<PodInfo>) -> u32 {
         let hash = hash_of(pod);
         let candidates = self.by_hash.entry(hash).or_default();
-        let known = candidates
+        let existing = candidates
             .iter()
             .copied()
-            .find(|id| self.classes.get(*id as usize).is_some_and(|c| c.holds(pod)));
-        let id = known.unwrap_or_else(|| {
+            .find(|id| self.classes.get(*id as usize).is_some_and(|c| c.contains(pod)));
+        let id = existing.unwrap_or_else(|| {
             let class = PodClass { sample: Arc::clone(pod), nodes: Vec::new() };
             let id = match self.free.pop() {
                 Some(id) => {
@@ -151,7 +151,7 @@ impl PodIndex {
     }
 
     /// Removes a pod of class `id` from the node at `position`.
-    fn leave(&mut self, position: usize, id: u32) {
+    fn remove_pod(&mut self, position: usize, id: u32) {
         let Some(class) = self.classes.get_mut(id as usize) else { return };
         let position = as_u32(position);
         let Ok(i) = class.nodes.binary_search_by_key(&position, |(position, _)| *position) else { return };
@@ -188,7 +188,9 @@ fn as_u32(number: usize) -> u32 {
 impl PartialEq for PodIndex {
     fn eq(&self, other: &Self) -> bool {
         let is_in = |class: &PodClass| {
-            other.classes().any(|candidate| candidate.holds(&class.sample) && candidate.nodes == class.nodes)
+            other
+                .classes()
+                .any(|candidate| candidate.contains(&class.sample) && candidate.nodes == class.nodes)
         };
         self.classes().count() == other.classes().count() && self.classes().all(is_in)
     }
@@ -242,8 +244,8 @@ mod tests {
                 node.add_pod(pod(&step.to_string(), app, affinity));
             } else {
                 let i = rng.below(node.pods().len());
-                let gone = Arc::clone(&node.pods()[i].pod);
-                node.remove_pod(&gone).unwrap();
+                let removed = Arc::clone(&node.pods()[i].pod);
+                node.remove_pod(&removed).unwrap();
             }
             index.replace_node(position, &old, &nodes[position]);
             assert_eq!(index, PodIndex::new(&nodes), "after step {step}");

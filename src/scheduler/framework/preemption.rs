@@ -72,7 +72,7 @@ impl Criterion {
             Self::MinSumPriorities => "smallest sum of victim priorities",
             Self::MinNumVictims => "fewest victims",
             Self::LatestStartTime => "latest start of the most important victims",
-            Self::Random => "all criteria equal: picked at random",
+            Self::Random => "tie broken at random",
         }
     }
 }

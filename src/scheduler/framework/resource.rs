@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_api::Str;
 use schedscope_api::objects::ResourceList;
+use schedscope_api::{Str, label};
 
 /// Well-known resource names.
 pub mod names {
@@ -106,34 +106,7 @@ fn is_native_resource(name: &str) -> bool {
 pub fn is_extended_resource_name(name: &str) -> bool {
     !is_native_resource(name)
         && !name.starts_with("requests.")
-        && is_qualified_name(&format!("requests.{name}"))
-}
-
-/// Returns whether a string is a qualified name: an optional DNS subdomain and slash, then a name of at most
-/// 63 characters.
-pub fn is_qualified_name(text: &str) -> bool {
-    let (prefix, name) = match text.split_once('/') {
-        Some((prefix, name)) => (Some(prefix), name),
-        None => (None, text),
-    };
-    let is_alphanumeric = |c: char| c.is_ascii_alphanumeric();
-    let name_is_good = !name.is_empty()
-        && name.len() <= 63
-        && name.starts_with(is_alphanumeric)
-        && name.ends_with(is_alphanumeric)
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.'));
-    name_is_good && prefix.is_none_or(is_dns1123_subdomain)
-}
-
-fn is_dns1123_subdomain(text: &str) -> bool {
-    !text.is_empty()
-        && text.len() <= 253
-        && text.split('.').all(|label| {
-            let is_edge = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
-            label.starts_with(is_edge)
-                && label.ends_with(is_edge)
-                && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
-        })
+        && label::key_errors(&format!("requests.{name}")).is_empty()
 }
 
 #[cfg(test)]

@@ -59,7 +59,7 @@ impl fmt::Debug for Derived {
 
 impl Derived {
     /// Updates the indexes after the node at `position` was replaced.
-    fn follow(&mut self, position: usize, old: &NodeInfo, new: &NodeInfo) {
+    fn update(&mut self, position: usize, old: &NodeInfo, new: &NodeInfo) {
         if let (Some(old), Some(new)) = (old.node(), new.node())
             && !Arc::ptr_eq(old, new)
         {
@@ -135,7 +135,7 @@ impl Snapshot {
         match self.nodes.get_mut(position) {
             Some(slot) => {
                 let old = std::mem::replace(slot, node);
-                self.derived.follow(position, &old, slot);
+                self.derived.update(position, &old, slot);
             }
             None => return false,
         }
@@ -154,13 +154,13 @@ impl Snapshot {
 
     /// Returns the topology domains of a key.
     pub fn domains(&self, key: &str) -> Arc<Domains> {
-        let mut known = self.derived.domains.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(domains) = known.get(key) {
+        let mut cached = self.derived.domains.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(domains) = cached.get(key) {
             return Arc::clone(domains);
         }
         let key = Str::from(key);
         let domains = Arc::new(Domains::new(key.clone(), &self.nodes));
-        known.insert(key, Arc::clone(&domains));
+        cached.insert(key, Arc::clone(&domains));
         domains
     }
 

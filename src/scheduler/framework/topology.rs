@@ -32,13 +32,13 @@ pub struct Domains {
     key: Str,
     values: Vec<Str>,
     by_value: FxHashMap<Str, DomainId>,
-    of_position: Vec<Option<DomainId>>,
+    by_position: Vec<Option<DomainId>>,
 }
 
 impl Domains {
     /// Assigns IDs to the domains of a key, in order of first appearance in `nodes`.
     pub fn new(key: Str, nodes: &[Arc<NodeInfo>]) -> Self {
-        let mut domains = Self { key, of_position: Vec::with_capacity(nodes.len()), ..Self::default() };
+        let mut domains = Self { key, by_position: Vec::with_capacity(nodes.len()), ..Self::default() };
         for node in nodes {
             let id = label(node, &domains.key).map(|value| match domains.by_value.get(value) {
                 Some(id) => *id,
@@ -49,7 +49,7 @@ impl Domains {
                     id
                 }
             });
-            domains.of_position.push(id);
+            domains.by_position.push(id);
         }
         domains
     }
@@ -76,12 +76,12 @@ impl Domains {
 
     /// Returns the domain of the node at a snapshot position, or `None` if the node does not have the label.
     pub fn at(&self, position: usize) -> Option<DomainId> {
-        self.of_position.get(position).copied().flatten()
+        self.by_position.get(position).copied().flatten()
     }
 
     /// Returns the domains of all nodes, indexed by position.
     pub fn of_positions(&self) -> &[Option<DomainId>] {
-        &self.of_position
+        &self.by_position
     }
 
     /// Returns the domain with this label value.

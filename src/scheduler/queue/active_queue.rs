@@ -16,11 +16,8 @@ use super::sorted_pods::SortedPods;
 pub(super) struct InFlightEvent {
     /// Position in the sequence of all pops and events.
     pub(super) sequence: u64,
-    /// The event.
     pub(super) event: ClusterEvent,
-    /// The object before the event.
     pub(super) old: Option<Object>,
-    /// The object after the event.
     pub(super) new: Option<Object>,
 }
 

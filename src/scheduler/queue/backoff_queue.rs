@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::framework::{Plugin, QueuedPodInfo};
 use schedscope_api::{Duration, NamespacedName, Time};
 
+use super::hints::has_rejectors;
 use super::sorted_pods::SortedPods;
 
 const WINDOW: Duration = Duration::from_secs(1);
@@ -52,7 +53,7 @@ impl BackoffQueue {
         info: Arc<QueuedPodInfo>,
     ) -> Option<Arc<QueuedPodInfo>> {
         let replaced = self.remove(&key);
-        let is_error = info.rejector_plugins().next().is_none();
+        let is_error = !has_rejectors(&info);
         let queue = if is_error { &mut self.error_pods } else { &mut self.pods };
         let at = info.backoff_expiration;
         Arc::make_mut(queue).insert(key, at, info).or(replaced)

@@ -126,9 +126,9 @@ impl HintResults {
             HintResult::Queue => 1,
             HintResult::Error(_) => 2,
         };
-        let kept = self.0.entry(plugin).or_insert(HintResult::Skip);
-        if weight(&result) > weight(kept) {
-            *kept = result;
+        let current = self.0.entry(plugin).or_insert(HintResult::Skip);
+        if weight(&result) > weight(current) {
+            *current = result;
         }
     }
 

@@ -22,7 +22,7 @@ pub struct Nominator {
 
 /// The nomination changes that result from a queue operation, in order. Pass them to [`Nominator::apply`].
 #[derive(Clone, Debug, PartialEq, Default)]
-#[must_use = "the nominator has to follow the queue"]
+#[must_use = "the changes must be applied to the nominator"]
 pub struct NominationChanges(pub(super) Vec<NominationChange>);
 
 #[derive(Clone, Debug, PartialEq)]

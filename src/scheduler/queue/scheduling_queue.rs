@@ -127,18 +127,18 @@ impl SchedulingQueue {
             return changes;
         }
 
-        let judges: Vec<HintEvaluator<'_>> = events
+        let evaluators: Vec<HintEvaluator<'_>> = events
             .iter()
             .map(|event| HintEvaluator::new(env, *event, old_object.as_ref(), Some(&new_object)))
             .collect();
         if self.log.level == MoveLogLevel::HintEvaluations
             && let Some(info) = self.unschedulable.get(&key).cloned()
         {
-            for hints in &judges {
+            for hints in &evaluators {
                 self.log.extend(hint_evaluation(hints, &info, false));
             }
         }
-        for hints in &judges {
+        for hints in &evaluators {
             let Some(info) = self.unschedulable.get(&key).cloned() else { break };
             let strategy = hints.strategy(&info);
             if self.log.level == MoveLogLevel::Moves && strategy != QueueingStrategy::Skip {
@@ -223,7 +223,7 @@ impl SchedulingQueue {
         self.active
             .in_flight_events()
             .iter()
-            .map(|kept| (kept.event, kept.new.as_ref().or(kept.old.as_ref())))
+            .map(|stored| (stored.event, stored.new.as_ref().or(stored.old.as_ref())))
     }
 
     /// Returns whether [`SchedulingQueue::pop`] has a candidate pod.

@@ -15,7 +15,6 @@ use crate::{Quantity, Str, Time, Uid};
 /// A claim for devices.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaim {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -28,7 +27,6 @@ pub struct ResourceClaim {
 /// A template from which one claim is generated for each pod that references it.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaimTemplate {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -39,7 +37,6 @@ pub struct ResourceClaimTemplate {
 /// `spec` of a template: labels, annotations and spec of the claims.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaimTemplateSpec {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -50,7 +47,6 @@ pub struct ResourceClaimTemplateSpec {
 /// `spec` of a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaimSpec {
     #[serde(default, deserialize_with = "nullable")]
     pub devices: DeviceClaim,
@@ -59,7 +55,6 @@ pub struct ResourceClaimSpec {
 /// The device requests of a claim, with their constraints and configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceClaim {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<DeviceRequest>,
@@ -72,7 +67,6 @@ pub struct DeviceClaim {
 /// A device request: either `exactly`, or the first of several subrequests that can be satisfied.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceRequest {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -85,7 +79,6 @@ pub struct DeviceRequest {
 /// A request for devices of one class.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ExactDeviceRequest {
     #[serde(default, deserialize_with = "nullable_str")]
     pub device_class_name: Str,
@@ -107,7 +100,6 @@ pub struct ExactDeviceRequest {
 /// A subrequest in a prioritized list of alternatives (KEP-4816).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceSubRequest {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -129,7 +121,6 @@ pub struct DeviceSubRequest {
 /// The requested amounts of a device's capacity, by capacity name (KEP-5075).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CapacityRequirements {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub requests: BTreeMap<Str, Quantity>,
@@ -138,7 +129,6 @@ pub struct CapacityRequirements {
 /// A constraint across the devices of the listed requests, or of all requests if the list is empty.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceConstraint {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<Str>,
@@ -151,7 +141,6 @@ pub struct DeviceConstraint {
 /// Driver configuration for the devices of the listed requests.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceClaimConfiguration {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<Str>,
@@ -163,7 +152,6 @@ pub struct DeviceClaimConfiguration {
 /// effects.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceToleration {
     #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
     pub key: Str,
@@ -180,7 +168,6 @@ pub struct DeviceToleration {
 /// `status` of a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaimStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allocation: Option<AllocationResult>,
@@ -193,7 +180,6 @@ pub struct ResourceClaimStatus {
 /// A consumer that is allowed to use an allocated claim.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceClaimConsumerReference {
     #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
     pub api_group: Str,
@@ -209,7 +195,6 @@ pub struct ResourceClaimConsumerReference {
 /// selector).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct AllocationResult {
     #[serde(default, deserialize_with = "nullable")]
     pub devices: DeviceAllocationResult,
@@ -222,7 +207,6 @@ pub struct AllocationResult {
 /// The allocated devices of a claim and their configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceAllocationResult {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub results: Vec<DeviceRequestAllocationResult>,
@@ -233,7 +217,6 @@ pub struct DeviceAllocationResult {
 /// One device allocated for a request. `request` has the form `main/sub` if a subrequest was selected.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceRequestAllocationResult {
     #[serde(default, deserialize_with = "nullable_str")]
     pub request: Str,
@@ -260,7 +243,6 @@ pub struct DeviceRequestAllocationResult {
 /// Driver configuration of an allocation; `source` is `FromClass` or `FromClaim`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceAllocationConfiguration {
     #[serde(default, deserialize_with = "nullable_str")]
     pub source: Str,
@@ -273,7 +255,6 @@ pub struct DeviceAllocationConfiguration {
 /// The driver-reported status of an allocated device (KEP-4817). The scheduler reads the conditions.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct AllocatedDeviceStatus {
     #[serde(default, deserialize_with = "nullable_str")]
     pub driver: Str,

@@ -28,7 +28,6 @@ pub const RESOURCE_DEVICE_CLASS_PREFIX: &str = "deviceclass.resource.kubernetes.
 
 /// A class of devices.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceClass {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -47,7 +46,6 @@ impl DeviceClass {
 /// `spec` of a device class.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceClassSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub selectors: Vec<DeviceSelector>,
@@ -60,7 +58,6 @@ pub struct DeviceClassSpec {
 /// A selector that a device must match.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceSelector {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cel: Option<CelDeviceSelector>,
@@ -69,7 +66,6 @@ pub struct DeviceSelector {
 /// A CEL expression over `device`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CelDeviceSelector {
     #[serde(default, deserialize_with = "nullable_str")]
     pub expression: Str,
@@ -78,7 +74,6 @@ pub struct CelDeviceSelector {
 /// Configuration for a driver.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceConfiguration {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub opaque: Option<OpaqueDeviceConfiguration>,
@@ -87,7 +82,6 @@ pub struct DeviceConfiguration {
 /// Driver-specific configuration that is opaque to the scheduler.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct OpaqueDeviceConfiguration {
     #[serde(default, deserialize_with = "nullable_str")]
     pub driver: Str,

@@ -14,7 +14,6 @@ use crate::{Quantity, Str, Time};
 /// A subset of a pool's devices or counter sets.
 #[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceSlice {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ObjectMeta,
@@ -26,7 +25,6 @@ pub struct ResourceSlice {
 /// `per_device_node_selection` determines where its devices are available.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourceSliceSpec {
     #[serde(default, deserialize_with = "nullable_str")]
     pub driver: Str,
@@ -49,7 +47,6 @@ pub struct ResourceSliceSpec {
 /// The pool that a slice belongs to. Only slices of the highest generation are used.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct ResourcePool {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -62,7 +59,6 @@ pub struct ResourcePool {
 /// Counters that devices of a pool share (KEP-4815).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CounterSet {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -73,7 +69,6 @@ pub struct CounterSet {
 /// The quantity of a counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Counter {
     #[serde(default, deserialize_with = "nullable")]
     pub value: Quantity,
@@ -82,7 +77,6 @@ pub struct Counter {
 /// A device.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct Device {
     #[serde(default, deserialize_with = "nullable_str")]
     pub name: Str,
@@ -115,7 +109,6 @@ pub struct Device {
 /// The mapping of a device to a node allocatable resource (KEP-5517).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct NodeAllocatableResourceMapping {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity_key: Option<Str>,
@@ -126,7 +119,6 @@ pub struct NodeAllocatableResourceMapping {
 /// The counters that a device consumes from a counter set.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceCounterConsumption {
     #[serde(default, deserialize_with = "nullable_str")]
     pub counter_set: Str,
@@ -137,7 +129,6 @@ pub struct DeviceCounterConsumption {
 /// A capacity of a device.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceCapacity {
     #[serde(default, deserialize_with = "nullable")]
     pub value: Quantity,
@@ -148,7 +139,6 @@ pub struct DeviceCapacity {
 /// The policy for valid requests of a capacity (KEP-5075).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CapacityRequestPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<Quantity>,
@@ -161,7 +151,6 @@ pub struct CapacityRequestPolicy {
 /// A range of valid capacity requests.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct CapacityRequestPolicyRange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min: Option<Quantity>,
@@ -174,7 +163,6 @@ pub struct CapacityRequestPolicyRange {
 /// The value of an attribute: one of the fields is set.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceAttribute {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub int: Option<i64>,
@@ -197,7 +185,6 @@ pub struct DeviceAttribute {
 /// A taint of a device (KEP-5055); `effect` is `None`, `NoSchedule` or `NoExecute`.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 pub struct DeviceTaint {
     #[serde(default, deserialize_with = "nullable_str")]
     pub key: Str,

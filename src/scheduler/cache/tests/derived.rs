@@ -40,8 +40,8 @@ fn incremental_equals_rebuilt() {
                 // Removing an unknown node returns an error and changes nothing.
                 1 => drop(cache.remove_node(&node(&mut rng, NODES[step % NODES.len()]))),
                 2 if !pods.is_empty() => {
-                    let gone = pods.swap_remove(rng.below(pods.len()));
-                    assert_eq!(cache.remove_pod(&gone.pod), Ok(()));
+                    let removed = pods.swap_remove(rng.below(pods.len()));
+                    assert_eq!(cache.remove_pod(&removed.pod), Ok(()));
                 }
                 _ => {
                     let pod = pod(&mut rng, step);

@@ -131,7 +131,7 @@ impl Builder {
             Scalar::Large(number) => Value::Number(number.to_string()),
             Scalar::Float(number) if number.is_finite() => Value::Number(json_number(number)),
             Scalar::Float(_) => {
-                self.problem(format!("{text} is no number that JSON can write"), offset);
+                self.problem(format!("{text} is not a valid JSON number"), offset);
                 Value::Null
             }
         }
@@ -173,7 +173,7 @@ impl Builder {
             _ if !self.expects_key() => self.value(node, 0),
             Value::Text(name) | Value::Number(name) => self.name(name, offset, 0),
             _ => {
-                let reason = "a key must be text, and this alias does not stand for one".to_owned();
+                let reason = "a key must be text, and this alias does not refer to text".to_owned();
                 return Err(Syntax { reason, offset });
             }
         }

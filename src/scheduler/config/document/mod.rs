@@ -75,7 +75,7 @@ impl Document {
             let document = Self::build(&mut reader, true)?;
             return match document.second {
                 Some(offset) => {
-                    Err(Syntax { reason: "the JSON value must be the only one".to_owned(), offset })
+                    Err(Syntax { reason: "unexpected data after the JSON value".to_owned(), offset })
                 }
                 // The parser also reports trailing input that is not a valid second value.
                 None => reader.next().map(|_| document),
@@ -284,8 +284,8 @@ mod tests {
         let Value::Map(entries) = Document::read("{\"a\": 3.0, \"b\": 3e1}").unwrap().root.value else {
             unreachable!()
         };
-        let spelling: Vec<_> = entries.iter().map(|entry| entry.value.value.clone()).collect();
-        assert_eq!(spelling, [Value::Number("3.0".into()), Value::Number("3e1".into())]);
+        let numbers: Vec<_> = entries.iter().map(|entry| entry.value.value.clone()).collect();
+        assert_eq!(numbers, [Value::Number("3.0".into()), Value::Number("3e1".into())]);
     }
 
     #[test]
@@ -309,7 +309,7 @@ mod tests {
         assert_eq!(document.root.to_json()["c"], json!({"b": 1, "d": 2}));
         let document = Document::read("a: &x {b: 1}\nc:\n  <<: [*x]\n  b: 2\n").unwrap();
         let Value::Map(entries) = &document.root.get("c").unwrap().value.value else { unreachable!() };
-        assert_eq!(entries.len(), 2, "both are kept, so that the double key is found");
+        assert_eq!(entries.len(), 2, "the duplicate key must be detectable");
         assert_eq!(Document::read("a: {<<: 3}\n").unwrap().problems.len(), 1);
         assert!(Document::read("a: &x [*x]\n").is_err());
     }

@@ -29,7 +29,7 @@ pub const MAX_CUSTOM_PRIORITY_SCORE: i64 = v1::MAX_CUSTOM_PRIORITY_SCORE as i64;
 pub enum ArgsError {
     /// The args cannot be decoded into the plugin's args type.
     #[error("decoding arguments: {0}")]
-    Form(String),
+    Decode(String),
     /// The args were decoded, but failed validation.
     #[error(transparent)]
     Invalid(#[from] FieldErrors),
@@ -42,11 +42,11 @@ fn read<T: Decode + SetDefaults + Validate>(
     gates: &FeatureGates,
 ) -> Result<T, ArgsError> {
     let node = without_type(&Node::from_json(args.unwrap_or(&Value::Null)));
-    let mut findings = DecodeErrors::default();
-    let mut args = T::decode(&node, &Path::Text(path), &mut findings);
-    if !findings.list.is_empty() {
-        let texts: Vec<String> = findings.list.into_iter().map(|finding| finding.text).collect();
-        return Err(ArgsError::Form(texts.join(", ")));
+    let mut errors = DecodeErrors::default();
+    let mut args = T::decode(&node, &Path::Text(path), &mut errors);
+    if !errors.list.is_empty() {
+        let texts: Vec<String> = errors.list.into_iter().map(|error| error.text).collect();
+        return Err(ArgsError::Decode(texts.join(", ")));
     }
     args.set_defaults(gates);
     FieldErrors(args.validate(path, gates)).into_result()?;

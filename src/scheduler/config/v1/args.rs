@@ -16,7 +16,7 @@ macro_rules! kinds {
         #[derive(Clone, Debug, PartialEq)]
         pub enum PluginArgs {
             $(
-                #[doc = concat!("Those of ", $name, ".")]
+                #[doc = concat!("The args of ", $name, ".")]
                 $plugin($kind),
             )+
             /// The raw args of an out-of-tree plugin, or of an in-tree plugin without an args type.
@@ -35,9 +35,9 @@ macro_rules! kinds {
                 }
             }
 
-            fn decode_typed(plugin: &str, node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Option<Self> {
+            fn decode_typed(plugin: &str, node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Option<Self> {
                 match plugin {
-                    $($name => Some(Self::$plugin($kind::decode(node, path, findings))),)+
+                    $($name => Some(Self::$plugin($kind::decode(node, path, errors))),)+
                     _ => None,
                 }
             }
@@ -83,17 +83,17 @@ impl PluginArgs {
         plugin: &str,
         node: Option<&Node>,
         path: &Path<'_>,
-        findings: &mut DecodeErrors,
+        errors: &mut DecodeErrors,
     ) -> Self {
         let missing = Node { value: document::Value::Null, offset: 0 };
         let node = node.unwrap_or(&missing);
         if !Self::PLUGINS.contains(&plugin) {
-            findings.untyped(path, node);
+            errors.untyped(path, node);
             return Self::Other(node.to_json());
         }
-        check_type(plugin, node, path, findings);
+        check_type(plugin, node, path, errors);
         let untyped = without_type(node);
-        Self::decode_typed(plugin, &untyped, path, findings).unwrap_or_default()
+        Self::decode_typed(plugin, &untyped, path, errors).unwrap_or_default()
     }
 }
 
@@ -106,10 +106,10 @@ pub(in crate::config) fn without_type(node: &Node) -> Node {
 }
 
 /// Checks that `apiVersion` and `kind`, which are optional, match the plugin's args type.
-fn check_type(plugin: &str, node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) {
+fn check_type(plugin: &str, node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) {
     let mut text = |name: &'static str| {
         let node = node.get(name).map(|entry| &entry.value);
-        let text = node.map(|node| String::decode(node, &Path::Field(path, name), findings));
+        let text = node.map(|node| String::decode(node, &Path::Field(path, name), errors));
         (text.unwrap_or_default(), node.map_or(0, |node| node.offset))
     };
     let (api_version, version_offset) = text("apiVersion");
@@ -124,13 +124,13 @@ fn check_type(plugin: &str, node: &Node, path: &Path<'_>, findings: &mut DecodeE
             quoted(kind),
             quoted(&api_version)
         );
-        findings.wrong(&Path::Field(path, "apiVersion"), version_offset, text);
+        errors.invalid(&Path::Field(path, "apiVersion"), version_offset, text);
     } else if !kind.is_empty() && kind != expected {
         let text = format!(
             "{path}: args for plugin {plugin} were not of type {expected}.{group}, got {}.{group}",
             kind.escape_debug()
         );
-        findings.wrong(&Path::Field(path, "kind"), kind_offset, text);
+        errors.invalid(&Path::Field(path, "kind"), kind_offset, text);
     }
 }
 
@@ -267,11 +267,11 @@ object! {
 }
 
 impl Decode for LabelSelector {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        let mut fields = crate::config::decode::Fields::new(node, path, findings);
-        let _: Vec<LabelSelectorRequirement> = fields.take("matchExpressions", findings);
-        let _: Labels = fields.take("matchLabels", findings);
-        fields.finish(findings);
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        let mut fields = crate::config::decode::Fields::new(node, path, errors);
+        let _: Vec<LabelSelectorRequirement> = fields.take("matchExpressions", errors);
+        let _: Labels = fields.take("matchLabels", errors);
+        fields.finish(errors);
         Self
     }
 }
@@ -287,15 +287,15 @@ impl Encode for LabelSelector {
 struct Labels;
 
 impl Decode for Labels {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
         match &node.value {
             document::Value::Map(entries) => {
                 for entry in entries {
-                    String::decode(&entry.value, &Path::Field(path, &entry.key), findings);
+                    String::decode(&entry.value, &Path::Field(path, &entry.key), errors);
                 }
             }
             document::Value::Null => {}
-            _ => findings.mismatch(path, node, "a mapping"),
+            _ => errors.mismatch(path, node, "a mapping"),
         }
         Self
     }

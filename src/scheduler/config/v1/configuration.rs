@@ -123,11 +123,11 @@ pub struct PluginConfig {
 }
 
 impl Decode for PluginConfig {
-    fn decode(node: &Node, path: &Path<'_>, findings: &mut DecodeErrors) -> Self {
-        let mut fields = Fields::new(node, path, findings);
-        let name: String = fields.take("name", findings);
-        let args = PluginArgs::decode(&name, fields.node("args"), &Path::Field(path, "args"), findings);
-        fields.finish(findings);
+    fn decode(node: &Node, path: &Path<'_>, errors: &mut DecodeErrors) -> Self {
+        let mut fields = Fields::new(node, path, errors);
+        let name: String = fields.take("name", errors);
+        let args = PluginArgs::decode(&name, fields.node("args"), &Path::Field(path, "args"), errors);
+        fields.finish(errors);
         Self { name, args }
     }
 }

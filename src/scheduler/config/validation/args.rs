@@ -4,7 +4,7 @@
 
 use serde_json::json;
 
-use super::invalid_text;
+use super::{duplicate, invalid_text};
 use crate::config::gates::{FeatureGates, Gate};
 use crate::config::v1::defaults::has_binding_conditions;
 use crate::config::v1::{
@@ -106,9 +106,7 @@ impl Validate for PodTopologySpreadArgs {
             });
             if is_repeated {
                 let value = format!("{{{}, {}}}", constraint.topology_key, constraint.when_unsatisfiable);
-                let mut error = FieldError::duplicate(path, "");
-                error.value = Some(quoted(&value));
-                errors.push(error);
+                errors.push(duplicate(path, &value));
             }
         }
         errors
@@ -175,9 +173,7 @@ impl Validate for NodeResourcesBalancedAllocationArgs {
         for (i, ResourceSpec { name, weight }) in self.resources.iter().enumerate() {
             let path = index(&child(path, "resources"), i);
             if self.resources[..i].iter().any(|earlier| earlier.name == *name) {
-                let mut error = FieldError::duplicate(child(&path, "name"), "");
-                error.value = Some(quoted(name));
-                errors.push(error);
+                errors.push(duplicate(child(&path, "name"), name));
             }
             if *weight != 1 {
                 errors.push(FieldError::invalid(child(&path, "weight"), weight, "must be 1"));

@@ -28,6 +28,11 @@ fn invalid_text(path: impl Into<String>, text: &str, detail: impl Into<String>) 
     FieldError::invalid(path, quoted(text), detail)
 }
 
+/// Creates a "Duplicate value" error for a string, quoted as in Go.
+fn duplicate(path: impl Into<String>, text: &str) -> FieldError {
+    FieldError { value: Some(quoted(text)), ..FieldError::duplicate(path, "") }
+}
+
 /// Returns all validation errors of a configuration.
 pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates) -> Vec<FieldError> {
     let mut errors = Vec::new();
@@ -136,9 +141,7 @@ fn validate_profile(
     for (i, config) in profile.plugin_config.iter().enumerate() {
         let config_path = index(&child(path, "pluginConfig"), i);
         if profile.plugin_config[..i].iter().any(|earlier| earlier.name == config.name) {
-            let mut error = FieldError::duplicate(config_path.as_str(), "");
-            error.value = Some(quoted(&config.name));
-            errors.push(error);
+            errors.push(duplicate(config_path.as_str(), &config.name));
         }
         reject_removed_plugin(&config.name, config_path.clone(), errors);
         // NodeResourcesFit args are validated when the plugin is built.
@@ -167,20 +170,20 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], errors: &mut Vec<Field
         errors.push(FieldError::required("profiles", ""));
         return;
     };
-    let canon = set(first);
-    if canon.enabled.len() > 1 {
+    let first_set = set(first);
+    if first_set.enabled.len() > 1 {
         let path = "profiles[0].plugins.queueSort.Enabled";
         let detail = "only one queue sort plugin can be enabled";
-        errors.push(FieldError::invalid(path, canon.enabled.len(), detail));
+        errors.push(FieldError::invalid(path, first_set.enabled.len(), detail));
     }
-    let sorter = canon.enabled.first().map_or("", |plugin| plugin.name.as_str());
+    let sorter = first_set.enabled.first().map_or("", |plugin| plugin.name.as_str());
     let is_sorter = |name: &str| !sorter.is_empty() && name == sorter;
     let first_args = first.plugin_config.iter().rfind(|config| is_sorter(&config.name));
     let first_args = first_args.map(|config| &config.args);
     for (i, profile) in others.iter().enumerate() {
         let path = index("profiles", i + 1);
         let own = set(profile);
-        if own != canon {
+        if own != first_set {
             let path = child(&child(&path, "plugins"), "queueSort");
             errors.push(FieldError::invalid(path, set_text(&own), "must be the same for all profiles"));
         }

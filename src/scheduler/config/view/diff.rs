@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Rows, extender_rows, settings, shown, weighted};
+use super::{Rows, escaped, extender_rows, settings, weighted};
 use crate::config::expansion::EffectivePlugins;
 use crate::config::gates::FeatureGates;
 use crate::config::plugins::{ExtensionPoint, PluginRef};
@@ -36,17 +36,17 @@ pub fn diff(config: &SchedulerConfig) -> String {
         let rows = profile_rows(profile, plugins, default_plugins, &config.gates);
         if !rows.rows.is_empty() || !is_default(profile) {
             let word = if is_default(profile) { "" } else { " (added)" };
-            let name = shown(profile.scheduler_name.as_deref().unwrap_or(""));
+            let name = escaped(profile.scheduler_name.as_deref().unwrap_or(""));
             text.push_str(&format!("profile {name}{word}\n"));
             rows.write(&mut text, 2);
         }
     }
     if !config.document.profiles.iter().any(is_default) {
-        let name = shown(default_profile.scheduler_name.as_deref().unwrap_or(""));
-        text.push_str(&format!("profile {name} (not there)\n"));
+        let name = escaped(default_profile.scheduler_name.as_deref().unwrap_or(""));
+        text.push_str(&format!("profile {name} (removed)\n"));
     }
     for extender in &config.extenders {
-        text.push_str(&format!("extender {} (added)\n", shown(extender.url_prefix.redacted())));
+        text.push_str(&format!("extender {} (added)\n", escaped(extender.url_prefix.redacted())));
         extender_rows(extender).write(&mut text, 2);
     }
     text
@@ -90,7 +90,7 @@ fn profile_rows(
 ) -> Rows {
     let mut rows = Rows::default();
     if let Some(percentage) = profile.percentage_of_nodes_to_score {
-        rows.add("percentageOfNodesToScore", &format!("the general one -> {percentage}"));
+        rows.add("percentageOfNodesToScore", &format!("inherited -> {percentage}"));
     }
     for point in ExtensionPoint::ALL {
         point_rows(&mut rows, point, default.at(point), plugins.at(point));
@@ -100,7 +100,7 @@ fn profile_rows(
             args.set_defaults(gates);
             args.encode()
         });
-        let prefix = format!("{} ", shown(&config.name));
+        let prefix = format!("{} ", escaped(&config.name));
         changed(&mut rows, &prefix, &default.unwrap_or(Value::Null), &config.args.encode());
     }
     rows
@@ -115,9 +115,9 @@ fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], own
     }
     for plugin in default {
         match find(own, &plugin.name) {
-            None => add(format!("- {}", shown(&plugin.name))),
+            None => add(format!("- {}", escaped(&plugin.name))),
             Some(other) if other.weight != plugin.weight => {
-                add(format!("{}: weight {} -> {}", shown(&plugin.name), plugin.weight, other.weight));
+                add(format!("{}: weight {} -> {}", escaped(&plugin.name), plugin.weight, other.weight));
             }
             Some(_) => {}
         }
@@ -126,11 +126,11 @@ fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], own
         add(format!("+ {}", weighted(plugin)));
     }
     let in_both = |list: &[PluginRef], other: &[PluginRef]| -> Vec<String> {
-        let kept = list.iter().filter(|plugin| find(other, &plugin.name).is_some());
-        kept.map(|plugin| plugin.name.clone()).collect()
+        let common = list.iter().filter(|plugin| find(other, &plugin.name).is_some());
+        common.map(|plugin| plugin.name.clone()).collect()
     };
     if in_both(default, own) != in_both(own, default) {
-        let names: Vec<String> = own.iter().map(|plugin| shown(&plugin.name)).collect();
+        let names: Vec<String> = own.iter().map(|plugin| escaped(&plugin.name)).collect();
         add(format!("in the order {}", names.join(", ")));
     }
 }

@@ -23,11 +23,11 @@ pub fn table(config: &SchedulerConfig) -> String {
     let mut text = String::new();
     let document = &config.document;
     let mut rows = Rows::default();
-    rows.heading("SETTING", "VALUE");
+    rows.add("SETTING", "VALUE");
     rows.add("parallelism", &config.parallelism.to_string());
     rows.add("percentageOfNodesToScore", &percentage(config.percentage_of_nodes_to_score));
     let backoff = format!(
-        "{}s after the first attempt, {}s at the most",
+        "initial {}s, max {}s",
         config.pod_initial_backoff.as_secs(),
         config.pod_max_backoff.as_secs()
     );
@@ -35,10 +35,10 @@ pub fn table(config: &SchedulerConfig) -> String {
     let election = &document.leader_election;
     if election.leader_elect == Some(true) {
         let lock = format!(
-            "{} {}/{}, held for {}, renewed within {}, tried every {}",
-            shown(&election.resource_lock),
-            shown(&election.resource_namespace),
-            shown(&election.resource_name),
+            "{} {}/{}, lease duration {}, renew deadline {}, retry period {}",
+            escaped(&election.resource_lock),
+            escaped(&election.resource_namespace),
+            escaped(&election.resource_name),
             election.lease_duration,
             election.renew_deadline,
             election.retry_period
@@ -48,15 +48,15 @@ pub fn table(config: &SchedulerConfig) -> String {
         rows.add("leaderElection", "off");
     }
     let client = &document.client_connection;
-    let mut connection = format!("{} queries a second, {} at once", client.qps, client.burst);
+    let mut connection = format!("qps {}, burst {}", client.qps, client.burst);
     if !client.kubeconfig.is_empty() {
-        connection.push_str(&format!(", by {}", shown(&client.kubeconfig)));
+        connection.push_str(&format!(", kubeconfig {}", escaped(&client.kubeconfig)));
     }
     rows.add("clientConnection", &connection);
     let profiling = match (document.enable_profiling, document.enable_contention_profiling) {
-        (Some(true), Some(true)) => "on, also of contention",
+        (Some(true), Some(true)) => "on, with contention profiling",
         (Some(true), _) => "on",
-        (_, Some(true)) => "of contention alone",
+        (_, Some(true)) => "contention profiling only",
         _ => "off",
     };
     rows.add("profiling", profiling);
@@ -69,7 +69,7 @@ pub fn table(config: &SchedulerConfig) -> String {
         write_profile(&mut text, profile, effective);
     }
     for (i, extender) in config.extenders.iter().enumerate() {
-        text.push_str(&format!("\nEXTENDER {} {}\n", i + 1, shown(extender.url_prefix.redacted())));
+        text.push_str(&format!("\nEXTENDER {} {}\n", i + 1, escaped(extender.url_prefix.redacted())));
         extender_rows(extender).write(&mut text, 2);
     }
     text
@@ -78,7 +78,7 @@ pub fn table(config: &SchedulerConfig) -> String {
 /// Formats a one-line summary of a valid configuration.
 pub fn summary(config: &SchedulerConfig) -> String {
     let profiles: Vec<String> =
-        config.profiles.iter().map(|profile| shown(&profile.scheduler_name)).collect();
+        config.profiles.iter().map(|profile| escaped(&profile.scheduler_name)).collect();
     let word = if profiles.len() == 1 { "profile" } else { "profiles" };
     let mut text = format!("valid: {word} {}", profiles.join(", "));
     match config.extenders.len() {
@@ -92,24 +92,24 @@ pub fn summary(config: &SchedulerConfig) -> String {
 
 fn write_profile(text: &mut String, profile: &KubeSchedulerProfile, effective: &EffectivePlugins) {
     let name = profile.scheduler_name.as_deref().unwrap_or("");
-    text.push_str(&format!("\nPROFILE {}\n", shown(name)));
+    text.push_str(&format!("\nPROFILE {}\n", escaped(name)));
     let mut rows = Rows::default();
     if let Some(own) = profile.percentage_of_nodes_to_score {
         rows.add("percentageOfNodesToScore", &percentage(own));
     }
-    rows.heading("POINT", "PLUGINS, IN ORDER");
+    rows.add("POINT", "PLUGINS, IN ORDER");
     for point in ExtensionPoint::ALL {
         let plugins: Vec<String> = effective.at(point).iter().map(weighted).collect();
         if !plugins.is_empty() {
             rows.add(point.as_str(), &plugins.join(", "));
         }
     }
-    rows.heading("PLUGIN", "ARGUMENTS");
+    rows.add("PLUGIN", "ARGUMENTS");
     for config in &profile.plugin_config {
         let settings = settings(&config.args.encode());
         let settings: Vec<String> = settings.iter().map(|(path, value)| format!("{path}: {value}")).collect();
         let settings = if settings.is_empty() { "none".to_owned() } else { settings.join("; ") };
-        rows.add(&shown(&config.name), &settings);
+        rows.add(&escaped(&config.name), &settings);
     }
     rows.write(text, 2);
 }
@@ -127,8 +127,8 @@ fn extender_rows(extender: &Extender) -> Rows {
 /// Formats a plugin name, followed by its weight unless that is 0 or 1.
 fn weighted(plugin: &PluginRef) -> String {
     match plugin.weight {
-        0 | 1 => shown(&plugin.name),
-        weight => format!("{} x{weight}", shown(&plugin.name)),
+        0 | 1 => escaped(&plugin.name),
+        weight => format!("{} x{weight}", escaped(&plugin.name)),
     }
 }
 
@@ -140,7 +140,7 @@ fn percentage(percentage: i32) -> String {
 }
 
 /// Returns the text unchanged, or quoted if it is empty or needs escaping.
-fn shown(text: &str) -> String {
+fn escaped(text: &str) -> String {
     let quoted = quoted(text);
     let is_clear = !text.is_empty() && quoted.get(1..quoted.len() - 1) == Some(text);
     if is_clear { text.to_owned() } else { quoted }
@@ -171,7 +171,7 @@ fn flow(value: &Value) -> String {
         Value::Null => "none".to_owned(),
         Value::Bool(value) => value.to_string(),
         Value::Number(number) => number.to_string(),
-        Value::String(text) => shown(text),
+        Value::String(text) => escaped(text),
         Value::Array(items) => {
             let items: Vec<String> = items.iter().map(flow).collect();
             if items.is_empty() { "none".to_owned() } else { items.join(", ") }
@@ -181,7 +181,7 @@ fn flow(value: &Value) -> String {
             let mut parts = Vec::new();
             for (key, value) in map {
                 match (key.as_str(), value) {
-                    ("name" | "key", Value::String(text)) => parts.push(shown(text)),
+                    ("name" | "key", Value::String(text)) => parts.push(escaped(text)),
                     (key, value) => parts.push(format!("{key} {}", flow(value))),
                 }
             }
@@ -199,10 +199,6 @@ struct Rows {
 impl Rows {
     fn add(&mut self, name: &str, value: &str) {
         self.rows.push((name.to_owned(), value.to_owned()));
-    }
-
-    fn heading(&mut self, name: &str, value: &str) {
-        self.add(name, value);
     }
 
     fn write(&self, text: &mut String, indent: usize) {

@@ -159,11 +159,13 @@ impl Registry {
         let others = self.entries.values().filter(|plugin| !PluginCatalog::default().contains(&plugin.name));
         others.fold(PluginCatalog::default(), |catalog, plugin| {
             let context = FactoryContext { gates, profile_name: "" };
-            let made = if plugin.points.is_empty() { (plugin.factory)(None, &context).ok() } else { None };
-            let points: Vec<ExtensionPoint> = match made {
-                Some(made) => {
-                    ExtensionPoint::ALL.into_iter().filter(|point| extends(made.as_ref(), *point)).collect()
-                }
+            let instance =
+                if plugin.points.is_empty() { (plugin.factory)(None, &context).ok() } else { None };
+            let points: Vec<ExtensionPoint> = match instance {
+                Some(instance) => ExtensionPoint::ALL
+                    .into_iter()
+                    .filter(|point| extends(instance.as_ref(), *point))
+                    .collect(),
                 None => plugin.points.clone(),
             };
             catalog.with(plugin.name.clone(), points)
