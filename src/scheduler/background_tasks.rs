@@ -50,11 +50,10 @@ impl Scheduler {
             .collect();
         preemptions.sort_by_key(|task| task.since);
         bindings.sort_by_key(|task| task.since);
-        let has_priority = self.binding_cycles.iter().find(|binding| binding.has_priority);
-        let has_priority =
-            has_priority.map(|binding| BackgroundTask::Binding(binding.cycle.queued.uid().clone()));
+        let first = self.binding_cycles.iter().find(|binding| binding.has_priority);
+        let first = first.map(|binding| BackgroundTask::Binding(binding.cycle.queued.uid().clone()));
         let (mut tasks, others): (Vec<ReadyTask>, Vec<ReadyTask>) =
-            bindings.into_iter().partition(|task| Some(&task.task) == has_priority.as_ref());
+            bindings.into_iter().partition(|ready| Some(&ready.task) == first.as_ref());
         tasks.append(&mut preemptions);
         tasks.extend(others);
         tasks

@@ -105,8 +105,8 @@ impl Scheduler {
     }
 
     /// Stores a response and reruns the phase once all responses have arrived.
-    fn handle_call_response(&mut self, id: EffectId, call: ExternalCall, answer: CallResult) {
-        self.external_calls.insert(id, Some((call, answer)));
+    fn handle_call_response(&mut self, id: EffectId, call: ExternalCall, result: CallResult) {
+        self.external_calls.insert(id, Some((call, result)));
         if self.external_calls.values().any(Option::is_none) {
             return;
         }

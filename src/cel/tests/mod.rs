@@ -74,7 +74,7 @@ fn drop_follow_up_errors(answer: &mut Json) -> bool {
 
 #[test]
 fn every_result_and_cost_matches_upstream() {
-    assert!(ANSWERS.lines().count() > 1000, "the answers are there");
+    assert!(ANSWERS.lines().count() > 1000, "the file has cases");
     assert_eq!(compare(ANSWERS), 20, "answers with follow-up syntax errors");
 }
 

@@ -294,12 +294,12 @@ pub(crate) enum Submission {
 }
 
 fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission {
-    let whole = || Failure::Status(group.status.clone());
+    let group_failure = || Failure::Status(group.status.clone());
     if group.status.is_error() {
         // Prefer the member's own error to the group's.
         let failure = match member.map(|member| &member.end) {
             Some(MemberEnd::Failed { failure, .. }) if !failure.is_rejection() => failure.clone(),
-            Some(_) | None => whole(),
+            Some(_) | None => group_failure(),
         };
         return Submission::Return(failure, NominatingInfo::clear());
     }
@@ -308,12 +308,12 @@ fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission 
         let failure = Failure::Status(Status::with_reasons(Code::Unschedulable, reasons));
         Submission::Return(failure, NominatingInfo::clear())
     };
-    let Some(member) = member else { return Submission::Return(whole(), NominatingInfo::Noop) };
+    let Some(member) = member else { return Submission::Return(group_failure(), NominatingInfo::Noop) };
     match &member.end {
         MemberEnd::Fits { .. } if group.status.is_success() => Submission::Bind,
         MemberEnd::Fits { .. } if group.is_waiting_on_preemption => {
             let node = member.cycle.host.clone().unwrap_or_default();
-            Submission::Return(whole(), NominatingInfo::Override(node))
+            Submission::Return(group_failure(), NominatingInfo::Override(node))
         }
         MemberEnd::NeedsPreemption { permit, .. } if !group.is_waiting_on_preemption => {
             rejected_with_group(permit)

@@ -631,46 +631,37 @@ impl Framework {
         pod: &PodInfo,
         node_name: &Str,
     ) -> (BTreeMap<Str, Duration>, Status, Vec<PluginVerdict>) {
-        let since = self.metering.stamp();
-        let outcome = self.call_permit_plugins(handle, state, pod, node_name);
-        self.metering.point(&self.profile_name, "Permit", outcome.1.code(), since);
-        outcome
-    }
-
-    fn call_permit_plugins(
-        &self,
-        handle: &Handle<'_>,
-        state: &mut CycleState,
-        pod: &PodInfo,
-        node_name: &Str,
-    ) -> (BTreeMap<Str, Duration>, Status, Vec<PluginVerdict>) {
-        let mut verdicts = Vec::new();
         let mut waits = BTreeMap::new();
-        let mut wait_status = Status::SUCCESS;
-        for plugin in &self.plugins.permit {
-            let Some(permit) = plugin.as_permit() else { continue };
-            let name = plugin.name();
-            let since = self.metering.stamp_if(state.is_sample);
-            let (status, timeout) = permit.permit(handle, state, pod, node_name);
-            self.metering.plugin(name, "Permit", status.code(), since);
-            verdicts.push(PluginVerdict::new(name, &status));
-            match status.code() {
-                Code::Success => {}
-                Code::Wait => {
-                    waits.insert(Str::from(name), timeout.min(PERMIT_TIMEOUT_MAX));
-                    wait_status = status;
-                }
-                Code::Unschedulable | Code::UnschedulableAndUnresolvable | Code::Pending => {
-                    return (BTreeMap::new(), status.with_plugin(name), verdicts);
-                }
-                Code::Error | Code::Skip => {
-                    let text = format!("running Permit plugin {name:?}: {}", status.message());
-                    return (BTreeMap::new(), Status::error(text).with_plugin(name), verdicts);
+        let (status, verdicts) = self.run_point("Permit", |verdicts| {
+            let mut wait_status = Status::SUCCESS;
+            for plugin in &self.plugins.permit {
+                let Some(permit) = plugin.as_permit() else { continue };
+                let name = plugin.name();
+                let since = self.metering.stamp_if(state.is_sample);
+                let (status, timeout) = permit.permit(handle, state, pod, node_name);
+                self.metering.plugin(name, "Permit", status.code(), since);
+                verdicts.push(PluginVerdict::new(name, &status));
+                match status.code() {
+                    Code::Success => {}
+                    Code::Wait => {
+                        waits.insert(Str::from(name), timeout.min(PERMIT_TIMEOUT_MAX));
+                        wait_status = status;
+                    }
+                    Code::Unschedulable | Code::UnschedulableAndUnresolvable | Code::Pending => {
+                        waits.clear();
+                        return status.with_plugin(name);
+                    }
+                    Code::Error | Code::Skip => {
+                        let text = format!("running Permit plugin {name:?}: {}", status.message());
+                        waits.clear();
+                        return Status::error(text).with_plugin(name);
+                    }
                 }
             }
-        }
-        wait_status.append_reason("one or more plugins asked to wait and no plugin rejected pod");
-        (waits, wait_status, verdicts)
+            wait_status.append_reason("one or more plugins asked to wait and no plugin rejected pod");
+            wait_status
+        });
+        (waits, status, verdicts)
     }
 
     /// Runs PreBindPreFlight (`RunPreBindPreFlights`). Returns Success if any PreBind plugin has work to do,
