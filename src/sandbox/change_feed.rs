@@ -5,8 +5,8 @@ use schedscope_scheduler::view::ObjectEvent;
 
 use crate::controllers::Controllers;
 use crate::simulator::{Simulator, TICK};
-use crate::store::documents::DocumentChange;
-use crate::store::requests::{Answer, ClientRequest};
+use crate::store::requests::{ClientRequest, RequestResult};
+use crate::store::unstructured::UnstructuredChange;
 
 /// An entry in the change log.
 #[derive(Clone, Debug, PartialEq)]
@@ -14,7 +14,7 @@ pub enum FeedEntry {
     /// A change to an object that the scheduler reads.
     Object(WatchEvent),
     /// A change to any other object.
-    Document(DocumentChange),
+    Document(UnstructuredChange),
     /// An Event that the scheduler emitted for a pod.
     Event(ObjectEvent),
 }
@@ -45,9 +45,11 @@ impl Simulator {
     ///
     /// # Errors
     /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
-    pub fn execute_request(&mut self, request: &ClientRequest) -> Answer {
+    pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
         self.now += TICK;
-        let answer = self.check_workload(request).and_then(|()| self.api.execute_request(request, self.now));
+        let answer = self
+            .check_workload(request)
+            .and_then(|()| crate::store::requests::execute(&mut self.api, request, self.now));
         if answer.is_ok() {
             self.notify_controllers(request);
         }
@@ -56,7 +58,7 @@ impl Simulator {
     }
 
     pub(super) fn report_documents(&mut self) {
-        for change in self.api.take_document_changes() {
+        for change in self.api.take_unstructured_changes() {
             if let Some(change_feed) = &mut self.change_feed {
                 change_feed.log.push(FeedEntry::Document(change));
             }

@@ -12,7 +12,7 @@ use crate::edit::Edit;
 use crate::extender_cache::Answered;
 use crate::machine::{Done, Machine};
 use crate::simulator::{OperationCapture, SharedInputLog, Simulator};
-use crate::store::requests::{Answer, ClientRequest};
+use crate::store::requests::{ClientRequest, RequestResult};
 
 /// An operation on a sandbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -189,7 +189,7 @@ pub enum OperationResult {
     /// The result of an edit.
     Edited(Result<String, String>),
     /// The response to a client request.
-    Answered(Answer),
+    Answered(RequestResult),
 }
 
 /// External inputs captured during an operation.

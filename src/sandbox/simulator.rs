@@ -12,7 +12,7 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope_recording::Header;
 use schedscope_recording::recorder::input_log::TooLong;
 use schedscope_recording::recorder::{InputLog, RecorderStats};
-use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectKind};
+use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
 use schedscope_scheduler::input::{Command, Input};
@@ -705,9 +705,9 @@ impl Simulator {
                 return;
             }
             EffectKind::Write(write) => {
-                let result = self.api.execute_write(&write, self.now);
+                let result = crate::store::writes::execute(&mut self.api, &write, self.now);
                 self.deliver_events();
-                let result = result.map_err(|error| api_failure(&error));
+                let result = result.map_err(ApiFailure::from);
                 self.handle(Input::Written { id, result });
                 return;
             }
@@ -728,7 +728,7 @@ impl Simulator {
         };
         // Deliver the watch event before the call's response, as often happens in a real cluster.
         self.deliver_events();
-        let result = result.map_err(|error| api_failure(&error));
+        let result = result.map_err(ApiFailure::from);
         self.handle(Input::EffectDone { id, result });
     }
 }
@@ -739,15 +739,4 @@ fn watch_input(event: WatchEvent) -> Input {
         WatchEvent::Modified { old, new } => Input::Updated { old, new },
         WatchEvent::Deleted(object) => Input::Deleted(object),
     }
-}
-
-fn api_failure(error: &ApiError) -> ApiFailure {
-    let reason = match error {
-        ApiError::NotFound { .. } => ApiFailureReason::NotFound,
-        ApiError::Conflict { .. } => ApiFailureReason::Conflict,
-        ApiError::AlreadyExists { .. } | ApiError::Invalid { .. } | ApiError::TooManyObjects(_) => {
-            ApiFailureReason::Other
-        }
-    };
-    ApiFailure { reason, message: error.to_string() }
 }

@@ -194,7 +194,11 @@ fn find_or_create(cx: &mut Cx<'_>, pod: &Pod, wanted: &PodResourceClaim, templat
         spec: template.spec.spec.clone(),
         ..ResourceClaim::default()
     };
-    match cx.api.execute_write(&ApiWrite { verb: WriteVerb::Create, object: claim.into() }, cx.now) {
+    match crate::store::writes::execute(
+        cx.api,
+        &ApiWrite { verb: WriteVerb::Create, object: claim.into() },
+        cx.now,
+    ) {
         Ok(claim) => {
             let name = claim.metadata().name.to_string();
             let note = format!("is created for pod {} from template {}", pod.metadata.name, key.name);

@@ -10,7 +10,7 @@ use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, has};
 use super::Cx;
 use super::event_log::EventMessage;
 use super::pod_claims::volume_name;
-use crate::store::storage_defaults::CLAIM_PROTECTION;
+use crate::store::admission::CLAIM_PROTECTION;
 
 const NAME: &str = "pvc-protection-controller";
 

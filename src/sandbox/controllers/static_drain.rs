@@ -13,10 +13,11 @@ use schedscope_api::objects::{Pod, PodDisruptionBudget, PodDisruptionBudgetSpec,
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{NamespacedName, Object, Str, Time, Uid};
 
-use super::manager::disruption::{counted_status, evict, healthy_pods};
+use super::manager::disruption::{counted_status, healthy_pods};
 use super::pod_replacement::{EvictionOutcome, PodReplacement, eviction_outcome};
 use crate::edit::kubectl::EditError;
 use crate::store::SandboxApi;
+use crate::store::eviction::evict;
 
 /// Drains in progress.
 #[derive(Clone, Debug, Default)]

@@ -17,10 +17,10 @@ use schedscope_api::{Kind, NamespacedName, Time};
 use super::Controllers;
 use super::manager::{ControllerCommand, WorkloadState, has_same_spec, template_pointer};
 use crate::simulator::Simulator;
-use crate::store::documents::{UpdateScope, default_document};
 use crate::store::requests::patch::patched;
 use crate::store::requests::{ClientRequest, ClientVerb, StatusError};
 use crate::store::resources::ResourceId;
+use crate::store::unstructured::{self, UpdateScope, apply_defaults};
 
 /// Returns the workload kind of a resource, if the controllers manage it.
 fn workload_kind(id: ResourceId) -> Option<WorkloadKind> {
@@ -44,8 +44,8 @@ impl Simulator {
         let document = match &request.verb {
             ClientVerb::Create(document)
             | ClientVerb::Update(document, UpdateScope::Main | UpdateScope::Whole) => Arc::clone(document),
-            ClientVerb::Patch { kind, patch, part: UpdateScope::Main | UpdateScope::Whole } => {
-                match self.api.document(request.resource, &request.key) {
+            ClientVerb::Patch { kind, patch, scope: UpdateScope::Main | UpdateScope::Whole } => {
+                match unstructured::get(&self.api, request.resource, &request.key) {
                     None => Arc::clone(patch),
                     Some(old) => match patched(&old, *kind, patch) {
                         Ok(new) => Arc::new(new),
@@ -73,9 +73,11 @@ impl Simulator {
         match &request.verb {
             ClientVerb::Create(_)
             | ClientVerb::Update(_, UpdateScope::Main | UpdateScope::Whole)
-            | ClientVerb::Patch { part: UpdateScope::Main | UpdateScope::Whole, .. } => {
+            | ClientVerb::Patch { scope: UpdateScope::Main | UpdateScope::Whole, .. } => {
                 let Some(kind) = workload_kind(request.resource) else { return };
-                let Some(document) = self.api.document(request.resource, &request.key) else { return };
+                let Some(document) = unstructured::get(&self.api, request.resource, &request.key) else {
+                    return;
+                };
                 if let Ok(living) = read(kind, &document) {
                     controllers.apply_controller_objects(&mut self.api, self.now, vec![living]);
                     // Update `observedGeneration` even if nothing changed for the controller.
@@ -86,7 +88,7 @@ impl Simulator {
             }
             ClientVerb::Delete(deletion) | ClientVerb::DeleteMany(_, deletion) => {
                 let is_workload = workload_kind(request.resource).is_some();
-                if is_workload || request.resource.get().slim == Some(Kind::Namespace) {
+                if is_workload || request.resource.get().projection == Some(Kind::Namespace) {
                     self.remove_deleted_workloads(deletion.is_orphaning);
                 }
             }
@@ -100,7 +102,7 @@ impl Simulator {
         let Some(controllers) = &mut self.controllers else { return };
         let Some(world) = controllers.world() else { return };
         let is_there = |kind: WorkloadKind, key: &NamespacedName| {
-            resource_of(kind).is_none_or(|id| self.api.has_document(id, key))
+            resource_of(kind).is_none_or(|id| unstructured::exists(&self.api, id, key))
         };
         let all = world.workloads().cloned();
         let gone: Vec<(WorkloadKind, NamespacedName)> =
@@ -125,22 +127,23 @@ impl Simulator {
         let touched = world.map(|world| world.take_touched(&self.api)).unwrap_or_default();
         for (kind, key, state) in &touched {
             let Some(id) = resource_of(*kind) else { continue };
-            let old = self.api.document(id, key);
+            let old = unstructured::get(&self.api, id, key);
             // These writes should not fail. If one does, the object stays unchanged.
             let _ = match state {
                 Some(state) => {
                     let new = document_of(state, old.as_deref(), self.template_of_owner(state));
                     match old {
-                        None => self.api.create_document(id, new, self.now).map(drop),
+                        None => unstructured::create(&mut self.api, id, new, self.now).map(drop),
                         Some(old) if *old != new => {
-                            self.api.update_document(id, new, UpdateScope::Whole, self.now).map(drop)
+                            unstructured::update(&mut self.api, id, new, UpdateScope::Whole, self.now)
+                                .map(drop)
                         }
                         Some(_) => Ok(()),
                     }
                 }
                 // The controllers delete the kinds that have a projection themselves.
-                None if id.get().slim.is_none() && old.is_some() => {
-                    self.api.delete_document(id, key, None, self.now)
+                None if id.get().projection.is_none() && old.is_some() => {
+                    unstructured::delete(&mut self.api, id, key, None, self.now)
                 }
                 None => Ok(()),
             };
@@ -153,7 +156,9 @@ impl Simulator {
         let owner = state.workload.metadata.controller()?;
         let kind = WorkloadKind::find(&owner.api_version, &owner.kind)?;
         let key = NamespacedName::new(state.row.key.namespace.clone(), owner.name.as_str());
-        self.api.written(resource_of(kind)?, &key)?.pointer(template_pointer(kind)).cloned()
+        unstructured::last_written(&self.api, resource_of(kind)?, &key)?
+            .pointer(template_pointer(kind))
+            .cloned()
     }
 }
 
@@ -235,7 +240,7 @@ fn spec_of(workload: &Workload) -> Value {
 /// Returns the workload with API server defaults applied.
 fn defaulted(workload: &Workload) -> Option<Workload> {
     let mut document = json!({"spec": spec_of(workload)});
-    default_document(resource_of(workload.kind())?.get(), &mut document);
+    apply_defaults(resource_of(workload.kind())?.get(), &mut document);
     match read(workload.kind(), &document) {
         Ok(Living::Workload(workload)) => Some(*workload),
         _ => None,

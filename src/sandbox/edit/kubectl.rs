@@ -157,20 +157,6 @@ impl SandboxApi {
         })
     }
 
-    /// Removes the pods of a deleted node, unless pod garbage collection is enabled. Returns the number of
-    /// pods that the node had.
-    pub(crate) fn remove_pods_on_node(&mut self, node: &Str) -> usize {
-        let pods = self.objects().pods.iter().filter(|(_, pod)| pod.spec.node_name == *node);
-        let orphans: Vec<NamespacedName> = pods.map(|(key, _)| key.clone()).collect();
-        if !self.collects_pods() {
-            for pod in &orphans {
-                self.remove(Kind::Pod, pod);
-            }
-            self.drop_ended(|pod| pod["spec"]["nodeName"] == **node);
-        }
-        orphans.len()
-    }
-
     /// Cordons a node, like `kubectl cordon`. As upstream, adding the unschedulable taint is left to the node
     /// controller.
     ///
@@ -538,7 +524,14 @@ mod tests {
         let pod = "kind: Pod\napiVersion: v1\nmetadata: {name: x}\nspec: {nodeName: a-1}\n";
         api.apply_text("test", pod, Time::ZERO).unwrap();
         let nodes = crate::store::resources::ResourceId::of("", "nodes").unwrap();
-        api.delete_document(nodes, &NamespacedName::cluster("a-1"), None, Time::ZERO).unwrap();
+        crate::store::unstructured::delete(
+            &mut api,
+            nodes,
+            &NamespacedName::cluster("a-1"),
+            None,
+            Time::ZERO,
+        )
+        .unwrap();
         assert!(!api.objects().pods.contains_key(&NamespacedName::new("default", "x")));
     }
 }

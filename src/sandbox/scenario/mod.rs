@@ -263,7 +263,7 @@ impl Simulator {
                     self.api().objects().pods.get(&pod).is_some_and(|found| found.metadata.uid == uid);
                 if is_it {
                     // The pod's lifetime is over, so remove it as if it had succeeded.
-                    self.change(|api, _| api.force_remove(schedscope_api::Kind::Pod, &pod));
+                    self.change(|api, _| api.remove(schedscope_api::Kind::Pod, &pod));
                 }
             }
         }

@@ -27,10 +27,10 @@ pub struct Resource {
     /// Whether the resource has a `scale` subresource.
     pub has_scale: bool,
     /// The kind of the projection, if the scheduler reads this resource.
-    pub slim: Option<Kind>,
+    pub projection: Option<Kind>,
 }
 
-/// An index into [`RESOURCES`].
+/// Identifies a [`Resource`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ResourceId(usize);
 
@@ -50,167 +50,12 @@ const fn resource(
         is_in_all: false,
         has_status: false,
         has_scale: false,
-        slim: None,
+        projection: None,
     }
 }
 
 const fn core(kind: &'static str, plural: &'static str) -> Resource {
     resource("", "v1", kind, plural)
-}
-
-impl Resource {
-    const fn short(mut self, names: &'static [&'static str]) -> Self {
-        self.short_names = names;
-        self
-    }
-
-    const fn of_cluster(mut self) -> Self {
-        self.is_namespaced = false;
-        self
-    }
-
-    const fn status(mut self) -> Self {
-        self.has_status = true;
-        self
-    }
-
-    const fn scale(mut self) -> Self {
-        self.has_scale = true;
-        self
-    }
-
-    const fn in_all(mut self) -> Self {
-        self.is_in_all = true;
-        self
-    }
-
-    const fn slim(mut self, kind: Kind) -> Self {
-        self.slim = Some(kind);
-        self
-    }
-}
-
-const APPS: &str = "apps";
-const STORAGE: &str = "storage.k8s.io";
-const DEVICES: &str = "resource.k8s.io";
-const SCHEDULING: &str = "scheduling.k8s.io";
-const RBAC: &str = "rbac.authorization.k8s.io";
-const NETWORKING: &str = "networking.k8s.io";
-
-/// All resources, ordered by API group.
-pub const RESOURCES: &[Resource] = &[
-    core("Namespace", "namespaces").short(&["ns"]).of_cluster().status().slim(Kind::Namespace),
-    core("Node", "nodes").short(&["no"]).of_cluster().status().slim(Kind::Node),
-    core("Pod", "pods").short(&["po"]).status().in_all().slim(Kind::Pod),
-    core("Service", "services").short(&["svc"]).status().in_all().slim(Kind::Service),
-    core("ReplicationController", "replicationcontrollers")
-        .short(&["rc"])
-        .status()
-        .scale()
-        .in_all()
-        .slim(Kind::ReplicationController),
-    core("PersistentVolume", "persistentvolumes")
-        .short(&["pv"])
-        .of_cluster()
-        .status()
-        .slim(Kind::PersistentVolume),
-    core("PersistentVolumeClaim", "persistentvolumeclaims")
-        .short(&["pvc"])
-        .status()
-        .slim(Kind::PersistentVolumeClaim),
-    core("ConfigMap", "configmaps").short(&["cm"]),
-    core("Secret", "secrets"),
-    core("ServiceAccount", "serviceaccounts").short(&["sa"]),
-    core("Endpoints", "endpoints").short(&["ep"]),
-    core("ResourceQuota", "resourcequotas").short(&["quota"]).status(),
-    core("LimitRange", "limitranges").short(&["limits"]),
-    core("PodTemplate", "podtemplates"),
-    core("Event", "events").short(&["ev"]),
-    resource(APPS, "v1", "Deployment", "deployments").short(&["deploy"]).status().scale().in_all(),
-    resource(APPS, "v1", "ReplicaSet", "replicasets")
-        .short(&["rs"])
-        .status()
-        .scale()
-        .in_all()
-        .slim(Kind::ReplicaSet),
-    resource(APPS, "v1", "StatefulSet", "statefulsets")
-        .short(&["sts"])
-        .status()
-        .scale()
-        .in_all()
-        .slim(Kind::StatefulSet),
-    resource(APPS, "v1", "DaemonSet", "daemonsets").short(&["ds"]).status().in_all(),
-    resource(APPS, "v1", "ControllerRevision", "controllerrevisions"),
-    resource("autoscaling", "v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers")
-        .short(&["hpa"])
-        .status()
-        .in_all(),
-    resource("batch", "v1", "Job", "jobs").status().in_all(),
-    resource("batch", "v1", "CronJob", "cronjobs").short(&["cj"]).status().in_all(),
-    resource("coordination.k8s.io", "v1", "Lease", "leases"),
-    resource("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices"),
-    resource("events.k8s.io", "v1", "Event", "events").short(&["ev"]),
-    resource(NETWORKING, "v1", "Ingress", "ingresses").short(&["ing"]).status(),
-    resource(NETWORKING, "v1", "IngressClass", "ingressclasses").of_cluster(),
-    resource(NETWORKING, "v1", "NetworkPolicy", "networkpolicies").short(&["netpol"]),
-    resource("node.k8s.io", "v1", "RuntimeClass", "runtimeclasses").of_cluster(),
-    resource("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets")
-        .short(&["pdb"])
-        .status()
-        .slim(Kind::PodDisruptionBudget),
-    resource(RBAC, "v1", "ClusterRole", "clusterroles").of_cluster(),
-    resource(RBAC, "v1", "ClusterRoleBinding", "clusterrolebindings").of_cluster(),
-    resource(RBAC, "v1", "Role", "roles"),
-    resource(RBAC, "v1", "RoleBinding", "rolebindings"),
-    resource(DEVICES, "v1", "DeviceClass", "deviceclasses").of_cluster().slim(Kind::DeviceClass),
-    resource(DEVICES, "v1", "ResourceClaim", "resourceclaims").status().slim(Kind::ResourceClaim),
-    resource(DEVICES, "v1", "ResourceClaimTemplate", "resourceclaimtemplates")
-        .slim(Kind::ResourceClaimTemplate),
-    resource(DEVICES, "v1", "ResourceSlice", "resourceslices").of_cluster().slim(Kind::ResourceSlice),
-    resource(SCHEDULING, "v1", "PriorityClass", "priorityclasses")
-        .short(&["pc"])
-        .of_cluster()
-        .slim(Kind::PriorityClass),
-    resource(SCHEDULING, "v1alpha2", "PodGroup", "podgroups").status().slim(Kind::PodGroup),
-    resource(STORAGE, "v1", "StorageClass", "storageclasses")
-        .short(&["sc"])
-        .of_cluster()
-        .slim(Kind::StorageClass),
-    resource(STORAGE, "v1", "CSIDriver", "csidrivers").of_cluster().slim(Kind::CSIDriver),
-    resource(STORAGE, "v1", "CSINode", "csinodes").of_cluster().slim(Kind::CSINode),
-    resource(STORAGE, "v1", "CSIStorageCapacity", "csistoragecapacities").slim(Kind::CSIStorageCapacity),
-    resource(STORAGE, "v1", "VolumeAttachment", "volumeattachments")
-        .of_cluster()
-        .status()
-        .slim(Kind::VolumeAttachment),
-];
-
-impl ResourceId {
-    /// Returns all resource IDs in table order.
-    pub fn all() -> impl Iterator<Item = Self> {
-        (0..RESOURCES.len()).map(Self)
-    }
-
-    /// Looks up a resource by group and plural name.
-    pub fn of(group: &str, plural: &str) -> Option<Self> {
-        Self::all().find(|id| id.get().group == group && id.get().plural == plural)
-    }
-
-    /// Looks up a resource by a manifest's `apiVersion` and `kind`.
-    pub fn of_kind(api_version: &str, kind: &str) -> Option<Self> {
-        Self::all().find(|id| id.get().kind == kind && id.get().api_version() == api_version)
-    }
-
-    /// Looks up the resource of a kind that the scheduler reads.
-    pub fn from_projection_kind(kind: Kind) -> Option<Self> {
-        Self::all().find(|id| id.get().slim == Some(kind))
-    }
-
-    /// Returns the resource's description.
-    pub fn get(self) -> &'static Resource {
-        const NONE: Resource = resource("", "", "", "");
-        RESOURCES.get(self.0).unwrap_or(&NONE)
-    }
 }
 
 impl Resource {
@@ -232,6 +77,169 @@ impl Resource {
     pub fn qualified_kind(&self) -> String {
         if self.group.is_empty() { self.kind.to_owned() } else { format!("{}.{}", self.kind, self.group) }
     }
+
+    const fn short(mut self, names: &'static [&'static str]) -> Self {
+        self.short_names = names;
+        self
+    }
+
+    const fn cluster_scoped(mut self) -> Self {
+        self.is_namespaced = false;
+        self
+    }
+
+    const fn status(mut self) -> Self {
+        self.has_status = true;
+        self
+    }
+
+    const fn scale(mut self) -> Self {
+        self.has_scale = true;
+        self
+    }
+
+    const fn in_all(mut self) -> Self {
+        self.is_in_all = true;
+        self
+    }
+
+    const fn projection(mut self, kind: Kind) -> Self {
+        self.projection = Some(kind);
+        self
+    }
+}
+
+const APPS: &str = "apps";
+const STORAGE: &str = "storage.k8s.io";
+const DEVICES: &str = "resource.k8s.io";
+const SCHEDULING: &str = "scheduling.k8s.io";
+const RBAC: &str = "rbac.authorization.k8s.io";
+const NETWORKING: &str = "networking.k8s.io";
+
+/// All resources, ordered by API group.
+const RESOURCES: &[Resource] = &[
+    core("Namespace", "namespaces").short(&["ns"]).cluster_scoped().status().projection(Kind::Namespace),
+    core("Node", "nodes").short(&["no"]).cluster_scoped().status().projection(Kind::Node),
+    core("Pod", "pods").short(&["po"]).status().in_all().projection(Kind::Pod),
+    core("Service", "services").short(&["svc"]).status().in_all().projection(Kind::Service),
+    core("ReplicationController", "replicationcontrollers")
+        .short(&["rc"])
+        .status()
+        .scale()
+        .in_all()
+        .projection(Kind::ReplicationController),
+    core("PersistentVolume", "persistentvolumes")
+        .short(&["pv"])
+        .cluster_scoped()
+        .status()
+        .projection(Kind::PersistentVolume),
+    core("PersistentVolumeClaim", "persistentvolumeclaims")
+        .short(&["pvc"])
+        .status()
+        .projection(Kind::PersistentVolumeClaim),
+    core("ConfigMap", "configmaps").short(&["cm"]),
+    core("Secret", "secrets"),
+    core("ServiceAccount", "serviceaccounts").short(&["sa"]),
+    core("Endpoints", "endpoints").short(&["ep"]),
+    core("ResourceQuota", "resourcequotas").short(&["quota"]).status(),
+    core("LimitRange", "limitranges").short(&["limits"]),
+    core("PodTemplate", "podtemplates"),
+    core("Event", "events").short(&["ev"]),
+    resource(APPS, "v1", "Deployment", "deployments").short(&["deploy"]).status().scale().in_all(),
+    resource(APPS, "v1", "ReplicaSet", "replicasets")
+        .short(&["rs"])
+        .status()
+        .scale()
+        .in_all()
+        .projection(Kind::ReplicaSet),
+    resource(APPS, "v1", "StatefulSet", "statefulsets")
+        .short(&["sts"])
+        .status()
+        .scale()
+        .in_all()
+        .projection(Kind::StatefulSet),
+    resource(APPS, "v1", "DaemonSet", "daemonsets").short(&["ds"]).status().in_all(),
+    resource(APPS, "v1", "ControllerRevision", "controllerrevisions"),
+    resource("autoscaling", "v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers")
+        .short(&["hpa"])
+        .status()
+        .in_all(),
+    resource("batch", "v1", "Job", "jobs").status().in_all(),
+    resource("batch", "v1", "CronJob", "cronjobs").short(&["cj"]).status().in_all(),
+    resource("coordination.k8s.io", "v1", "Lease", "leases"),
+    resource("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices"),
+    resource("events.k8s.io", "v1", "Event", "events").short(&["ev"]),
+    resource(NETWORKING, "v1", "Ingress", "ingresses").short(&["ing"]).status(),
+    resource(NETWORKING, "v1", "IngressClass", "ingressclasses").cluster_scoped(),
+    resource(NETWORKING, "v1", "NetworkPolicy", "networkpolicies").short(&["netpol"]),
+    resource("node.k8s.io", "v1", "RuntimeClass", "runtimeclasses").cluster_scoped(),
+    resource("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets")
+        .short(&["pdb"])
+        .status()
+        .projection(Kind::PodDisruptionBudget),
+    resource(RBAC, "v1", "ClusterRole", "clusterroles").cluster_scoped(),
+    resource(RBAC, "v1", "ClusterRoleBinding", "clusterrolebindings").cluster_scoped(),
+    resource(RBAC, "v1", "Role", "roles"),
+    resource(RBAC, "v1", "RoleBinding", "rolebindings"),
+    resource(DEVICES, "v1", "DeviceClass", "deviceclasses").cluster_scoped().projection(Kind::DeviceClass),
+    resource(DEVICES, "v1", "ResourceClaim", "resourceclaims").status().projection(Kind::ResourceClaim),
+    resource(DEVICES, "v1", "ResourceClaimTemplate", "resourceclaimtemplates")
+        .projection(Kind::ResourceClaimTemplate),
+    resource(DEVICES, "v1", "ResourceSlice", "resourceslices")
+        .cluster_scoped()
+        .projection(Kind::ResourceSlice),
+    resource(SCHEDULING, "v1", "PriorityClass", "priorityclasses")
+        .short(&["pc"])
+        .cluster_scoped()
+        .projection(Kind::PriorityClass),
+    resource(SCHEDULING, "v1alpha2", "PodGroup", "podgroups").status().projection(Kind::PodGroup),
+    resource(STORAGE, "v1", "StorageClass", "storageclasses")
+        .short(&["sc"])
+        .cluster_scoped()
+        .projection(Kind::StorageClass),
+    resource(STORAGE, "v1", "CSIDriver", "csidrivers").cluster_scoped().projection(Kind::CSIDriver),
+    resource(STORAGE, "v1", "CSINode", "csinodes").cluster_scoped().projection(Kind::CSINode),
+    resource(STORAGE, "v1", "CSIStorageCapacity", "csistoragecapacities")
+        .projection(Kind::CSIStorageCapacity),
+    resource(STORAGE, "v1", "VolumeAttachment", "volumeattachments")
+        .cluster_scoped()
+        .status()
+        .projection(Kind::VolumeAttachment),
+];
+
+impl ResourceId {
+    /// The `pods` resource.
+    pub const PODS: Self = Self(2);
+
+    /// Returns all resource IDs in table order.
+    pub fn all() -> impl Iterator<Item = Self> {
+        (0..RESOURCES.len()).map(Self)
+    }
+
+    pub(super) fn namespaced() -> impl Iterator<Item = Self> {
+        Self::all().filter(|id| id.get().is_namespaced)
+    }
+
+    /// Looks up a resource by group and plural name.
+    pub fn of(group: &str, plural: &str) -> Option<Self> {
+        Self::all().find(|id| id.get().group == group && id.get().plural == plural)
+    }
+
+    /// Looks up a resource by a manifest's `apiVersion` and `kind`.
+    pub fn of_kind(api_version: &str, kind: &str) -> Option<Self> {
+        Self::all().find(|id| id.get().kind == kind && id.get().api_version() == api_version)
+    }
+
+    /// Looks up the resource of a kind that the scheduler reads.
+    pub fn from_projection_kind(kind: Kind) -> Option<Self> {
+        Self::all().find(|id| id.get().projection == Some(kind))
+    }
+
+    /// Returns the resource's description.
+    pub fn get(self) -> &'static Resource {
+        const NONE: Resource = resource("", "", "", "");
+        RESOURCES.get(self.0).unwrap_or(&NONE)
+    }
 }
 
 #[cfg(test)]
@@ -252,6 +260,7 @@ mod tests {
 
     #[test]
     fn resource_names_are_unique() {
+        assert_eq!(ResourceId::of("", "pods"), Some(ResourceId::PODS));
         for id in ResourceId::all() {
             let resource = id.get();
             assert_eq!(ResourceId::of(resource.group, resource.plural), Some(id));

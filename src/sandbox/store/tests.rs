@@ -1,8 +1,10 @@
 //! Tests for the sandbox API's responses and watch events.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use schedscope_api::manifest::load;
-use schedscope_api::objects::{AllocationResult, PersistentVolumeClaim, ResourceClaim};
+use schedscope_api::manifest::{Source, load};
+use schedscope_api::objects::{AllocationResult, PersistentVolumeClaim, Pod, PodCondition, ResourceClaim};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 
 use super::*;
@@ -13,8 +15,12 @@ fn sources(text: &str) -> Vec<Source> {
     vec![Source { name: "test.yaml".to_owned(), text: text.to_owned() }]
 }
 
-fn sandbox(text: &str) -> SandboxApi {
-    SandboxApi::new(load(&sources(text)).unwrap().objects, START).unwrap()
+pub(super) fn objects(text: &str) -> Vec<Object> {
+    load(&sources(text)).unwrap().objects
+}
+
+pub(super) fn sandbox(text: &str) -> SandboxApi {
+    SandboxApi::new(objects(text), START).unwrap()
 }
 
 fn pod_text(name: &str, spec: &str) -> String {
@@ -43,7 +49,7 @@ fn condition(status: &str) -> PodCondition {
 }
 
 /// Drains the watch events, formatted as `+ default/a`, `~ default/a` or `- default/a`.
-fn message(api: &mut SandboxApi) -> Vec<String> {
+fn drain_events(api: &mut SandboxApi) -> Vec<String> {
     let text = |event: WatchEvent| match event {
         WatchEvent::Added(object) => format!("+ {}", object.key()),
         WatchEvent::Modified { new, .. } => format!("~ {}", new.key()),
@@ -77,13 +83,13 @@ fn bind_errors_match_api_server_messages() {
             pod_text("bound", "{nodeName: n1}"),
             pod_text("gated", "{schedulingGates: [{name: g}]}"),
             pod_text("other", "{}"),
-            pod_text("going", "{nodeName: n1}"),
+            pod_text("terminating", "{nodeName: n1}"),
         ]
         .concat(),
     );
-    api.delete_pod(&key("going"), START).unwrap();
+    api.delete_pod(&key("terminating"), START).unwrap();
     api.take_events();
-    for (name, uid, answer) in [
+    for (name, uid, message) in [
         ("lost", uid("lost"), "pods \"lost\" not found"),
         (
             "bound",
@@ -96,9 +102,9 @@ fn bind_errors_match_api_server_messages() {
             "Operation cannot be fulfilled on pods/binding \"gated\": pod gated has non-empty .spec.schedulingGates",
         ),
         (
-            "going",
-            uid("going"),
-            "Operation cannot be fulfilled on pods/binding \"going\": pod going is being deleted, cannot be assigned to a host",
+            "terminating",
+            uid("terminating"),
+            "Operation cannot be fulfilled on pods/binding \"terminating\": pod terminating is being deleted, cannot be assigned to a host",
         ),
         (
             "other",
@@ -108,9 +114,9 @@ fn bind_errors_match_api_server_messages() {
              precondition: pod/default/old, UID in object meta: pod/default/other",
         ),
     ] {
-        assert_eq!(api.bind(&key(name), &uid, &"n1".into(), START).unwrap_err().to_string(), answer);
+        assert_eq!(api.bind(&key(name), &uid, &"n1".into(), START).unwrap_err().to_string(), message);
     }
-    assert!(message(&mut api).is_empty());
+    assert!(drain_events(&mut api).is_empty());
 }
 
 #[test]
@@ -123,10 +129,10 @@ fn status_patch_changes_only_given_fields() {
     let patched = pod(&api, "a").status;
     assert_eq!(&*patched.nominated_node_name, "n1");
     assert_eq!(patched.conditions.first().unwrap().last_transition_time, Some(later(1)));
-    assert_eq!(message(&mut api), ["~ default/a", "~ default/a"]);
+    assert_eq!(drain_events(&mut api), ["~ default/a", "~ default/a"]);
     // A no-op patch emits no event. The transition time changes only with the status.
     api.patch_pod_status(&key, &uid, Some(condition("False")), Some("n1".into()), later(3)).unwrap();
-    assert!(message(&mut api).is_empty());
+    assert!(drain_events(&mut api).is_empty());
     api.patch_pod_status(&key, &uid, Some(condition("True")), Some("".into()), later(4)).unwrap();
     let patched = pod(&api, "a").status;
     assert_eq!((&*patched.nominated_node_name, patched.conditions.len()), ("", 1));
@@ -144,30 +150,33 @@ fn running_pod_is_removed_when_grace_period_expires() {
             pod_text("slow", "{nodeName: n1}"),
             pod_text("quick", "{nodeName: n1, terminationGracePeriodSeconds: 5}"),
             pod_text("hard", "{nodeName: n1, terminationGracePeriodSeconds: 0}"),
-            pod_text("waits", "{}"),
+            pod_text("pending", "{}"),
         ]
         .concat(),
     );
-    for name in ["slow", "quick", "hard", "waits"] {
+    for name in ["slow", "quick", "hard", "pending"] {
         api.evict_pod(&key(name), &uid(name), START).unwrap();
     }
-    assert_eq!(message(&mut api), ["~ default/slow", "~ default/quick", "- default/hard", "- default/waits"]);
+    assert_eq!(
+        drain_events(&mut api),
+        ["~ default/slow", "~ default/quick", "- default/hard", "- default/pending"]
+    );
     assert_eq!(pod(&api, "quick").metadata.deletion_timestamp, Some(START + Duration::from_secs(5)));
     assert_eq!(api.next_timeout(), Some(START + Duration::from_secs(5)));
     api.delete_pod(&key("quick"), START + Duration::from_secs(4)).unwrap();
     api.advance(START + Duration::from_millis(4_999));
-    assert!(message(&mut api).is_empty());
+    assert!(drain_events(&mut api).is_empty());
     api.advance(START + Duration::from_secs(40));
-    assert_eq!(message(&mut api), ["- default/quick", "- default/slow"]);
+    assert_eq!(drain_events(&mut api), ["- default/quick", "- default/slow"]);
     assert_eq!((api.next_timeout(), api.objects().count(Kind::Pod)), (None, 0));
 }
 
 #[test]
 fn eviction_has_uid_precondition() {
     let mut api = sandbox(&pod_text("a", "{}"));
-    let refused = api.evict_pod(&key("a"), &"old".into(), START).unwrap_err();
+    let error = api.evict_pod(&key("a"), &"old".into(), START).unwrap_err();
     assert_eq!(
-        refused.to_string(),
+        error.to_string(),
         "Operation cannot be fulfilled on Pod \"a\": the UID in the precondition (old) does not match the UID in \
          record (pod/default/a). The object might have been deleted and then recreated"
     );
@@ -181,7 +190,7 @@ fn eviction_has_uid_precondition() {
 fn recreated_object_gets_new_uid() {
     let mut api = sandbox(&pod_text("a", "{}"));
     api.delete_pod(&key("a"), START).unwrap();
-    let object = load(&sources(&pod_text("a", "{}"))).unwrap().objects.pop().unwrap();
+    let object = objects(&pod_text("a", "{}")).pop().unwrap();
     assert_eq!(api.create(object.clone(), START), Ok(Applied::Created));
     assert_eq!(&*pod(&api, "a").metadata.uid, "pod/default/a#2");
     assert_eq!(api.create(object, START).unwrap_err().to_string(), "pods \"a\" already exists");
@@ -205,7 +214,7 @@ fn recreated_object_gets_new_uid() {
 }
 
 #[test]
-fn a_replaced_pod_keeps_what_a_manifest_cannot_change() {
+fn replaced_pod_keeps_server_managed_fields() {
     let mut api = sandbox(&pod_text("a", "{}"));
     api.patch_pod_status(&key("a"), &uid("a"), Some(condition("False")), None, START).unwrap();
     api.bind(&key("a"), &uid("a"), &"n1".into(), START).unwrap();
@@ -213,14 +222,14 @@ fn a_replaced_pod_keeps_what_a_manifest_cannot_change() {
     api.take_events();
     let before = pod(&api, "a");
     let text = "kind: Pod\napiVersion: v1\nmetadata: {name: a, labels: {new: x}}\n";
-    let object = load(&sources(text)).unwrap().objects.pop().unwrap();
+    let object = objects(text).pop().unwrap();
     assert_eq!(api.apply(object.clone(), START + Duration::from_secs(9)), Ok(Applied::Configured));
     let after = pod(&api, "a");
     assert_eq!((after.metadata.labels.len(), &after.spec, &after.status), (1, &before.spec, &before.status));
     assert_eq!(after.metadata.uid, before.metadata.uid);
     assert_eq!(after.metadata.deletion_timestamp, before.metadata.deletion_timestamp);
     assert_eq!(api.apply(object, START), Ok(Applied::Unchanged));
-    assert_eq!(message(&mut api), ["~ default/a"]);
+    assert_eq!(drain_events(&mut api), ["~ default/a"]);
 }
 
 #[test]
@@ -228,9 +237,9 @@ fn terminal_pods_are_not_stored() {
     let done = "kind: Pod\napiVersion: v1\nmetadata: {name: a}\nstatus: {phase: Succeeded}\n";
     assert_eq!(sandbox(done).objects().count(Kind::Pod), 0);
     let mut api = sandbox(&pod_text("a", "{nodeName: n1}"));
-    let object = load(&sources(done)).unwrap().objects.pop().unwrap();
+    let object = objects(done).pop().unwrap();
     assert_eq!(api.apply(object, START), Ok(Applied::Ended));
-    assert_eq!(message(&mut api), ["- default/a"]);
+    assert_eq!(drain_events(&mut api), ["- default/a"]);
 }
 
 #[test]
@@ -263,8 +272,8 @@ fn admission_error_includes_source_location() {
         "test.yaml:5:22: document 1: Pod shop/a: spec.priorityClassName: no PriorityClass with name gold was found\n  \
          |\n5 |   priorityClassName: gold\n  |                      ^"
     );
-    let refused = SandboxApi::new(loaded.objects, START).unwrap_err();
-    assert_eq!(refused.errors.iter().map(|error| error.index).collect::<Vec<_>>(), [0]);
+    let error = SandboxApi::new(loaded.objects, START).unwrap_err();
+    assert_eq!(error.errors.iter().map(|error| error.index).collect::<Vec<_>>(), [0]);
 }
 
 fn with_claims() -> SandboxApi {
@@ -279,7 +288,7 @@ fn resource_claim(api: &SandboxApi) -> ResourceClaim {
 }
 
 fn write(api: &mut SandboxApi, verb: WriteVerb, object: impl Into<Object>) -> Result<Object, ApiError> {
-    api.execute_write(&ApiWrite { verb, object: object.into() }, START)
+    writes::execute(api, &ApiWrite { verb, object: object.into() }, START)
 }
 
 #[test]
@@ -296,9 +305,9 @@ fn finalizers_block_deletion_only_if_controllers_run() {
     let claim = api.objects().persistent_volume_claims.get(&data).cloned().unwrap();
     assert_eq!(claim.metadata.deletion_timestamp, Some(START));
     assert_eq!(api.take_events().len(), 1, "a second deletion changes nothing");
-    let mut freed = PersistentVolumeClaim::clone(&claim);
-    freed.metadata.finalizers.clear();
-    write(&mut api, WriteVerb::Update, freed).unwrap();
+    let mut finalized = PersistentVolumeClaim::clone(&claim);
+    finalized.metadata.finalizers.clear();
+    write(&mut api, WriteVerb::Update, finalized).unwrap();
     assert!(api.objects().persistent_volume_claims.is_empty());
     assert!(matches!(api.take_events().as_slice(), [WatchEvent::Deleted(_)]));
 }
@@ -314,9 +323,9 @@ fn status_update_and_object_update_are_independent() {
     assert_eq!(resource_claim(&api).status.allocation, None, "the status is not written");
     let mut allocated = stale;
     allocated.status.allocation = Some(AllocationResult::default());
-    let refused = write(&mut api, WriteVerb::UpdateStatus, allocated.clone()).unwrap_err();
+    let error = write(&mut api, WriteVerb::UpdateStatus, allocated.clone()).unwrap_err();
     assert_eq!(
-        refused.to_string(),
+        error.to_string(),
         "Operation cannot be fulfilled on resourceclaims.resource.k8s.io \"gpu\": the object has been modified; please apply your changes to the latest version and try again"
     );
     allocated.metadata.resource_version.clear();
@@ -338,6 +347,6 @@ fn reapplying_manifest_keeps_fields_set_by_controllers() {
     api.store(bound.into());
     let stored = claims(&api);
     let again = "kind: PersistentVolumeClaim\napiVersion: v1\nmetadata: {name: data}\nspec: {storageClassName: fast}\n";
-    assert_eq!(api.apply_text("editor", again, START).unwrap(), "persistentvolumeclaim/data unchanged");
+    assert_eq!(api.apply(objects(again).pop().unwrap(), START), Ok(Applied::Unchanged));
     assert_eq!(claims(&api), stored);
 }

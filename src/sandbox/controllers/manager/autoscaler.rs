@@ -19,11 +19,11 @@ use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleOutcome;
 
 use super::ControllerContext;
-use super::disruption::evict;
 use super::pods::is_active;
 use super::timers::Timer;
 use crate::controllers::EventMessage;
 use crate::store::SandboxApi;
+use crate::store::eviction::evict;
 
 const NAME: &str = "cluster-autoscaler";
 

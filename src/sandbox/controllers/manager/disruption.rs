@@ -8,69 +8,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodDisruptionBudgetStatus};
-use schedscope_api::{Duration, Kind, NamespacedName, Selector, Str, Time, Uid};
+use schedscope_api::objects::{Pod, PodDisruptionBudget, PodDisruptionBudgetStatus};
+use schedscope_api::{Kind, NamespacedName, Uid};
 
 use super::ControllerContext;
 use super::pods::counts_as_ready;
 use super::workloads::Workloads;
 use crate::controllers::EventMessage;
 use crate::store::SandboxApi;
+use crate::store::eviction::covers;
 
 const NAME: &str = "disruption-controller";
-
-/// The reason why an eviction was rejected.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EvictionError {
-    /// The pod does not exist.
-    #[error("pods {0:?} not found")]
-    NotFound(Str),
-    /// A budget currently allows no disruptions (`429 TooManyRequests`).
-    #[error(
-        "Cannot evict pod as it would violate the pod's disruption budget. The disruption budget {budget} needs \
-         {desired} healthy pods and has {healthy} currently"
-    )]
-    Budget {
-        /// Name of the budget.
-        budget: Str,
-        /// Required number of healthy pods.
-        desired: i32,
-        /// Current number of healthy pods.
-        healthy: i32,
-    },
-    /// More than one budget covers the pod.
-    #[error(
-        "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
-    )]
-    Several,
-}
-
-/// Returns a predicate for the pods that a budget covers. A missing selector matches none; an empty one
-/// matches the whole namespace.
-pub fn covers(budget: &PodDisruptionBudget) -> impl Fn(&Pod) -> bool + '_ {
-    let selector = selector(budget);
-    move |pod| {
-        pod.metadata.namespace == budget.metadata.namespace
-            && selector.as_ref().is_some_and(|selector| selector.matches(&pod.metadata.labels))
-    }
-}
-
-fn selector(budget: &PodDisruptionBudget) -> Option<Selector> {
-    let selector = budget.spec.selector.as_ref();
-    selector.and_then(|selector| Selector::from_label_selector(Some(selector)).ok())
-}
-
-impl EvictionError {
-    /// Returns the cause of the rejection as one sentence.
-    pub fn cause(&self) -> String {
-        match self {
-            Self::Budget { budget, desired, healthy } => format!(
-                "The disruption budget {budget} needs {desired} healthy pods and has {healthy} currently"
-            ),
-            Self::NotFound(_) | Self::Several => self.to_string(),
-        }
-    }
-}
 
 /// Returns the number of healthy pods that a budget covers.
 pub(crate) fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
@@ -111,18 +59,6 @@ fn covered<'a>(
     let pods = pods.take_while(|(key, _)| key.namespace == budget.metadata.namespace);
     let is_its = covers(budget);
     pods.map(|(_, pod)| pod).filter(move |pod| is_its(pod))
-}
-
-/// Returns the budgets that cover a pod with this namespace and these labels.
-pub(super) fn covering<'a>(
-    api: &'a SandboxApi,
-    namespace: &'a Str,
-    labels: &'a Labels,
-) -> impl Iterator<Item = &'a Arc<PodDisruptionBudget>> + 'a {
-    let first = NamespacedName::new(namespace.clone(), "");
-    let budgets = api.objects().pod_disruption_budgets.range(first..);
-    let budgets = budgets.take_while(move |(key, _)| key.namespace == *namespace).map(|(_, budget)| budget);
-    budgets.filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
 }
 
 /// Recomputes and writes a budget's status.
@@ -196,70 +132,4 @@ fn expected_scale(api: &SandboxApi, workloads: &Workloads, pods: &[Arc<Pod>]) ->
         scales.insert(uid, scale);
     }
     Ok(scales.values().sum())
-}
-
-/// Evicts a pod like the eviction subresource, with an optional grace period in seconds.
-///
-/// # Errors
-/// Returns an error if the pod does not exist or its budgets do not allow the eviction.
-pub fn evict(
-    api: &mut SandboxApi,
-    key: &NamespacedName,
-    grace_seconds: Option<u64>,
-    now: Time,
-) -> Result<(), EvictionError> {
-    let lost = || EvictionError::NotFound(key.name.clone());
-    let pod = api.objects().pods.get(key).cloned().ok_or_else(lost)?;
-    let budget = if is_free(api, &pod) { None } else { budget_for_eviction(api, &pod)? };
-    if let Some(budget) = budget {
-        let mut budget = PodDisruptionBudget::clone(&budget);
-        budget.status.disruptions_allowed -= 1;
-        let at = serde_json::Value::from(now.truncate_to_second().to_rfc3339());
-        budget.status.disrupted_pods.insert(pod.metadata.name.to_string(), at);
-        api.write(budget.into());
-    }
-    let deleted = match grace_seconds {
-        Some(seconds) => api.delete_pod_within(key, Duration::from_secs(seconds), now),
-        None => api.delete_pod(key, now),
-    };
-    deleted.map_err(|_| lost())
-}
-
-/// Returns the error with which evicting the pod would currently fail, if any.
-pub fn refusal(api: &SandboxApi, pod: &Pod) -> Option<EvictionError> {
-    if is_free(api, pod) { None } else { budget_for_eviction(api, pod).err() }
-}
-
-/// Whether the pod can be evicted without checking budgets.
-fn is_free(api: &SandboxApi, pod: &Pod) -> bool {
-    // Without kubelets a bound pod stays Pending, so it must still count against the budget.
-    let is_pending = pod.status.phase == "Pending" && (api.has_kubelets() || !pod.is_assigned());
-    is_pending || pod.is_terminal() || pod.is_terminating()
-}
-
-/// Returns the budget that an eviction decrements, if any (`checkAndDecrement`).
-fn budget_for_eviction(
-    api: &SandboxApi,
-    pod: &Pod,
-) -> Result<Option<Arc<PodDisruptionBudget>>, EvictionError> {
-    let budgets: Vec<_> = covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect();
-    let budget = match budgets.as_slice() {
-        [] => return Ok(None),
-        [budget] => budget,
-        _ => return Err(EvictionError::Several),
-    };
-    let status = &budget.status;
-    let is_healthy = status.current_healthy >= status.desired_healthy && status.desired_healthy > 0;
-    let always = budget.spec.unhealthy_pod_eviction_policy.as_deref() == Some("AlwaysAllow");
-    if !counts_as_ready(api, pod) && (always || is_healthy) {
-        return Ok(None);
-    }
-    if status.disruptions_allowed <= 0 {
-        return Err(EvictionError::Budget {
-            budget: budget.metadata.name.clone(),
-            desired: status.desired_healthy,
-            healthy: status.current_healthy,
-        });
-    }
-    Ok(Some(Arc::clone(budget)))
 }

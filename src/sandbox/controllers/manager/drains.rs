@@ -9,10 +9,10 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Uid};
 
-use super::disruption::evict;
 use super::timers::Timer;
 use super::{ControllerContext, Item};
 use crate::controllers::EventMessage;
+use crate::store::eviction::evict;
 
 const NAME: &str = "drain";
 

@@ -37,7 +37,6 @@ use autoscaler::{Autoscaler, Plan};
 pub use commands::ControllerCommand;
 use drains::Drains;
 use kubelets::Kubelets;
-pub use node_lifecycle::default_tolerations;
 pub use settings::{ControllerKind, ControllerSettings};
 use workloads::Workloads;
 pub use workloads::{WorkloadRow, WorkloadState};
@@ -378,8 +377,8 @@ impl ControllerManager {
                     }
                 }
                 Item::Covering(namespace, labels) => {
-                    let keys =
-                        disruption::covering(cx.api, &namespace, &labels).map(|budget| budget.metadata.key());
+                    let keys = crate::store::eviction::covering(cx.api, &namespace, &labels)
+                        .map(|budget| budget.metadata.key());
                     cx.due.extend(keys.map(Item::Budget));
                 }
                 Item::Budget(key) => {

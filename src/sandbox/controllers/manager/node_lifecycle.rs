@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_api::objects::{Node, NodeCondition, Pod, PodCondition, Taint, TaintEffect, Toleration};
+use schedscope_api::objects::{Node, NodeCondition, Pod, PodCondition, Taint, TaintEffect};
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_scheduler::plugins::helper::taints::tolerates;
 
@@ -39,9 +39,6 @@ const BY_CONDITION: &[(&str, &str, &str)] = &[
 
 /// Conditions that become Unknown when a node's kubelet stops posting status.
 const REPORTED_BY_KUBELET: &[&str] = &["Ready", "MemoryPressure", "DiskPressure", "PIDPressure"];
-
-/// Default `tolerationSeconds` for the not-ready and unreachable taints.
-const DEFAULT_TOLERATION: i64 = 300;
 
 /// Scheduled taint-based evictions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -237,25 +234,6 @@ fn evict(cx: &mut ControllerContext<'_>, pod: &Pod, node: &Node, waited: u64) {
         let after = if waited == 0 { String::new() } else { format!(" after {waited} s") };
         let note = format!("is deleted{after}: it does not tolerate a taint of {}", node.name());
         cx.log_event(EVICTION, Kind::Pod.as_str(), &key, EventMessage::done("TaintManagerEviction", note));
-    }
-}
-
-/// Adds the five-minute not-ready and unreachable tolerations, like the DefaultTolerationSeconds admission
-/// plugin.
-pub fn default_tolerations(pod: &mut Pod) {
-    for key in [NOT_READY, UNREACHABLE] {
-        let is_said = |own: &Toleration| {
-            (own.key.is_empty() || &*own.key == key) && (own.effect.is_empty() || own.effect == "NoExecute")
-        };
-        if !pod.spec.tolerations.iter().any(is_said) {
-            pod.spec.tolerations.push(Toleration {
-                key: Str::from(key),
-                operator: "Exists".to_owned(),
-                effect: "NoExecute".to_owned(),
-                toleration_seconds: Some(DEFAULT_TOLERATION),
-                ..Toleration::default()
-            });
-        }
     }
 }
 

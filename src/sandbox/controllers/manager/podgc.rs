@@ -31,8 +31,8 @@ pub(super) fn sync_quarantine(cx: &mut ControllerContext<'_>, node: &Str) -> boo
         cx.timer_queue.cancel(&alarm);
         return was_missing;
     }
-    let has_pods =
-        !cx.pods_on(node).is_empty() || cx.api.ended_pods().any(|(_, pod)| pod["spec"]["nodeName"] == **node);
+    let has_pods = !cx.pods_on(node).is_empty()
+        || cx.api.terminal_pods().any(|(_, pod)| pod["spec"]["nodeName"] == **node);
     if cx.settings.has(ControllerKind::Nodes) && has_pods && cx.timer_queue.at(&alarm).is_none() {
         cx.timer_queue.set(alarm, cx.now + QUARANTINE);
     }
@@ -62,5 +62,5 @@ pub(super) fn collect(cx: &mut ControllerContext<'_>, workloads: &mut Workloads,
             EventMessage::done("DeletionByPodGC", format!("is deleted: its node {node} no longer exists"));
         cx.log_event(NAME, Kind::Pod.as_str(), &key, said);
     }
-    cx.api.drop_ended(|pod| pod["spec"]["nodeName"] == **node);
+    cx.api.remove_terminal_pods(|pod| pod["spec"]["nodeName"] == **node);
 }

@@ -6,7 +6,7 @@ use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Duration, NamespacedName, Time};
 
 use super::ControllerContext;
-use crate::store::SandboxApi;
+pub(super) use crate::store::eviction::{counts_as_ready, is_ready};
 
 /// Prefix of the annotations that configure a pod's simulated behavior.
 const PREFIX: &str = "sandbox.schedscope.dev/";
@@ -19,25 +19,6 @@ pub(super) fn annotation<'a>(pod: &'a Pod, name: &str) -> Option<&'a str> {
 /// Whether the pod is neither terminal nor terminating.
 pub(super) fn is_active(pod: &Pod) -> bool {
     !pod.is_terminal() && !pod.is_terminating()
-}
-
-/// Whether the pod's Ready condition is true. A running pod without one, from a manifest that omits it,
-/// counts as ready.
-pub(super) fn is_ready(pod: &Pod) -> bool {
-    match pod.condition("Ready") {
-        Some(condition) => condition.status == "True",
-        None => pod.status.phase == "Running",
-    }
-}
-
-/// Whether the pod counts as ready. Without kubelets, a bound pod does unless it has a Ready condition that
-/// is not true.
-pub(super) fn counts_as_ready(api: &SandboxApi, pod: &Pod) -> bool {
-    if api.has_kubelets() {
-        is_ready(pod)
-    } else {
-        pod.is_assigned() && pod.condition("Ready").is_none_or(|condition| condition.status == "True")
-    }
 }
 
 /// Returns the last transition time of the Ready condition, or `None` if it is unknown.

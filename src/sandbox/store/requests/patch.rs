@@ -8,15 +8,13 @@ use json_patch::{AddOperation, CopyOperation, MoveOperation, PatchOperation, Rep
 use serde::Deserialize as _;
 use serde_json::{Map, Value};
 
-use super::StatusError;
-
 /// Maximum number of operations in a JSON Patch, as in kube-apiserver.
-const OPERATIONS_MAX: usize = 10_000;
+const MAX_OPERATIONS: usize = 10_000;
 /// Maximum total size of the values that a JSON Patch copies, in bytes of JSON, as in kube-apiserver. Each `copy` can
 /// double the size of the object.
-const COPIED_BYTES_MAX: usize = 3 << 20;
+const MAX_COPIED_BYTES: usize = 3 << 20;
 /// Maximum nesting depth that a JSON Patch can create. Cloning, serializing and dropping a value are recursive.
-const DEPTH_MAX: usize = 100;
+const MAX_DEPTH: usize = 100;
 
 /// The format of a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +36,7 @@ pub enum PatchError {
     #[error("the request body must be {0}")]
     WrongType(&'static str),
     /// A JSON Patch has too many operations.
-    #[error("The allowed maximum operations in a JSON patch is {OPERATIONS_MAX}, got {0}")]
+    #[error("The allowed maximum operations in a JSON patch is {MAX_OPERATIONS}, got {0}")]
     TooManyOperations(usize),
     /// An operation of a JSON Patch is unknown or incomplete.
     #[error("invalid operation: {0}")]
@@ -52,10 +50,10 @@ pub enum PatchError {
         reason: String,
     },
     /// The `copy` operations of a JSON Patch exceed the size limit.
-    #[error("the copy operations exceed the limit of {COPIED_BYTES_MAX} bytes")]
+    #[error("the copy operations exceed the limit of {MAX_COPIED_BYTES} bytes")]
     CopyLimit,
     /// A JSON Patch nests values too deeply.
-    #[error("the result is nested more than {DEPTH_MAX} levels deep")]
+    #[error("the result is nested more than {MAX_DEPTH} levels deep")]
     TooDeep,
     /// A strategic merge patch has an unknown `$patch` directive.
     #[error("unknown patch type {0:?}")]
@@ -68,22 +66,6 @@ pub enum PatchError {
         /// The fields that can serve as the merge key.
         keys: &'static [&'static str],
     },
-}
-
-impl From<PatchError> for StatusError {
-    fn from(error: PatchError) -> Self {
-        let (code, reason) = match error {
-            PatchError::WrongType(_)
-            | PatchError::UnknownDirective(_)
-            | PatchError::MissingMergeKey { .. } => (400, "BadRequest"),
-            PatchError::TooManyOperations(_) => (413, "RequestEntityTooLarge"),
-            PatchError::InvalidOperation(_)
-            | PatchError::OperationFailed { .. }
-            | PatchError::CopyLimit
-            | PatchError::TooDeep => (422, "Invalid"),
-        };
-        Self::new(code, reason, format!("the patch cannot be applied: {error}"))
-    }
 }
 
 /// Returns a copy of `document` with the patch applied.
@@ -105,7 +87,7 @@ pub fn patched(document: &Value, kind: PatchKind, patch: &Value) -> Result<Value
 fn apply_json_patch(document: &mut Value, patch: &Value) -> Result<(), PatchError> {
     let operations = patch.as_array().filter(|operations| operations.iter().all(Value::is_object));
     let operations = operations.ok_or(PatchError::WrongType("an array of operations"))?;
-    if operations.len() > OPERATIONS_MAX {
+    if operations.len() > MAX_OPERATIONS {
         return Err(PatchError::TooManyOperations(operations.len()));
     }
     let mut copied_bytes = 0;
@@ -113,13 +95,13 @@ fn apply_json_patch(document: &mut Value, patch: &Value) -> Result<(), PatchErro
         let operation = PatchOperation::deserialize(operation)
             .map_err(|error| PatchError::InvalidOperation(error.to_string()))?;
         if let Some(value) = written_value(document, &operation) {
-            if operation.path().count() + depth(value) > DEPTH_MAX {
+            if operation.path().count() + depth(value) > MAX_DEPTH {
                 return Err(PatchError::TooDeep);
             }
             if matches!(operation, PatchOperation::Copy(_)) {
                 copied_bytes += value.to_string().len();
             }
-            if copied_bytes > COPIED_BYTES_MAX {
+            if copied_bytes > MAX_COPIED_BYTES {
                 return Err(PatchError::CopyLimit);
             }
         }
@@ -214,14 +196,14 @@ fn strategic(target: &mut Value, patch: &Value) -> Result<(), PatchError> {
         *target = Value::Object(Map::new());
     }
     let Value::Object(fields) = target else { return Ok(()) };
-    if let Some(kept) = patch.get("$retainKeys").and_then(Value::as_array) {
-        fields.retain(|field, _| kept.iter().any(|kept| kept.as_str() == Some(field)));
+    if let Some(retained) = patch.get("$retainKeys").and_then(Value::as_array) {
+        fields.retain(|field, _| retained.iter().any(|retained| retained.as_str() == Some(field)));
     }
     for (field, value) in patch {
         if let Some(list) = field.strip_prefix("$deleteFromPrimitiveList/") {
-            let unwanted = value.as_array().cloned().unwrap_or_default();
+            let deleted = value.as_array().cloned().unwrap_or_default();
             if let Some(Value::Array(elements)) = fields.get_mut(list) {
-                elements.retain(|element| !unwanted.contains(element));
+                elements.retain(|element| !deleted.contains(element));
             }
         } else if field.starts_with('$') {
             continue;
@@ -315,14 +297,14 @@ fn merge_list(
 /// Applies a `$setElementOrder` directive. Elements that it does not list keep their order and come last.
 fn set_order(list: &str, elements: &mut [Value], order: &[Value]) {
     let keys = merge_keys(list);
-    let place = |element: &Value| {
-        let is_it = |named: &Value| {
-            keys.iter().any(|key| named.get(key).is_some() && named.get(key) == element.get(key))
-                || (keys.is_empty() && named == element)
+    let position = |element: &Value| {
+        let matches = |listed: &Value| {
+            keys.iter().any(|key| listed.get(key).is_some() && listed.get(key) == element.get(key))
+                || (keys.is_empty() && listed == element)
         };
-        order.iter().position(is_it).unwrap_or(order.len())
+        order.iter().position(matches).unwrap_or(order.len())
     };
-    elements.sort_by_key(place);
+    elements.sort_by_key(position);
 }
 
 #[cfg(test)]
@@ -330,6 +312,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::store::requests::StatusError;
 
     #[test]
     fn a_json_patch_supports_all_operations_of_rfc_6902() {

@@ -28,8 +28,8 @@ use super::pods::{counts_as_ready, is_active};
 use super::{ControllerContext, Item};
 use crate::controllers::EventMessage;
 use crate::store::SandboxApi;
-use crate::store::documents::is_owned_by;
 use crate::store::resources::ResourceId;
+use crate::store::unstructured::{self, is_owned_by};
 use jobs::JobState;
 
 /// Label on the pods and ReplicaSets of a Deployment.
@@ -486,7 +486,7 @@ impl Workloads {
         for pod in self.active_pods_of(cx.api, item.uid()) {
             let _ = cx.api.delete_pod(&pod.key(), cx.now);
         }
-        cx.api.drop_ended(|pod| is_owned_by(pod, item.uid()));
+        cx.api.remove_terminal_pods(|pod| is_owned_by(pod, item.uid()));
         if key.0 == WorkloadKind::StatefulSet {
             stateful_sets::release_claims(cx, &item);
         }
@@ -579,7 +579,7 @@ impl Workloads {
         match cx.api.create(pod.into(), cx.now) {
             Ok(_) => {
                 if let Some(template) = self.unstructured_template(cx.api, item) {
-                    cx.api.keep_template(&key, &template);
+                    unstructured::store_pod_from_template(cx.api, &key, &template);
                 }
                 self.pods.entry(item.uid().clone()).or_default().insert(key.clone());
                 let said = EventMessage::done("SuccessfulCreate", format!("created pod {}", key.name));
@@ -717,7 +717,7 @@ impl Workloads {
 /// Returns the pod template from a workload's unstructured object.
 fn template_in(api: &SandboxApi, item: &Managed) -> Option<serde_json::Value> {
     let id = ResourceId::of_kind(item.kind().api_version(), item.kind().as_str())?;
-    api.written(id, &item.workload.key())?.pointer(template_pointer(item.kind())).cloned()
+    unstructured::last_written(api, id, &item.workload.key())?.pointer(template_pointer(item.kind())).cloned()
 }
 
 /// Returns the JSON pointer to the pod template of a workload kind.

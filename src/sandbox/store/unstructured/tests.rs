@@ -5,15 +5,12 @@ use serde_json::json;
 use schedscope_api::watch::WatchEvent;
 
 use super::*;
+use crate::store::tests::sandbox;
 
 const NOW: Time = Time::from_secs(1_000_000);
 
 fn id(group: &str, plural: &str) -> ResourceId {
     ResourceId::of(group, plural).unwrap()
-}
-
-fn pods() -> ResourceId {
-    id("", "pods")
 }
 
 fn web() -> Value {
@@ -29,35 +26,36 @@ fn web() -> Value {
 #[test]
 fn pod_keeps_unread_fields_and_gets_server_defaults() {
     let mut api = SandboxApi::default();
-    let made = api.create_document(pods(), web(), NOW).unwrap();
-    assert_eq!(made["spec"]["hostname"], "h");
-    assert_eq!(made["spec"]["containers"][0]["env"][0]["value"], "1");
-    assert_eq!(made["spec"]["containers"][0]["resources"]["requests"]["cpu"], "1", "limits are requests");
-    assert_eq!(made["status"]["phase"], "Pending");
-    assert_eq!(made["metadata"]["uid"], "pod/default/web");
-    assert_eq!(made["metadata"]["generation"], 1);
-    let again = api.create_document(pods(), web(), NOW).unwrap_err();
+    let created = create(&mut api, ResourceId::PODS, web(), NOW).unwrap();
+    assert_eq!(created["spec"]["hostname"], "h");
+    assert_eq!(created["spec"]["containers"][0]["env"][0]["value"], "1");
+    assert_eq!(created["spec"]["containers"][0]["resources"]["requests"]["cpu"], "1", "limits are requests");
+    assert_eq!(created["status"]["phase"], "Pending");
+    assert_eq!(created["metadata"]["uid"], "pod/default/web");
+    assert_eq!(created["metadata"]["generation"], 1);
+    let again = create(&mut api, ResourceId::PODS, web(), NOW).unwrap_err();
     assert_eq!(again.to_string(), "pods \"web\" already exists");
     let key = NamespacedName::new("default", "web");
     api.bind(&key, &"pod/default/web".into(), &"n".into(), NOW).unwrap();
-    let bound = api.document(pods(), &key).unwrap();
+    let bound = get(&api, ResourceId::PODS, &key).unwrap();
     assert_eq!(bound["spec"]["nodeName"], "n");
     assert_eq!(bound["status"]["conditions"][0]["type"], "PodScheduled");
     assert_eq!(bound["spec"]["containers"][0]["env"][0]["value"], "1");
-    assert_ne!(bound["metadata"]["resourceVersion"], made["metadata"]["resourceVersion"]);
+    assert_ne!(bound["metadata"]["resourceVersion"], created["metadata"]["resourceVersion"]);
 }
 
 #[test]
 fn stale_write_is_rejected_and_status_update_changes_only_status() {
     let mut api = SandboxApi::default();
-    let made = api.create_document(pods(), web(), NOW).unwrap();
-    let mut labelled = Value::clone(&made);
+    let created = create(&mut api, ResourceId::PODS, web(), NOW).unwrap();
+    let mut labelled = Value::clone(&created);
     labelled["metadata"]["labels"]["tier"] = "x".into();
     labelled["status"]["phase"] = "Running".into();
-    let changed = api.update_document(pods(), labelled, UpdateScope::Main, NOW).unwrap();
+    let changed = update(&mut api, ResourceId::PODS, labelled, UpdateScope::Main, NOW).unwrap();
     assert_eq!(changed["metadata"]["labels"]["tier"], "x");
     assert_eq!(changed["status"]["phase"], "Pending");
-    let error = api.update_document(pods(), Value::clone(&made), UpdateScope::Main, NOW).unwrap_err();
+    let error =
+        update(&mut api, ResourceId::PODS, Value::clone(&created), UpdateScope::Main, NOW).unwrap_err();
     assert_eq!(
         error.to_string(),
         "Operation cannot be fulfilled on pods \"web\": the object has been modified; please apply your changes to \
@@ -68,7 +66,7 @@ fn stale_write_is_rejected_and_status_update_changes_only_status() {
         "spec": {},
         "status": {"phase": "Running", "podIP": "10.0.0.1"},
     });
-    let changed = api.update_document(pods(), status, UpdateScope::Status, NOW).unwrap();
+    let changed = update(&mut api, ResourceId::PODS, status, UpdateScope::Status, NOW).unwrap();
     assert_eq!(changed["status"]["podIP"], "10.0.0.1");
     assert_eq!(changed["status"]["phase"], "Running");
     assert_eq!(changed["metadata"]["labels"]["tier"], "x");
@@ -80,23 +78,23 @@ fn kind_without_projection_is_stored_and_its_changes_are_reported() {
     let mut api = SandboxApi::default();
     let deployments = id("apps", "deployments");
     let deployment = json!({"metadata": {"name": "d", "namespace": "shop"}, "spec": {"replicas": 2}});
-    let made = api.create_document(deployments, deployment, NOW).unwrap();
-    assert_eq!(made["metadata"]["generation"], 1);
-    assert_eq!(made["apiVersion"], "apps/v1");
-    let mut more = Value::clone(&made);
-    more["spec"]["replicas"] = 3.into();
-    let changed = api.update_document(deployments, more.clone(), UpdateScope::Main, NOW).unwrap();
+    let created = create(&mut api, deployments, deployment, NOW).unwrap();
+    assert_eq!(created["metadata"]["generation"], 1);
+    assert_eq!(created["apiVersion"], "apps/v1");
+    let mut scaled = Value::clone(&created);
+    scaled["spec"]["replicas"] = 3.into();
+    let changed = update(&mut api, deployments, scaled.clone(), UpdateScope::Main, NOW).unwrap();
     assert_eq!(changed["metadata"]["generation"], 2);
-    assert!(api.update_document(deployments, more, UpdateScope::Main, NOW).is_err(), "its version is stale");
+    assert!(update(&mut api, deployments, scaled, UpdateScope::Main, NOW).is_err(), "its version is stale");
     let mut status = json!({"metadata": {"name": "d", "namespace": "shop"}});
     status["status"] = json!({"replicas": 3});
-    let changed = api.update_document(deployments, status, UpdateScope::Status, NOW).unwrap();
+    let changed = update(&mut api, deployments, status, UpdateScope::Status, NOW).unwrap();
     assert_eq!((&changed["metadata"]["generation"], &changed["spec"]["replicas"]), (&2.into(), &3.into()));
     let key = NamespacedName::new("shop", "d");
-    api.delete_document(deployments, &key, None, NOW).unwrap();
-    assert!(api.document(deployments, &key).is_none());
+    delete(&mut api, deployments, &key, None, NOW).unwrap();
+    assert!(get(&api, deployments, &key).is_none());
     let reported: Vec<(bool, bool)> = api
-        .take_document_changes()
+        .take_unstructured_changes()
         .iter()
         .map(|change| (change.old.is_some(), change.new.is_some()))
         .collect();
@@ -108,29 +106,30 @@ fn kind_without_projection_is_stored_and_its_changes_are_reported() {
 fn object_is_removed_with_its_last_finalizer() {
     let mut api = SandboxApi::default();
     let maps = id("", "configmaps");
-    let held = json!({"metadata": {"name": "m", "finalizers": ["a/b"]}});
-    api.create_document(maps, held, NOW).unwrap();
+    let map = json!({"metadata": {"name": "m", "finalizers": ["a/b"]}});
+    create(&mut api, maps, map, NOW).unwrap();
     let key = NamespacedName::new("default", "m");
-    api.delete_document(maps, &key, None, NOW).unwrap();
-    let mut held = Value::clone(&api.document(maps, &key).unwrap());
-    assert!(held["metadata"]["deletionTimestamp"].is_string());
-    held["metadata"]["finalizers"] = json!([]);
-    api.update_document(maps, held, UpdateScope::Main, NOW).unwrap();
-    assert!(api.document(maps, &key).is_none());
+    delete(&mut api, maps, &key, None, NOW).unwrap();
+    let mut map = Value::clone(&get(&api, maps, &key).unwrap());
+    assert!(map["metadata"]["deletionTimestamp"].is_string());
+    map["metadata"]["finalizers"] = json!([]);
+    update(&mut api, maps, map, UpdateScope::Main, NOW).unwrap();
+    assert!(get(&api, maps, &key).is_none());
 }
 
 #[test]
 fn object_without_unstructured_form_is_served_from_projection() {
-    let mut api = SandboxApi::default();
-    api.apply_text("test", "{apiVersion: v1, kind: Node, metadata: {name: n1}}", NOW).unwrap();
+    let mut api = sandbox("{apiVersion: v1, kind: Node, metadata: {name: n1}}");
     let nodes = id("", "nodes");
-    let node = api.document(nodes, &NamespacedName::cluster("n1")).unwrap();
+    let node = get(&api, nodes, &NamespacedName::cluster("n1")).unwrap();
     assert_eq!((&node["kind"], &node["metadata"]["name"]), (&"Node".into(), &"n1".into()));
     let mut tainted = Value::clone(&node);
     tainted["spec"] = json!({"podCIDR": "10.0.0.0/24", "taints": [{"key": "a", "effect": "NoSchedule"}]});
-    api.update_document(nodes, tainted, UpdateScope::Main, NOW).unwrap();
-    api.taint(&"n1".into(), "a-").unwrap();
-    let node = api.document(nodes, &NamespacedName::cluster("n1")).unwrap();
+    update(&mut api, nodes, tainted, UpdateScope::Main, NOW).unwrap();
+    let mut untainted = Arc::clone(api.objects().node(&"n1".into()).unwrap());
+    Arc::make_mut(&mut untainted).spec.taints.clear();
+    api.write(Object::Node(untainted));
+    let node = get(&api, nodes, &NamespacedName::cluster("n1")).unwrap();
     assert_eq!(node["spec"], json!({"podCIDR": "10.0.0.0/24"}));
 }
 
@@ -139,29 +138,28 @@ fn deletion_with_zero_grace_period_is_immediate() {
     let mut api = SandboxApi::default();
     let mut bound = web();
     bound["spec"]["nodeName"] = "n".into();
-    api.create_document(pods(), bound, NOW).unwrap();
+    create(&mut api, ResourceId::PODS, bound, NOW).unwrap();
     let key = NamespacedName::new("default", "web");
-    api.delete_document(pods(), &key, None, NOW).unwrap();
-    assert!(api.document(pods(), &key).unwrap()["metadata"]["deletionTimestamp"].is_string());
+    delete(&mut api, ResourceId::PODS, &key, None, NOW).unwrap();
+    assert!(get(&api, ResourceId::PODS, &key).unwrap()["metadata"]["deletionTimestamp"].is_string());
     api.take_events();
-    api.delete_document(pods(), &key, Some(0), NOW).unwrap();
+    delete(&mut api, ResourceId::PODS, &key, Some(0), NOW).unwrap();
     assert!(matches!(api.take_events().as_slice(), [WatchEvent::Deleted(_)]));
-    assert!(api.document(pods(), &key).is_none());
+    assert!(get(&api, ResourceId::PODS, &key).is_none());
     assert_eq!(api.next_timeout(), None);
 }
 
 #[test]
 fn invalid_objects_are_rejected() {
     let mut api = SandboxApi::default();
-    let mut said = |id: ResourceId, document: Value| {
-        api.create_document(id, document, NOW).map(drop).unwrap_err().to_string()
-    };
-    assert!(said(pods(), json!([])).contains("must be a JSON object"));
-    assert!(said(pods(), json!({"metadata": 1})).contains("metadata must be an object"));
-    assert!(said(pods(), json!({"metadata": {"name": "A"}})).contains("RFC 1123"));
+    let mut error =
+        |id: ResourceId, value: Value| create(&mut api, id, value, NOW).map(drop).unwrap_err().to_string();
+    assert!(error(ResourceId::PODS, json!([])).contains("must be a JSON object"));
+    assert!(error(ResourceId::PODS, json!({"metadata": 1})).contains("metadata must be an object"));
+    assert!(error(ResourceId::PODS, json!({"metadata": {"name": "A"}})).contains("RFC 1123"));
     assert!(
-        said(pods(), json!({"metadata": {"name": "a"}, "spec": {"nodeName": 7}}))
+        error(ResourceId::PODS, json!({"metadata": {"name": "a"}, "spec": {"nodeName": 7}}))
             .contains("cannot be handled")
     );
-    assert!(said(id("", "configmaps"), json!({})).contains("name or generateName is required"));
+    assert!(error(id("", "configmaps"), json!({})).contains("name or generateName is required"));
 }

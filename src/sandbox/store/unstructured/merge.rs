@@ -7,41 +7,39 @@
 use serde_json::{Map, Value};
 
 /// Merge keys that identify the elements of a list.
-const IDENTITIES: [&str; 6] = ["name", "type", "key", "uid", "topologyKey", "device"];
+const MERGE_KEYS: [&str; 6] = ["name", "type", "key", "uid", "topologyKey", "device"];
 
-/// Returns `document` with every difference between `before` and `after` applied.
-pub(super) fn carry_over(document: &Value, before: &Value, after: &Value) -> Value {
+/// Returns `stored` with every difference between `before` and `after` applied.
+pub(super) fn three_way_merge(stored: &Value, before: &Value, after: &Value) -> Value {
     if before == after {
-        return document.clone();
+        return stored.clone();
     }
-    match (document, before, after) {
-        (Value::Object(document), Value::Object(before), Value::Object(after)) => {
-            Value::Object(carry_over_fields(document, before, after))
+    match (stored, before, after) {
+        (Value::Object(stored), Value::Object(before), Value::Object(after)) => {
+            Value::Object(merge_fields(stored, before, after))
         }
-        (Value::Array(document), Value::Array(before), Value::Array(after))
-            if document.len() == before.len() =>
-        {
-            Value::Array(carry_over_elements(document, before, after))
+        (Value::Array(stored), Value::Array(before), Value::Array(after)) if stored.len() == before.len() => {
+            Value::Array(merge_elements(stored, before, after))
         }
         _ => after.clone(),
     }
 }
 
-fn carry_over_fields(
-    document: &Map<String, Value>,
+fn merge_fields(
+    stored: &Map<String, Value>,
     before: &Map<String, Value>,
     after: &Map<String, Value>,
 ) -> Map<String, Value> {
     let mut merged = Map::new();
-    for (field, value) in document {
+    for (field, value) in stored {
         match (before.get(field), after.get(field)) {
             (Some(_), None) => {}
             (Some(before), Some(after)) => {
-                merged.insert(field.clone(), carry_over(value, before, after));
+                merged.insert(field.clone(), three_way_merge(value, before, after));
             }
             (None, Some(after)) => {
                 // The projection omitted the field because it was empty.
-                merged.insert(field.clone(), carry_over(value, &empty_like(after), after));
+                merged.insert(field.clone(), three_way_merge(value, &empty_like(after), after));
             }
             (None, None) => {
                 merged.insert(field.clone(), value.clone());
@@ -49,7 +47,7 @@ fn carry_over_fields(
         }
     }
     for (field, after) in after {
-        if !document.contains_key(field) && before.get(field) != Some(after) {
+        if !stored.contains_key(field) && before.get(field) != Some(after) {
             merged.insert(field.clone(), after.clone());
         }
     }
@@ -64,20 +62,20 @@ fn empty_like(value: &Value) -> Value {
     }
 }
 
-fn carry_over_elements(document: &[Value], before: &[Value], after: &[Value]) -> Vec<Value> {
+fn merge_elements(stored: &[Value], before: &[Value], after: &[Value]) -> Vec<Value> {
     let mut is_used = vec![false; before.len()];
     let mut find = |matches: &dyn Fn(&Value) -> bool| {
-        let at = before.iter().zip(&is_used).position(|(value, used)| !used && matches(value))?;
-        if let Some(used) = is_used.get_mut(at) {
+        let index = before.iter().zip(&is_used).position(|(value, used)| !used && matches(value))?;
+        if let Some(used) = is_used.get_mut(index) {
             *used = true;
         }
-        Some((document.get(at)?, before.get(at)?))
+        Some((stored.get(index)?, before.get(index)?))
     };
     let mut merged = Vec::with_capacity(after.len());
     for value in after {
-        let found = find(&|known| known == value).or_else(|| find(&|known| is_same(known, value)));
+        let found = find(&|old| old == value).or_else(|| find(&|old| has_same_key(old, value)));
         merged.push(match found {
-            Some((document, before)) => carry_over(document, before, value),
+            Some((stored, before)) => three_way_merge(stored, before, value),
             None => value.clone(),
         });
     }
@@ -85,9 +83,9 @@ fn carry_over_elements(document: &[Value], before: &[Value], after: &[Value]) ->
 }
 
 /// Whether two list elements have the same merge key.
-fn is_same(a: &Value, b: &Value) -> bool {
-    let identity = IDENTITIES.iter().find(|field| a.get(field).is_some() && b.get(field).is_some());
-    identity.is_some_and(|field| a.get(field) == b.get(field))
+fn has_same_key(a: &Value, b: &Value) -> bool {
+    let key = MERGE_KEYS.iter().find(|field| a.get(field).is_some() && b.get(field).is_some());
+    key.is_some_and(|field| a.get(field) == b.get(field))
 }
 
 #[cfg(test)]
@@ -98,7 +96,7 @@ mod tests {
 
     #[test]
     fn keeps_unread_fields_and_applies_changes() {
-        let document = json!({
+        let stored = json!({
             "metadata": {"name": "a", "annotations": {"x": "y"}},
             "spec": {"hostname": "h", "containers": [{"name": "c", "env": [{"name": "E", "value": "1"}]}]},
         });
@@ -109,7 +107,7 @@ mod tests {
             "status": {"phase": "Pending"},
         });
         assert_eq!(
-            carry_over(&document, &before, &after),
+            three_way_merge(&stored, &before, &after),
             json!({
                 "metadata": {"name": "a", "annotations": {"x": "y"}, "uid": "u"},
                 "spec": {
@@ -128,13 +126,13 @@ mod tests {
 
     #[test]
     fn applies_removed_and_added_list_elements() {
-        let document = json!({"taints": [{"key": "a", "timeAdded": "t"}, {"key": "b", "timeAdded": "t"}]});
+        let stored = json!({"taints": [{"key": "a", "timeAdded": "t"}, {"key": "b", "timeAdded": "t"}]});
         let before = json!({"taints": [{"key": "a"}, {"key": "b"}]});
         let after = json!({"taints": [{"key": "b"}, {"key": "c"}]});
         assert_eq!(
-            carry_over(&document, &before, &after),
+            three_way_merge(&stored, &before, &after),
             json!({"taints": [{"key": "b", "timeAdded": "t"}, {"key": "c"}]})
         );
-        assert_eq!(carry_over(&document, &before, &json!({})), json!({}));
+        assert_eq!(three_way_merge(&stored, &before, &json!({})), json!({}));
     }
 }

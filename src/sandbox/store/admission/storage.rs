@@ -6,56 +6,57 @@
 
 use std::sync::Arc;
 
-use schedscope_api::objects::{CSIDriver, PersistentVolume, PersistentVolumeClaim, StorageClass};
+use serde_json::Value;
+
+use schedscope_api::objects::{CSIDriver, PersistentVolume, PersistentVolumeClaim, Pod, StorageClass};
 use schedscope_api::{Object, Str};
 
-use super::admission::round_up;
-use super::disk_defaults::default_volume_disk;
+use super::round_up;
 
 /// The default volume mode.
 const FILESYSTEM: &str = "Filesystem";
 /// Finalizer that blocks the deletion of a claim while pods use it.
 pub const CLAIM_PROTECTION: &str = "kubernetes.io/pvc-protection";
 
-/// Applies defaults to a storage object. Returns other objects unchanged.
-pub fn default_storage(object: Object) -> Object {
+/// Applies defaults to a storage object. Leaves other objects unchanged.
+pub(super) fn default_storage(object: &mut Object) {
     match object {
-        Object::PersistentVolume(volume) => {
-            let mut volume = Arc::unwrap_or_clone(volume);
-            default_volume(&mut volume);
-            volume.into()
+        Object::PersistentVolume(volume) => default_volume(Arc::make_mut(volume)),
+        Object::PersistentVolumeClaim(claim) => default_claim(Arc::make_mut(claim)),
+        Object::StorageClass(class) => default_class(Arc::make_mut(class)),
+        Object::CSIDriver(driver) => default_driver(Arc::make_mut(driver)),
+        _ => {}
+    }
+}
+
+/// Applies defaults to a pod's inline disk volumes.
+pub(super) fn default_pod_disks(pod: &mut Pod) {
+    for volume in &mut pod.spec.volumes {
+        if let Some(disk) = volume.get_mut("azureDisk") {
+            default_disk_field(disk, "kind", "Shared");
         }
-        Object::PersistentVolumeClaim(claim) => {
-            let mut claim = Arc::unwrap_or_clone(claim);
-            default_claim(&mut claim);
-            claim.into()
+        if let Some(disk) = volume.get_mut("rbd") {
+            default_disk_field(disk, "pool", "rbd");
         }
-        Object::StorageClass(class) => {
-            let mut class = Arc::unwrap_or_clone(class);
-            default_class(&mut class);
-            class.into()
-        }
-        Object::CSIDriver(driver) => {
-            let mut driver = Arc::unwrap_or_clone(driver);
-            default_driver(&mut driver);
-            driver.into()
-        }
-        other => other,
     }
 }
 
 fn default_volume(volume: &mut PersistentVolume) {
-    set(&mut volume.status.phase, "Pending");
-    set(&mut volume.spec.persistent_volume_reclaim_policy, "Retain");
+    set_if_empty(&mut volume.status.phase, "Pending");
+    set_if_empty(&mut volume.spec.persistent_volume_reclaim_policy, "Retain");
     volume.spec.volume_mode.get_or_insert_with(|| FILESYSTEM.to_owned());
-    default_volume_disk(volume);
+    if let Some(disk) = &mut volume.spec.azure_disk {
+        default_disk_field(disk, "kind", "Shared");
+    }
     round_up(&mut volume.spec.capacity);
 }
 
 fn default_claim(claim: &mut PersistentVolumeClaim) {
-    set(&mut claim.status.phase, "Pending");
+    set_if_empty(&mut claim.status.phase, "Pending");
     claim.spec.volume_mode.get_or_insert_with(|| FILESYSTEM.to_owned());
-    protect(&mut claim.metadata.finalizers, CLAIM_PROTECTION);
+    if claim.metadata.finalizers.iter().all(|finalizer| **finalizer != *CLAIM_PROTECTION) {
+        claim.metadata.finalizers.push(Str::from(CLAIM_PROTECTION));
+    }
     round_up(&mut claim.spec.resources.requests);
     round_up(&mut claim.spec.resources.limits);
     round_up(&mut claim.status.capacity);
@@ -71,14 +72,16 @@ fn default_driver(driver: &mut CSIDriver) {
     driver.spec.storage_capacity.get_or_insert(false);
 }
 
-/// Adds a protection finalizer, like the StorageObjectInUseProtection admission plugin.
-fn protect(finalizers: &mut Vec<Str>, finalizer: &str) {
-    if finalizers.iter().all(|known| **known != *finalizer) {
-        finalizers.push(Str::from(finalizer));
+/// Sets a field if it is missing or `null`.
+fn default_disk_field(disk: &mut Value, field: &str, default: &str) {
+    if let Value::Object(fields) = disk
+        && fields.get(field).is_none_or(Value::is_null)
+    {
+        fields.insert(field.to_owned(), Value::from(default));
     }
 }
 
-fn set(field: &mut String, default: &str) {
+fn set_if_empty(field: &mut String, default: &str) {
     if field.is_empty() {
         field.push_str(default);
     }
@@ -89,11 +92,12 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use schedscope_api::manifest::{Source, load};
+    use crate::store::tests::objects;
 
     fn defaulted(text: &str) -> Vec<Object> {
-        let loaded = load(&[Source { name: "test".to_owned(), text: text.to_owned() }]).unwrap();
-        loaded.objects.into_iter().map(default_storage).collect()
+        let mut objects = objects(text);
+        objects.iter_mut().for_each(default_storage);
+        objects
     }
 
     #[test]

@@ -5,23 +5,32 @@
 //! and the merging of `matchLabelKeys` into selectors are not implemented. A pod keeps an existing
 //! `spec.priority`, which pods from a dump require; the upstream plugin would reject a mismatched value.
 
+mod storage;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::label::namespace_errors;
 use schedscope_api::objects::{
     Container, Namespace, Node, Pod, PodCondition, PriorityClass, ResourceClaimSpec, ResourceList,
-    ResourceRequirements, ResourceSlice,
+    ResourceRequirements, ResourceSlice, Toleration,
 };
 use schedscope_api::{NamespacedName, Object, Quantity, Str, Time};
 
-use super::ApiError;
-use super::disk_defaults::default_pod_disks;
-use super::storage_defaults::default_storage;
+use super::error::ApiError;
+pub use storage::CLAIM_PROTECTION;
+use storage::{default_pod_disks, default_storage};
 
 /// Default for `spec.schedulerName`.
-pub const DEFAULT_SCHEDULER: &str = "default-scheduler";
+const DEFAULT_SCHEDULER: &str = "default-scheduler";
 /// Default termination grace period, in seconds.
-pub const DEFAULT_GRACE_PERIOD: i64 = 30;
+pub(super) const DEFAULT_GRACE_PERIOD: i64 = 30;
+/// Taint of a node whose Ready condition is False.
+pub const NOT_READY_TAINT: &str = "node.kubernetes.io/not-ready";
+/// Taint of a node whose Ready condition is Unknown.
+pub const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
+/// Default `tolerationSeconds` for the not-ready and unreachable taints.
+const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 /// Message of the PodScheduled condition of a pod with scheduling gates.
 const GATED_MESSAGE: &str = "Scheduling is blocked due to non-empty scheduling gates";
 /// Scale to which resource quantities are rounded: thousandths.
@@ -43,41 +52,63 @@ pub fn admit(object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result
 ///
 /// # Errors
 /// Returns an error if a pod names a PriorityClass that does not exist or has a negative quantity.
-pub fn admit_spec(object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result<Object, ApiError> {
-    match object {
+pub fn admit_spec(mut object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result<Object, ApiError> {
+    match &mut object {
         Object::Pod(pod) => {
-            let mut pod = Arc::unwrap_or_clone(pod);
-            check_amounts(&pod)?;
-            default_pod(&mut pod);
-            admit_priority(&mut pod, classes)?;
-            Ok(pod.into())
+            let pod = Arc::make_mut(pod);
+            if let Some((field, reason)) = pod.spec.negative_amount() {
+                return Err(ApiError::invalid("Pod", &pod.metadata.name, &format!("spec.{field}"), reason));
+            }
+            default_pod(pod);
+            admit_priority(pod, classes)?;
         }
-        Object::Node(node) => {
-            let mut node = Arc::unwrap_or_clone(node);
-            default_node(&mut node);
-            Ok(node.into())
+        Object::Node(node) => default_node(Arc::make_mut(node)),
+        Object::Namespace(namespace) => default_namespace(Arc::make_mut(namespace)),
+        Object::ResourceClaim(claim) => default_claim(&mut Arc::make_mut(claim).spec),
+        Object::ResourceClaimTemplate(template) => default_claim(&mut Arc::make_mut(template).spec.spec),
+        Object::ResourceSlice(slice) => default_slice(Arc::make_mut(slice), now),
+        other => default_storage(other),
+    }
+    Ok(object)
+}
+
+/// Validates an object's name, whose errors under the rules of its kind are `name_errors`, and its namespace.
+pub(crate) fn validate_names(
+    kind: &str,
+    key: &NamespacedName,
+    name_errors: Vec<String>,
+    is_namespaced: bool,
+) -> Result<(), ApiError> {
+    let check = |field: &str, value: &str, errors: Vec<String>| match errors.first() {
+        Some(error) => {
+            Err(ApiError::invalid(kind, &key.name, field, format!("Invalid value: {value:?}: {error}")))
         }
-        Object::Namespace(namespace) => {
-            let mut namespace = Arc::unwrap_or_clone(namespace);
-            default_namespace(&mut namespace);
-            Ok(namespace.into())
+        None => Ok(()),
+    };
+    check("metadata.name", &key.name, name_errors)?;
+    if is_namespaced {
+        check("metadata.namespace", &key.namespace, namespace_errors(&key.namespace))
+    } else {
+        Ok(())
+    }
+}
+
+/// Adds the not-ready and unreachable tolerations, like the DefaultTolerationSeconds admission plugin.
+pub(super) fn default_tolerations(pod: &mut Pod) {
+    for key in [NOT_READY_TAINT, UNREACHABLE_TAINT] {
+        let matches = |toleration: &Toleration| {
+            (toleration.key.is_empty() || &*toleration.key == key)
+                && (toleration.effect.is_empty() || toleration.effect == "NoExecute")
+        };
+        if !pod.spec.tolerations.iter().any(matches) {
+            pod.spec.tolerations.push(Toleration {
+                key: Str::from(key),
+                operator: "Exists".to_owned(),
+                effect: "NoExecute".to_owned(),
+                toleration_seconds: Some(DEFAULT_TOLERATION_SECONDS),
+                ..Toleration::default()
+            });
         }
-        Object::ResourceClaim(claim) => {
-            let mut claim = Arc::unwrap_or_clone(claim);
-            default_claim(&mut claim.spec);
-            Ok(claim.into())
-        }
-        Object::ResourceClaimTemplate(template) => {
-            let mut template = Arc::unwrap_or_clone(template);
-            default_claim(&mut template.spec.spec);
-            Ok(template.into())
-        }
-        Object::ResourceSlice(slice) => {
-            let mut slice = Arc::unwrap_or_clone(slice);
-            default_slice(&mut slice, now);
-            Ok(slice.into())
-        }
-        other => Ok(default_storage(other)),
     }
 }
 
@@ -137,7 +168,7 @@ impl<'a> PriorityClasses<'a> {
     }
 
     /// Returns the global default class. If there are several, the lowest value wins.
-    fn default(&self) -> Option<&'a PriorityClass> {
+    fn global_default(&self) -> Option<&'a PriorityClass> {
         self.stored
             .values()
             .filter(|class| class.global_default)
@@ -152,7 +183,7 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
     }
     let name = &pod.spec.priority_class_name;
     let (value, policy) = if name.is_empty() {
-        match classes.default() {
+        match classes.global_default() {
             Some(class) => {
                 pod.spec.priority_class_name = class.metadata.name.to_string();
                 (class.value, class.preemption_policy.clone())
@@ -160,11 +191,9 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
             None => (0, None),
         }
     } else {
-        classes.find(name).ok_or_else(|| ApiError::Invalid {
-            kind: "Pod",
-            name: pod.metadata.name.clone(),
-            field: "spec.priorityClassName".to_owned(),
-            reason: format!("no PriorityClass with name {name} was found"),
+        classes.find(name).ok_or_else(|| {
+            let reason = format!("no PriorityClass with name {name} was found");
+            ApiError::invalid("Pod", &pod.metadata.name, "spec.priorityClassName", reason)
         })?
     };
     pod.spec.priority = Some(value);
@@ -172,14 +201,6 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
         pod.spec.preemption_policy = policy;
     }
     Ok(())
-}
-
-/// Rejects negative quantities. No other validation is performed.
-fn check_amounts(pod: &Pod) -> Result<(), ApiError> {
-    pod.spec.negative_amount().map_or(Ok(()), |(field, reason)| {
-        let field = format!("spec.{field}");
-        Err(ApiError::Invalid { kind: "Pod", name: pod.metadata.name.clone(), field, reason })
-    })
 }
 
 fn default_namespace(namespace: &mut Namespace) {
@@ -196,6 +217,7 @@ fn default_node(node: &mut Node) {
     round_up(&mut status.allocatable);
 }
 
+/// Applies the defaults of a pod's spec.
 pub(crate) fn default_pod(pod: &mut Pod) {
     let spec = &mut pod.spec;
     for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
@@ -283,7 +305,7 @@ fn aggregate(
         add(&mut total, amounts(&container.resources));
     }
     let mut sidecars = ResourceList::new();
-    let mut most = ResourceList::new();
+    let mut init_peak = ResourceList::new();
     for container in init {
         let mut at_start = amounts(&container.resources).clone();
         if container.restart_policy.as_deref() == Some("Always") {
@@ -293,9 +315,9 @@ fn aggregate(
         } else {
             add(&mut at_start, &sidecars);
         }
-        raise(&mut most, at_start);
+        max_with(&mut init_peak, at_start);
     }
-    raise(&mut total, most);
+    max_with(&mut total, init_peak);
     total
 }
 
@@ -305,18 +327,18 @@ fn add(list: &mut ResourceList, more: &ResourceList) {
     }
 }
 
-fn raise(list: &mut ResourceList, to: ResourceList) {
-    for (name, amount) in to {
-        let known = list.entry(name).or_insert(amount);
+fn max_with(list: &mut ResourceList, other: ResourceList) {
+    for (name, amount) in other {
+        let current = list.entry(name).or_insert(amount);
         // On a tie, keep the existing quantity and its format.
-        if amount > *known {
-            *known = amount;
+        if amount > *current {
+            *current = amount;
         }
     }
 }
 
 /// Rounds quantities up to the precision that the API stores.
-pub(crate) fn round_up(list: &mut ResourceList) {
+fn round_up(list: &mut ResourceList) {
     for amount in list.values_mut() {
         *amount = Quantity::round_up(*amount, MILLI);
     }
@@ -366,12 +388,8 @@ fn default_status(pod: &mut Pod, now: Time) {
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
+    use crate::store::tests::objects;
     use schedscope_api::ObjectStore;
-    use schedscope_api::manifest::{Source, load};
-
-    fn objects(text: &str) -> Vec<Object> {
-        load(&[Source { name: "test".to_owned(), text: text.to_owned() }]).unwrap().objects
-    }
 
     /// Admits the last object, a pod, with the preceding objects in the store.
     fn admit_last(text: &str) -> Result<Pod, ApiError> {

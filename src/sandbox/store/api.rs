@@ -1,0 +1,663 @@
+//! The object store, with the pod lifecycle of kube-apiserver (`pkg/registry/core/pod`).
+//!
+//! Every write gets a new resourceVersion and emits a watch event. Without simulated kubelets, a deleted pod
+//! is removed when its grace period expires. Finalizers are ignored if no controllers are running, because
+//! nothing would remove them.
+//!
+//! Terminal pods have no projection, because the scheduler's watch excludes them. If the API is served, their
+//! unstructured form remains until it is deleted or garbage collected (`pkg/controller/podgc`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Source};
+use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time, Uid};
+
+use super::admission::{DEFAULT_GRACE_PERIOD, PriorityClasses, admit, default_tolerations};
+use super::error::{AdmissionError, AdmissionErrors, ApiError, deletion_conflict, not_found, resource_name};
+use super::object_limit::ObjectQuota;
+use super::preserved_fields::keep_server_fields;
+use super::resources::ResourceId;
+use super::unstructured::fields::{set_field, string_at};
+use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid};
+
+/// Maximum number of terminal pods (`--terminated-pod-gc-threshold`). The oldest are removed first.
+const MAX_TERMINAL_PODS: usize = 12_500;
+
+/// The result of an `apply`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Applied {
+    /// The object was created.
+    Created,
+    /// The object was updated.
+    Configured,
+    /// The object already matched.
+    Unchanged,
+    /// The object is a pod in a terminal phase and is not stored.
+    Ended,
+}
+
+impl Applied {
+    /// Returns the word that kubectl prints.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Created => "created",
+            Self::Configured => "configured",
+            Self::Unchanged => "unchanged",
+            Self::Ended => "ended",
+        }
+    }
+}
+
+/// The API of a simulated cluster.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SandboxApi {
+    objects: ObjectStore,
+    events: Vec<WatchEvent>,
+    version: u64,
+    /// Number of deleted objects per kind and name.
+    deletions: BTreeMap<(Kind, NamespacedName), u32>,
+    /// Terminating pods, ordered by the end of their grace period.
+    pub(super) terminating: BTreeSet<(Time, NamespacedName)>,
+    /// Whether controllers are running that eventually remove finalizers.
+    has_controllers: bool,
+    pub(super) unstructured: UnstructuredStore,
+    has_kubelets: bool,
+    /// Whether pods are evicted from lost nodes. If so, new pods get the cluster's default tolerations.
+    adds_default_tolerations: bool,
+    is_served: bool,
+    /// Terminating namespaces, which are removed once they are empty.
+    pub(super) terminating_namespaces: BTreeSet<Str>,
+    /// The limit on created objects.
+    pub quota: ObjectQuota,
+}
+
+impl SandboxApi {
+    /// Creates a cluster by admitting and storing `objects`. Emits no watch events, because a watch starts
+    /// with a list.
+    ///
+    /// # Errors
+    /// Returns an error that lists every rejected object.
+    pub fn new(objects: Vec<Object>, now: Time) -> Result<Self, AdmissionErrors> {
+        let mut api = Self::default();
+        let mut errors = Vec::new();
+        // Create PriorityClasses first, because pods may refer to them regardless of input order.
+        let (classes, others): (Vec<_>, Vec<_>) =
+            objects.into_iter().enumerate().partition(|(_, object)| object.kind() == Kind::PriorityClass);
+        for (index, object) in classes.into_iter().chain(others) {
+            let (kind, key) = (object.kind(), object.key());
+            if let Err(error) = api.create(object, now) {
+                errors.push(AdmissionError { index, kind, key, error });
+            }
+        }
+        api.events.clear();
+        api.quota.start(api.objects.len());
+        errors.sort_by_key(|error| error.index);
+        if errors.is_empty() { Ok(api) } else { Err(AdmissionErrors { errors }) }
+    }
+
+    /// Creates a cluster from an existing store, without admission. Terminating pods are removed at their
+    /// deletion timestamp.
+    pub(crate) fn resumed(objects: ObjectStore, mut quota: ObjectQuota, now: Time) -> Self {
+        let version_of = |object: &Object| object.metadata().resource_version.parse().unwrap_or(0);
+        let version = objects.iter().map(|object| version_of(&object)).max().unwrap_or(0);
+        let due = |pod: &Arc<Pod>| Some((pod.metadata.deletion_timestamp?.max(now), pod.key()));
+        let terminating = objects.pods.values().filter_map(due).collect();
+        quota.start(objects.len());
+        Self { objects, version, terminating, quota, ..Self::default() }
+    }
+
+    /// Creates a cluster from loaded manifests and returns it with the load report.
+    ///
+    /// # Errors
+    /// Returns an error that lists every rejected object with its source location.
+    pub fn from_manifests(
+        loaded: Loaded,
+        sources: &[Source],
+        now: Time,
+    ) -> Result<(Self, LoadReport), ManifestErrors> {
+        let Loaded { objects, origins, report, .. } = loaded;
+        let locate = |AdmissionError { index, kind, key, error }: AdmissionError| {
+            let (path, reason) = match &error {
+                ApiError::Invalid { field, reason, .. } => (field.as_str(), reason.clone()),
+                _ => ("", error.to_string()),
+            };
+            Some(origins.get(index)?.error(sources, kind, &key, &Segment::path(path), reason))
+        };
+        match Self::new(objects, now) {
+            Ok(api) => Ok((api, report)),
+            Err(rejected) => Err(rejected.errors.into_iter().filter_map(locate).collect()),
+        }
+    }
+
+    /// Returns the current objects.
+    pub const fn objects(&self) -> &ObjectStore {
+        &self.objects
+    }
+
+    /// Marks controllers as running, so that finalizers are honored.
+    pub(crate) const fn set_has_controllers(&mut self) {
+        self.has_controllers = true;
+    }
+
+    /// Whether the API is served to clients, which requires storing unstructured objects.
+    pub(crate) const fn is_served(&self) -> bool {
+        self.is_served
+    }
+
+    /// Whether simulated kubelets are running, which terminate pods themselves.
+    pub(crate) const fn has_kubelets(&self) -> bool {
+        self.has_kubelets
+    }
+
+    /// Whether pods of deleted nodes are eventually garbage collected.
+    pub(crate) const fn collects_pods(&self) -> bool {
+        self.adds_default_tolerations
+    }
+
+    /// Marks the API as served to clients.
+    pub(crate) const fn set_served(&mut self) {
+        self.is_served = true;
+    }
+
+    /// Sets whether kubelets are running and whether pods are evicted from lost nodes.
+    pub(crate) const fn set_node_controllers(&mut self, has_kubelets: bool, evicts: bool) {
+        self.has_kubelets = has_kubelets;
+        self.adds_default_tolerations = evicts;
+    }
+
+    /// Prepares for simulated controllers by adding the default tolerations to existing pods. Emits no
+    /// events, because there are no watchers yet.
+    pub fn enable_controllers(&mut self) {
+        self.adds_default_tolerations = true;
+        for pod in self.objects.pods.values_mut() {
+            default_tolerations(Arc::make_mut(pod));
+        }
+    }
+
+    /// Whether something has changed since [`Self::take_events`] was last called.
+    pub(crate) const fn has_events(&self) -> bool {
+        !self.events.is_empty() || !self.unstructured.changes.is_empty()
+    }
+
+    /// Drains the watch events since the last call, in order.
+    pub fn take_events(&mut self) -> Vec<WatchEvent> {
+        std::mem::take(&mut self.events)
+    }
+
+    /// Drains the changes to unstructured objects that have no projection.
+    pub fn take_unstructured_changes(&mut self) -> Vec<UnstructuredChange> {
+        std::mem::take(&mut self.unstructured.changes)
+    }
+
+    /// Creates an object.
+    ///
+    /// # Errors
+    /// Returns `AlreadyExists` or an admission error.
+    pub fn create(&mut self, object: Object, now: Time) -> Result<Applied, ApiError> {
+        let (kind, key) = (object.kind(), object.key());
+        if self.objects.get(kind, &key).is_some() {
+            return Err(ApiError::AlreadyExists { resource: resource_name(kind), name: key.name });
+        }
+        let mut object = admit(object, &PriorityClasses::new(&self.objects.priority_classes), now)?;
+        if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
+            return Ok(Applied::Ended);
+        }
+        self.quota.admit(self.objects.len(), || format!("creating {kind} {key}"))?;
+        if let Object::Pod(pod) = &mut object
+            && self.adds_default_tolerations
+        {
+            default_tolerations(Arc::make_mut(pod));
+        }
+        if kind == Kind::Pod && self.unstructured.terminal_pods.contains(&key) {
+            // A terminal pod with the same name is replaced.
+            self.remove_unstructured(ResourceId::PODS, &key);
+        }
+        let metadata = object.metadata_mut();
+        if metadata.uid.is_empty() {
+            metadata.uid = generate_uid(kind.as_str(), &key, self.deletions.get(&(kind, key.clone()))).into();
+        }
+        metadata.creation_timestamp.get_or_insert(now.truncate_to_second());
+        if let Object::Pod(pod) = &object
+            && let Some(timestamp) = pod.metadata.deletion_timestamp
+        {
+            // A dump has its own clock, so a timestamp outside the grace period is meaningless here.
+            let latest = now + grace_period(pod);
+            let due = if timestamp > now && timestamp < latest { timestamp } else { latest };
+            self.terminating.insert((due, key));
+        }
+        self.write(object);
+        Ok(Applied::Created)
+    }
+
+    /// Creates or replaces an object. A replaced object keeps its UID and creation timestamp. A pod also
+    /// keeps its node, its deletion timestamp and the status fields that the new object omits.
+    ///
+    /// # Errors
+    /// Returns an error if admission rejects the object.
+    pub fn apply(&mut self, object: Object, now: Time) -> Result<Applied, ApiError> {
+        let Some(old) = self.objects.get(object.kind(), &object.key()) else {
+            return self.create(object, now);
+        };
+        let mut new = admit(
+            keep_server_fields(&old, object),
+            &PriorityClasses::new(&self.objects.priority_classes),
+            now,
+        )?;
+        if let Object::Pod(pod) = &new
+            && pod.is_terminal()
+        {
+            self.end_pod(Pod::clone(pod), None);
+            return Ok(Applied::Ended);
+        }
+        if let Object::Pod(pod) = &mut new
+            && self.adds_default_tolerations
+        {
+            default_tolerations(Arc::make_mut(pod));
+        }
+        let metadata = new.metadata_mut();
+        metadata.uid = old.metadata().uid.clone();
+        metadata.creation_timestamp = old.metadata().creation_timestamp;
+        metadata.resource_version.clone_from(&old.metadata().resource_version);
+        if new == old {
+            return Ok(Applied::Unchanged);
+        }
+        self.write(new);
+        Ok(Applied::Configured)
+    }
+
+    /// Deletes an object: a pod after its grace period ([`Self::delete_pod`]), anything else once its
+    /// finalizers are removed ([`Self::delete_object`]).
+    ///
+    /// # Errors
+    /// Returns `NotFound` if the object does not exist.
+    pub fn delete(&mut self, kind: Kind, key: &NamespacedName, now: Time) -> Result<(), ApiError> {
+        match kind {
+            Kind::Pod => self.delete_pod(key, now),
+            _ => self.delete_object(kind, key, now),
+        }
+    }
+
+    /// Deletes an object other than a pod, immediately or once its finalizers are removed. Repeated calls
+    /// have no effect.
+    ///
+    /// # Errors
+    /// Returns `NotFound` if the object does not exist.
+    pub fn delete_object(&mut self, kind: Kind, key: &NamespacedName, now: Time) -> Result<(), ApiError> {
+        let mut object = self.get(kind, key)?;
+        if !self.has_controllers || object.metadata().finalizers.is_empty() {
+            self.remove(kind, key);
+        } else if object.metadata().deletion_timestamp.is_none() {
+            object.metadata_mut().deletion_timestamp = Some(now.truncate_to_second());
+            self.write(object);
+        }
+        Ok(())
+    }
+
+    /// Deletes a pod gracefully. A bound pod terminates until its grace period expires; an unbound pod is
+    /// removed immediately. Deleting a terminating pod has no effect.
+    ///
+    /// # Errors
+    /// Returns `NotFound` if the pod does not exist.
+    pub fn delete_pod(&mut self, key: &NamespacedName, now: Time) -> Result<(), ApiError> {
+        let pod = self.pod(key)?;
+        if pod.is_terminating() {
+            return Ok(());
+        }
+        let grace = grace_period(&pod);
+        self.delete_pod_within(key, grace, now)
+    }
+
+    /// Deletes a pod with the given grace period. A shorter period speeds up a deletion in progress.
+    ///
+    /// # Errors
+    /// Returns `NotFound` if the pod does not exist.
+    pub fn delete_pod_within(
+        &mut self,
+        key: &NamespacedName,
+        grace: Duration,
+        now: Time,
+    ) -> Result<(), ApiError> {
+        let pod = self.pod(key)?;
+        if pod.metadata.deletion_timestamp.is_some_and(|due| due <= now + grace) {
+            return Ok(());
+        }
+        if grace.is_zero() || !pod.is_assigned() {
+            self.remove(Kind::Pod, key);
+            return Ok(());
+        }
+        let due = now + grace;
+        if pod.is_terminating() {
+            self.terminating.retain(|(_, pod)| pod != key);
+        }
+        self.terminating.insert((due, key.clone()));
+        let mut pod = Arc::unwrap_or_clone(pod);
+        pod.metadata.deletion_timestamp = Some(due);
+        self.write(pod.into());
+        Ok(())
+    }
+
+    /// Deletes a pod with a UID precondition, as DefaultPreemption does.
+    ///
+    /// # Errors
+    /// Returns `NotFound`, or `Conflict` if the UID does not match.
+    pub fn evict_pod(&mut self, key: &NamespacedName, uid: &Uid, now: Time) -> Result<(), ApiError> {
+        let found = self.pod(key)?.metadata.uid.clone();
+        if found != *uid {
+            return Err(deletion_conflict("Pod".to_owned(), &key.name, "UID", uid, &found));
+        }
+        self.delete_pod(key, now)
+    }
+
+    /// Binds a pod to a node, without checking that the node exists.
+    ///
+    /// # Errors
+    /// Returns `NotFound`, or `Conflict` if the UID does not match or the pod is bound, gated or terminating.
+    pub fn bind(&mut self, key: &NamespacedName, uid: &Uid, node: &Str, now: Time) -> Result<(), ApiError> {
+        let pod = self.pod_with_uid(key, uid)?;
+        let name = &key.name;
+        let conflict = if pod.is_terminating() {
+            Some(format!("pod {name} is being deleted, cannot be assigned to a host"))
+        } else if pod.is_assigned() {
+            Some(format!("pod {name} is already assigned to node {:?}", pod.spec.node_name))
+        } else if !pod.spec.scheduling_gates.is_empty() {
+            Some(format!("pod {name} has non-empty .spec.schedulingGates"))
+        } else {
+            None
+        };
+        if let Some(reason) = conflict {
+            return Err(ApiError::conflict("pods/binding", name, reason));
+        }
+        let mut pod = Arc::unwrap_or_clone(pod);
+        pod.spec.node_name = node.clone();
+        pod.status.nominated_node_name = Str::from("");
+        // The kubelet would set this shortly; preemption compares pod start times.
+        pod.status.start_time.get_or_insert(now);
+        let scheduled = PodCondition {
+            type_: "PodScheduled".to_owned(),
+            status: "True".to_owned(),
+            ..PodCondition::default()
+        };
+        set_condition(&mut pod.status, scheduled, now);
+        self.write(pod.into());
+        Ok(())
+    }
+
+    /// Patches a pod's status as the scheduler does: sets a condition, the nominated node (empty clears it),
+    /// or both.
+    ///
+    /// # Errors
+    /// Returns `NotFound`, or `Conflict` if the UID does not match.
+    pub fn patch_pod_status(
+        &mut self,
+        key: &NamespacedName,
+        uid: &Uid,
+        condition: Option<PodCondition>,
+        nominated_node_name: Option<Str>,
+        now: Time,
+    ) -> Result<(), ApiError> {
+        let old = self.pod_with_uid(key, uid)?;
+        let mut pod = Pod::clone(&old);
+        if let Some(condition) = condition {
+            set_condition(&mut pod.status, condition, now);
+        }
+        if let Some(node) = nominated_node_name {
+            pod.status.nominated_node_name = node;
+        }
+        if pod != *old {
+            self.write(pod.into());
+        }
+        Ok(())
+    }
+
+    /// Sets a condition in a pod group's status, as the scheduler does.
+    ///
+    /// # Errors
+    /// Returns `NotFound` if the pod group does not exist.
+    pub fn patch_pod_group_status(
+        &mut self,
+        key: &NamespacedName,
+        mut condition: Condition,
+        now: Time,
+    ) -> Result<(), ApiError> {
+        let old = self.objects.pod_groups.get(key).ok_or_else(|| not_found(Kind::PodGroup, key))?;
+        let mut group = PodGroup::clone(old);
+        let conditions = &mut group.status.conditions;
+        match conditions.iter_mut().find(|existing| existing.type_ == condition.type_) {
+            Some(existing) => {
+                let has_changed = existing.status != condition.status;
+                condition.last_transition_time =
+                    if has_changed { Some(now) } else { existing.last_transition_time };
+                *existing = condition;
+            }
+            None => {
+                condition.last_transition_time = Some(now);
+                conditions.push(condition);
+            }
+        }
+        self.write(group.into());
+        Ok(())
+    }
+
+    /// Returns the time at which the next terminating pod is removed.
+    pub fn next_timeout(&self) -> Option<Time> {
+        self.terminating.first().filter(|_| !self.has_kubelets).map(|(due, _)| *due)
+    }
+
+    /// Removes the pods whose grace period has expired.
+    pub fn advance(&mut self, now: Time) {
+        self.finalize_namespaces();
+        if self.has_kubelets {
+            return;
+        }
+        while let Some((due, key)) = self.terminating.first().cloned() {
+            if due > now {
+                break;
+            }
+            self.terminating.pop_first();
+            self.remove(Kind::Pod, &key);
+        }
+        self.finalize_namespaces();
+    }
+
+    /// Returns an object, or `NotFound`.
+    pub(crate) fn get(&self, kind: Kind, key: &NamespacedName) -> Result<Object, ApiError> {
+        self.objects.get(kind, key).ok_or_else(|| not_found(kind, key))
+    }
+
+    /// Returns a pod, or `NotFound`.
+    pub(crate) fn pod(&self, key: &NamespacedName) -> Result<Arc<Pod>, ApiError> {
+        self.objects.pods.get(key).cloned().ok_or_else(|| not_found(Kind::Pod, key))
+    }
+
+    fn pod_with_uid(&self, key: &NamespacedName, uid: &Uid) -> Result<Arc<Pod>, ApiError> {
+        let pod = self.pod(key)?;
+        if pod.metadata.uid == *uid {
+            return Ok(pod);
+        }
+        let reason = format!(
+            "StorageError: invalid object, Code: 4, Key: /registry/pods/{key}, ResourceVersion: 0, \
+             AdditionalErrorMsg: Precondition failed: UID in precondition: {uid}, UID in object meta: {}",
+            pod.metadata.uid
+        );
+        Err(ApiError::conflict("pods", &key.name, reason))
+    }
+
+    /// Returns the resourceVersion of the next write.
+    pub(super) const fn next_version(&self) -> u64 {
+        self.version + 1
+    }
+
+    /// Stores an object with a new resourceVersion and emits a watch event.
+    pub(crate) fn write(&mut self, mut object: Object) {
+        self.version += 1;
+        object.metadata_mut().resource_version = self.version.to_string();
+        let event = match self.objects.insert(object.clone()) {
+            None => WatchEvent::Added(object),
+            Some(old) => WatchEvent::Modified { old, new: object },
+        };
+        self.events.push(event);
+    }
+
+    /// Stores an updated object, or removes it if it is terminating and has no finalizers left.
+    pub(crate) fn store(&mut self, object: Object) {
+        let (kind, metadata) = (object.kind(), object.metadata());
+        // A pod remains until its grace period expires, a namespace until its contents are deleted.
+        let is_removed_later = matches!(kind, Kind::Pod | Kind::Namespace);
+        if !is_removed_later && metadata.deletion_timestamp.is_some() && metadata.finalizers.is_empty() {
+            self.remove(kind, &object.key());
+        } else {
+            self.write(object);
+        }
+    }
+
+    /// Removes an object immediately, regardless of its grace period and finalizers. Returns false if it does
+    /// not exist.
+    pub fn remove(&mut self, kind: Kind, key: &NamespacedName) -> bool {
+        let Some(object) = self.objects.remove(kind, key) else { return false };
+        self.unstructured.forget(kind, key);
+        if kind == Kind::Pod && object.metadata().deletion_timestamp.is_some() {
+            self.terminating.retain(|(_, pod)| pod != key);
+        }
+        self.version += 1;
+        *self.deletions.entry((kind, key.clone())).or_default() += 1;
+        self.events.push(WatchEvent::Deleted(object));
+        true
+    }
+
+    /// Removes the pods of a deleted node, unless pod garbage collection is enabled. Returns the number of
+    /// pods that the node had.
+    pub(crate) fn remove_pods_on_node(&mut self, node: &Str) -> usize {
+        let pods = self.objects.pods.iter().filter(|(_, pod)| pod.spec.node_name == *node);
+        let orphans: Vec<NamespacedName> = pods.map(|(key, _)| key.clone()).collect();
+        if !self.collects_pods() {
+            for pod in &orphans {
+                self.remove(Kind::Pod, pod);
+            }
+            self.remove_terminal_pods(|pod| pod["spec"]["nodeName"] == **node);
+        }
+        orphans.len()
+    }
+
+    /// Handles a pod that reached a terminal phase. `containers` holds the container statuses from its
+    /// kubelet, if any.
+    pub(crate) fn end_pod(&mut self, pod: Pod, containers: Option<Value>) {
+        let key = pod.key();
+        let value = self.is_served.then(|| self.unstructured.merge_projection(&pod.into()));
+        self.remove(Kind::Pod, &key);
+        let Some(mut value) = value else { return };
+        if let Some(status) = value.get_mut("status").filter(|_| containers.is_some()) {
+            set_field(status, "containerStatuses", containers);
+        }
+        self.store_terminal_pod(key, value);
+    }
+
+    /// Stores the unstructured form of a terminal pod, unless it is being deleted. Its projection must already
+    /// be removed.
+    pub(super) fn store_terminal_pod(&mut self, key: NamespacedName, pod: Value) {
+        if !self.is_served || pod.pointer("/metadata/deletionTimestamp").is_some() {
+            return;
+        }
+        self.write_unstructured(ResourceId::PODS, key.clone(), pod);
+        self.unstructured.terminal_pods.insert(key);
+        if self.unstructured.terminal_pods.len() > MAX_TERMINAL_PODS {
+            let oldest =
+                self.terminal_pods().min_by_key(|&(_, pod)| string_at(pod, "/metadata/creationTimestamp"));
+            if let Some(key) = oldest.map(|(key, _)| key.clone()) {
+                self.remove_unstructured(ResourceId::PODS, &key);
+            }
+        }
+    }
+
+    /// Returns the terminal pods, sorted by key.
+    pub(crate) fn terminal_pods(&self) -> impl Iterator<Item = (&NamespacedName, &Arc<Value>)> {
+        let keys = self.unstructured.terminal_pods.iter();
+        keys.filter_map(|key| Some((key, self.unstructured.get(ResourceId::PODS, key)?)))
+    }
+
+    /// Removes the terminal pods that match a predicate.
+    pub(crate) fn remove_terminal_pods(&mut self, matches: impl Fn(&Value) -> bool) {
+        let pods = self.terminal_pods().filter(|(_, pod)| matches(pod));
+        for key in pods.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.remove_unstructured(ResourceId::PODS, &key);
+        }
+    }
+
+    /// Stores an object that has no projection with a new resourceVersion.
+    pub(super) fn write_unstructured(
+        &mut self,
+        id: ResourceId,
+        key: NamespacedName,
+        value: Value,
+    ) -> Arc<Value> {
+        self.version += 1;
+        self.unstructured.write(id, key, value, self.version)
+    }
+
+    /// Removes an object that has no projection.
+    pub(super) fn remove_unstructured(&mut self, id: ResourceId, key: &NamespacedName) {
+        self.version += 1;
+        self.unstructured.remove(id, key);
+    }
+
+    /// Returns the keys of a resource's objects in a namespace, including those of terminal pods.
+    pub(super) fn keys_in(&self, id: ResourceId, namespace: &Str) -> Vec<NamespacedName> {
+        let mut keys: Vec<NamespacedName> = match id.get().projection {
+            Some(kind) => self.objects.of_kind(kind).iter().map(Object::key).collect(),
+            None => Vec::new(),
+        };
+        keys.extend(self.unstructured.without_projection(id).map(|(key, _)| key.clone()));
+        keys.retain(|key| key.namespace == *namespace);
+        keys
+    }
+
+    pub(super) fn is_namespace_empty(&self, namespace: &Str) -> bool {
+        ResourceId::namespaced().all(|id| self.keys_in(id, namespace).is_empty())
+    }
+
+    /// Removes terminating namespaces that are empty.
+    fn finalize_namespaces(&mut self) {
+        for namespace in self.terminating_namespaces.clone() {
+            if self.is_namespace_empty(&namespace) {
+                self.remove(Kind::Namespace, &NamespacedName::cluster(namespace.clone()));
+                self.terminating_namespaces.remove(&namespace);
+            }
+        }
+    }
+}
+
+/// Copies the metadata that an update cannot change from `old` to `new`.
+pub(super) fn keep_identity(old: &Object, new: &mut Object) {
+    let (old, new) = (old.metadata(), new.metadata_mut());
+    new.uid = old.uid.clone();
+    new.creation_timestamp = old.creation_timestamp;
+    new.deletion_timestamp = old.deletion_timestamp;
+}
+
+/// Returns the pod's termination grace period (`CheckGracefulDelete`).
+pub(crate) fn grace_period(pod: &Pod) -> Duration {
+    if !pod.is_assigned() {
+        return Duration::ZERO;
+    }
+    let seconds = pod.spec.termination_grace_period_seconds.unwrap_or(DEFAULT_GRACE_PERIOD);
+    Duration::from_secs(u64::try_from(seconds).unwrap_or(1))
+}
+
+/// Sets a condition like `UpdatePodCondition`: `lastTransitionTime` changes only if the status does.
+pub(crate) fn set_condition(status: &mut PodStatus, mut condition: PodCondition, now: Time) {
+    match status.conditions.iter_mut().find(|existing| existing.type_ == condition.type_) {
+        Some(existing) => {
+            condition.last_transition_time =
+                if existing.status == condition.status { existing.last_transition_time } else { Some(now) };
+            *existing = condition;
+        }
+        None => {
+            condition.last_transition_time = Some(now);
+            status.conditions.push(condition);
+        }
+    }
+}
