@@ -1,0 +1,375 @@
+//! Source checks that the compiler does not enforce: module layering, file headers and forbidden words.
+
+mod structure;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The layers of the scheduler crate, each with the layers that it may import. Cargo enforces the order of crates.
+const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
+    ("config", &[]),
+    ("framework", &["config"]),
+    ("plugins", &["config", "framework"]),
+    ("queue", &["config", "framework"]),
+    ("cache", &["config", "framework"]),
+];
+
+/// APIs and crates that may be used only under the listed module paths.
+const ONLY_IN: &[(&str, &[&str])] = &[
+    (
+        "std::fs",
+        &[
+            "cli",
+            "cluster/audit",
+            "cluster/metrics",
+            "cluster/tls",
+            "recording/files",
+            "recording/recorder",
+            "recording/secret_file",
+            "tui/event_loop",
+            "tui/commands",
+            "tui/remote",
+        ],
+    ),
+    ("std::env", &["cli", "tui/lib", "tui/terminal", "tui/event_loop"]),
+    // Device selectors only parse IP addresses. They open no connections.
+    ("std::net", &["cli/serve", "apiserver", "cluster/extender", "session/serving", "cel"]),
+    (
+        "std::thread",
+        &[
+            "analysis/whatif/job",
+            "cluster",
+            "debugger/replay/scan",
+            "recording/batch_channel",
+            "recording/recorder",
+            "session",
+            "tui/event_loop",
+            "tui/signals",
+            "tui/terminal",
+            "tui/remote",
+        ],
+    ),
+    (
+        "Instant::now",
+        &[
+            "apiserver",
+            "cli/conformance/bench",
+            "cluster",
+            "debugger/history",
+            "debugger/replay/scan",
+            "recording/batch_channel",
+            "recording/recorder",
+            "sandbox/job",
+            "session",
+            "tui/event_loop",
+            "tui/plain",
+            "tui/remote",
+        ],
+    ),
+    ("SystemTime", &["cluster/clock", "cli", "tui/log_lines"]),
+    ("ratatui", &["tui"]),
+    ("crossterm", &["tui/terminal", "tui/event_loop", "tui/remote", "tui/keymap", "cli"]),
+];
+
+fn root() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+}
+
+fn rust_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory).expect("a directory of the repository") {
+        let path = entry.expect("an entry of it").path();
+        if path.is_dir() {
+            files.extend(rust_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    files
+}
+
+/// Returns the text of each library source file, without its unit tests, by path relative to `src`.
+fn sources() -> BTreeMap<String, String> {
+    let src = root().join("src");
+    rust_files(&src)
+        .into_iter()
+        .filter(|path| path.strip_prefix(&src).expect("below src").iter().nth(1) != Some("tests".as_ref()))
+        .map(|path| {
+            let text = fs::read_to_string(&path).expect("a source file");
+            let code = without_unit_tests(&text);
+            let name = path.strip_prefix(&src).expect("below src").to_string_lossy().replace('\\', "/");
+            (name, code)
+        })
+        .collect()
+}
+
+/// Returns the text of a file up to its unit test module.
+fn without_unit_tests(text: &str) -> String {
+    let lines: Vec<&str> = text.lines().collect();
+    let is_test_module = |at: usize| {
+        lines[at] == "#[cfg(test)]"
+            && lines[at..]
+                .iter()
+                .find(|line| !line.starts_with('#'))
+                .is_some_and(|line| line.starts_with("mod tests {"))
+    };
+    let end = (0..lines.len()).find(|at| is_test_module(*at)).unwrap_or(lines.len());
+    lines[..end].join("\n")
+}
+
+/// Returns the non-comment lines of a file, numbered from 1.
+fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    text.lines()
+        .enumerate()
+        .map(|(i, line)| (i + 1, line))
+        .filter(|(_, line)| !line.trim_start().starts_with("//"))
+}
+
+#[test]
+fn modules_import_only_from_lower_layers() {
+    let mut violations = Vec::new();
+    let sources = sources();
+    for (layer, allowed) in SCHEDULER_LAYERS {
+        let directory = format!("scheduler/{layer}/");
+        let files: Vec<_> = sources.iter().filter(|(file, _)| file.starts_with(&directory)).collect();
+        assert!(!files.is_empty(), "{directory} has no source files");
+        for (file, text) in files {
+            for (number, line) in code_lines(text) {
+                for part in line.split("crate::").skip(1) {
+                    let target: String =
+                        part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+                    if target != *layer && !allowed.contains(&target.as_str()) {
+                        violations.push(format!("{file}:{number}: {layer} must not import {target}"));
+                    }
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+#[test]
+fn sandbox_and_cluster_do_not_depend_on_each_other() {
+    assert!(!dependencies("sandbox").contains_key("schedscope-cluster"));
+    assert!(!dependencies("cluster").contains_key("schedscope-sandbox"));
+}
+
+/// Returns the dependencies of the crate in `src/NAME`.
+fn dependencies(name: &str) -> toml::Table {
+    let manifest = fs::read_to_string(root().join("src").join(name).join("Cargo.toml")).unwrap();
+    manifest.parse::<toml::Table>().unwrap()["dependencies"].as_table().unwrap().clone()
+}
+
+#[test]
+fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {
+    for name in ["api", "cel", "scheduler", "recording", "sandbox", "debugger", "analysis"] {
+        for forbidden in ["tokio", "kube", "ratatui"] {
+            assert!(!dependencies(name).contains_key(forbidden), "{name} depends on {forbidden}");
+        }
+    }
+}
+
+#[test]
+fn a_plugin_does_not_import_another_plugin() {
+    let mut violations = Vec::new();
+    for (file, text) in sources() {
+        let Some(rest) = file.strip_prefix("scheduler/plugins/") else { continue };
+        let own = rest.split(['/', '.']).next().unwrap_or_default();
+        if matches!(own, "mod" | "registry") {
+            continue;
+        }
+        for (number, line) in code_lines(&text) {
+            for part in line.split("crate::plugins::").skip(1) {
+                let target: String = part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+                if !["helper", "names", "fixtures", "", own].contains(&target.as_str()) {
+                    violations.push(format!("{file}:{number}: imports the plugin {target}"));
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+/// The modules that may build a plugin registry: the program, the test kit, and the conformance runner, which
+/// uses only kube-scheduler's in-tree plugins.
+const COMPOSERS: &[&str] =
+    &["cli/program", "cli/script", "cli/conformance", "scheduler/plugins", "sandbox/testkit"];
+
+#[test]
+fn plugin_registry_is_built_only_in_allowed_modules() {
+    let mut violations = Vec::new();
+    for (file, text) in sources() {
+        if COMPOSERS.iter().any(|place| file.starts_with(place)) {
+            continue;
+        }
+        for (number, line) in code_lines(&text).filter(|(_, line)| line.contains("in_tree_registry")) {
+            violations.push(format!(
+                "{file}:{number}: take the registry of the program or of the scheduler: {line}"
+            ));
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+#[test]
+fn clocks_files_threads_and_screens_stay_in_their_modules() {
+    let mut violations = Vec::new();
+    for (file, text) in sources() {
+        for (what, places) in ONLY_IN {
+            if places.iter().any(|place| file.starts_with(place)) {
+                continue;
+            }
+            for (number, line) in code_lines(&text) {
+                let at_word = line.match_indices(what).any(|(at, _)| {
+                    !line[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '"')
+                });
+                if at_word {
+                    violations.push(format!("{file}:{number}: uses {what}"));
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+#[test]
+fn every_file_has_a_module_comment() {
+    let mut violations = Vec::new();
+    for directory in ["src", "tests", "examples"] {
+        let directory = root().join(directory);
+        for path in rust_files(&directory) {
+            let text = fs::read_to_string(&path).expect("a source file");
+            let name = path.display();
+            if !text.starts_with("//!") {
+                violations.push(format!("{name}: does not open with //!"));
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+/// Returns the test code of each file as the file name, the number of lines before the tests, and their text.
+///
+/// Skips benchmarks with their own harness, and these checks, which contain the patterns that they search for.
+fn test_code() -> Vec<(String, usize, String)> {
+    let files =
+        ["src", "tests", "examples"].into_iter().flat_map(|directory| rust_files(&root().join(directory)));
+    files
+        .map(|path| {
+            let name =
+                path.strip_prefix(root()).expect("below the root").to_string_lossy().replace('\\', "/");
+            let text = fs::read_to_string(&path).expect("a source file");
+            let is_all_tests = name.split('/').any(|part| part == "tests" || part.ends_with("tests.rs"));
+            let offset = if is_all_tests { 0 } else { without_unit_tests(&text).lines().count() };
+            (name, offset, text.lines().skip(offset).collect::<Vec<_>>().join("\n"))
+        })
+        .filter(|(name, ..)| !name.starts_with("tests/bench/") && !name.starts_with("tests/tidy/"))
+        .collect()
+}
+
+#[test]
+fn tests_wait_for_conditions_and_justify_each_use_of_real_time() {
+    const SLEEPS: &[&str] = &["sleep(", "sleep_until(", "::sleep", "sleep 0", "sleep 1", "park_timeout("];
+    const CLOCKS: &[&str] = &["Instant::now", " pause(", "wait::pause(", "pause_async("];
+    let mut violations = Vec::new();
+    for (file, offset, text) in test_code().into_iter().filter(|(file, ..)| file != "tests/support/wait.rs") {
+        let lines: Vec<&str> = text.lines().collect();
+        for (number, line) in code_lines(&text) {
+            let has = |words: &[&str]| words.iter().any(|word| line.contains(word));
+            let is_justified =
+                lines[..number].iter().rev().take(4).any(|line| line.contains("// Real time: "));
+            if has(SLEEPS) {
+                violations.push(format!("{file}:{}: sleeps; use support::wait::wait_for", offset + number));
+            } else if has(CLOCKS) && !is_justified {
+                violations
+                    .push(format!("{file}:{}: needs a `// Real time: REASON` comment", offset + number));
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+/// `.ci/run` runs every ignored test unless its name starts with one of these prefixes. Each comes with the start of the
+/// `#[ignore]` reason that it requires, so that no test is left out of CI by the accident of its name.
+const NOT_IN_CI: &[(&str, &str)] =
+    &[("benchmark_", "benchmark"), ("soak_", "soak test"), ("child_process", "entry point")];
+
+#[test]
+fn ignored_tests_have_a_reason_that_agrees_with_whether_ci_runs_them() {
+    let script = fs::read_to_string(root().join(".ci/run")).expect("the CI script");
+    let skips: Vec<String> = NOT_IN_CI.iter().map(|(prefix, _)| format!("--skip ::{prefix}")).collect();
+    assert!(script.contains(&format!("not_in_ci=({})", skips.join(" "))), ".ci/run skips other tests");
+    let mut violations = Vec::new();
+    for (file, _, text) in test_code() {
+        for rest in text.split("#[ignore").skip(1) {
+            let name =
+                rest.split_once("fn ").and_then(|(_, rest)| rest.split('(').next()).unwrap_or_default();
+            let Some(reason) = rest.strip_prefix(" = \"") else {
+                violations.push(format!("{file}: {name} is ignored without a reason"));
+                continue;
+            };
+            for (prefix, start) in NOT_IN_CI {
+                if name.starts_with(prefix) != reason.starts_with(start) {
+                    violations
+                        .push(format!("{file}: {name}: the prefix {prefix} goes with the reason {start:?}"));
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+// Clippy denies `unwrap`, `expect`, `panic!` and `todo!` more reliably than a text search could.
+#[test]
+fn sources_contain_no_unfinished_work_markers() {
+    let words = ["TODO", "FIXME", "XXX", "HACK"];
+    let mut violations = Vec::new();
+    for (file, text) in sources() {
+        for (i, line) in text.lines().enumerate() {
+            for word in words {
+                if line.contains(word) {
+                    violations.push(format!("{file}:{}: {word}", i + 1));
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+#[test]
+fn intentional_differences_from_kube_scheduler_are_documented() {
+    let page = fs::read_to_string(root().join("docs/differences.md")).expect("docs/differences.md");
+    let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut missing = Vec::new();
+    for (file, text) in sources() {
+        for part in text.split("// DIVERGES:").skip(1) {
+            let (first, rest) = part.split_once('\n').unwrap_or((part, ""));
+            let more = rest.lines().map_while(|line| line.trim().strip_prefix("// "));
+            let reason = std::iter::once(first.trim()).chain(more).collect::<Vec<_>>().join(" ");
+            let first_sentence = reason.split(". ").next().unwrap_or_default().trim_end_matches('.');
+            if !page.contains(first_sentence) {
+                missing.push(format!("{file}: {reason}"));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "not in docs/differences.md:\n{}", missing.join("\n"));
+}
+
+/// The key table is generated from the keymap. Run `UPDATE_KEYS=1 cargo test tidy` to update it.
+#[test]
+fn documented_key_table_matches_the_keymap() {
+    const BEGIN: &str = "<!-- keys: made from the keymap -->\n";
+    const END: &str = "<!-- end of keys -->";
+    let path = root().join("docs/keys.md");
+    let page = fs::read_to_string(&path).expect("docs/keys.md");
+    let table = schedscope::tui::keymap::load::built_in().markdown();
+    let (before, rest) = page.split_once(BEGIN).expect("where the keys begin");
+    let (now, after) = rest.split_once(END).expect("where the keys end");
+    if std::env::var_os("UPDATE_KEYS").is_some() {
+        fs::write(&path, format!("{before}{BEGIN}\n{}\n\n{END}{after}", table.trim())).expect("keys.md");
+        return;
+    }
+    assert_eq!(now.trim(), table.trim(), "run UPDATE_KEYS=1 cargo test tidy");
+}
