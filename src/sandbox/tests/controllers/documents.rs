@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::simulator::Simulator;
-use schedscope_sandbox::store::documents::UpdateScope;
-use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, Deletion};
+use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, DeleteOptions};
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::{self, UpdateScope};
 use schedscope_sandbox::testkit::sandboxes::drain;
 
 use super::fixture::{SECOND, living, names, nodes, run_for};
@@ -25,7 +25,7 @@ fn request(simulator: &mut Simulator, verb: ClientVerb) {
 
 fn document(simulator: &Simulator) -> Arc<Value> {
     let resource = ResourceId::of("apps", "deployments").unwrap();
-    simulator.api().document(resource, &NamespacedName::new("default", "web")).unwrap()
+    unstructured::get(simulator.api(), resource, &NamespacedName::new("default", "web")).unwrap()
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
     request(&mut simulator, ClientVerb::Update(Arc::new(larger), UpdateScope::Main));
     run_for(&mut simulator, 60 * SECOND);
     assert_eq!(names(&simulator, "web-").len(), 5);
-    request(&mut simulator, ClientVerb::Delete(Deletion::default()));
+    request(&mut simulator, ClientVerb::Delete(DeleteOptions::default()));
     run_for(&mut simulator, 60 * SECOND);
     assert!(names(&simulator, "web-").is_empty());
     assert!(simulator.controllers_view().unwrap().workloads.is_empty());
