@@ -29,7 +29,7 @@ use crate::extender_cache::Answered;
 use crate::replay::ReplayState;
 use crate::scenario::Scenario;
 use crate::store::object_limit::ObjectLimit;
-use crate::store::{ApiError, SandboxApi};
+use crate::store::SandboxApi;
 use crate::workload_manifests;
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.

@@ -174,8 +174,9 @@ impl SandboxApi {
     /// events, because there are no watchers yet.
     pub fn enable_controllers(&mut self) {
         self.adds_default_tolerations = true;
-        for pod in self.objects.pods.values_mut() {
-            default_tolerations(Arc::make_mut(pod));
+        for (key, mut pod) in std::mem::take(&mut self.objects.pods) {
+            default_tolerations(Arc::make_mut(&mut pod));
+            self.objects.pods.insert(key, pod);
         }
     }
 
