@@ -113,7 +113,7 @@ fn drain_requires_force_for_pods_without_a_controller() {
     assert!(!simulator.api().objects().node(&"n-1".into()).unwrap().spec.unschedulable);
     order(&mut simulator, drain(true)).unwrap();
     run_for(&mut simulator, 10 * SECOND);
-    assert!(super::pod(&simulator, "alone").is_none());
+    assert!(super::fixture::pod(&simulator, "alone").is_none());
 }
 
 #[test]
@@ -165,6 +165,6 @@ fn eviction_of_an_unready_pod_follows_the_unhealthy_pod_eviction_policy() {
         run_for(&mut simulator, 60 * SECOND);
         order(&mut simulator, ControllerCommand::Drain { node: "n-1".into(), is_forced: true }).unwrap();
         run_for(&mut simulator, 60 * SECOND);
-        assert_eq!(super::pod(&simulator, "sick").is_none(), is_gone, "{policy}");
+        assert_eq!(super::fixture::pod(&simulator, "sick").is_none(), is_gone, "{policy}");
     }
 }
