@@ -31,7 +31,7 @@ fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
     let images: Vec<(&str, i64)> =
         node.status.images.iter().map(|image| (&*image.names[0], image.size_bytes)).collect();
     assert_eq!(images, [("registry.example.com/app:1", 500_000_000)]);
-    schedscope_sandbox::testkit::sandboxes::apply(&mut simulator, &bare("two", SIZE, "")).unwrap();
+    super::fixture::apply(&mut simulator, &bare("two", SIZE, "")).unwrap();
     run_for(&mut simulator, 3 * SECOND);
     assert_eq!(pod(&simulator, "two").unwrap().status.phase, "Running");
 }
