@@ -10,7 +10,7 @@ use std::fmt;
 use serde::{Deserialize, Deserializer};
 
 use super::objects::{
-    Condition, IntOrString, LabelSelector, Node, ObjectMeta, PersistentVolumeClaim, PodSpec,
+    Condition, IntOrString, LabelSelector, Node, ObjectMeta, PersistentVolumeClaim, PodSpec, nullable,
 };
 use super::{NamespacedName, Selector, Str, Time};
 

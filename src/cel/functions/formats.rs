@@ -2,6 +2,7 @@
 //!
 //! See "Kubernetes format library" in the documentation of CEL in Kubernetes.
 
+use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 
 use super::super::regex::Regex;
