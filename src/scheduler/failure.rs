@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
+use crate::framework::NominatingInfo;
 use crate::framework::meter::Measurement;
-use crate::framework::{NominatingInfo, PodInfo};
 use schedscope_api::Str;
 use schedscope_api::objects::{Pod, PodCondition};
 

@@ -139,7 +139,7 @@ pub enum RunPurpose {
     /// Checks whether the group fits with all potential victims removed.
     WithoutVictims,
     /// Checks whether these pods can be reprieved.
-    Spare(Vec<NamespacedName>),
+    Reprieve(Vec<NamespacedName>),
 }
 
 /// One pass over the placements.

@@ -7,7 +7,7 @@ use crate::framework::meter::Stamp;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Str, Time, Uid};
 
-use super::effect::EffectId;
+use super::effect::{ApiFailure, EffectId};
 use super::preemptor::Preemptor;
 
 /// A running preemption. A preemptor may have several: it is ungated once the last victim is terminating, and

@@ -160,10 +160,6 @@ impl Parser<'_> {
         self.places.len() - 1
     }
 
-    fn place(&self, id: Id) -> Place {
-        self.places.get(id).copied().flatten()
-    }
-
     fn leaf(&mut self, place: usize, kind: ExprKind) -> Node {
         self.node(Some(place), kind, 0)
     }

@@ -31,11 +31,11 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(30);
 /// The scheduling queue. Cloning is cheap: the contents are copy-on-write.
 #[derive(Clone, Debug)]
 pub struct SchedulingQueue {
-    options: QueueOptions,
+    pub(super) options: QueueOptions,
     start: Time,
     /// The tick of the last leftover flush of unschedulablePods.
     flushed_at: Time,
-    active: ActiveQueue,
+    pub(super) active: ActiveQueue,
     backoff: BackoffQueue,
     backoff_policy: BackoffPolicy,
     unschedulable: UnschedulablePods,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::tests::{cluster, pending, post_filter};
 use crate::framework::extender::{Extender, ExtenderAnswer};
-use crate::framework::{Answer, Code, HandleRequest, Question, Status};
+use crate::framework::{CallResult, Code, ExternalCall, HandleRequest, Status};
 
 fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
     Extender {
@@ -57,10 +57,10 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
             return Outcome { status, taken, sent };
         }
         for question in missing {
-            let Question::Extender(call) = &question else { unreachable!("{question:?}") };
+            let ExternalCall::Extender(call) = &question else { unreachable!("{question:?}") };
             let answer = answers[sent.len()].clone();
             sent.push(serde_json::from_str(&call.body).unwrap());
-            world.call_results.borrow_mut().add([(question, Answer::Extender(answer))]);
+            world.call_results.borrow_mut().add([(question, CallResult::Extender(answer))]);
         }
     }
 }
