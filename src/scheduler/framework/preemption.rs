@@ -31,7 +31,7 @@ pub struct Reprieve {
     pub violates_budget: bool,
     /// The preemptor's Filter status with this pod added back, or `None` if the preemptor still fits and the
     /// pod is reprieved.
-    pub refusal: Option<Status>,
+    pub rejection: Option<Status>,
 }
 
 /// A node on which the pod would fit after evicting the victims.
@@ -72,7 +72,7 @@ impl Criterion {
             Self::MinSumPriorities => "smallest sum of victim priorities",
             Self::MinNumVictims => "fewest victims",
             Self::LatestStartTime => "latest start of the most important victims",
-            Self::Random => "all criteria equal: picked at random",
+            Self::Random => "tie broken at random",
         }
     }
 }

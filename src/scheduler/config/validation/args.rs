@@ -4,7 +4,7 @@
 
 use serde_json::json;
 
-use super::invalid_text;
+use super::{duplicate, invalid_text};
 use crate::config::gates::{FeatureGates, Gate};
 use crate::config::v1::defaults::has_binding_conditions;
 use crate::config::v1::{
@@ -55,20 +55,20 @@ impl Validate for DefaultPreemptionArgs {
         let percentage_path = child(path, "minCandidateNodesPercentage");
         let absolute_path = child(path, "minCandidateNodesAbsolute");
         let mut errors = Vec::new();
-        let mut refuse = |path: &str, value: i32, detail: &str| {
+        let mut reject = |path: &str, value: i32, detail: &str| {
             errors.push(FieldError::invalid(path, value, detail));
         };
         if !(0..=100).contains(&percentage) {
-            refuse(&percentage_path, percentage, "not in valid range [0, 100]");
+            reject(&percentage_path, percentage, "not in valid range [0, 100]");
         }
         if absolute < 0 {
-            refuse(&absolute_path, absolute, "not in valid range [0, inf)");
+            reject(&absolute_path, absolute, "not in valid range [0, inf)");
         }
         if percentage == 0 && absolute == 0 {
             let detail = "cannot be zero at the same time as minCandidateNodesAbsolute";
-            refuse(&percentage_path, percentage, detail);
+            reject(&percentage_path, percentage, detail);
             let detail = "cannot be zero at the same time as minCandidateNodesPercentage";
-            refuse(&absolute_path, absolute, detail);
+            reject(&absolute_path, absolute, detail);
         }
         errors
     }
@@ -106,9 +106,7 @@ impl Validate for PodTopologySpreadArgs {
             });
             if is_repeated {
                 let value = format!("{{{}, {}}}", constraint.topology_key, constraint.when_unsatisfiable);
-                let mut error = FieldError::duplicate(path, "");
-                error.value = Some(quoted(&value));
-                errors.push(error);
+                errors.push(duplicate(path, &value));
             }
         }
         errors
@@ -175,9 +173,7 @@ impl Validate for NodeResourcesBalancedAllocationArgs {
         for (i, ResourceSpec { name, weight }) in self.resources.iter().enumerate() {
             let path = index(&child(path, "resources"), i);
             if self.resources[..i].iter().any(|earlier| earlier.name == *name) {
-                let mut error = FieldError::duplicate(child(&path, "name"), "");
-                error.value = Some(quoted(name));
-                errors.push(error);
+                errors.push(duplicate(child(&path, "name"), name));
             }
             if *weight != 1 {
                 errors.push(FieldError::invalid(child(&path, "weight"), weight, "must be 1"));
