@@ -2,9 +2,9 @@
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::job::{Canceled, JobHandle};
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::object_limit::TooManyObjects;
 
@@ -18,7 +18,7 @@ pub trait Analysis {
     /// # Errors
     /// Returns an error if the query is invalid for `base` or a simulation is incomplete. An analysis with
     /// useful partial results reports a cancellation as a [`StopReason`] instead.
-    fn run(self, base: &Simulator, job: &JobHandle) -> Result<Self::Report, AnalysisError>;
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<Self::Report, AnalysisError>;
 }
 
 /// An error that ends an analysis without a report.
@@ -99,16 +99,15 @@ impl std::fmt::Display for StopReason {
     }
 }
 
-/// Returns a writable copy of a sandbox or replay, with tracing disabled.
-pub(crate) fn scratch_copy(base: &Simulator) -> Simulator {
+/// Returns a copy of a sandbox with tracing disabled.
+pub(crate) fn scratch_copy(base: &Sandbox) -> Sandbox {
     let mut copy = base.clone();
-    copy.fork_recording();
     copy.scheduler_mut().set_tracing(false);
     copy
 }
 
 /// Checks that a profile is responsible for the pod.
-pub(crate) fn require_profile(base: &Simulator, pod: &Pod) -> Result<(), AnalysisError> {
+pub(crate) fn require_profile(base: &Sandbox, pod: &Pod) -> Result<(), AnalysisError> {
     if base.scheduler().has_profile(&pod.spec.scheduler_name) {
         return Ok(());
     }

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use schedscope_api::hidden::one_line;
 use schedscope_api::objects::{Labels, Pod};
 use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{run_until_idle, run_with_observer};
-use schedscope_sandbox::simulator::Simulator;
 
 use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile, scratch_copy};
 use crate::explain::{failure_message, first_and_more};
@@ -135,11 +135,11 @@ impl CapacityReport {
 impl Analysis for CapacityQuery {
     type Report = CapacityReport;
 
-    fn run(self, base: &Simulator, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
         require_profile(base, &self.pod)?;
-        let mut simulator = scratch_copy(base);
-        run_until_idle(&mut simulator);
-        let before = assigned(&simulator);
+        let mut sandbox = scratch_copy(base);
+        run_until_idle(&mut sandbox);
+        let before = assigned(&sandbox);
         let mut report = CapacityReport {
             pod: self.pod.key(),
             n: 0,
@@ -149,11 +149,11 @@ impl Analysis for CapacityQuery {
             reasons: Vec::new(),
             nodes: Vec::new(),
             evicted: Vec::new(),
-            n_pending_before: simulator.scheduler().n_pending(),
+            n_pending_before: sandbox.scheduler().n_pending(),
         };
         let mut copies: BTreeMap<NamespacedName, Str> = BTreeMap::new();
         let mut rejected = None;
-        for name in unused_names(&simulator, &self.pod) {
+        for name in unused_names(&sandbox, &self.pod) {
             if copies.len() >= self.max_replicas {
                 report.stopped_early = Some(StopReason::ReplicaLimit);
                 break;
@@ -164,20 +164,20 @@ impl Analysis for CapacityQuery {
             }
             let pod = replica(&self.pod, name, self.may_preempt);
             let key = pod.key();
-            let created = simulator.apply_external_change(|api, now| api.create(pod.into(), now));
-            simulator.api().quota.check()?;
+            let created = sandbox.apply_external_change(|api, now| api.create(pod.into(), now));
+            sandbox.api().quota.check()?;
             created.map_err(|error| AnalysisError::CreatePod(error.into()))?;
-            settle(&mut simulator, &key, self.may_preempt);
-            let Some(pod) = simulator.api().objects().pods.get(&key) else { break };
+            settle(&mut sandbox, &key, self.may_preempt);
+            let Some(pod) = sandbox.api().objects().pods.get(&key) else { break };
             if !pod.is_assigned() {
                 rejected = Some(Arc::clone(pod));
                 break;
             }
             copies.insert(key, pod.spec.node_name.clone());
         }
-        simulator.api().quota.check()?;
+        sandbox.api().quota.check()?;
         if self.may_preempt {
-            let after = assigned(&simulator);
+            let after = assigned(&sandbox);
             // Do not count copies that were later preempted.
             copies.retain(|key, _| after.contains(key));
             report.evicted = before.difference(&after).cloned().collect();
@@ -187,42 +187,42 @@ impl Analysis for CapacityQuery {
         for node in copies.into_values() {
             *by_node.entry(node).or_default() += 1;
         }
-        add_node_results(&simulator, rejected.as_ref(), by_node, &mut report);
+        add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report);
         Ok(report)
     }
 }
 
 /// Runs scheduling cycles until the pod's outcome is decided.
-fn settle(simulator: &mut Simulator, key: &NamespacedName, may_preempt: bool) {
+fn settle(sandbox: &mut Sandbox, key: &NamespacedName, may_preempt: bool) {
     if may_preempt {
-        run_with_observer(simulator, Duration::ZERO, &mut |_, _| true);
+        run_with_observer(sandbox, Duration::ZERO, &mut |_, _| true);
         return;
     }
-    let uid = simulator.api().objects().pods.get(key).map(|pod| pod.uid().clone());
+    let uid = sandbox.api().objects().pods.get(key).map(|pod| pod.uid().clone());
     let Some(uid) = uid else { return };
-    let mut n_steps = 2 * simulator.scheduler().n_pending() + 8;
-    let is_decided = |simulator: &Simulator| {
-        let pod = simulator.api().objects().pods.get(key);
-        pod.is_none_or(|pod| pod.is_assigned()) || simulator.scheduler().last_message(&uid).is_some()
+    let mut n_steps = 2 * sandbox.scheduler().n_pending() + 8;
+    let is_decided = |sandbox: &Sandbox| {
+        let pod = sandbox.api().objects().pods.get(key);
+        pod.is_none_or(|pod| pod.is_assigned()) || sandbox.scheduler().last_message(&uid).is_some()
     };
-    while n_steps > 0 && !is_decided(simulator) {
+    while n_steps > 0 && !is_decided(sandbox) {
         n_steps -= 1;
-        if simulator.step_cycle() {
+        if sandbox.step_cycle() {
             continue;
         }
-        if simulator.is_settled() || !simulator.go_to_next_timeout() {
+        if sandbox.is_settled() || !sandbox.go_to_next_timeout() {
             return;
         }
     }
 }
 
-fn assigned(simulator: &Simulator) -> BTreeSet<NamespacedName> {
-    let pods = simulator.api().objects().pods.iter();
+fn assigned(sandbox: &Sandbox) -> BTreeSet<NamespacedName> {
+    let pods = sandbox.api().objects().pods.iter();
     pods.filter(|(_, pod)| pod.is_assigned() && !pod.is_terminating()).map(|(key, _)| key.clone()).collect()
 }
 
-fn unused_names(simulator: &Simulator, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
-    let taken: BTreeSet<Str> = simulator
+fn unused_names(sandbox: &Sandbox, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
+    let taken: BTreeSet<Str> = sandbox
         .api()
         .objects()
         .pods
@@ -245,15 +245,15 @@ fn replica(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
 
 /// Adds the per-node results and rejection reasons to the report.
 fn add_node_results(
-    simulator: &Simulator,
+    sandbox: &Sandbox,
     rejected: Option<&Arc<Pod>>,
     mut by_node: BTreeMap<Str, usize>,
     report: &mut CapacityReport,
 ) {
-    let evaluation = rejected.and_then(|pod| simulator.scheduler().evaluate_fully(pod, None));
+    let evaluation = rejected.and_then(|pod| sandbox.scheduler().evaluate_fully(pod, None));
     let mut reasons: BTreeMap<(String, String), (usize, usize)> = BTreeMap::new();
     if let (Some(evaluation), Some(pod)) = (&evaluation, rejected) {
-        report.message = failure_message(simulator.scheduler(), pod, &evaluation.trace);
+        report.message = failure_message(sandbox.scheduler(), pod, &evaluation.trace);
         for node in &evaluation.nodes {
             let mut stopped_by = Vec::new();
             for rejection in &node.rejections {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::{Duration, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_with_observer;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Probe, Rejection};
@@ -35,7 +35,7 @@ const MAX_VERIFIED_PER_KIND: usize = 2;
 impl Analysis for FixQuery {
     type Report = FixReport;
 
-    fn run(self, base: &Simulator, job: &JobHandle) -> Result<FixReport, AnalysisError> {
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<FixReport, AnalysisError> {
         let pod = validate(base, &self)?;
         let start = &scratch_copy(base);
         let mut baseline = start.clone();
@@ -78,7 +78,7 @@ impl Analysis for FixQuery {
 }
 
 /// Returns the query's pod, if a fix can be searched for it.
-fn validate<'a>(base: &'a Simulator, query: &FixQuery) -> Result<&'a Arc<Pod>, AnalysisError> {
+fn validate<'a>(base: &'a Sandbox, query: &FixQuery) -> Result<&'a Arc<Pod>, AnalysisError> {
     let pod = base.scheduler().objects().pods.get(&query.pod);
     let pod = pod.ok_or_else(|| AnalysisError::PodNotFound(query.pod.clone()))?;
     if let Some(node) = query.target_node.as_ref().filter(|node| !base.scheduler().is_node_cached(node)) {
@@ -179,9 +179,9 @@ impl Candidates {
 }
 
 struct Search<'a> {
-    start: &'a Simulator,
+    start: &'a Sandbox,
     /// The baseline: `start` run until idle without any change.
-    baseline: &'a Simulator,
+    baseline: &'a Sandbox,
     query: &'a FixQuery,
     /// The pod in its initial state.
     pod: &'a Arc<Pod>,
@@ -320,7 +320,7 @@ impl Search<'_> {
     }
 
     /// Applies a candidate to a copy of the sandbox. Returns `None` if one of its edits fails.
-    fn apply(&self, candidate: &Candidate) -> Option<(Simulator, Vec<Edit>)> {
+    fn apply(&self, candidate: &Candidate) -> Option<(Sandbox, Vec<Edit>)> {
         let edits = edits(self.pod, &candidate.changes)?;
         let mut copy = self.start.clone();
         for edit in &edits {
@@ -330,7 +330,7 @@ impl Search<'_> {
     }
 
     /// Returns the fix for a candidate, if the pod is on an acceptable node at the end of its simulation.
-    fn to_fix(&self, candidate: &Candidate, copy: &Simulator, edits: Vec<Edit>) -> Option<Fix> {
+    fn to_fix(&self, candidate: &Candidate, copy: &Sandbox, edits: Vec<Edit>) -> Option<Fix> {
         let pod = copy.api().objects().pods.get(&self.query.pod).filter(|pod| pod.is_assigned())?;
         let node = pod.spec.node_name.clone();
         if self.query.target_node.as_ref().is_some_and(|target_node| *target_node != node) {

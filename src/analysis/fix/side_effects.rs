@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, SharedMap, Str};
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::Sandbox;
 
 use crate::explain::first_and_more;
 
@@ -62,12 +62,12 @@ impl SideEffects {
 
 /// Compares the final placement of all pods except `subject`.
 pub(super) fn side_effects(
-    start: &Simulator,
-    without: &Simulator,
-    with: &Simulator,
+    start: &Sandbox,
+    without: &Sandbox,
+    with: &Sandbox,
     subject: &NamespacedName,
 ) -> SideEffects {
-    let [before, base, now] = [start, without, with].map(|simulator| &simulator.api().objects().pods);
+    let [before, base, now] = [start, without, with].map(|sandbox| &sandbox.api().objects().pods);
     let node_of = |pods: &SharedMap<NamespacedName, Arc<Pod>>, key: &NamespacedName| {
         let pod = pods.get(key).filter(|pod| pod.is_assigned() && !pod.is_terminating());
         pod.map(|pod| pod.spec.node_name.clone())

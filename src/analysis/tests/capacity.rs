@@ -7,10 +7,10 @@ use schedscope_analysis::capacity::{CapacityQuery, CapacityReport};
 use schedscope_analysis::{Analysis, StopReason};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::generate::{GenerateOptions, manifests};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{api_of, apply, node, pod, pod_of, sandbox};
 
 fn count(cluster: &str, template: &str, may_preempt: bool) -> CapacityReport {
@@ -65,7 +65,7 @@ fn truncated_count_is_reported() {
 
 /// Applies copies as manifests one at a time, running to quiescence with full tracing after each. Returns the
 /// count per node.
-fn one_by_one(simulator: &Simulator, template: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
+fn one_by_one(simulator: &Sandbox, template: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
     let mut simulator = simulator.clone();
     run_until_idle(&mut simulator);
     let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use schedscope_api::objects::ResourceClaim;
 use schedscope_api::{Duration, NamespacedName, Rng};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{apply, drain, events, node, node_of, pod, pod_of, sandbox};
 
 const CLASS: &str = "apiVersion: resource.k8s.io/v1\nkind: DeviceClass\nmetadata: {name: gpu}\nspec: {selectors: \
@@ -33,18 +33,18 @@ fn pod_with(name: &str, claim: &str) -> String {
     pod(name, "1", "", &format!(", resourceClaims: [{{name: r, resourceClaimName: {claim}}}]"))
 }
 
-fn claim_of(simulator: &Simulator, name: &str) -> ResourceClaim {
+fn claim_of(simulator: &Sandbox, name: &str) -> ResourceClaim {
     let key = NamespacedName::new("default", name);
     (**simulator.api().objects().resource_claims.get(&key).unwrap()).clone()
 }
 
-fn devices_of(simulator: &Simulator, name: &str) -> Vec<String> {
+fn devices_of(simulator: &Sandbox, name: &str) -> Vec<String> {
     let allocation = claim_of(simulator, name).status.allocation.into_iter();
     let results = allocation.flat_map(|allocation| allocation.devices.results);
     results.map(|result| format!("{}/{}", result.pool, result.device)).collect()
 }
 
-fn users_of(simulator: &Simulator, name: &str) -> Vec<String> {
+fn users_of(simulator: &Sandbox, name: &str) -> Vec<String> {
     let users = claim_of(simulator, name).status.reserved_for.into_iter();
     users.map(|user| user.name.to_string()).collect()
 }
@@ -142,7 +142,7 @@ const BINDING: &str =
     "{name: g0, bindingConditions: [example.com/ready], bindingFailureConditions: [example.com/broken]}";
 
 /// Updates the claim with a device condition, as the driver does.
-fn reported(simulator: &mut Simulator, condition: &str) {
+fn reported(simulator: &mut Sandbox, condition: &str) {
     let mut claim = claim_of(simulator, "c");
     let status = serde_saphyr::from_str(&format!(
         "{{driver: gpu.example.com, pool: a, device: g0, conditions: [{condition}]}}"
@@ -154,7 +154,7 @@ fn reported(simulator: &mut Simulator, condition: &str) {
     apply(simulator, &text.to_string());
 }
 
-fn waiting() -> Simulator {
+fn waiting() -> Sandbox {
     let manifest = node("a", "4") + CLASS + &slice("a", BINDING);
     let mut simulator = sandbox(&(manifest + &claim("c", 1) + &pod_with("p", "c")));
     drain(&mut simulator);
@@ -200,7 +200,7 @@ fn the_wait_for_devices_ends_after_ten_minutes() {
 }
 
 /// Returns the devices that are allocated to more than one claim.
-fn held_twice(simulator: &Simulator) -> Vec<String> {
+fn held_twice(simulator: &Sandbox) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let claims = simulator.api().objects().resource_claims.values();
     let results = claims.flat_map(|claim| &claim.status.allocation).flat_map(|found| &found.devices.results);

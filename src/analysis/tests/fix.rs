@@ -6,17 +6,17 @@ use schedscope_analysis::fix::{ChangeKind, FixQuery, FixReport};
 use schedscope_analysis::{Analysis, AnalysisError, StopReason};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
 
 fn key(name: &str) -> NamespacedName {
     NamespacedName::new("default", name)
 }
 
-fn search(simulator: &Simulator, query: &FixQuery) -> FixReport {
+fn search(simulator: &Sandbox, query: &FixQuery) -> FixReport {
     let report = query.clone().run(simulator, &JobHandle::default()).unwrap();
     for fix in &report.fixes {
         assert_schedules(simulator, query, &fix.edit(), &fix.node);
@@ -25,7 +25,7 @@ fn search(simulator: &Simulator, query: &FixQuery) -> FixReport {
 }
 
 /// Asserts that applying `edit` to a fresh copy schedules the pod on `node`.
-fn assert_schedules(simulator: &Simulator, query: &FixQuery, edit: &Edit, node: &str) {
+fn assert_schedules(simulator: &Sandbox, query: &FixQuery, edit: &Edit, node: &str) {
     let mut copy = simulator.clone();
     copy.edit(edit).unwrap_or_else(|error| panic!("{edit:?}: {error}"));
     run_until_idle(&mut copy);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::{Decision, EventLine};
 use schedscope_api::{Duration, NamespacedName};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{apply, build, drain, node, node_of, pod, sandbox};
 use schedscope_scheduler::SchedulerOptions;
@@ -16,20 +16,20 @@ use schedscope_scheduler::queue::QueueMove;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
-fn view(simulator: &Simulator) -> View {
+fn view(simulator: &Sandbox) -> View {
     simulator.scheduler().view()
 }
 
-fn log(simulator: &Simulator, name: &str) -> Arc<PodLog> {
+fn log(simulator: &Sandbox, name: &str) -> Arc<PodLog> {
     let key = NamespacedName::new("default", name);
     Arc::clone(view(simulator).pod_logs.get(&key).expect("a log of the pod"))
 }
 
-fn since(simulator: &Simulator, name: &str) -> Vec<EventLine> {
+fn since(simulator: &Sandbox, name: &str) -> Vec<EventLine> {
     explain::since_last_attempt(&log(simulator, name))
 }
 
-fn last(simulator: &Simulator, name: &str) -> EventLine {
+fn last(simulator: &Sandbox, name: &str) -> EventLine {
     since(simulator, name).pop().expect("an event")
 }
 
@@ -38,7 +38,7 @@ fn hints(line: &EventLine) -> Vec<String> {
     line.hints.iter().map(|(plugin, hint, reason)| format!("{plugin} {hint}: {reason}")).collect()
 }
 
-fn delete(simulator: &mut Simulator, name: &str) {
+fn delete(simulator: &mut Sandbox, name: &str) {
     let key = NamespacedName::new("default", name);
     simulator.edit(&Edit::DeletePod(key)).expect("a deletion");
 }
@@ -191,7 +191,7 @@ fn claim(name: &str, size: &str) -> String {
 
 /// Returns a sandbox with a pod that needs two volumes, run through Reserve or into PreBind. No controller
 /// binds or provisions them.
-fn waiting_for_volumes(until: Phase) -> Simulator {
+fn waiting_for_volumes(until: Phase) -> Sandbox {
     let volume = "{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: {storageClassName: slow, \
                   accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: /x}}, status: {phase: Available}}\n---\n";
     let volumes = ", volumes: [{name: a, persistentVolumeClaim: {claimName: data}}, {name: b, \

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::PodResult;
-use schedscope_sandbox::simulator::Simulator;
 
 use super::budgets::{BlockedEviction, BudgetViolation, blocked_evictions, violations};
 use super::measures::Totals;
@@ -94,8 +94,8 @@ impl WhatIfReport {
 impl Analysis for WhatIfQuery {
     type Report = WhatIfReport;
 
-    fn run(self, base: &Simulator, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
-        let start = scratch_copy(&base.clone().with_victim_replacement());
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
+        let start = scratch_copy(base).with_victim_replacement();
         // Report an invalid edit before starting the slow runs.
         let mut trial = start.clone();
         for edit in &self.edits {

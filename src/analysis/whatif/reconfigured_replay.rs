@@ -22,8 +22,8 @@ use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
 use schedscope_recording::recorder::{Recorder, RecorderError, RecorderOptions};
 use schedscope_recording::{BranchReader, Header, HeaderError, Open, ReadError, RecordingReader, Replayer};
 use schedscope_sandbox::controllers::Controllers;
-use schedscope_sandbox::simulator::{Simulator, TICK};
 use schedscope_sandbox::store::SandboxApi;
+use schedscope_sandbox::{Sandbox, TICK};
 use schedscope_scheduler::config::SchedulerConfig;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
@@ -151,7 +151,7 @@ impl OwnWrites {
 struct Lockstep {
     recorded: Replayer,
     own_writes: OwnWrites,
-    sandbox: Simulator,
+    sandbox: Sandbox,
     recorder: Recorder,
     buffer: SharedBuffer,
     has_started: bool,
@@ -173,7 +173,7 @@ impl Lockstep {
         let profiles = build_profiles(&config.profiles, registry, &config.gates);
         let profiles = profiles.map_err(ReconfigureError::Profiles)?.into_values().collect();
         let api = SandboxApi::default();
-        let sandbox = Simulator::recorded(profiles, options, api, header.start, Some(input_log));
+        let sandbox = Sandbox::recorded(profiles, options, api, header.start, Some(input_log));
         let sandbox =
             sandbox.map_err(ReconfigureError::Scheduler)?.with_controllers(Controllers::new(header.seed));
         let (own_writes, mut omitted) = (OwnWrites::default(), BTreeMap::new());
@@ -203,7 +203,7 @@ impl Lockstep {
                 self.sandbox.step_cycle();
             }
             Input::Command(Command::NextPhase) => self.phase(started_cycle),
-            Input::Timeout => self.sandbox.time_out(),
+            Input::Timeout => self.sandbox.fire_timers(),
             Input::Command(Command::ResumeTask(_)) => {}
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
                 self.record_omitted("configuration changes");
@@ -311,7 +311,7 @@ impl Lockstep {
         if is_eviction {
             return;
         }
-        self.sandbox.apply_external_change(|api, _| api.force_remove(object.kind(), &object.key()));
+        self.sandbox.apply_external_change(|api, _| api.remove(object.kind(), &object.key()));
     }
 
     fn finish(mut self) -> Result<ReconfiguredReplay, ReconfigureError> {

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, NamespacedName, Object, Time, Uid};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
-use schedscope_sandbox::run::{PodResult, pod_result, run_with_observer};
+use schedscope_sandbox::run::{PodResult, RunStep, pod_result, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
-use schedscope_sandbox::simulator::Simulator;
 
 use super::measures::{Totals, Waits, measure};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
@@ -25,7 +25,7 @@ pub struct Simulation {
 impl Analysis for Simulation {
     type Report = Totals;
 
-    fn run(self, base: &Simulator, job: &JobHandle) -> Result<Totals, AnalysisError> {
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<Totals, AnalysisError> {
         Ok(simulate(&mut scratch_copy(base), &[], self.cycle_time, job)?.totals)
     }
 }
@@ -55,19 +55,19 @@ struct Watcher {
 }
 
 impl Watcher {
-    fn new(simulator: &Simulator) -> Self {
-        let now = simulator.now();
-        let pods = simulator.api().objects().pods.values();
+    fn new(sandbox: &Sandbox) -> Self {
+        let now = sandbox.now();
+        let pods = sandbox.api().objects().pods.values();
         let waiting = pods
             .filter(|pod| !pod.is_assigned() && !pod.is_terminal())
             .map(|pod| (pod.metadata.uid.clone(), now));
         Self { waiting: waiting.collect(), waits: Vec::new(), deleted: BTreeMap::new(), victims: Vec::new() }
     }
 
-    /// Processes the simulator's latest watch events.
-    fn observe(&mut self, simulator: &Simulator) {
-        let now = simulator.now();
-        for event in simulator.last_events() {
+    /// Processes the sandbox's latest watch events.
+    fn observe(&mut self, sandbox: &Sandbox) {
+        let now = sandbox.now();
+        for event in sandbox.last_events() {
             match event {
                 WatchEvent::Added(Object::Pod(pod)) => {
                     self.deleted.remove(&pod.key());
@@ -105,8 +105,8 @@ impl Watcher {
 }
 
 /// Applies an edit and returns its result message.
-pub(super) fn apply_edit(simulator: &mut Simulator, edit: &Edit) -> Result<String, AnalysisError> {
-    match simulator.edit(edit) {
+pub(super) fn apply_edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, AnalysisError> {
+    match sandbox.edit(edit) {
         Ok(outcome) => Ok(outcome.to_string()),
         Err(error) => Err(AnalysisError::Edit { edit: edit.to_string(), error: error.into() }),
     }
@@ -114,30 +114,30 @@ pub(super) fn apply_edit(simulator: &mut Simulator, edit: &Edit) -> Result<Strin
 
 /// Applies `edits` and runs the sandbox until it is idle or its scenario ends.
 pub(super) fn simulate(
-    simulator: &mut Simulator,
+    sandbox: &mut Sandbox,
     edits: &[Edit],
     cycle_time: Duration,
     job: &JobHandle,
 ) -> Result<Outcome, AnalysisError> {
-    let start = simulator.now();
-    let before = simulator.scheduler().counts();
-    let mut watcher = Watcher::new(simulator);
+    let start = sandbox.now();
+    let before = sandbox.scheduler().counts();
+    let mut watcher = Watcher::new(sandbox);
     let mut messages = Vec::new();
     for edit in edits {
-        messages.push(simulator.capture_events(|simulator| apply_edit(simulator, edit))?);
-        watcher.observe(simulator);
+        messages.push(sandbox.capture_events(|sandbox| apply_edit(sandbox, edit))?);
+        watcher.observe(sandbox);
     }
-    let is_complete = run_with_observer(simulator, cycle_time, &mut |simulator, op| {
-        watcher.observe(simulator);
-        job.report(job.done() + usize::from(op.is_step()), 0).is_ok()
-            && !simulator.scenario().is_some_and(Scenario::is_over)
+    let is_complete = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
+        watcher.observe(sandbox);
+        job.report(job.done() + usize::from(step == RunStep::Cycle), 0).is_ok()
+            && !sandbox.scenario().is_some_and(Scenario::is_over)
     });
-    simulator.api().quota.check()?;
+    sandbox.api().quota.check()?;
     if !is_complete {
         job.check()?;
     }
-    let counts = simulator.scheduler().counts();
-    let pods = &simulator.api().objects().pods;
+    let counts = sandbox.scheduler().counts();
+    let pods = &sandbox.api().objects().pods;
     let placed = pods.values().filter(|pod| pod.is_assigned()).count();
     Ok(Outcome {
         totals: Totals {
@@ -146,13 +146,13 @@ pub(super) fn simulate(
             preempted: watcher.victims.len(),
             attempts: (counts.cycles - before.cycles, counts.failed - before.failed),
             waits: Waits::new(watcher.waits),
-            measures: measure(&simulator.scheduler().view().nodes),
-            simulated: simulator.now() - start,
+            measures: measure(&sandbox.scheduler().view().nodes),
+            simulated: sandbox.now() - start,
         },
-        pods: pods.iter().map(|(key, pod)| (key.clone(), pod_result(simulator, key, pod.uid()))).collect(),
+        pods: pods.iter().map(|(key, pod)| (key.clone(), pod_result(sandbox, key, pod.uid()))).collect(),
         deleted: watcher.deleted,
         victims: watcher.victims,
-        replacements: simulator.replacements().clone(),
+        replacements: sandbox.replacements().clone(),
         messages,
     })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_analysis::explain;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 use schedscope_scheduler::framework::PodInfo;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
@@ -24,18 +24,18 @@ fn zoned(name: &str, cpu: &str, zone: &str, taint: &str) -> String {
     )
 }
 
-fn object(simulator: &Simulator, name: &str) -> Arc<Pod> {
+fn object(simulator: &Sandbox, name: &str) -> Arc<Pod> {
     let key = NamespacedName::new("default", name);
     Arc::clone(&simulator.scheduler().objects().pods[&key])
 }
 
-fn read(simulator: &Simulator, name: &str, node: Option<&str>) -> PodEvaluation {
+fn read(simulator: &Sandbox, name: &str, node: Option<&str>) -> PodEvaluation {
     let node = node.map(Str::from);
     simulator.scheduler().evaluate_fully(&object(simulator, name), node.as_ref()).unwrap()
 }
 
 /// Returns a sandbox with a pending pod and three nodes: one too small, one tainted, and one both.
-fn three_nodes() -> Simulator {
+fn three_nodes() -> Sandbox {
     let manifest = zoned("a", "1", "x", "")
         + &zoned("b", "4", "x", "gpu")
         + &zoned("c", "1", "y", "gpu")
