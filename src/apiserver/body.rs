@@ -14,14 +14,16 @@ use schedscope_sandbox::store::requests::StatusError;
 use crate::listener::RequestBody;
 use crate::protobuf;
 
-/// A response body, either complete or streamed.
-pub(super) type Answer = UnsyncBoxBody<Bytes, Infallible>;
+/// A response whose body is either complete or streamed.
+pub(super) type ApiResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
+/// The result of a handler.
+pub(super) type ApiResult = Result<ApiResponse, StatusError>;
 
 /// Maximum size of a request body in bytes, as in kube-apiserver.
-const BODY_MAX: usize = 3 << 20;
+const MAX_BODY_BYTES: usize = 3 << 20;
 
 /// Builds a response with the given body.
-pub(super) fn answer(code: StatusCode, content_type: &'static str, bytes: Bytes) -> Response<Answer> {
+pub(super) fn response(code: StatusCode, content_type: &'static str, bytes: Bytes) -> ApiResponse {
     let mut response = Response::new(Full::new(bytes).boxed_unsync());
     *response.status_mut() = code;
     let headers = response.headers_mut();
@@ -30,9 +32,23 @@ pub(super) fn answer(code: StatusCode, content_type: &'static str, bytes: Bytes)
     response
 }
 
+/// Builds a response from serialized JSON.
+pub(super) fn raw_json(code: StatusCode, bytes: Bytes) -> ApiResponse {
+    response(code, "application/json", bytes)
+}
+
 /// Builds a JSON response.
-pub(super) fn json_response(code: StatusCode, value: &Value) -> Response<Answer> {
-    answer(code, "application/json", Bytes::from(serde_json::to_vec(value).unwrap_or_default()))
+pub(super) fn json_response(code: StatusCode, value: &Value) -> ApiResponse {
+    raw_json(code, to_bytes(value))
+}
+
+pub(super) fn to_bytes(value: &Value) -> Bytes {
+    Bytes::from(serde_json::to_vec(value).unwrap_or_default())
+}
+
+/// Returns a content type without its parameters.
+pub(super) fn media_type(content_type: &str) -> &str {
+    content_type.split(';').next().unwrap_or_default().trim()
 }
 
 /// Reads a request body and decodes it according to its content type. Returns `None` if it is empty.
@@ -40,15 +56,14 @@ pub(super) fn json_response(code: StatusCode, value: &Value) -> Response<Answer>
 /// # Errors
 /// Returns an error if the body is too large, cannot be read or decoded, or has an unsupported content type.
 pub(super) async fn read(body: RequestBody, content_type: &str) -> Result<Option<Value>, StatusError> {
-    let collected = Limited::new(body, BODY_MAX).collect().await.map_err(|error| {
+    let collected = Limited::new(body, MAX_BODY_BYTES).collect().await.map_err(|error| {
         StatusError::new(413, "RequestEntityTooLarge", format!("the request cannot be read: {error}"))
     })?;
     let bytes = collected.to_bytes();
     if bytes.is_empty() {
         return Ok(None);
     }
-    let kind = content_type.split(';').next().unwrap_or_default().trim();
-    let value = match kind {
+    let value = match media_type(content_type) {
         "application/vnd.kubernetes.protobuf" => protobuf::decode(&bytes)?,
         "application/yaml" | "application/apply-patch+yaml" => {
             let text =

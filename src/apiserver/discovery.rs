@@ -5,13 +5,13 @@
 //! schemas. They declare for each kind that writes accept `fieldValidation`, so that kubectl leaves
 //! validation to the server.
 
-use http::{Response, StatusCode};
+use http::StatusCode;
 use hyper::body::Bytes;
 use serde_json::{Map, Value, json};
 
 use schedscope_sandbox::store::resources::{Resource, ResourceId};
 
-use crate::body::{Answer, answer as answer_with, json_response};
+use crate::body::{ApiResponse, json_response, response, to_bytes};
 use crate::route::{Route, parse};
 
 /// The Kubernetes version of the served API.
@@ -38,7 +38,7 @@ const REVIEWS: [(&str, &[(&str, &str)]); 2] = [
 ];
 
 /// Returns the response for a discovery, version or OpenAPI path, or `None` for any other path.
-pub(super) fn answer(path: &str, accept: &str) -> Option<Response<Answer>> {
+pub(super) fn handle(path: &str, accept: &str) -> Option<ApiResponse> {
     let is_aggregated = accept.contains("as=APIGroupDiscoveryList") && accept.contains("v=v2");
     let ok = |value: &Value| Some(json_response(StatusCode::OK, value));
     match path {
@@ -47,7 +47,7 @@ pub(super) fn answer(path: &str, accept: &str) -> Option<Response<Answer>> {
         // kubectl falls back to this path for kinds that it does not find elsewhere. An empty message is an
         // empty document.
         "/openapi/v2" if accept.contains("openapi.spec.v2") => {
-            return Some(answer_with(StatusCode::OK, OPENAPI_V2_PROTOBUF, Bytes::new()));
+            return Some(response(StatusCode::OK, OPENAPI_V2_PROTOBUF, Bytes::new()));
         }
         "/openapi/v2" => return ok(&json!({"swagger": "2.0", "info": {"title": "schedscope"}, "paths": {}})),
         "/" => {
@@ -135,19 +135,35 @@ fn group(name: &str) -> Value {
 }
 
 /// Returns the subresources of a resource as tuples of name, API version, kind and verbs.
-fn parts(resource: &Resource) -> Vec<(&'static str, &'static str, &'static str, &'static [&'static str])> {
-    let mut parts: Vec<(_, _, _, &[&str])> = Vec::new();
+fn subresources(
+    resource: &Resource,
+) -> Vec<(&'static str, &'static str, &'static str, &'static [&'static str])> {
+    let mut subresources: Vec<(_, _, _, &[&str])> = Vec::new();
     if resource.has_status {
-        parts.push(("status", "", resource.kind, &["get", "patch", "update"]));
+        subresources.push(("status", "", resource.kind, &["get", "patch", "update"]));
     }
     if resource.has_scale {
-        parts.push(("scale", "autoscaling/v1", "Scale", &["get", "patch", "update"]));
+        subresources.push(("scale", "autoscaling/v1", "Scale", &["get", "patch", "update"]));
     }
     if resource.kind == "Pod" {
-        parts.push(("binding", "v1", "Binding", &["create"]));
-        parts.push(("eviction", "policy/v1", "Eviction", &["create"]));
+        subresources.push(("binding", "v1", "Binding", &["create"]));
+        subresources.push(("eviction", "policy/v1", "Eviction", &["create"]));
     }
-    parts
+    subresources
+}
+
+fn resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static Resource> {
+    ResourceId::all().map(ResourceId::get).filter(move |it| it.group == group && it.version == version)
+}
+
+/// Adds a resource's short names and categories to its discovery entry.
+fn add_aliases(entry: &mut Value, resource: &Resource) {
+    if !resource.short_names.is_empty() {
+        entry["shortNames"] = json!(resource.short_names);
+    }
+    if resource.is_in_all {
+        entry["categories"] = json!(["all"]);
+    }
 }
 
 fn resource_list(group: &str, version: &str) -> Vec<Value> {
@@ -160,22 +176,16 @@ fn resource_list(group: &str, version: &str) -> Vec<Value> {
             }));
         }
     }
-    let served = ResourceId::all().map(ResourceId::get);
-    for resource in served.filter(|resource| resource.group == group && resource.version == version) {
+    for resource in resources_in(group, version) {
         let mut entry = json!({
             "name": resource.plural, "singularName": resource.kind.to_lowercase(),
             "namespaced": resource.is_namespaced, "kind": resource.kind, "verbs": VERBS,
         });
-        if !resource.short_names.is_empty() {
-            entry["shortNames"] = json!(resource.short_names);
-        }
-        if resource.is_in_all {
-            entry["categories"] = json!(["all"]);
-        }
+        add_aliases(&mut entry, resource);
         list.push(entry);
-        for (part, api_version, kind, verbs) in parts(resource) {
+        for (name, api_version, kind, verbs) in subresources(resource) {
             let mut entry = json!({
-                "name": format!("{}/{part}", resource.plural), "singularName": "",
+                "name": format!("{}/{name}", resource.plural), "singularName": "",
                 "namespaced": resource.is_namespaced, "kind": kind, "verbs": verbs,
             });
             if let Some((group, version)) = group_version(api_version) {
@@ -197,7 +207,7 @@ fn group_version(api_version: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns the aggregated discovery response for the groups.
-fn aggregated(groups: &[String]) -> Response<Answer> {
+fn aggregated(groups: &[String]) -> ApiResponse {
     let items: Vec<Value> = groups
         .iter()
         .map(|group| {
@@ -218,11 +228,7 @@ fn aggregated(groups: &[String]) -> Response<Answer> {
     let list = json!({
         "kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items,
     });
-    crate::body::answer(
-        StatusCode::OK,
-        AGGREGATED,
-        Bytes::from(serde_json::to_vec(&list).unwrap_or_default()),
-    )
+    response(StatusCode::OK, AGGREGATED, to_bytes(&list))
 }
 
 fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
@@ -240,8 +246,7 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
             }));
         }
     }
-    let served = ResourceId::all().map(ResourceId::get);
-    for resource in served.filter(|resource| resource.group == group && resource.version == version) {
+    for resource in resources_in(group, version) {
         let mut entry = json!({
             "resource": resource.plural,
             "responseKind": kind_of(group, version, resource.kind),
@@ -249,21 +254,16 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
             "singularResource": resource.kind.to_lowercase(),
             "verbs": VERBS,
         });
-        if !resource.short_names.is_empty() {
-            entry["shortNames"] = json!(resource.short_names);
-        }
-        if resource.is_in_all {
-            entry["categories"] = json!(["all"]);
-        }
-        let parts: Vec<Value> = parts(resource)
+        add_aliases(&mut entry, resource);
+        let subresources: Vec<Value> = subresources(resource)
             .into_iter()
-            .map(|(part, api_version, kind, verbs)| {
+            .map(|(name, api_version, kind, verbs)| {
                 let (group, version) = group_version(api_version).unwrap_or((group, version));
-                json!({"subresource": part, "responseKind": kind_of(group, version, kind), "verbs": verbs})
+                json!({"subresource": name, "responseKind": kind_of(group, version, kind), "verbs": verbs})
             })
             .collect();
-        if !parts.is_empty() {
-            entry["subresources"] = parts.into();
+        if !subresources.is_empty() {
+            entry["subresources"] = subresources.into();
         }
         list.push(entry);
     }
@@ -294,11 +294,10 @@ fn openapi_index() -> Value {
 }
 
 fn openapi(path: &str) -> Option<Value> {
-    let (_, group, version) = group_paths().into_iter().find(|(known, ..)| known == path)?;
+    let (_, group, version) = group_paths().into_iter().find(|(candidate, ..)| candidate == path)?;
     let query = |name: &str| json!({"name": name, "in": "query", "required": false, "schema": {"type": "string", "uniqueItems": true}});
     let mut paths = Map::new();
-    let served = ResourceId::all().map(ResourceId::get);
-    for resource in served.filter(|resource| resource.group == group && resource.version == version) {
+    for resource in resources_in(&group, version) {
         let kind = json!({"group": group, "version": version, "kind": resource.kind});
         let write = |action: &str| {
             json!({
@@ -337,9 +336,9 @@ mod tests {
 
     #[test]
     fn non_discovery_paths_are_not_handled() {
-        assert!(answer("/api/v1/pods", "*/*").is_none());
-        assert!(answer("/apis/unknown", "*/*").is_none());
-        assert!(answer("/openapi/v3/apis/unknown/v1", "*/*").is_none());
-        assert!(answer("/apis/apps/v1", "*/*").is_some());
+        assert!(handle("/api/v1/pods", "*/*").is_none());
+        assert!(handle("/apis/unknown", "*/*").is_none());
+        assert!(handle("/openapi/v3/apis/unknown/v1", "*/*").is_none());
+        assert!(handle("/apis/apps/v1", "*/*").is_some());
     }
 }

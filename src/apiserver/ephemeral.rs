@@ -4,18 +4,20 @@
 //! flood the history. The two Event APIs expose one set of objects in two representations
 //! (`pkg/apis/core/v1/conversion.go`).
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value, json};
 
 use schedscope_api::{NamespacedName, Time};
 use schedscope_sandbox::store::requests::patch::patched;
-use schedscope_sandbox::store::requests::{ClientVerb, Deletion, StatusError};
+use schedscope_sandbox::store::requests::{ClientVerb, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
 
-use crate::status::has_changed;
+use crate::status::check_version;
 use crate::watch_cache::{CachedObject, Changes, WatchCache};
 
 /// Maximum number of Events stored. The oldest are dropped first.
-const EVENTS_MAX: usize = 5_000;
+const MAX_EVENTS: usize = 5_000;
 
 /// The Event fields whose names differ, as pairs of the core name and the `events.k8s.io` name.
 const EVENT_FIELDS: [(&str, &str); 7] = [
@@ -29,7 +31,7 @@ const EVENT_FIELDS: [(&str, &str); 7] = [
 ];
 
 /// Returns whether a resource is stored by the server rather than in the sandbox.
-pub(super) fn is_own(id: ResourceId) -> bool {
+pub(super) fn is_ephemeral(id: ResourceId) -> bool {
     matches!(id.get().kind, "Event" | "Lease")
 }
 
@@ -45,26 +47,24 @@ fn event_resources() -> impl Iterator<Item = ResourceId> {
 /// Converts an Event to the representation of the resource `id`.
 fn convert_event(id: ResourceId, event: &Value) -> Value {
     let is_core = id.get().group.is_empty();
-    let mut form = Map::new();
+    let mut fields = Map::new();
     for (field, value) in event.as_object().into_iter().flatten() {
         let renamed = EVENT_FIELDS.iter().find_map(|(core, other)| match is_core {
             true => (other == field).then_some(*core),
             false => (core == field).then_some(*other),
         });
-        form.insert(renamed.unwrap_or(field).to_owned(), value.clone());
+        fields.insert(renamed.unwrap_or(field).to_owned(), value.clone());
     }
-    form.insert("apiVersion".to_owned(), id.get().api_version().into());
+    fields.insert("apiVersion".to_owned(), id.get().api_version().into());
     if is_core {
         // kubectl takes an Event's count and age from the fields of the older API.
-        let series = form.get("series").cloned();
-        let at = form.get("eventTime").cloned();
-        if let Some(series) = series {
-            form.insert("count".to_owned(), series["count"].clone());
+        if let Some(count) = fields.get("series").map(|series| series["count"].clone()) {
+            fields.insert("count".to_owned(), count);
         }
-        form.insert("eventTime".to_owned(), at.unwrap_or_default());
+        fields.entry("eventTime").or_insert(Value::Null);
     }
     // Struct and time fields are written even if empty, so that queries on them find them.
-    let always: &[(&str, Value)] = if is_core {
+    let empty_fields: &[(&str, Value)] = if is_core {
         &[
             ("involvedObject", json!({})),
             ("source", json!({})),
@@ -82,24 +82,24 @@ fn convert_event(id: ResourceId, event: &Value) -> Value {
             ("deprecatedLastTimestamp", Value::Null),
         ]
     };
-    for (field, empty) in always {
-        form.entry(*field).or_insert_with(|| empty.clone());
+    for (field, empty) in empty_fields {
+        fields.entry(*field).or_insert_with(|| empty.clone());
     }
-    Value::Object(form)
+    Value::Object(fields)
 }
 
 /// Inserts or replaces an object. An Event is stored under both API groups.
-pub(super) fn put(changes: &mut Changes<'_>, id: ResourceId, document: &Value) {
+pub(super) fn put(changes: &mut Changes<'_>, id: ResourceId, object: &Value) {
     if !is_event(id) {
-        changes.put(id, document.clone());
+        changes.put(id, object.clone());
         return;
     }
-    for form in event_resources() {
-        changes.put(form, convert_event(form, document));
-        while changes.count(form) > EVENTS_MAX
-            && let Some(oldest) = changes.oldest(form)
+    for id in event_resources() {
+        changes.put(id, convert_event(id, object));
+        while changes.count(id) > MAX_EVENTS
+            && let Some(oldest) = changes.oldest(id)
         {
-            changes.remove(form, &oldest);
+            changes.remove(id, &oldest);
         }
     }
 }
@@ -107,7 +107,7 @@ pub(super) fn put(changes: &mut Changes<'_>, id: ResourceId, document: &Value) {
 /// Removes an object. An Event is removed from both API groups.
 pub(super) fn remove(changes: &mut Changes<'_>, id: ResourceId, key: &NamespacedName) {
     if is_event(id) {
-        event_resources().for_each(|form| _ = changes.remove(form, key));
+        event_resources().for_each(|id| _ = changes.remove(id, key));
     } else {
         changes.remove(id, key);
     }
@@ -115,7 +115,7 @@ pub(super) fn remove(changes: &mut Changes<'_>, id: ResourceId, key: &Namespaced
 
 /// Removes all Events and Leases of a deleted namespace.
 pub(super) fn remove_all_in(changes: &mut Changes<'_>, namespace: &str) {
-    for id in ResourceId::all().filter(|id| is_own(*id)) {
+    for id in ResourceId::all().filter(|id| is_ephemeral(*id)) {
         for key in changes.keys_in(id, namespace) {
             changes.remove(id, &key);
         }
@@ -128,44 +128,39 @@ pub(super) fn remove_all_in(changes: &mut Changes<'_>, namespace: &str) {
 /// Returns an error if the object already exists or is not found, the resource version conflicts, the patch
 /// fails, or the verb is not supported.
 pub(super) fn write(
-    mirror: &WatchCache,
+    cache: &WatchCache,
     id: ResourceId,
     key: &NamespacedName,
     verb: &ClientVerb,
     now: Time,
-) -> Result<std::sync::Arc<CachedObject>, StatusError> {
-    mirror.change(|changes| {
+) -> Result<Arc<CachedObject>, StatusError> {
+    cache.change(|changes| {
         let old = changes.get(id, key);
-        let lost = || StatusError::not_found(id, &key.name);
+        let not_found = || StatusError::not_found(id, &key.name);
         let new = match verb {
             ClientVerb::Create(_) if old.is_some() => {
                 let message = format!("{} {:?} already exists", id.get().qualified(), key.name);
                 return Err(StatusError::new(409, "AlreadyExists", message));
             }
-            ClientVerb::Create(document) => {
-                let mut document = Value::clone(document);
+            ClientVerb::Create(object) => {
+                let mut object = Value::clone(object);
                 let uid = format!("{}/{key}#{}", id.get().kind.to_lowercase(), now.as_nanos());
-                give(&mut document, id, key, uid.into(), now.truncate_to_second().to_rfc3339().into());
-                document
+                set_server_fields(
+                    &mut object,
+                    id,
+                    key,
+                    uid.into(),
+                    now.truncate_to_second().to_rfc3339().into(),
+                );
+                object
             }
-            ClientVerb::Update(..) | ClientVerb::Patch { .. } => {
-                let old = old.ok_or_else(lost)?;
-                let was = old.document();
-                let mut document = match verb {
-                    ClientVerb::Patch { kind, patch, .. } => patched(&was, *kind, patch)?,
-                    ClientVerb::Update(document, _) => Value::clone(document),
-                    _ => was.clone(),
-                };
-                let version = document.pointer("/metadata/resourceVersion").and_then(Value::as_str);
-                if version.is_some_and(|version| !version.is_empty() && version != old.version.to_string()) {
-                    return Err(has_changed(id, &key.name));
-                }
-                let metadata = |field: &str| was["metadata"][field].clone();
-                give(&mut document, id, key, metadata("uid"), metadata("creationTimestamp"));
-                document
+            ClientVerb::Update(value, _) => updated(id, &*old.ok_or_else(not_found)?, Value::clone(value))?,
+            ClientVerb::Patch { kind, patch, .. } => {
+                let old = old.ok_or_else(not_found)?;
+                updated(id, &old, patched(&old.to_value(), *kind, patch)?)?
             }
-            ClientVerb::Delete(Deletion { .. }) => {
-                let old = old.ok_or_else(lost)?;
+            ClientVerb::Delete(_) => {
+                let old = old.ok_or_else(not_found)?;
                 remove(changes, id, key);
                 return Ok(old);
             }
@@ -174,12 +169,20 @@ pub(super) fn write(
             }
         };
         put(changes, id, &new);
-        changes.get(id, key).ok_or_else(lost)
+        changes.get(id, key).ok_or_else(not_found)
     })
 }
 
-fn give(document: &mut Value, id: ResourceId, key: &NamespacedName, uid: Value, created: Value) {
-    let Some(fields) = document.as_object_mut() else { return };
+/// Checks the resourceVersion of an update, and keeps the UID and creation timestamp.
+fn updated(id: ResourceId, old: &CachedObject, mut new: Value) -> Result<Value, StatusError> {
+    check_version(id, old, &new)?;
+    let created = old.to_value()["metadata"]["creationTimestamp"].clone();
+    set_server_fields(&mut new, id, &old.key, old.uid.as_str().into(), created);
+    Ok(new)
+}
+
+fn set_server_fields(object: &mut Value, id: ResourceId, key: &NamespacedName, uid: Value, created: Value) {
+    let Some(fields) = object.as_object_mut() else { return };
     fields.insert("apiVersion".to_owned(), id.get().api_version().into());
     fields.insert("kind".to_owned(), id.get().kind.into());
     let metadata = fields.entry("metadata").or_insert_with(|| json!({}));
@@ -194,13 +197,15 @@ fn give(document: &mut Value, id: ResourceId, key: &NamespacedName, uid: Value, 
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
-    use std::sync::Arc;
+    use schedscope_sandbox::store::requests::DeleteOptions;
+    use schedscope_sandbox::store::requests::patch::PatchKind;
+    use schedscope_sandbox::store::unstructured::UpdateScope;
 
     use super::*;
 
     #[test]
     fn event_is_visible_through_both_api_groups() {
-        let mirror = WatchCache::new(0, Time::ZERO);
+        let cache = WatchCache::new(0, Time::ZERO);
         let new = ResourceId::of("events.k8s.io", "events").unwrap();
         let core = ResourceId::of("", "events").unwrap();
         let key = NamespacedName::new("default", "web.1");
@@ -210,37 +215,37 @@ mod tests {
             "regarding": {"kind": "Pod", "name": "web"}, "note": "0/1", "reason": "FailedScheduling",
             "reportingController": "default-scheduler",
         });
-        write(&mirror, new, &key, &ClientVerb::Create(Arc::new(event)), Time::ZERO).unwrap();
-        let seen = mirror.get(core, &key).unwrap().document();
-        assert_eq!((&seen["message"], &seen["involvedObject"]["name"]), (&"0/1".into(), &"web".into()));
-        assert_eq!(seen["reportingComponent"], "default-scheduler");
+        write(&cache, new, &key, &ClientVerb::Create(Arc::new(event)), Time::ZERO).unwrap();
+        let stored = cache.get(core, &key).unwrap().to_value();
+        assert_eq!((&stored["message"], &stored["involvedObject"]["name"]), (&"0/1".into(), &"web".into()));
+        assert_eq!(stored["reportingComponent"], "default-scheduler");
         for field in ["firstTimestamp", "lastTimestamp"] {
-            assert_eq!(seen.get(field), Some(&Value::Null), "{field}");
+            assert_eq!(stored.get(field), Some(&Value::Null), "{field}");
         }
-        assert_eq!((&seen["source"], &seen["reportingInstance"]), (&json!({}), &json!("")));
+        assert_eq!((&stored["source"], &stored["reportingInstance"]), (&json!({}), &json!("")));
         let patch = json!({"series": {"count": 3, "lastObservedTime": "2026-01-01T00:01:00.000000Z"}});
         let verb = ClientVerb::Patch {
-            kind: schedscope_sandbox::store::requests::patch::PatchKind::Strategic,
+            kind: PatchKind::Strategic,
             patch: Arc::new(patch),
-            part: schedscope_sandbox::store::documents::UpdateScope::Main,
+            scope: UpdateScope::Main,
         };
-        write(&mirror, new, &key, &verb, Time::ZERO).unwrap();
-        let seen = mirror.get(core, &key).unwrap().document();
-        assert_eq!((&seen["count"], seen["apiVersion"].as_str()), (&3.into(), Some("v1")));
-        write(&mirror, core, &key, &ClientVerb::Delete(Deletion::default()), Time::ZERO).unwrap();
-        assert!(mirror.get(new, &key).is_none());
+        write(&cache, new, &key, &verb, Time::ZERO).unwrap();
+        let stored = cache.get(core, &key).unwrap().to_value();
+        assert_eq!((&stored["count"], stored["apiVersion"].as_str()), (&3.into(), Some("v1")));
+        write(&cache, core, &key, &ClientVerb::Delete(DeleteOptions::default()), Time::ZERO).unwrap();
+        assert!(cache.get(new, &key).is_none());
     }
 
     #[test]
     fn lease_update_with_stale_resource_version_conflicts() {
-        let mirror = WatchCache::new(0, Time::ZERO);
+        let cache = WatchCache::new(0, Time::ZERO);
         let leases = ResourceId::of("coordination.k8s.io", "leases").unwrap();
         let key = NamespacedName::new("kube-system", "kube-scheduler");
-        let write = |verb| write(&mirror, leases, &key, &verb, Time::ZERO);
+        let write = |verb| write(&cache, leases, &key, &verb, Time::ZERO);
         let lease = json!({"spec": {"holderIdentity": "a"}});
-        let made = write(ClientVerb::Create(Arc::new(lease))).unwrap().document();
-        let part = schedscope_sandbox::store::documents::UpdateScope::Main;
-        write(ClientVerb::Update(Arc::new(made.clone()), part)).unwrap();
-        assert_eq!(write(ClientVerb::Update(Arc::new(made), part)).unwrap_err().code, 409);
+        let created = write(ClientVerb::Create(Arc::new(lease))).unwrap().to_value();
+        let scope = UpdateScope::Main;
+        write(ClientVerb::Update(Arc::new(created.clone()), scope)).unwrap();
+        assert_eq!(write(ClientVerb::Update(Arc::new(created), scope)).unwrap_err().code, 409);
     }
 }

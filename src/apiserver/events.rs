@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::events::{EventRecorder, EventWrite};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::requests::patch::{PatchKind, patched};
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::key_of;
 use schedscope_scheduler::view::ObjectEvent;
 
 use crate::ephemeral;
@@ -32,48 +34,40 @@ fn resource() -> Option<ResourceId> {
 
 impl EventWriter {
     /// Records an event and writes the resulting Event object, if any.
-    pub(super) fn say(&mut self, event: &ObjectEvent, api: &SandboxApi, changes: &mut Changes<'_>) {
+    pub(super) fn record(&mut self, event: &ObjectEvent, api: &SandboxApi, changes: &mut Changes<'_>) {
         let now = event.at;
-        let pod = |key: &NamespacedName| api.objects().pods.get(key);
-        let regarding = pod(&event.regarding);
+        let pod = |key: &NamespacedName| api.objects().pods.get(key).map(AsRef::as_ref);
+        let (regarding, related): (Option<&Pod>, _) =
+            (pod(&event.regarding), event.related.as_ref().and_then(pod));
         let profile = regarding.map(|pod| pod.spec.scheduler_name.clone()).unwrap_or_default();
-        let related = event.related.as_ref().and_then(pod);
-        let write = self.recorder.record(
-            event,
-            &profile,
-            regarding.map(AsRef::as_ref),
-            related.map(AsRef::as_ref),
-            now,
-        );
-        if let Some(write) = write {
-            self.carry_out(&write, now, changes);
+        if let Some(write) = self.recorder.record(event, &profile, regarding, related, now) {
+            self.write(&write, now, changes);
         }
     }
 
     /// Writes the Event updates that are due at `now`.
     pub(super) fn refresh(&mut self, now: Time, changes: &mut Changes<'_>) {
         for write in self.recorder.refresh(now) {
-            self.carry_out(&write, now, changes);
+            self.write(&write, now, changes);
         }
     }
 
-    fn carry_out(
+    fn write(
         &mut self,
         EventWrite { request, if_missing }: &EventWrite,
         now: Time,
         changes: &mut Changes<'_>,
     ) {
         let Some(id) = resource() else { return };
-        let whole = if_missing.as_ref().unwrap_or(request);
-        let text = |field: &str| whole.body["metadata"][field].as_str().unwrap_or_default();
-        let key = NamespacedName::new(text("namespace"), text("name"));
+        let create = if_missing.as_ref().unwrap_or(request);
+        let key = key_of(&create.body);
         let mut event = match changes.get(id, &key) {
             Some(old) if if_missing.is_some() => {
-                patched(&old.document(), PatchKind::Strategic, &request.body).unwrap_or_default()
+                patched(&old.to_value(), PatchKind::Strategic, &request.body).unwrap_or_default()
             }
             _ => {
                 self.written.entry(now).or_default().push(key.clone());
-                whole.body.clone()
+                create.body.clone()
             }
         };
         if event["metadata"].get("uid").is_none() {
@@ -84,7 +78,7 @@ impl EventWriter {
     }
 
     /// Removes the Events created after `now` and resets the recorder. Called when the sandbox is rewound.
-    pub(super) fn forget_after(&mut self, now: Time, changes: &mut Changes<'_>) {
+    pub(super) fn remove_after(&mut self, now: Time, changes: &mut Changes<'_>) {
         let Some(id) = resource() else { return };
         self.recorder = EventRecorder::new("schedscope");
         let later: Vec<Time> = self.written.range(now..).map(|(at, _)| *at).filter(|at| *at > now).collect();

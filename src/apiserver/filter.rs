@@ -5,8 +5,10 @@
 
 use serde_json::Value;
 
+use schedscope_api::field::FieldErrors;
 use schedscope_api::selector::{Operator, Requirement};
 use schedscope_api::{NamespacedName, Selector};
+use schedscope_sandbox::store::requests::StatusError;
 use schedscope_sandbox::store::resources::ResourceId;
 
 use crate::watch_cache::CachedObject;
@@ -56,14 +58,31 @@ const fn selectable(kind: &str) -> &'static [(&'static str, &'static str)] {
 }
 
 /// Returns the values of an object's selectable fields.
-pub(super) fn fields_of(id: ResourceId, document: &Value) -> Vec<(&'static str, String)> {
-    let text = |pointer: &str| match document.pointer(pointer) {
+pub(super) fn fields_of(id: ResourceId, object: &Value) -> Vec<(&'static str, String)> {
+    let text = |pointer: &str| match object.pointer(pointer) {
         Some(Value::String(text)) => text.clone(),
         Some(value @ (Value::Bool(_) | Value::Number(_))) => value.to_string(),
         _ if pointer == "/spec/unschedulable" || pointer == "/spec/hostNetwork" => "false".to_owned(),
         _ => String::new(),
     };
     selectable(id.get().kind).iter().map(|(field, pointer)| (*field, text(pointer))).collect()
+}
+
+/// An invalid label or field selector.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum SelectorError {
+    #[error("field label not supported: {0}")]
+    UnsupportedField(String),
+    #[error("invalid field selector: {0:?}; can't understand {0:?}")]
+    FieldSyntax(String),
+    #[error("unable to parse requirement: {term:?}: {errors}")]
+    Requirement { term: String, errors: FieldErrors },
+}
+
+impl From<SelectorError> for StatusError {
+    fn from(error: SelectorError) -> Self {
+        Self::bad_request(error.to_string())
+    }
 }
 
 /// The namespace and selectors of a list or watch request.
@@ -85,41 +104,41 @@ impl Filter {
         namespace: Option<&str>,
         labels: &str,
         fields: &str,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, SelectorError> {
         let fields = parse_fields(fields)?;
-        let known = selectable(id.get().kind);
+        let supported = selectable(id.get().kind);
         for (field, ..) in &fields {
-            let is_known = matches!(field.as_str(), "metadata.name" | "metadata.namespace")
-                || known.iter().any(|(known, _)| known == field);
-            if !is_known {
-                return Err(format!("field label not supported: {field}"));
+            let is_supported = matches!(field.as_str(), "metadata.name" | "metadata.namespace")
+                || supported.iter().any(|(name, _)| name == field);
+            if !is_supported {
+                return Err(SelectorError::UnsupportedField(field.clone()));
             }
         }
-        let labels = parse_labels(labels).map_err(|wrong| format!("unable to parse requirement: {wrong}"))?;
+        let labels = parse_labels(labels)?;
         Ok(Self { namespace: namespace.map(str::to_owned), labels, fields })
     }
 
     /// Returns whether an object matches the namespace and both selectors.
     pub(super) fn matches(&self, object: &CachedObject) -> bool {
         let NamespacedName { namespace, name } = &object.key;
-        self.namespace.as_ref().is_none_or(|wanted| **wanted == **namespace)
-            && self.fields.iter().all(|(field, is_equal, wanted)| {
+        self.namespace.as_ref().is_none_or(|expected| **expected == **namespace)
+            && self.fields.iter().all(|(field, is_equal, expected)| {
                 let found = match field.as_str() {
                     "metadata.name" => name,
                     "metadata.namespace" => &**namespace,
                     field => {
-                        let found = object.fields.iter().find(|(known, _)| *known == field);
+                        let found = object.fields.iter().find(|(name, _)| *name == field);
                         found.map_or("", |(_, value)| value.as_str())
                     }
                 };
-                (found == wanted) == *is_equal
+                (found == expected) == *is_equal
             })
             && self.labels.matches(&object.labels)
     }
 }
 
 /// Parses a field selector such as `a=b,c!=d`. A backslash escapes a comma, an equals sign or a backslash.
-fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, String> {
+fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, SelectorError> {
     let mut terms = vec![String::new()];
     let mut is_escaped = false;
     for c in text.chars() {
@@ -133,13 +152,13 @@ fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, String> {
         }
         is_escaped = c == '\\' && !is_escaped;
     }
-    let plain = |text: &str| {
-        let mut plain = String::new();
+    let unescaped = |text: &str| {
+        let mut unescaped = String::new();
         let mut chars = text.chars();
         while let Some(c) = chars.next() {
-            plain.push(if c == '\\' { chars.next().unwrap_or('\\') } else { c });
+            unescaped.push(if c == '\\' { chars.next().unwrap_or('\\') } else { c });
         }
-        plain
+        unescaped
     };
     let mut fields = Vec::new();
     for term in terms.iter().filter(|term| !term.trim().is_empty()) {
@@ -148,15 +167,15 @@ fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, String> {
         } else if let Some((field, value)) = term.split_once("==").or_else(|| term.split_once('=')) {
             (field, true, value)
         } else {
-            return Err(format!("invalid field selector: {term:?}; can't understand {term:?}"));
+            return Err(SelectorError::FieldSyntax(term.clone()));
         };
-        fields.push((field.trim().to_owned(), is_equal, plain(value)));
+        fields.push((field.trim().to_owned(), is_equal, unescaped(value)));
     }
     Ok(fields)
 }
 
 /// Parses a label selector such as `a=b,c!=d,e in (f,g),h notin (i),j,!k,l>1`.
-fn parse_labels(text: &str) -> Result<Selector, String> {
+fn parse_labels(text: &str) -> Result<Selector, SelectorError> {
     let mut terms = Vec::new();
     let (mut depth, mut begin) = (0_u32, 0);
     for (at, c) in text.char_indices() {
@@ -171,18 +190,15 @@ fn parse_labels(text: &str) -> Result<Selector, String> {
         }
     }
     terms.push(text.get(begin..).unwrap_or_default());
-    let mut requirements = Vec::new();
-    for term in terms.into_iter().map(str::trim).filter(|term| !term.is_empty()) {
-        requirements.push(parse_requirement(term)?);
-    }
-    Ok(Selector::new(requirements))
+    let terms = terms.into_iter().map(str::trim).filter(|term| !term.is_empty());
+    Ok(Selector::new(terms.map(parse_requirement).collect::<Result<_, _>>()?))
 }
 
-fn parse_requirement(term: &str) -> Result<Requirement, String> {
+fn parse_requirement(term: &str) -> Result<Requirement, SelectorError> {
     let new = |key: &str, operator: Operator, values: &[String]| {
-        Requirement::new(key.trim(), operator, values, "").map_err(|errors| format!("{term:?}: {errors:?}"))
+        Requirement::new(key.trim(), operator, values, "")
+            .map_err(|errors| SelectorError::Requirement { term: term.to_owned(), errors })
     };
-    let one = |value: &str| [value.trim().to_owned()];
     if let Some(key) = term.strip_prefix('!') {
         return new(key, Operator::DoesNotExist, &[]);
     }
@@ -194,17 +210,16 @@ fn parse_requirement(term: &str) -> Result<Requirement, String> {
             return new(key, operator, &values);
         }
     }
-    if let Some((key, value)) = term.split_once("!=") {
-        return new(key, Operator::NotIn, &one(value));
-    }
-    if let Some((key, value)) = term.split_once("==").or_else(|| term.split_once('=')) {
-        return new(key, Operator::In, &one(value));
-    }
-    if let Some((key, value)) = term.split_once('>') {
-        return new(key, Operator::GreaterThan, &one(value));
-    }
-    if let Some((key, value)) = term.split_once('<') {
-        return new(key, Operator::LessThan, &one(value));
+    for (symbol, operator) in [
+        ("!=", Operator::NotIn),
+        ("==", Operator::In),
+        ("=", Operator::In),
+        (">", Operator::GreaterThan),
+        ("<", Operator::LessThan),
+    ] {
+        if let Some((key, value)) = term.split_once(symbol) {
+            return new(key, operator, &[value.trim().to_owned()]);
+        }
     }
     new(term, Operator::Exists, &[])
 }
@@ -225,8 +240,10 @@ mod tests {
             "spec": {"nodeName": "a"},
             "status": {"phase": "Running"},
         });
-        let served = WatchCache::new(0, Time::ZERO).change(|changes| changes.put(pods, pod));
-        Filter::new(pods, Some("shop"), labels, fields).map(|filter| filter.matches(&served))
+        let object = WatchCache::new(0, Time::ZERO).change(|changes| changes.put(pods, pod));
+        Filter::new(pods, Some("shop"), labels, fields)
+            .map(|filter| filter.matches(&object))
+            .map_err(|error| error.to_string())
     }
 
     #[test]

@@ -3,143 +3,154 @@
 use std::sync::Arc;
 
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use http::{Method, Request, Response, StatusCode};
+use http::{HeaderName, Method, Request, StatusCode};
 use hyper::body::Bytes;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use schedscope_api::NamespacedName;
+use schedscope_api::Kind;
 use schedscope_sandbox::store::requests::StatusError;
+use schedscope_sandbox::store::resources::ResourceId;
 
-use crate::body::{Answer, answer, json_response, read};
+use crate::body::{self, ApiResponse, ApiResult, json_response, response};
+use crate::discovery;
 use crate::filter::Filter;
 use crate::listener::{RequestBody, RequestContext};
 use crate::publish::Writer;
-use crate::read::Form;
-use crate::route::{Query, Route, parse};
-use crate::status::{StatusDetails, refuse};
+use crate::read::{self, Representation};
+use crate::route::{Query, Route, Target, parse};
+use crate::status::{StatusDetails, error_response, method_not_allowed, unknown_resource};
 use crate::watch::watch;
 use crate::watch_cache::WatchCache;
-use crate::{discovery, read, write};
+use crate::write::{WriteHandler, scale_of};
 
 /// The state shared by all request handlers.
 #[derive(Debug)]
 pub(super) struct HandlerState {
-    pub(super) mirror: Arc<WatchCache>,
+    pub(super) cache: Arc<WatchCache>,
     pub(super) writer: Writer,
     pub(super) token: String,
 }
 
 /// Handles a request.
-pub(super) async fn answer_request(
-    served: Arc<HandlerState>,
+pub(super) async fn handle(
+    state: Arc<HandlerState>,
     request: Request<RequestBody>,
     context: RequestContext,
-) -> Response<Answer> {
-    let path = request.uri().path().to_owned();
-    if matches!(path.as_str(), "/healthz" | "/livez" | "/readyz") {
-        return answer(StatusCode::OK, "text/plain; charset=utf-8", Bytes::from_static(b"ok"));
+) -> ApiResponse {
+    let path = request.uri().path();
+    if matches!(path, "/healthz" | "/livez" | "/readyz") {
+        return response(StatusCode::OK, "text/plain; charset=utf-8", Bytes::from_static(b"ok"));
     }
-    if !is_known(&request, &served.token) {
-        return refuse(&StatusError::new(401, "Unauthorized", "Unauthorized"), &StatusDetails::default());
+    let mut details = StatusDetails::default();
+    if !is_authenticated(&request, &state.token) {
+        return error_response(&StatusError::new(401, "Unauthorized", "Unauthorized"), &details);
     }
     context.mark_authorized();
-    let query = Query::new(request.uri().query().unwrap_or_default());
-    let accept = request.headers().get(ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or("*/*");
-    let accept = accept.to_owned();
-    if matches!(*request.method(), Method::GET | Method::HEAD)
-        && let Some(found) = discovery::answer(&path, &accept)
+    if is_read(&request)
+        && let Some(response) = discovery::handle(path, header(&request, ACCEPT))
     {
-        return found;
+        return response;
     }
-    match parse(&path) {
-        Some(Route::Objects { resource, namespace, name, part }) => {
-            let about = StatusDetails { name: name.clone().unwrap_or_default(), resource: Some(resource) };
-            let target = write::Target { id: resource, namespace, name, part };
-            let outcome = objects(&served, request, target, &query, &accept).await;
-            outcome.unwrap_or_else(|refusal| refuse(&refusal, &about))
+    let result = match parse(path) {
+        Some(Route::Objects(target)) => {
+            details =
+                StatusDetails { name: target.name.clone().unwrap_or_default(), resource: Some(target.id) };
+            objects(&state, request, target).await
         }
         Some(Route::Review(group, resource)) => review(request, &group, &resource).await,
-        _ => {
-            let refusal = StatusError::new(
-                404,
-                "NotFound",
-                "the server could not find the requested resource".to_owned(),
-            );
-            refuse(&refusal, &StatusDetails::default())
-        }
-    }
+        _ => Err(unknown_resource()),
+    };
+    result.unwrap_or_else(|error| error_response(&error, &details))
+}
+
+/// Returns a header's value, or an empty string.
+fn header(request: &Request<RequestBody>, name: HeaderName) -> &str {
+    request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+fn is_read(request: &Request<RequestBody>) -> bool {
+    matches!(*request.method(), Method::GET | Method::HEAD)
 }
 
 /// Returns whether the request carries the correct bearer token.
-fn is_known(request: &Request<RequestBody>, token: &str) -> bool {
-    let shown = request.headers().get(AUTHORIZATION).and_then(|header| header.to_str().ok());
-    let Some((scheme, shown)) = shown.and_then(|shown| shown.split_once(' ')) else { return false };
-    let (shown, token) = (shown.trim().as_bytes(), token.as_bytes());
+fn is_authenticated(request: &Request<RequestBody>, token: &str) -> bool {
+    let Some((scheme, sent)) = header(request, AUTHORIZATION).split_once(' ') else { return false };
+    let (sent, token) = (sent.trim().as_bytes(), token.as_bytes());
     // Compare every byte, so that timing does not leak the token.
-    let differences = shown.iter().zip(token).fold(0, |differences, (a, b)| differences | (a ^ b));
-    scheme.eq_ignore_ascii_case("bearer") && shown.len() == token.len() && differences == 0
+    let differences = sent.iter().zip(token).fold(0, |differences, (a, b)| differences | (a ^ b));
+    scheme.eq_ignore_ascii_case("bearer") && sent.len() == token.len() && differences == 0
 }
 
-async fn objects(
-    served: &HandlerState,
-    request: Request<RequestBody>,
-    target: write::Target,
-    query: &Query,
-    accept: &str,
-) -> Result<Response<Answer>, StatusError> {
-    let form = Form::negotiate(accept, query);
-    let write::Target { id, namespace, name, part } = &target;
-    let is_reading = matches!(*request.method(), Method::GET | Method::HEAD);
-    if is_reading && part.is_none() && (name.is_none() || query.is_set("watch")) {
-        let fields = query.get("fieldSelector");
-        // A watch on an object's path selects only that object.
-        let fields = match name {
-            Some(name) => format!("metadata.name={name}"),
-            None => fields.to_owned(),
-        };
-        let filter = Filter::new(*id, namespace.as_deref(), query.get("labelSelector"), &fields)
-            .map_err(StatusError::bad_request)?;
-        if query.is_set("watch") {
-            return watch(&served.mirror, *id, namespace.as_deref(), filter, query, form);
-        }
-        return read::list(&served.mirror, *id, namespace.as_deref(), &filter, query, form);
+async fn objects(state: &HandlerState, request: Request<RequestBody>, target: Target) -> ApiResult {
+    let query = &Query::new(request.uri().query().unwrap_or_default());
+    let representation = Representation::negotiate(header(&request, ACCEPT), query);
+    if is_read(&request) {
+        return read_objects(&state.cache, &target, query, representation);
     }
-    if is_reading {
-        let key = NamespacedName::new(
-            namespace.as_deref().unwrap_or_default(),
-            name.as_deref().unwrap_or_default(),
-        );
-        return match part.as_deref() {
-            None | Some("status") => read::get(&served.mirror, *id, &key, form),
-            Some("scale") if id.get().has_scale => {
-                let object =
-                    served.mirror.get(*id, &key).ok_or_else(|| StatusError::not_found(*id, &key.name))?;
-                Ok(json_response(StatusCode::OK, &write::scale_of(&object.document())))
-            }
-            Some(part) => Err(write::unsupported_subresource(*id, part)),
-        };
-    }
-    let content_type = request.headers().get(CONTENT_TYPE).and_then(|header| header.to_str().ok());
-    let content_type = content_type.unwrap_or_default().to_owned();
-    let method = request.method().clone();
-    if let Some(part) = part.as_deref()
-        && !write::has_subresource(*id, part)
+    if let Some(subresource) = target.subresource.as_deref()
+        && !is_writable(target.id, subresource)
     {
-        return Err(write::unsupported_subresource(*id, part));
+        return Err(unsupported_subresource(target.id, subresource));
     }
-    let body = read(request.into_body(), &content_type).await?;
-    write::write(served, target, &method, query, &content_type, body, form).await
+    let (method, content_type) = (request.method().clone(), header(&request, CONTENT_TYPE).to_owned());
+    let body = body::read(request.into_body(), &content_type).await?;
+    let handler = WriteHandler { cache: &state.cache, writer: &state.writer, target, query, representation };
+    handler.handle(&method, &content_type, body).await
+}
+
+fn read_objects(
+    cache: &Arc<WatchCache>,
+    target: &Target,
+    query: &Query,
+    representation: Representation,
+) -> ApiResult {
+    let (id, namespace) = (target.id, target.namespace.as_deref());
+    match (&target.name, target.subresource.as_deref()) {
+        (name, None) if name.is_none() || query.is_set("watch") => {
+            // A watch on an object's path selects only that object.
+            let by_name = name.as_ref().map(|name| format!("metadata.name={name}"));
+            let fields = by_name.as_deref().unwrap_or_else(|| query.get("fieldSelector"));
+            let filter = Filter::new(id, namespace, query.get("labelSelector"), fields)?;
+            if query.is_set("watch") {
+                watch(cache, id, namespace, filter, query, representation)
+            } else {
+                read::list(cache, id, namespace, &filter, query, representation)
+            }
+        }
+        (_, None | Some("status")) => {
+            Ok(representation.respond(StatusCode::OK, id, &*cache.require(id, &target.key())?, cache.now()))
+        }
+        (_, Some("scale")) if id.get().has_scale => {
+            Ok(json_response(StatusCode::OK, &scale_of(&cache.require(id, &target.key())?.to_value())))
+        }
+        (_, Some(subresource)) => Err(unsupported_subresource(id, subresource)),
+    }
+}
+
+fn is_writable(id: ResourceId, subresource: &str) -> bool {
+    match subresource {
+        "status" => id.get().has_status,
+        "scale" => id.get().has_scale,
+        "binding" | "eviction" => id == ResourceId::PODS,
+        "finalize" => id.get().projection == Some(Kind::Namespace),
+        _ => false,
+    }
+}
+
+fn unsupported_subresource(id: ResourceId, name: &str) -> StatusError {
+    if id == ResourceId::PODS && matches!(name, "log" | "exec" | "attach" | "portforward" | "proxy") {
+        return StatusError::bad_request(format!(
+            "pods/{name} is not supported: no container runs in a sandbox"
+        ));
+    }
+    unknown_resource()
 }
 
 /// Handles authentication and authorization reviews. Any client with the token is allowed to do everything.
-async fn review(request: Request<RequestBody>, group: &str, resource: &str) -> Response<Answer> {
-    let content_type = request.headers().get(CONTENT_TYPE).and_then(|header| header.to_str().ok());
-    let content_type = content_type.unwrap_or_default().to_owned();
+async fn review(request: Request<RequestBody>, group: &str, resource: &str) -> ApiResult {
+    let content_type = header(&request, CONTENT_TYPE).to_owned();
     let is_post = request.method() == Method::POST;
-    let body = match read(request.into_body(), &content_type).await {
-        Ok(body) => body.unwrap_or_else(|| json!({})),
-        Err(refusal) => return refuse(&refusal, &StatusDetails::default()),
-    };
+    let body = body::read(request.into_body(), &content_type).await?.unwrap_or_default();
     let user = json!({"username": "sandbox-admin", "groups": ["system:masters", "system:authenticated"]});
     let (kind, status) = match resource {
         "selfsubjectaccessreviews" => ("SelfSubjectAccessReview", json!({"allowed": true})),
@@ -154,21 +165,14 @@ async fn review(request: Request<RequestBody>, group: &str, resource: &str) -> R
         ),
         "selfsubjectreviews" => ("SelfSubjectReview", json!({"userInfo": user})),
         "tokenreviews" => ("TokenReview", json!({"authenticated": false})),
-        _ => {
-            let message = "the server could not find the requested resource";
-            return refuse(&StatusError::new(404, "NotFound", message), &StatusDetails::default());
-        }
+        _ => return Err(unknown_resource()),
     };
     if !is_post {
-        let message = "the server does not allow this method on the requested resource";
-        return refuse(&StatusError::new(405, "MethodNotAllowed", message), &StatusDetails::default());
+        return Err(method_not_allowed());
     }
-    let spec: Value = body.get("spec").cloned().unwrap_or_else(|| json!({}));
-    json_response(
-        StatusCode::CREATED,
-        &json!({
-            "kind": kind, "apiVersion": format!("{group}/v1"), "metadata": {"creationTimestamp": null},
-            "spec": spec, "status": status,
-        }),
-    )
+    let review = json!({
+        "kind": kind, "apiVersion": format!("{group}/v1"), "metadata": {"creationTimestamp": null},
+        "spec": body.get("spec").unwrap_or(&json!({})), "status": status,
+    });
+    Ok(json_response(StatusCode::CREATED, &review))
 }

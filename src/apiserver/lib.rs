@@ -7,7 +7,7 @@
 //! management, API aggregation and custom resources are not supported.
 
 mod body;
-mod connect;
+mod credentials;
 mod discovery;
 mod ephemeral;
 mod events;

@@ -3,202 +3,56 @@
 //! Titles, order and cell values follow `pkg/printers/internalversion/printers.go` of Kubernetes v1.36. Other
 //! kinds show only their name and creation time.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use schedscope_api::Time;
 use schedscope_sandbox::store::resources::ResourceId;
 
-use crate::table::{Column, age, human};
+use crate::table::{age, human_duration};
 
-const fn text(title: &'static str) -> Column {
-    Column { title, type_: "string", is_wide: false }
+/// A value with the definition of its column.
+#[derive(Clone, Debug)]
+pub(super) struct Cell {
+    pub(super) title: &'static str,
+    /// The column's OpenAPI type.
+    pub(super) type_: &'static str,
+    /// Whether the column appears only with `-o wide`.
+    pub(super) is_wide: bool,
+    pub(super) value: Value,
 }
 
-const fn number(title: &'static str) -> Column {
-    Column { title, type_: "integer", is_wide: false }
+fn text(title: &'static str, value: impl Into<Value>) -> Cell {
+    Cell { title, type_: "string", is_wide: false, value: value.into() }
 }
 
-const fn wide(title: &'static str) -> Column {
-    Column { title, type_: "string", is_wide: true }
+fn number(title: &'static str, value: impl Into<Value>) -> Cell {
+    Cell { type_: "integer", ..text(title, value) }
 }
 
-const NAME: Column = text("Name");
-const AGE: Column = text("Age");
+fn boolean(title: &'static str, value: bool) -> Cell {
+    Cell { type_: "boolean", ..text(title, value) }
+}
 
-/// Returns the columns of a resource.
-pub(super) fn columns(id: ResourceId) -> Vec<Column> {
-    match id.get().kind {
-        "Pod" => vec![
-            NAME,
-            text("Ready"),
-            text("Status"),
-            text("Restarts"),
-            AGE,
-            wide("IP"),
-            wide("Node"),
-            wide("Nominated Node"),
-            wide("Readiness Gates"),
-        ],
-        "Node" => vec![
-            NAME,
-            text("Status"),
-            text("Roles"),
-            AGE,
-            text("Version"),
-            wide("Internal-IP"),
-            wide("External-IP"),
-            wide("OS-Image"),
-            wide("Kernel-Version"),
-            wide("Container-Runtime"),
-        ],
-        "Namespace" => vec![NAME, text("Status"), AGE],
-        "Deployment" => vec![
-            NAME,
-            text("Ready"),
-            number("Up-to-date"),
-            number("Available"),
-            AGE,
-            wide("Containers"),
-            wide("Images"),
-            wide("Selector"),
-        ],
-        "ReplicaSet" | "ReplicationController" => vec![
-            NAME,
-            number("Desired"),
-            number("Current"),
-            number("Ready"),
-            AGE,
-            wide("Containers"),
-            wide("Images"),
-            wide("Selector"),
-        ],
-        "StatefulSet" => vec![NAME, text("Ready"), AGE, wide("Containers"), wide("Images")],
-        "DaemonSet" => vec![
-            NAME,
-            number("Desired"),
-            number("Current"),
-            number("Ready"),
-            number("Up-to-date"),
-            number("Available"),
-            text("Node Selector"),
-            AGE,
-            wide("Containers"),
-            wide("Images"),
-            wide("Selector"),
-        ],
-        "Job" => vec![
-            NAME,
-            text("Status"),
-            text("Completions"),
-            text("Duration"),
-            AGE,
-            wide("Containers"),
-            wide("Images"),
-            wide("Selector"),
-        ],
-        "CronJob" => vec![
-            NAME,
-            text("Schedule"),
-            text("Timezone"),
-            Column { title: "Suspend", type_: "boolean", is_wide: false },
-            number("Active"),
-            text("Last Schedule"),
-            AGE,
-            wide("Containers"),
-            wide("Images"),
-            wide("Selector"),
-        ],
-        "PodDisruptionBudget" => {
-            vec![NAME, text("Min Available"), text("Max Unavailable"), number("Allowed Disruptions"), AGE]
-        }
-        "PersistentVolume" => vec![
-            NAME,
-            text("Capacity"),
-            text("Access Modes"),
-            text("Reclaim Policy"),
-            text("Status"),
-            text("Claim"),
-            text("StorageClass"),
-            text("VolumeAttributesClass"),
-            text("Reason"),
-            AGE,
-            wide("VolumeMode"),
-        ],
-        "PersistentVolumeClaim" => vec![
-            NAME,
-            text("Status"),
-            text("Volume"),
-            text("Capacity"),
-            text("Access Modes"),
-            text("StorageClass"),
-            text("VolumeAttributesClass"),
-            AGE,
-            wide("VolumeMode"),
-        ],
-        "StorageClass" => vec![
-            NAME,
-            text("Provisioner"),
-            text("ReclaimPolicy"),
-            text("VolumeBindingMode"),
-            Column { title: "AllowVolumeExpansion", type_: "boolean", is_wide: false },
-            AGE,
-        ],
-        "Service" => vec![
-            NAME,
-            text("Type"),
-            text("Cluster-IP"),
-            text("External-IP"),
-            text("Port(s)"),
-            AGE,
-            wide("Selector"),
-        ],
-        "Event" => vec![
-            text("Last Seen"),
-            text("Type"),
-            text("Reason"),
-            text("Object"),
-            wide("Subobject"),
-            wide("Source"),
-            text("Message"),
-            wide("First Seen"),
-            Column { title: "Count", type_: "integer", is_wide: true },
-            Column { title: "Name", type_: "string", is_wide: true },
-        ],
-        "ConfigMap" => vec![NAME, number("Data"), AGE],
-        "Secret" => vec![NAME, text("Type"), number("Data"), AGE],
-        "ServiceAccount" => vec![NAME, number("Secrets"), AGE],
-        "Lease" => vec![NAME, text("Holder"), AGE],
-        "PriorityClass" => vec![
-            NAME,
-            number("Value"),
-            Column { title: "Global-Default", type_: "boolean", is_wide: false },
-            AGE,
-            text("PreemptionPolicy"),
-        ],
-        "CSINode" => vec![NAME, number("Drivers"), AGE],
-        "ResourceClaim" => vec![NAME, text("State"), AGE],
-        "ResourceSlice" => vec![NAME, text("Node"), text("Driver"), text("Pool"), AGE],
-        "ResourceClaimTemplate" | "DeviceClass" => vec![NAME, AGE],
-        _ => vec![NAME, text("Created At")],
-    }
+fn wide(title: &'static str, value: impl Into<Value>) -> Cell {
+    Cell { is_wide: true, ..text(title, value) }
 }
 
 /// Reads fields of a JSON value by JSON pointer.
-struct At<'a>(&'a Value);
+struct Fields<'a>(&'a Value);
 
-impl At<'_> {
+impl Fields<'_> {
     fn get(&self, pointer: &str) -> Option<&Value> {
         self.0.pointer(pointer).filter(|value| !value.is_null())
     }
 
     /// Returns a scalar field as a string, or an empty string if it is missing.
     fn text(&self, pointer: &str) -> String {
-        plain(self.get(pointer)).unwrap_or_default()
+        scalar(self.get(pointer)).unwrap_or_default()
     }
 
     /// Returns a scalar field as a string, or the given default if it is missing or empty.
     fn or(&self, pointer: &str, absent: &str) -> String {
-        plain(self.get(pointer)).filter(|text| !text.is_empty()).unwrap_or_else(|| absent.to_owned())
+        scalar(self.get(pointer)).filter(|text| !text.is_empty()).unwrap_or_else(|| absent.to_owned())
     }
 
     fn number(&self, pointer: &str) -> i64 {
@@ -213,12 +67,22 @@ impl At<'_> {
         self.get(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
     }
 
+    fn is_terminating(&self) -> bool {
+        self.get("/metadata/deletionTimestamp").is_some()
+    }
+
+    fn has_condition(&self, type_: &str, field: &str, value: &str) -> bool {
+        self.list("/status/conditions")
+            .iter()
+            .any(|condition| condition["type"] == type_ && condition[field] == value)
+    }
+
     fn n_fields(&self, pointer: &str) -> usize {
         self.get(pointer).and_then(Value::as_object).map_or(0, serde_json::Map::len)
     }
 }
 
-fn plain(value: Option<&Value>) -> Option<String> {
+fn scalar(value: Option<&Value>) -> Option<String> {
     match value? {
         Value::String(text) => Some(text.clone()),
         Value::Null | Value::Array(_) | Value::Object(_) => None,
@@ -227,225 +91,199 @@ fn plain(value: Option<&Value>) -> Option<String> {
 }
 
 /// Returns the cells of an object's row.
-pub(super) fn cells(id: ResourceId, document: &Value, now: Time) -> Vec<Value> {
-    let at = At(document);
-    let name = at.text("/metadata/name");
-    let made = age(at.get("/metadata/creationTimestamp"), now);
-    let cells = match id.get().kind {
-        "Pod" => pod(&at, &name, &made),
-        "Node" => node(&at, &name, &made),
-        "Namespace" => json!([name, at.or("/status/phase", "Active"), made]),
+pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
+    let fields = &Fields(object);
+    let name = text("Name", fields.text("/metadata/name"));
+    let created = text("Age", age(fields.get("/metadata/creationTimestamp"), now));
+    let count = |title, pointer| number(title, fields.number(pointer));
+    let ready = || {
+        text(
+            "Ready",
+            format!("{}/{}", fields.number("/status/readyReplicas"), fields.number("/spec/replicas")),
+        )
+    };
+    let with_template = |cells: Vec<Cell>, spec: &str| {
+        let mut cells = [cells, template(fields, spec)].concat();
+        cells.push(wide("Selector", selector(fields, &format!("{spec}/selector"))));
+        cells
+    };
+    match id.get().kind {
+        "Pod" => pod(fields, name, created),
+        "Node" => node(fields, name, created),
+        "Namespace" => vec![name, text("Status", fields.or("/status/phase", "Active")), created],
         "Deployment" => {
-            let ready = format!("{}/{}", at.number("/status/readyReplicas"), at.number("/spec/replicas"));
-            let template = template(&at, "/spec/template");
-            json!([
-                name,
-                ready,
-                at.number("/status/updatedReplicas"),
-                at.number("/status/availableReplicas"),
-                made,
-                template.0,
-                template.1,
-                selector(&at, "/spec/selector"),
-            ])
+            let updated = count("Up-to-date", "/status/updatedReplicas");
+            let available = count("Available", "/status/availableReplicas");
+            with_template(vec![name, ready(), updated, available, created], "/spec")
         }
         "ReplicaSet" | "ReplicationController" => {
-            let template = template(&at, "/spec/template");
-            json!([
-                name,
-                at.number("/spec/replicas"),
-                at.number("/status/replicas"),
-                at.number("/status/readyReplicas"),
-                made,
-                template.0,
-                template.1,
-                selector(&at, "/spec/selector"),
-            ])
+            let (desired, current) =
+                (count("Desired", "/spec/replicas"), count("Current", "/status/replicas"));
+            with_template(
+                vec![name, desired, current, count("Ready", "/status/readyReplicas"), created],
+                "/spec",
+            )
         }
-        "StatefulSet" => {
-            let ready = format!("{}/{}", at.number("/status/readyReplicas"), at.number("/spec/replicas"));
-            let template = template(&at, "/spec/template");
-            json!([name, ready, made, template.0, template.1])
-        }
+        "StatefulSet" => [vec![name, ready(), created], template(fields, "/spec")].concat(),
         "DaemonSet" => {
-            let template = template(&at, "/spec/template");
-            json!([
+            let cells = vec![
                 name,
-                at.number("/status/desiredNumberScheduled"),
-                at.number("/status/currentNumberScheduled"),
-                at.number("/status/numberReady"),
-                at.number("/status/updatedNumberScheduled"),
-                at.number("/status/numberAvailable"),
-                pairs(at.get("/spec/template/spec/nodeSelector")),
-                made,
-                template.0,
-                template.1,
-                selector(&at, "/spec/selector"),
-            ])
+                count("Desired", "/status/desiredNumberScheduled"),
+                count("Current", "/status/currentNumberScheduled"),
+                count("Ready", "/status/numberReady"),
+                count("Up-to-date", "/status/updatedNumberScheduled"),
+                count("Available", "/status/numberAvailable"),
+                text("Node Selector", pairs(fields.get("/spec/template/spec/nodeSelector"))),
+                created,
+            ];
+            with_template(cells, "/spec")
         }
-        "Job" => job(&at, &name, &made, now),
+        "Job" => with_template(job(fields, name, created, now), "/spec"),
         "CronJob" => {
-            let last = at.get("/status/lastScheduleTime");
-            let last = if last.is_none() { "<none>".to_owned() } else { age(last, now) };
-            let template = template(&at, "/spec/jobTemplate/spec/template");
-            json!([
+            let last = fields.get("/status/lastScheduleTime");
+            let cells = vec![
                 name,
-                at.text("/spec/schedule"),
-                at.or("/spec/timeZone", "<none>"),
-                at.is("/spec/suspend"),
-                at.list("/status/active").len(),
-                last,
-                made,
-                template.0,
-                template.1,
-                selector(&at, "/spec/jobTemplate/spec/selector"),
-            ])
+                text("Schedule", fields.text("/spec/schedule")),
+                text("Timezone", fields.or("/spec/timeZone", "<none>")),
+                boolean("Suspend", fields.is("/spec/suspend")),
+                number("Active", fields.list("/status/active").len()),
+                text("Last Schedule", if last.is_none() { "<none>".to_owned() } else { age(last, now) }),
+                created,
+            ];
+            with_template(cells, "/spec/jobTemplate/spec")
         }
-        "PodDisruptionBudget" => json!([
+        "PodDisruptionBudget" => vec![
             name,
-            at.or("/spec/minAvailable", "N/A"),
-            at.or("/spec/maxUnavailable", "N/A"),
-            at.number("/status/disruptionsAllowed"),
-            made,
-        ]),
+            text("Min Available", fields.or("/spec/minAvailable", "N/A")),
+            text("Max Unavailable", fields.or("/spec/maxUnavailable", "N/A")),
+            count("Allowed Disruptions", "/status/disruptionsAllowed"),
+            created,
+        ],
         "PersistentVolume" => {
-            let claim = [at.text("/spec/claimRef/namespace"), at.text("/spec/claimRef/name")];
-            let claim = if claim[1].is_empty() { String::new() } else { claim.join("/") };
-            json!([
+            let claim = [fields.text("/spec/claimRef/namespace"), fields.text("/spec/claimRef/name")];
+            vec![
                 name,
-                at.text("/spec/capacity/storage"),
-                modes(at.list("/spec/accessModes")),
-                at.or("/spec/persistentVolumeReclaimPolicy", "Retain"),
-                phase(&at, &at.or("/status/phase", "Available")),
-                claim,
-                at.text("/spec/storageClassName"),
-                at.or("/spec/volumeAttributesClassName", "<unset>"),
-                at.text("/status/reason"),
-                made,
-                at.or("/spec/volumeMode", "Filesystem"),
-            ])
+                text("Capacity", fields.text("/spec/capacity/storage")),
+                text("Access Modes", access_modes(fields.list("/spec/accessModes"))),
+                text("Reclaim Policy", fields.or("/spec/persistentVolumeReclaimPolicy", "Retain")),
+                text("Status", phase(fields, "Available")),
+                text("Claim", if claim[1].is_empty() { String::new() } else { claim.join("/") }),
+                text("StorageClass", fields.text("/spec/storageClassName")),
+                text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
+                text("Reason", fields.text("/status/reason")),
+                created,
+                wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
+            ]
         }
-        "PersistentVolumeClaim" => json!([
+        "PersistentVolumeClaim" => vec![
             name,
-            phase(&at, &at.or("/status/phase", "Pending")),
-            at.text("/spec/volumeName"),
-            at.text("/status/capacity/storage"),
-            modes(at.list("/status/accessModes")),
-            at.text("/spec/storageClassName"),
-            at.or("/spec/volumeAttributesClassName", "<unset>"),
-            made,
-            at.or("/spec/volumeMode", "Filesystem"),
-        ]),
+            text("Status", phase(fields, "Pending")),
+            text("Volume", fields.text("/spec/volumeName")),
+            text("Capacity", fields.text("/status/capacity/storage")),
+            text("Access Modes", access_modes(fields.list("/status/accessModes"))),
+            text("StorageClass", fields.text("/spec/storageClassName")),
+            text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
+            created,
+            wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
+        ],
         "StorageClass" => {
-            let annotations = at.get("/metadata/annotations");
-            let is_default = annotations.is_some_and(|annotations| {
-                annotations["storageclass.kubernetes.io/is-default-class"] == "true"
-            });
-            let name = if is_default { format!("{name} (default)") } else { name };
-            json!([
-                name,
-                at.text("/provisioner"),
-                at.or("/reclaimPolicy", "Delete"),
-                at.or("/volumeBindingMode", "Immediate"),
-                at.is("/allowVolumeExpansion"),
-                made,
-            ])
+            let is_default =
+                object["metadata"]["annotations"]["storageclass.kubernetes.io/is-default-class"] == "true";
+            vec![
+                text("Name", fields.text("/metadata/name") + if is_default { " (default)" } else { "" }),
+                text("Provisioner", fields.text("/provisioner")),
+                text("ReclaimPolicy", fields.or("/reclaimPolicy", "Delete")),
+                text("VolumeBindingMode", fields.or("/volumeBindingMode", "Immediate")),
+                boolean("AllowVolumeExpansion", fields.is("/allowVolumeExpansion")),
+                created,
+            ]
         }
-        "Service" => service(&at, &name, &made),
-        "Event" => event(&at, &name, now),
-        "ConfigMap" => json!([name, at.n_fields("/data") + at.n_fields("/binaryData"), made]),
-        "Secret" => json!([name, at.or("/type", "Opaque"), at.n_fields("/data"), made]),
-        "ServiceAccount" => json!([name, at.list("/secrets").len(), made]),
-        "Lease" => json!([name, at.text("/spec/holderIdentity"), made]),
-        "PriorityClass" => json!([
+        "Service" => service(fields, name, created),
+        "Event" => event(fields, name, now),
+        "ConfigMap" => {
+            vec![name, number("Data", fields.n_fields("/data") + fields.n_fields("/binaryData")), created]
+        }
+        "Secret" => vec![
             name,
-            at.number("/value"),
-            at.is("/globalDefault"),
-            made,
-            at.or("/preemptionPolicy", "PreemptLowerPriority"),
-        ]),
-        "CSINode" => json!([name, at.list("/spec/drivers").len(), made]),
-        "ResourceClaim" => json!([name, claim_state(&at), made]),
-        "ResourceSlice" => json!([
+            text("Type", fields.or("/type", "Opaque")),
+            number("Data", fields.n_fields("/data")),
+            created,
+        ],
+        "ServiceAccount" => vec![name, number("Secrets", fields.list("/secrets").len()), created],
+        "Lease" => vec![name, text("Holder", fields.text("/spec/holderIdentity")), created],
+        "PriorityClass" => vec![
             name,
-            at.or("/spec/nodeName", "<unset>"),
-            at.text("/spec/driver"),
-            at.text("/spec/pool/name"),
-            made,
-        ]),
-        "ResourceClaimTemplate" | "DeviceClass" => json!([name, made]),
-        _ => json!([name, at.text("/metadata/creationTimestamp")]),
-    };
-    match cells {
-        Value::Array(cells) => cells,
-        other => vec![other],
+            count("Value", "/value"),
+            boolean("Global-Default", fields.is("/globalDefault")),
+            created,
+            text("PreemptionPolicy", fields.or("/preemptionPolicy", "PreemptLowerPriority")),
+        ],
+        "CSINode" => vec![name, number("Drivers", fields.list("/spec/drivers").len()), created],
+        "ResourceClaim" => vec![name, text("State", claim_state(fields)), created],
+        "ResourceSlice" => vec![
+            name,
+            text("Node", fields.or("/spec/nodeName", "<unset>")),
+            text("Driver", fields.text("/spec/driver")),
+            text("Pool", fields.text("/spec/pool/name")),
+            created,
+        ],
+        "ResourceClaimTemplate" | "DeviceClass" => vec![name, created],
+        _ => vec![name, text("Created At", fields.text("/metadata/creationTimestamp"))],
     }
 }
 
-fn pod(at: &At<'_>, name: &str, made: &str) -> Value {
-    let statuses = at.list("/status/containerStatuses");
-    let is_ready = at
-        .list("/status/conditions")
-        .iter()
-        .any(|condition| condition["type"] == "Ready" && condition["status"] == "True");
-    let n_ready = if is_ready {
+fn pod(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
+    let statuses = fields.list("/status/containerStatuses");
+    let n_ready = if fields.has_condition("Ready", "status", "True") {
         // The simulated kubelet reports readiness only for the whole pod.
-        at.list("/spec/containers").len()
+        fields.list("/spec/containers").len()
     } else {
         statuses.iter().filter(|status| status["ready"] == true).count()
     };
     let restarts: i64 = statuses.iter().filter_map(|status| status["restartCount"].as_i64()).sum();
-    let gates = at.list("/spec/readinessGates");
-    json!([
+    let gates = fields.list("/spec/readinessGates");
+    vec![
         name,
-        format!("{n_ready}/{}", at.list("/spec/containers").len()),
-        pod_status(at),
-        restarts.to_string(),
-        made,
-        at.or("/status/podIP", "<none>"),
-        at.or("/spec/nodeName", "<none>"),
-        at.or("/status/nominatedNodeName", "<none>"),
-        if gates.is_empty() { "<none>".to_owned() } else { format!("0/{}", gates.len()) },
-    ])
+        text("Ready", format!("{n_ready}/{}", fields.list("/spec/containers").len())),
+        text("Status", pod_status(fields)),
+        text("Restarts", restarts.to_string()),
+        created,
+        wide("IP", fields.or("/status/podIP", "<none>")),
+        wide("Node", fields.or("/spec/nodeName", "<none>")),
+        wide("Nominated Node", fields.or("/status/nominatedNodeName", "<none>")),
+        wide(
+            "Readiness Gates",
+            if gates.is_empty() { "<none>".to_owned() } else { format!("0/{}", gates.len()) },
+        ),
+    ]
 }
 
 /// Returns the value of a pod's STATUS column.
-fn pod_status(at: &At<'_>) -> String {
-    if at.get("/metadata/deletionTimestamp").is_some() {
+fn pod_status(fields: &Fields<'_>) -> String {
+    if fields.is_terminating() {
         return "Terminating".to_owned();
     }
-    let phase = at.or("/status/phase", "Pending");
-    let reason = at.or("/status/reason", &phase);
-    let is_gated = at
-        .list("/status/conditions")
-        .iter()
-        .any(|condition| condition["type"] == "PodScheduled" && condition["reason"] == "SchedulingGated");
-    if is_gated {
+    if fields.has_condition("PodScheduled", "reason", "SchedulingGated") {
         return "SchedulingGated".to_owned();
     }
-    let statuses = at.list("/status/containerStatuses").iter();
-    let mut said = statuses.filter_map(|status| {
-        let place = At(status);
-        let waiting = place.text("/state/waiting/reason");
-        let ended = place.text("/state/terminated/reason");
-        [waiting, ended].into_iter().find(|reason| !reason.is_empty())
+    let container_reason = fields.list("/status/containerStatuses").iter().find_map(|status| {
+        let reasons =
+            ["/state/waiting/reason", "/state/terminated/reason"].map(|pointer| Fields(status).text(pointer));
+        reasons.into_iter().find(|reason| !reason.is_empty())
     });
-    said.next().unwrap_or(reason)
+    container_reason.unwrap_or_else(|| fields.or("/status/reason", &fields.or("/status/phase", "Pending")))
 }
 
-fn node(at: &At<'_>, name: &str, made: &str) -> Value {
-    let ready = at.list("/status/conditions").iter().find(|condition| condition["type"] == "Ready");
-    let mut status = match ready.map(|condition| condition["status"] == "True") {
-        Some(true) => "Ready".to_owned(),
-        Some(false) => "NotReady".to_owned(),
-        // As elsewhere in the sandbox, a node without a Ready condition counts as ready.
-        None => "Ready".to_owned(),
-    };
-    if at.is("/spec/unschedulable") {
+fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
+    let ready = fields.list("/status/conditions").iter().find(|condition| condition["type"] == "Ready");
+    // As elsewhere in the sandbox, a node without a Ready condition counts as ready.
+    let is_ready = ready.is_none_or(|condition| condition["status"] == "True");
+    let mut status = if is_ready { "Ready" } else { "NotReady" }.to_owned();
+    if fields.is("/spec/unschedulable") {
         status.push_str(",SchedulingDisabled");
     }
     let mut roles: Vec<String> = Vec::new();
-    for (label, value) in at.get("/metadata/labels").and_then(Value::as_object).into_iter().flatten() {
+    for (label, value) in fields.get("/metadata/labels").and_then(Value::as_object).into_iter().flatten() {
         if let Some(role) = label.strip_prefix("node-role.kubernetes.io/").filter(|role| !role.is_empty()) {
             roles.push(role.to_owned());
         } else if label == "kubernetes.io/role"
@@ -455,160 +293,145 @@ fn node(at: &At<'_>, name: &str, made: &str) -> Value {
         }
     }
     roles.sort_unstable();
-    let roles = if roles.is_empty() { "<none>".to_owned() } else { roles.join(",") };
     let address = |type_: &str| {
-        let addresses = at.list("/status/addresses").iter();
+        let addresses = fields.list("/status/addresses").iter();
         let found =
             addresses.filter(|address| address["type"] == type_).find_map(|it| it["address"].as_str());
         found.unwrap_or("<none>").to_owned()
     };
-    let info = |field: &str| at.or(&format!("/status/nodeInfo/{field}"), "<unknown>");
-    json!([
+    let info = |field: &str| fields.or(&format!("/status/nodeInfo/{field}"), "<unknown>");
+    vec![
         name,
-        status,
-        roles,
-        made,
-        at.text("/status/nodeInfo/kubeletVersion"),
-        address("InternalIP"),
-        address("ExternalIP"),
-        info("osImage"),
-        info("kernelVersion"),
-        info("containerRuntimeVersion"),
-    ])
+        text("Status", status),
+        text("Roles", join_or_none(&roles)),
+        created,
+        text("Version", fields.text("/status/nodeInfo/kubeletVersion")),
+        wide("Internal-IP", address("InternalIP")),
+        wide("External-IP", address("ExternalIP")),
+        wide("OS-Image", info("osImage")),
+        wide("Kernel-Version", info("kernelVersion")),
+        wide("Container-Runtime", info("containerRuntimeVersion")),
+    ]
 }
 
-fn job(at: &At<'_>, name: &str, made: &str, now: Time) -> Value {
-    let has = |type_: &str| {
-        let conditions = at.list("/status/conditions").iter();
-        conditions.into_iter().any(|condition| condition["type"] == type_ && condition["status"] == "True")
+fn job(fields: &Fields<'_>, name: Cell, created: Cell, now: Time) -> Vec<Cell> {
+    let first_true = |types: &[&'static str]| {
+        types.iter().copied().find(|type_| fields.has_condition(type_, "status", "True"))
     };
-    let status = if has("Complete") {
-        "Complete"
-    } else if has("Failed") {
-        "Failed"
-    } else if at.get("/metadata/deletionTimestamp").is_some() {
-        "Terminating"
-    } else if has("Suspended") {
-        "Suspended"
-    } else if has("FailureTarget") {
-        "FailureTarget"
-    } else if has("SuccessCriteriaMet") {
-        "SuccessCriteriaMet"
-    } else {
-        "Running"
-    };
-    let succeeded = at.number("/status/succeeded");
-    let completions = match (at.get("/spec/completions"), at.number("/spec/parallelism")) {
-        (Some(wanted), _) => format!("{succeeded}/{wanted}"),
+    let status = first_true(&["Complete", "Failed"])
+        .or_else(|| fields.is_terminating().then_some("Terminating"))
+        .or_else(|| first_true(&["Suspended", "FailureTarget", "SuccessCriteriaMet"]))
+        .unwrap_or("Running");
+    let succeeded = fields.number("/status/succeeded");
+    let completions = match (fields.get("/spec/completions"), fields.number("/spec/parallelism")) {
+        (Some(completions), _) => format!("{succeeded}/{completions}"),
         (None, parallelism) if parallelism > 1 => format!("{succeeded}/1 of {parallelism}"),
         (None, _) => format!("{succeeded}/1"),
     };
-    let time = |pointer: &str| at.get(pointer).and_then(Value::as_str).and_then(Time::parse_rfc3339);
+    let time = |pointer: &str| fields.get(pointer).and_then(Value::as_str).and_then(Time::parse_rfc3339);
     let duration = time("/status/startTime").map_or_else(String::new, |start| {
         let end = time("/status/completionTime").unwrap_or(now);
-        human(end.max(start) - start)
+        human_duration(end.max(start) - start)
     });
-    let template = template(at, "/spec/template");
-    json!([name, status, completions, duration, made, template.0, template.1, selector(at, "/spec/selector")])
+    vec![name, text("Status", status), text("Completions", completions), text("Duration", duration), created]
 }
 
-fn service(at: &At<'_>, name: &str, made: &str) -> Value {
-    let ports: Vec<String> = at
+fn service(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
+    let ports: Vec<String> = fields
         .list("/spec/ports")
         .iter()
         .map(|port| {
-            let port = At(port);
-            let node_port = plain(port.get("/nodePort")).map(|port| format!(":{port}")).unwrap_or_default();
+            let port = Fields(port);
+            let node_port = scalar(port.get("/nodePort")).map(|port| format!(":{port}")).unwrap_or_default();
             format!("{}{node_port}/{}", port.text("/port"), port.or("/protocol", "TCP"))
         })
         .collect();
-    let ports = if ports.is_empty() { "<none>".to_owned() } else { ports.join(",") };
-    let type_ = at.or("/spec/type", "ClusterIP");
+    let type_ = fields.or("/spec/type", "ClusterIP");
     let external = match type_.as_str() {
         "LoadBalancer" => "<pending>".to_owned(),
-        "ExternalName" => at.or("/spec/externalName", "<none>"),
+        "ExternalName" => fields.or("/spec/externalName", "<none>"),
         _ => "<none>".to_owned(),
     };
-    json!([
+    vec![
         name,
-        type_,
-        at.or("/spec/clusterIP", "<none>"),
-        external,
-        ports,
-        made,
-        pairs(at.get("/spec/selector")),
-    ])
+        text("Type", type_),
+        text("Cluster-IP", fields.or("/spec/clusterIP", "<none>")),
+        text("External-IP", external),
+        text("Port(s)", join_or_none(&ports)),
+        created,
+        wide("Selector", pairs(fields.get("/spec/selector"))),
+    ]
 }
 
-fn event(at: &At<'_>, name: &str, now: Time) -> Value {
+fn event(fields: &Fields<'_>, name: Cell, now: Time) -> Vec<Cell> {
     // Handles both core/v1 and events.k8s.io Events.
-    let place = |core: &str, other: &str| at.get(core).or_else(|| at.get(other));
-    let text = |core: &str, other: &str| plain(place(core, other)).unwrap_or_default();
-    let first = at
+    let either = |core: &str, other: &str| fields.get(core).or_else(|| fields.get(other));
+    let string = |core: &str, other: &str| scalar(either(core, other)).unwrap_or_default();
+    let first = fields
         .get("/eventTime")
-        .or_else(|| place("/firstTimestamp", "/deprecatedFirstTimestamp"))
-        .or_else(|| at.get("/metadata/creationTimestamp"));
-    let count = at.get("/series/count").or_else(|| place("/count", "/deprecatedCount"));
+        .or_else(|| either("/firstTimestamp", "/deprecatedFirstTimestamp"))
+        .or_else(|| fields.get("/metadata/creationTimestamp"));
+    let count = fields.get("/series/count").or_else(|| either("/count", "/deprecatedCount"));
     let count = count.and_then(Value::as_i64).filter(|count| *count > 0).unwrap_or(1);
-    let last = at
+    let last = fields
         .get("/series/lastObservedTime")
-        .or_else(|| place("/lastTimestamp", "/deprecatedLastTimestamp"))
+        .or_else(|| either("/lastTimestamp", "/deprecatedLastTimestamp"))
         .or(first);
     let last = if count > 1 {
         format!("{} (x{count} over {})", age(last, now), age(first, now))
     } else {
         age(last, now)
     };
-    let kind = text("/involvedObject/kind", "/regarding/kind").to_lowercase();
-    let object = format!("{kind}/{}", text("/involvedObject/name", "/regarding/name"));
-    let source = text("/reportingComponent", "/reportingController");
+    let kind = string("/involvedObject/kind", "/regarding/kind").to_lowercase();
+    let object = format!("{kind}/{}", string("/involvedObject/name", "/regarding/name"));
+    let source = string("/reportingComponent", "/reportingController");
     let source =
-        if source.is_empty() { text("/source/component", "/deprecatedSource/component") } else { source };
-    json!([
-        last,
-        at.text("/type"),
-        at.text("/reason"),
-        object,
-        text("/involvedObject/fieldPath", "/regarding/fieldPath"),
-        source,
-        text("/message", "/note").trim(),
-        age(first, now),
-        count,
-        name,
-    ])
+        if source.is_empty() { string("/source/component", "/deprecatedSource/component") } else { source };
+    vec![
+        text("Last Seen", last),
+        text("Type", fields.text("/type")),
+        text("Reason", fields.text("/reason")),
+        text("Object", object),
+        wide("Subobject", string("/involvedObject/fieldPath", "/regarding/fieldPath")),
+        wide("Source", source),
+        text("Message", string("/message", "/note").trim()),
+        wide("First Seen", age(first, now)),
+        Cell { is_wide: true, ..number("Count", count) },
+        Cell { is_wide: true, ..name },
+    ]
 }
 
-fn claim_state(at: &At<'_>) -> String {
+fn claim_state(fields: &Fields<'_>) -> String {
     let mut states = Vec::new();
-    if at.get("/metadata/deletionTimestamp").is_some() {
+    if fields.is_terminating() {
         states.push("deleted");
     }
-    if at.get("/status/allocation").is_none() {
+    if fields.get("/status/allocation").is_none() {
         if states.is_empty() {
             states.push("pending");
         }
     } else {
         states.push("allocated");
-        if !at.list("/status/reservedFor").is_empty() {
+        if !fields.list("/status/reservedFor").is_empty() {
             states.push("reserved");
         }
     }
     states.join(",")
 }
 
-/// Returns the comma-separated container names and images of a pod template.
-fn template(at: &At<'_>, pointer: &str) -> (String, String) {
-    let containers = at.list(&format!("{pointer}/spec/containers"));
+/// Returns the container names and images of the pod template in a workload's `spec`.
+fn template(fields: &Fields<'_>, spec: &str) -> Vec<Cell> {
+    let containers = fields.list(&format!("{spec}/template/spec/containers"));
     let joined = |field: &str| {
         let texts: Vec<&str> = containers.iter().filter_map(|container| container[field].as_str()).collect();
         texts.join(",")
     };
-    (joined("name"), joined("image"))
+    vec![wide("Containers", joined("name")), wide("Images", joined("image"))]
 }
 
 /// Formats a label selector as kubectl does.
-fn selector(at: &At<'_>, pointer: &str) -> String {
-    let Some(selector) = at.get(pointer) else { return "<none>".to_owned() };
+fn selector(fields: &Fields<'_>, pointer: &str) -> String {
+    let Some(selector) = fields.get(pointer) else { return "<none>".to_owned() };
     let has_parts = selector.get("matchLabels").is_some() || selector.get("matchExpressions").is_some();
     if !has_parts {
         return pairs(Some(selector));
@@ -630,7 +453,7 @@ fn selector(at: &At<'_>, pointer: &str) -> String {
             _ => key.to_owned(),
         });
     }
-    if terms.is_empty() { "<none>".to_owned() } else { terms.join(",") }
+    join_or_none(&terms)
 }
 
 /// Formats a map as `a=b,c=d`, sorted by key.
@@ -642,11 +465,11 @@ fn pairs(map: Option<&Value>) -> String {
         .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()))
         .collect();
     pairs.sort_unstable();
-    if pairs.is_empty() { "<none>".to_owned() } else { pairs.join(",") }
+    join_or_none(&pairs)
 }
 
 /// Formats access modes as their abbreviations.
-fn modes(modes: &[Value]) -> String {
+fn access_modes(modes: &[Value]) -> String {
     let short = |mode: &Value| match mode.as_str().unwrap_or_default() {
         "ReadWriteOnce" => "RWO".to_owned(),
         "ReadOnlyMany" => "ROX".to_owned(),
@@ -657,21 +480,27 @@ fn modes(modes: &[Value]) -> String {
     modes.iter().map(short).collect::<Vec<_>>().join(",")
 }
 
-fn phase(at: &At<'_>, phase: &str) -> String {
-    if at.get("/metadata/deletionTimestamp").is_some() { "Terminating".to_owned() } else { phase.to_owned() }
+fn phase(fields: &Fields<'_>, default: &str) -> String {
+    if fields.is_terminating() { "Terminating".to_owned() } else { fields.or("/status/phase", default) }
+}
+
+fn join_or_none(items: &[String]) -> String {
+    if items.is_empty() { "<none>".to_owned() } else { items.join(",") }
 }
 
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
-    fn row(group: &str, plural: &str, document: &Value) -> Vec<Value> {
+    fn row(group: &str, plural: &str, object: &Value) -> Vec<Value> {
         let now = Time::parse_rfc3339("2026-01-01T00:10:00Z").unwrap();
         let id = ResourceId::of(group, plural).unwrap();
-        let cells = cells(id, document, now);
-        assert_eq!(cells.len(), columns(id).len(), "{plural}");
-        cells
+        let row = cells(id, object, now);
+        assert_eq!(row.len(), cells(id, &Value::Null, now).len(), "{plural}");
+        row.into_iter().map(|cell| cell.value).collect()
     }
 
     #[test]
@@ -683,9 +512,9 @@ mod tests {
 
     #[test]
     fn rows_match_kubectl() {
-        let made = json!({"name": "x", "creationTimestamp": "2026-01-01T00:00:00Z"});
+        let metadata = json!({"name": "x", "creationTimestamp": "2026-01-01T00:00:00Z"});
         let pod = json!({
-            "metadata": made, "spec": {"nodeName": "n1", "containers": [{}, {}]},
+            "metadata": metadata, "spec": {"nodeName": "n1", "containers": [{}, {}]},
             "status": {"phase": "Running", "containerStatuses": [{"ready": true, "restartCount": 2}]},
         });
         assert_eq!(
@@ -707,7 +536,7 @@ mod tests {
         assert_eq!(cells[0], "60s (x3 over 10m)");
         assert_eq!(cells[3], "pod/x");
         let gated = json!({
-            "metadata": made,
+            "metadata": metadata,
             "status": {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}]},
         });
         assert_eq!(row("", "pods", &gated)[2], "SchedulingGated");

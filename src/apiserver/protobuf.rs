@@ -19,7 +19,7 @@ use schedscope_sandbox::store::requests::StatusError;
 /// Magic prefix of every message.
 const MAGIC: &[u8] = b"k8s\0";
 /// Maximum nesting depth of messages.
-const DEPTH_MAX: usize = 64;
+const MAX_DEPTH: usize = 64;
 
 /// The type of a field's value.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -75,9 +75,9 @@ impl Schema {
         let mut schema = Self::default();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             if let Some(kind) = line.strip_prefix("= ") {
-                let mut words = kind.split(' ');
+                let mut tokens = kind.split(' ');
                 if let (Some(version), Some(kind), Some(Ok(message))) =
-                    (words.next(), words.next(), words.next().map(str::parse))
+                    (tokens.next(), tokens.next(), tokens.next().map(str::parse))
                 {
                     schema.kinds.insert((version, kind), message);
                 }
@@ -89,16 +89,14 @@ impl Schema {
     }
 
     fn message_of(&self, api_version: &str, kind: &str) -> Option<usize> {
-        let known = self.kinds.iter();
-        let mut known = known
-            .filter(|((version, name), _)| *name == kind && (*version == api_version || *version == "*"));
-        known.next().map(|(_, message)| *message)
+        let find = |version| self.kinds.iter().find(|(key, _)| **key == (version, kind));
+        find("*").or_else(|| find(api_version)).map(|(_, message)| *message)
     }
 }
 
 fn parse_field(text: &'static str) -> Option<Field> {
-    let mut words = text.trim().split(' ');
-    let (number, name, type_) = (words.next()?.parse().ok()?, words.next()?, words.next()?);
+    let mut tokens = text.trim().split(' ');
+    let (number, name, type_) = (tokens.next()?.parse().ok()?, tokens.next()?, tokens.next()?);
     let (shape, type_) = match type_.split_at_checked(1)? {
         ("*", rest) => (Shape::List, rest),
         ("%", rest) => (Shape::Map, rest),
@@ -230,7 +228,7 @@ fn message(
     depth: usize,
     into: &mut Map<String, Value>,
 ) -> Option<()> {
-    if depth > DEPTH_MAX {
+    if depth > MAX_DEPTH {
         return None;
     }
     let fields = schema.messages.get(number)?;
@@ -242,16 +240,16 @@ fn message(
                 message(schema, number, bytes, depth + 1, into)?;
             }
             (Shape::Map, type_, Wire::Bytes(bytes)) => {
-                let (mut key, mut held) = (String::new(), None);
+                let (mut key, mut entry_value) = (String::new(), None);
                 for entry in Entries(bytes) {
                     match entry? {
                         (1, Wire::Bytes(text)) => key = std::str::from_utf8(text).ok()?.to_owned(),
-                        (2, wire) => held = Some(value(schema, type_, wire, depth)?),
+                        (2, wire) => entry_value = Some(value(schema, type_, wire, depth)?),
                         _ => {}
                     }
                 }
-                let held = held.flatten().unwrap_or_else(|| "".into());
-                into.entry(field.name).or_insert_with(|| json!({})).as_object_mut()?.insert(key, held);
+                let entry_value = entry_value.flatten().unwrap_or_else(|| "".into());
+                into.entry(field.name).or_insert_with(|| json!({})).as_object_mut()?.insert(key, entry_value);
             }
             (Shape::List, type_, wire) => {
                 let element = value(schema, type_, wire, depth)?.unwrap_or_else(|| "".into());
@@ -340,7 +338,7 @@ mod tests {
         field
     }
 
-    fn sealed(api_version: &str, kind: &str, raw: &[u8]) -> Vec<u8> {
+    fn envelope(api_version: &str, kind: &str, raw: &[u8]) -> Vec<u8> {
         let meta = [field(1, api_version.as_bytes()), field(2, kind.as_bytes())].concat();
         [MAGIC.to_vec(), field(1, &meta), field(2, raw)].concat()
     }
@@ -350,7 +348,7 @@ mod tests {
         let metadata = [field(1, b"web"), field(3, b"shop"), field(5, b"u"), field(2, b"")].concat();
         let raw = [field(1, &metadata), field(2, &[field(1, b"Node"), field(3, b"n1")].concat())].concat();
         assert_eq!(
-            decode(&sealed("v1", "Binding", &raw)).unwrap(),
+            decode(&envelope("v1", "Binding", &raw)).unwrap(),
             json!({
                 "metadata": {"name": "web", "namespace": "shop", "uid": "u"},
                 "target": {"kind": "Node", "name": "n1"},
@@ -382,7 +380,7 @@ mod tests {
             field(2, &[field(1, b"/"), field(2, &[vec![1 << 3, 1], field(3, b"http")].concat())].concat());
         let probe = field(10, &field(1, &get));
         let container = field(2, &[field(1, b"c"), field(8, &requests), probe].concat());
-        let pod = decode(&sealed("v1", "Pod", &field(2, &[volume, container].concat()))).unwrap();
+        let pod = decode(&envelope("v1", "Pod", &field(2, &[volume, container].concat()))).unwrap();
         assert_eq!(
             pod["spec"],
             json!({
@@ -402,8 +400,9 @@ mod tests {
         // 1,000,000 s as a varint.
         let at = field(4, &[vec![1 << 3, 0xc0, 0x84, 0x3d], vec![2 << 3, 0xe8, 0x07]].concat());
         let spec = field(2, &[field(1, b"me"), vec![2 << 3, 15], at].concat());
-        let lease = decode(&sealed("coordination.k8s.io/v1", "Lease", &[field(1, &metadata), spec].concat()))
-            .unwrap();
+        let lease =
+            decode(&envelope("coordination.k8s.io/v1", "Lease", &[field(1, &metadata), spec].concat()))
+                .unwrap();
         assert_eq!(lease["metadata"]["labels"], json!({"a": "b"}));
         assert_eq!(lease["metadata"]["finalizers"], json!(["x/y", "z"]));
         assert_eq!(lease["spec"]["leaseDurationSeconds"], 15);
@@ -412,15 +411,15 @@ mod tests {
 
     #[test]
     fn rejects_unknown_kinds_and_malformed_messages() {
-        let refusal = decode(&sealed("example.com/v1", "Widget", b"")).unwrap_err();
-        assert_eq!((refusal.code, refusal.message.contains("application/json")), (415, true));
+        let error = decode(&envelope("example.com/v1", "Widget", b"")).unwrap_err();
+        assert_eq!((error.code, error.message.contains("application/json")), (415, true));
         assert_eq!(decode(b"{}").unwrap_err().code, 400);
-        let good = sealed("v1", "Binding", &field(1, &field(1, b"web")));
+        let good = envelope("v1", "Binding", &field(1, &field(1, b"web")));
         for end in MAGIC.len() + 1..good.len() {
-            if let Err(refusal) = decode(&good[..end]) {
-                assert!(matches!(refusal.code, 400 | 415), "{end}");
+            if let Err(error) = decode(&good[..end]) {
+                assert!(matches!(error.code, 400 | 415), "{end}");
             }
         }
-        assert_eq!(decode(&sealed("v1", "Binding", &[0xff; 12])).unwrap_err().code, 400);
+        assert_eq!(decode(&envelope("v1", "Binding", &[0xff; 12])).unwrap_err().code, 400);
     }
 }

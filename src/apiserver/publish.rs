@@ -17,13 +17,14 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_sandbox::change_feed::FeedEntry;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::store::SandboxApi;
-use schedscope_sandbox::store::documents::DocumentChange;
-use schedscope_sandbox::store::requests::{Answer, ClientRequest, StatusError};
+use schedscope_sandbox::store::requests::{ClientRequest, RequestResult, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::{self, UnstructuredChange};
 
+use crate::body::to_bytes;
 use crate::ephemeral;
 use crate::events::EventWriter;
-use crate::watch_cache::{CachedObject, Changes, WatchCache};
+use crate::watch_cache::{Changes, WatchCache};
 
 /// The result of a successful write.
 #[derive(Clone, Debug)]
@@ -68,22 +69,22 @@ impl Ticket {
     }
 
     /// Sends the result of a dry run to the client.
-    pub fn respond_dry_run(&self, answer: Answer) {
-        self.answer(answer.map(|object| Written { object: object.as_deref().map(bytes), exists: true }));
+    pub fn respond_dry_run(&self, result: RequestResult) {
+        self.respond(result.map(|object| Written { object: object.as_deref().map(to_bytes), exists: true }));
     }
 
     /// Sends the reply to the client. Only the first reply is delivered.
-    pub fn answer(&self, reply: Reply) {
-        let waiting = self.0.reply.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(waiting) = waiting {
+    pub fn respond(&self, reply: Reply) {
+        let sender = self.0.reply.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(sender) = sender {
             // The client may have disconnected.
-            let _ = waiting.send(reply);
+            let _ = sender.send(reply);
         }
     }
 
     /// Rejects the write with 503 Service Unavailable.
-    pub fn refuse(&self, why: &str) {
-        self.answer(Err(StatusError::new(503, "ServiceUnavailable", why)));
+    pub fn reject(&self, message: &str) {
+        self.respond(Err(StatusError::new(503, "ServiceUnavailable", message)));
     }
 }
 
@@ -111,105 +112,102 @@ impl Writer {
         let (sender, receiver) = oneshot::channel();
         let reply = Mutex::new(Some(sender));
         let ticket = Ticket(Arc::new(PendingWrite { request: Arc::new(request), is_dry_run, reply }));
-        let over = || StatusError::new(503, "ServiceUnavailable", "the sandbox has ended");
+        let ended = || StatusError::new(503, "ServiceUnavailable", "the sandbox has ended");
         if !(self.0)(ticket) {
-            return Err(over());
+            return Err(ended());
         }
-        receiver.await.map_err(|_| over())?
+        receiver.await.map_err(|_| ended())?
     }
 }
 
 /// The state that a session needs to update the watch cache.
 #[derive(Debug)]
 pub struct Publisher {
-    mirror: Arc<WatchCache>,
+    cache: Arc<WatchCache>,
     events: EventWriter,
     /// The history's jump count at the last update of the watch cache.
     n_restores: u64,
 }
 
 impl Publisher {
-    /// Fills `mirror` from the sandbox. `n_restores` is the number of seeks in the session's history so far.
-    pub fn new(mirror: Arc<WatchCache>, api: &SandboxApi, n_restores: u64) -> Self {
-        mirror.change(|changes| fill(changes, api));
-        Self { mirror, events: EventWriter::default(), n_restores }
+    /// Fills `cache` from the sandbox. `n_restores` is the number of seeks in the session's history so far.
+    pub fn new(cache: Arc<WatchCache>, api: &SandboxApi, n_restores: u64) -> Self {
+        cache.change(|changes| fill(changes, api));
+        Self { cache, events: EventWriter::default(), n_restores }
     }
 
     /// Brings the watch cache up to date: applies `feed`, or reloads the sandbox if `n_restores` has changed.
     pub fn publish(&mut self, simulator: &Simulator, feed: Vec<FeedEntry>, n_restores: u64) {
-        let now = simulator.now();
-        if n_restores == self.n_restores && feed.is_empty() && self.mirror.now() == now {
+        let (api, now) = (simulator.api(), simulator.now());
+        if n_restores == self.n_restores && feed.is_empty() && self.cache.now() == now {
             return;
         }
         let has_jumped = std::mem::replace(&mut self.n_restores, n_restores) != n_restores;
-        let Self { mirror, events, .. } = self;
-        mirror.change(|changes| {
+        let Self { cache, events, .. } = self;
+        cache.change(|changes| {
             changes.set_now(now);
             if has_jumped {
-                fill(changes, simulator.api());
-                events.forget_after(now, changes);
+                fill(changes, api);
+                events.remove_after(now, changes);
             }
             // After a jump, the cache already reflects the re-executed changes.
             for entry in feed.into_iter().filter(|_| !has_jumped) {
-                match entry {
-                    FeedEntry::Event(event) => events.say(&event, simulator.api(), changes),
-                    FeedEntry::Object(event) => {
-                        let Some(id) = ResourceId::from_projection_kind(event.object().kind()) else {
-                            continue;
-                        };
-                        match event {
-                            WatchEvent::Added(object) | WatchEvent::Modified { new: object, .. } => {
-                                changes.put(id, simulator.api().whole(&object));
-                            }
-                            // A terminated pod is published as an unstructured object instead.
-                            WatchEvent::Deleted(object) if simulator.api().has_ended(&object) => {}
-                            WatchEvent::Deleted(object) => {
-                                changes.remove(id, &object.key());
-                                if object.kind() == Kind::Namespace {
-                                    ephemeral::remove_all_in(changes, &object.key().name);
-                                }
-                            }
-                        }
-                    }
-                    FeedEntry::Document(DocumentChange { resource: id, key, new, .. }) => {
-                        // A terminated pod may since have been replaced by another pod.
-                        let has_slim = id.get().slim.is_some();
-                        let new = if has_slim { simulator.api().document(id, &key) } else { new };
-                        match new {
-                            Some(document) => _ = changes.put(id, Value::clone(&document)),
-                            None => _ = changes.remove(id, &key),
-                        }
-                    }
-                }
+                apply(entry, api, events, changes);
             }
             events.refresh(now, changes);
         });
     }
 
-    /// Builds the reply to `request` from the sandbox's `answer`. Call it after [`Self::publish`], so that the
+    /// Builds the reply to `request` from the sandbox's `result`. Call it after [`Self::publish`], so that the
     /// reply has the object as the watch cache serves it.
     ///
     /// # Errors
-    /// Returns the error in `answer`.
-    pub fn reply(&self, request: &ClientRequest, answer: Answer) -> Reply {
-        let object = answer?;
-        let seen = self.mirror.get(request.resource, &request.key);
-        let exists = seen.is_some();
-        let seen = seen.map(|seen: Arc<CachedObject>| seen.json.clone());
-        Ok(Written { object: seen.or_else(|| object.as_deref().map(bytes)), exists })
+    /// Returns the error in `result`.
+    pub fn reply(&self, request: &ClientRequest, result: RequestResult) -> Reply {
+        let object = result?;
+        let cached = self.cache.get(request.resource, &request.key);
+        let exists = cached.is_some();
+        let cached = cached.map(|cached| cached.json.clone());
+        Ok(Written { object: cached.or_else(|| object.as_deref().map(to_bytes)), exists })
     }
 }
 
-fn bytes(document: &Value) -> Bytes {
-    Bytes::from(serde_json::to_vec(document).unwrap_or_default())
+fn apply(entry: FeedEntry, api: &SandboxApi, events: &mut EventWriter, changes: &mut Changes<'_>) {
+    match entry {
+        FeedEntry::Event(event) => events.record(&event, api, changes),
+        FeedEntry::Object(event) => {
+            let Some(id) = ResourceId::from_projection_kind(event.object().kind()) else { return };
+            match event {
+                WatchEvent::Added(object) | WatchEvent::Modified { new: object, .. } => {
+                    changes.put(id, unstructured::from_projection(api, &object));
+                }
+                // A terminal pod is published as an unstructured object instead.
+                WatchEvent::Deleted(object) if unstructured::is_terminal_pod(api, &object) => {}
+                WatchEvent::Deleted(object) => {
+                    changes.remove(id, &object.key());
+                    if object.kind() == Kind::Namespace {
+                        ephemeral::remove_all_in(changes, &object.key().name);
+                    }
+                }
+            }
+        }
+        FeedEntry::Document(UnstructuredChange { resource: id, key, new, .. }) => {
+            // A terminal pod may since have been replaced by another pod.
+            let new = if id == ResourceId::PODS { unstructured::get(api, id, &key) } else { new };
+            match new {
+                Some(value) => _ = changes.put(id, Value::clone(&value)),
+                None => _ = changes.remove(id, &key),
+            }
+        }
+    }
 }
 
 /// Replaces the cached objects of every resource that differs from the sandbox.
 fn fill(changes: &mut Changes<'_>, api: &SandboxApi) {
-    for id in ResourceId::all().filter(|id| !ephemeral::is_own(*id)) {
-        let documents = api.documents(id);
-        if !changes.is_as(id, &documents) {
-            changes.replace(id, &documents);
+    for id in ResourceId::all().filter(|id| !ephemeral::is_ephemeral(*id)) {
+        let objects = unstructured::list(api, id);
+        if !changes.matches(id, &objects) {
+            changes.replace(id, &objects);
         }
     }
 }

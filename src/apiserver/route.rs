@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use percent_encoding::percent_decode_str;
 
+use schedscope_api::NamespacedName;
 use schedscope_sandbox::store::resources::ResourceId;
 
 /// A path below `/api` or `/apis`.
@@ -18,18 +19,28 @@ pub(super) enum Route {
     /// `/api/v1`, `/apis/GROUP/VERSION`.
     Version(String, String),
     /// A collection, an object or a subresource.
-    Objects {
-        /// The resource.
-        resource: ResourceId,
-        /// The namespace, if the path has one.
-        namespace: Option<String>,
-        /// The object name, if the path has one.
-        name: Option<String>,
-        /// The subresource, if the path has one.
-        part: Option<String>,
-    },
+    Objects(Target),
     /// A resource that is never stored, such as `selfsubjectaccessreviews`.
     Review(String, String),
+}
+
+/// The resource, object and subresource that a request path addresses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Target {
+    pub(super) id: ResourceId,
+    pub(super) namespace: Option<String>,
+    pub(super) name: Option<String>,
+    pub(super) subresource: Option<String>,
+}
+
+impl Target {
+    /// Returns the object's key, with empty strings for the parts that the path lacks.
+    pub(super) fn key(&self) -> NamespacedName {
+        NamespacedName::new(
+            self.namespace.as_deref().unwrap_or_default(),
+            self.name.as_deref().unwrap_or_default(),
+        )
+    }
 }
 
 /// Parses a path. Returns `None` if the path is not served.
@@ -65,16 +76,16 @@ pub(super) fn parse(path: &str) -> Option<Route> {
     if namespace.is_some() && !resource.get().is_namespaced {
         return None;
     }
-    let (name, part) = match rest {
+    let (name, subresource) = match rest {
         [] => (None, None),
         [name] => (text(name), None),
-        [name, part] => (text(name), text(part)),
+        [name, subresource] => (text(name), text(subresource)),
         _ => return None,
     };
     if name.is_some() && namespace.is_none() && resource.get().is_namespaced {
         return None;
     }
-    Some(Route::Objects { resource, namespace, name, part })
+    Some(Route::Objects(Target { id: resource, namespace, name, subresource }))
 }
 
 /// Query parameters. If a name is repeated, the first value wins.
@@ -121,8 +132,13 @@ mod tests {
     #[test]
     fn paths_are_routed_like_kube_apiserver() {
         let objects = |group: &str, plural: &str, rest: [Option<&str>; 3]| {
-            let [namespace, name, part] = rest.map(|text| text.map(str::to_owned));
-            Some(Route::Objects { resource: ResourceId::of(group, plural).unwrap(), namespace, name, part })
+            let [namespace, name, subresource] = rest.map(|text| text.map(str::to_owned));
+            Some(Route::Objects(Target {
+                id: ResourceId::of(group, plural).unwrap(),
+                namespace,
+                name,
+                subresource,
+            }))
         };
         for (path, route) in [
             ("/api", Some(Route::Core)),

@@ -12,14 +12,14 @@ use tokio::runtime::Runtime;
 
 use schedscope_cluster::tls::certs::{CertError, self_signed};
 
-use crate::handler::{HandlerState, answer_request};
+use crate::handler::{HandlerState, handle};
 use crate::listener::Limits;
 use crate::publish::Writer;
 use crate::watch_cache::WatchCache;
-use crate::{connect, listener};
+use crate::{credentials, listener};
 
 /// Maximum number of concurrent requests per HTTP/2 connection. client-go runs all of its watches on one connection.
-const STREAMS: u32 = 200;
+const MAX_STREAMS: u32 = 200;
 
 /// An error starting the server.
 #[derive(Debug, thiserror::Error)]
@@ -85,7 +85,7 @@ impl BoundListener {
     /// # Errors
     /// Returns an error if the address is not a loopback address or is not available, or if the threads
     /// cannot be started.
-    pub fn take(address: SocketAddr) -> Result<Self, ServeError> {
+    pub fn bind(address: SocketAddr) -> Result<Self, ServeError> {
         if !address.ip().is_loopback() {
             return Err(ServeError::NotLoopback(address));
         }
@@ -95,14 +95,14 @@ impl BoundListener {
             .enable_all()
             .build()
             .map_err(ServeError::Threads)?;
-        let refused = |error| ServeError::Listen(address, error);
+        let listen_error = |error| ServeError::Listen(address, error);
         let listener = {
             let _context = runtime.enter();
-            listener::bind(address).map_err(refused)?
+            listener::bind(address).map_err(listen_error)?
         };
-        let address = listener.local_addr().map_err(refused)?;
+        let address = listener.local_addr().map_err(listen_error)?;
         let (tls, cert) = self_signed(&address.ip().to_string())?;
-        let token = connect::token().ok_or(ServeError::NoToken)?;
+        let token = credentials::token().ok_or(ServeError::NoToken)?;
         Ok(Self { listener, runtime, address, tls, cert, token })
     }
 
@@ -111,14 +111,14 @@ impl BoundListener {
         format!("https://{}", self.address)
     }
 
-    /// Starts serving the objects in `mirror`.
-    pub fn serve(self, mirror: Arc<WatchCache>, writer: Writer) -> Server {
+    /// Starts serving the objects in `cache`.
+    pub fn serve(self, cache: Arc<WatchCache>, writer: Writer) -> Server {
         let url = self.url();
         let Self { listener, runtime, tls, cert, token, .. } = self;
-        let kubeconfig = connect::kubeconfig(&url, &cert, &token);
-        let served = Arc::new(HandlerState { mirror, writer, token });
-        let limits = Limits { streams: STREAMS, ..Limits::default() };
-        let handler = move |request, context| answer_request(Arc::clone(&served), request, context);
+        let kubeconfig = credentials::kubeconfig(&url, &cert, &token);
+        let state = Arc::new(HandlerState { cache, writer, token });
+        let limits = Limits { streams: MAX_STREAMS, ..Limits::default() };
+        let handler = move |request, context| handle(Arc::clone(&state), request, context);
         runtime.spawn(listener::serve(listener, tls, limits, handler));
         Server { url, kubeconfig, runtime: Some(runtime) }
     }

@@ -1,12 +1,14 @@
 //! Builds `Status` responses for failures and successes.
 
-use http::{Response, StatusCode};
+use http::StatusCode;
 use serde_json::{Value, json};
 
 use schedscope_sandbox::store::requests::StatusError;
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::string_at;
 
-use crate::body::{Answer, json_response};
+use crate::body::{ApiResponse, json_response};
+use crate::watch_cache::CachedObject;
 
 /// The object that a `Status` refers to.
 #[derive(Clone, Debug, Default)]
@@ -16,42 +18,42 @@ pub(super) struct StatusDetails {
 }
 
 /// Converts an API error to a `Status` object.
-pub(super) fn failure(refusal: &StatusError, about: &StatusDetails) -> Value {
+pub(super) fn failure(error: &StatusError, subject: &StatusDetails) -> Value {
     let mut details = json!({});
-    let name = if about.name.is_empty() { &refusal.name } else { &about.name };
+    let name = if subject.name.is_empty() { &error.name } else { &subject.name };
     // kubectl prints the message of an Invalid error only if the details are empty.
-    let is_bare = refusal.reason == "Invalid" && refusal.causes.is_empty();
+    let is_bare = error.reason == "Invalid" && error.causes.is_empty();
     if !name.is_empty() && !is_bare {
         details["name"] = name.clone().into();
     }
-    if let Some(resource) = about.resource.filter(|_| !is_bare) {
+    if let Some(resource) = subject.resource.filter(|_| !is_bare) {
         if !resource.get().group.is_empty() {
             details["group"] = resource.get().group.into();
         }
         // kube-apiserver sets `details.kind` to the resource for some reasons and to the kind for others.
-        let is_of_kind = refusal.reason == "Invalid";
-        details["kind"] = if is_of_kind { resource.get().kind } else { resource.get().plural }.into();
+        let uses_kind = error.reason == "Invalid";
+        details["kind"] = if uses_kind { resource.get().kind } else { resource.get().plural }.into();
     }
-    if !refusal.causes.is_empty() {
-        details["causes"] = refusal.causes.clone().into();
+    if !error.causes.is_empty() {
+        details["causes"] = error.causes.clone().into();
     }
     json!({
-        "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": refusal.message,
-        "reason": refusal.reason, "details": details, "code": refusal.code,
+        "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": error.message,
+        "reason": error.reason, "details": details, "code": error.code,
     })
 }
 
 /// Converts an API error to an HTTP response with a `Status` body.
-pub(super) fn refuse(refusal: &StatusError, about: &StatusDetails) -> Response<Answer> {
-    let code = StatusCode::from_u16(refusal.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    json_response(code, &failure(refusal, about))
+pub(super) fn error_response(error: &StatusError, subject: &StatusDetails) -> ApiResponse {
+    let code = StatusCode::from_u16(error.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    json_response(code, &failure(error, subject))
 }
 
 /// Returns the success `Status` response for a deletion or a binding.
-pub(super) fn success(code: StatusCode, about: &StatusDetails, uid: &str) -> Response<Answer> {
+pub(super) fn success(code: StatusCode, subject: &StatusDetails, uid: &str) -> ApiResponse {
     let mut status = json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success"});
-    if let Some(resource) = about.resource {
-        let mut details = json!({"name": about.name, "kind": resource.get().plural});
+    if let Some(resource) = subject.resource {
+        let mut details = json!({"name": subject.name, "kind": resource.get().plural});
         if !resource.get().group.is_empty() {
             details["group"] = resource.get().group.into();
         }
@@ -67,11 +69,34 @@ pub(super) fn success(code: StatusCode, about: &StatusDetails, uid: &str) -> Res
 }
 
 /// Returns the 409 Conflict error for a stale resourceVersion.
-pub(super) fn has_changed(id: ResourceId, name: &str) -> StatusError {
+pub(super) fn stale_version(id: ResourceId, name: &str) -> StatusError {
     let message = format!(
         "Operation cannot be fulfilled on {} {name:?}: the object has been modified; please apply your changes to the \
          latest version and try again",
         id.get().qualified()
     );
     StatusError::new(409, "Conflict", message)
+}
+
+/// Checks a client's resourceVersion, if it is set, against the cached object.
+pub(super) fn check_version(
+    id: ResourceId,
+    cached: &CachedObject,
+    object: &Value,
+) -> Result<(), StatusError> {
+    let version = string_at(object, "/metadata/resourceVersion");
+    let is_current = version.is_empty() || version == cached.version.to_string();
+    if is_current { Ok(()) } else { Err(stale_version(id, &cached.key.name)) }
+}
+
+pub(super) fn unknown_resource() -> StatusError {
+    StatusError::new(404, "NotFound", "the server could not find the requested resource")
+}
+
+pub(super) fn method_not_allowed() -> StatusError {
+    StatusError::new(
+        405,
+        "MethodNotAllowed",
+        "the server does not allow this method on the requested resource",
+    )
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use schedscope_api::{Duration, Time};
 use schedscope_sandbox::store::resources::ResourceId;
 
-use crate::printers::{cells, columns};
+use crate::printers::{Cell, cells};
 use crate::watch_cache::CachedObject;
 
 /// How much of the object each row includes (`includeObject`).
@@ -29,14 +29,6 @@ impl Include {
     }
 }
 
-/// A column definition: title, cell type, and whether it appears only in wide output.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Column {
-    pub(super) title: &'static str,
-    pub(super) type_: &'static str,
-    pub(super) is_wide: bool,
-}
-
 /// Renders objects as a `Table`.
 pub(super) fn table<'a>(
     id: ResourceId,
@@ -45,18 +37,12 @@ pub(super) fn table<'a>(
     include: Include,
     now: Time,
 ) -> Value {
-    let columns: Vec<Value> = columns(id)
-        .iter()
-        .map(|Column { title, type_, is_wide }| {
-            json!({
-                "name": title,
-                "type": type_,
-                "format": if *title == "Name" { "name" } else { "" },
-                "description": "",
-                "priority": i32::from(*is_wide),
-            })
-        })
-        .collect();
+    let column = |Cell { title, type_, is_wide, .. }: Cell| {
+        let format = if title == "Name" { "name" } else { "" };
+        json!({"name": title, "type": type_, "format": format, "description": "", "priority": i32::from(is_wide)})
+    };
+    // The columns do not depend on the object.
+    let columns: Vec<Value> = cells(id, &Value::Null, now).into_iter().map(column).collect();
     let rows: Vec<Value> = objects.into_iter().map(|object| row(id, object, include, now)).collect();
     json!({
         "kind": "Table", "apiVersion": "meta.k8s.io/v1", "metadata": metadata, "columnDefinitions": columns,
@@ -65,21 +51,22 @@ pub(super) fn table<'a>(
 }
 
 fn row(id: ResourceId, object: &CachedObject, include: Include, now: Time) -> Value {
-    let document = object.document();
-    let mut row = json!({"cells": cells(id, &document, now)});
+    let value = object.to_value();
+    let cells: Vec<Value> = cells(id, &value, now).into_iter().map(|cell| cell.value).collect();
+    let mut row = json!({"cells": cells});
     match include {
         Include::None => {}
-        Include::Metadata => row["object"] = partial(&document),
-        Include::Object => row["object"] = document,
+        Include::Metadata => row["object"] = partial(&value),
+        Include::Object => row["object"] = value,
     }
     row
 }
 
 /// Returns an object's `PartialObjectMetadata`.
-pub(super) fn partial(document: &Value) -> Value {
+pub(super) fn partial(value: &Value) -> Value {
     json!({
         "kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1",
-        "metadata": document.get("metadata").cloned().unwrap_or_else(|| json!({})),
+        "metadata": value.get("metadata").cloned().unwrap_or_else(|| json!({})),
     })
 }
 
@@ -90,12 +77,12 @@ pub(super) fn age(at: Option<&Value>, now: Time) -> String {
     if at > now + Duration::from_secs(2) {
         return "<invalid>".to_owned();
     }
-    human(now - at.min(now))
+    human_duration(now - at.min(now))
 }
 
 /// Formats a duration with about two significant figures.
-pub(super) fn human(length: Duration) -> String {
-    let seconds = length.as_secs();
+pub(super) fn human_duration(duration: Duration) -> String {
+    let seconds = duration.as_secs();
     let (minutes, hours) = (seconds / 60, seconds / 3600);
     let two = |high: u64, unit: &str, low: u64, lower: &str| match low {
         0 => format!("{high}{unit}"),
@@ -133,7 +120,7 @@ mod tests {
             (10 * 86_400, "10d"),
             (800 * 86_400, "2y70d"),
         ] {
-            assert_eq!(human(Duration::from_secs(seconds)), text);
+            assert_eq!(human_duration(Duration::from_secs(seconds)), text);
         }
         assert_eq!(age(None, Time::ZERO), "<unknown>");
         assert_eq!(age(Some(&"1970-01-01T00:01:00Z".into()), Time::ZERO), "<invalid>");

@@ -10,7 +10,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Response, StatusCode};
+use http::StatusCode;
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Bytes, Frame};
 use serde_json::json;
@@ -20,9 +20,9 @@ use schedscope_api::Time;
 use schedscope_sandbox::store::requests::StatusError;
 use schedscope_sandbox::store::resources::ResourceId;
 
-use crate::body::{Answer, answer};
+use crate::body::{ApiResult, raw_json};
 use crate::filter::Filter;
-use crate::read::Form;
+use crate::read::{Representation, requested_version};
 use crate::route::Query;
 use crate::status::{StatusDetails, failure};
 use crate::watch_cache::{CachedObject, Change, WatchCache};
@@ -34,11 +34,11 @@ const BOOKMARK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The scope and progress of one watch.
 struct Watch {
-    mirror: Arc<WatchCache>,
+    cache: Arc<WatchCache>,
     id: ResourceId,
     namespace: Option<String>,
     filter: Filter,
-    form: Form,
+    representation: Representation,
     version: u64,
     /// Encoded events waiting to be sent.
     pending: VecDeque<Bytes>,
@@ -46,7 +46,7 @@ struct Watch {
     has_bookmarks: bool,
     next_bookmark: Instant,
     end: Instant,
-    is_over: bool,
+    has_ended: bool,
 }
 
 /// Starts a watch.
@@ -54,21 +54,15 @@ struct Watch {
 /// # Errors
 /// Returns an error if the query parameters are invalid.
 pub(super) fn watch(
-    mirror: &Arc<WatchCache>,
+    cache: &Arc<WatchCache>,
     id: ResourceId,
     namespace: Option<&str>,
     filter: Filter,
     query: &Query,
-    form: Form,
-) -> Result<Response<Answer>, StatusError> {
-    let asked = query.get("resourceVersion");
+    representation: Representation,
+) -> ApiResult {
     let has_initial = query.is_set("sendInitialEvents");
-    let version = match asked {
-        "" | "0" => None,
-        text => Some(text.parse::<u64>().map_err(|_| {
-            StatusError::bad_request(format!("resourceVersion: Invalid value: {text:?}: must be a number"))
-        })?),
-    };
+    let version = requested_version(query)?;
     if has_initial && query.get("resourceVersionMatch") != "NotOlderThan" {
         return Err(StatusError::new(
             422,
@@ -77,59 +71,59 @@ pub(super) fn watch(
              setting resourceVersionMatch to NotOlderThan",
         ));
     }
-    let length = match query.get("timeoutSeconds").parse::<u64>() {
+    let timeout = match query.get("timeoutSeconds").parse::<u64>() {
         Ok(seconds) if seconds > 0 => Duration::from_secs(seconds),
         _ => DEFAULT_TIMEOUT,
     };
     let has_bookmarks = query.is_set("allowWatchBookmarks");
     let now = Instant::now();
     let mut watch = Watch {
-        mirror: Arc::clone(mirror),
+        cache: Arc::clone(cache),
         id,
         namespace: namespace.map(str::to_owned),
         filter,
-        form,
+        representation,
         version: version.unwrap_or_default(),
         pending: VecDeque::new(),
-        version_updates: mirror.version_updates(),
+        version_updates: cache.version_updates(),
         has_bookmarks,
         next_bookmark: now + BOOKMARK_INTERVAL,
-        end: now + length.min(Duration::from_secs(24 * 3600)),
-        is_over: false,
+        end: now + timeout.min(Duration::from_secs(24 * 3600)),
+        has_ended: false,
     };
     if has_initial || (version.is_none() && query.get("sendInitialEvents") != "false") {
         watch.queue_initial_events(has_initial && has_bookmarks);
     } else if version.is_none() {
-        watch.version = watch.mirror.version();
+        watch.version = watch.cache.version();
     }
     let frames = futures::stream::unfold(watch, |mut watch| async move {
         let bytes = watch.next().await?;
         Some((Ok::<_, Infallible>(Frame::data(bytes)), watch))
     });
-    let mut response = answer(StatusCode::OK, "application/json", Bytes::new());
+    let mut response = raw_json(StatusCode::OK, Bytes::new());
     *response.body_mut() = StreamBody::new(frames).boxed_unsync();
     Ok(response)
 }
 
 impl Watch {
     fn queue_initial_events(&mut self, sends_end_bookmark: bool) {
-        let listed = self.mirror.list(self.id, self.namespace.as_deref());
+        let listed = self.cache.list(self.id, self.namespace.as_deref());
         self.version = listed.version;
         for object in listed.objects.iter().filter(|object| self.filter.matches(object)) {
-            self.pending.push_back(self.line("ADDED", object, listed.now));
+            self.pending.push_back(self.event_line("ADDED", object, listed.now));
         }
         if sends_end_bookmark {
             self.pending.push_back(self.bookmark(true));
         }
     }
 
-    fn line(&self, type_: &str, object: &CachedObject, now: Time) -> Bytes {
-        let object = self.form.one(self.id, object, now);
-        let mut line = Vec::with_capacity(object.len() + 40);
-        line.extend_from_slice(format!("{{\"type\":\"{type_}\",\"object\":").as_bytes());
-        line.extend_from_slice(&object);
-        line.extend_from_slice(b"}\n");
-        Bytes::from(line)
+    fn event_line(&self, type_: &str, object: &CachedObject, now: Time) -> Bytes {
+        let object = self.representation.encode(self.id, object, now);
+        let mut event_line = Vec::with_capacity(object.len() + 40);
+        event_line.extend_from_slice(format!("{{\"type\":\"{type_}\",\"object\":").as_bytes());
+        event_line.extend_from_slice(&object);
+        event_line.extend_from_slice(b"}\n");
+        Bytes::from(event_line)
     }
 
     fn bookmark(&self, is_end_of_initial: bool) -> Bytes {
@@ -137,14 +131,14 @@ impl Watch {
         if is_end_of_initial {
             metadata["annotations"] = json!({"k8s.io/initial-events-end": "true"});
         }
-        let object = match self.form {
-            Form::Whole => json!({
+        let object = match self.representation {
+            Representation::Full => json!({
                 "kind": self.id.get().kind, "apiVersion": self.id.get().api_version(), "metadata": metadata,
             }),
-            Form::Metadata => json!({
+            Representation::Metadata => json!({
                 "kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": metadata,
             }),
-            Form::Table(_) => json!({
+            Representation::Table(_) => json!({
                 "kind": "Table", "apiVersion": "meta.k8s.io/v1",
                 "metadata": {"resourceVersion": self.version.to_string()}, "columnDefinitions": null,
                 "rows": [{"cells": [], "object": {
@@ -161,13 +155,13 @@ impl Watch {
             if !self.pending.is_empty() {
                 return Some(self.all_pending());
             }
-            if self.is_over {
+            if self.has_ended {
                 return None;
             }
             // Mark the current version as seen, so that any later change ends the wait below.
             self.version_updates.borrow_and_update();
-            self.look();
-            if !self.pending.is_empty() || self.is_over {
+            self.queue_changes();
+            if !self.pending.is_empty() || self.has_ended {
                 continue;
             }
             let until = if self.has_bookmarks { self.next_bookmark.min(self.end) } else { self.end };
@@ -176,13 +170,9 @@ impl Watch {
                     return None;
                 },
                 () = tokio::time::sleep_until(until) => {
-                    if until >= self.end {
-                        self.is_over = true;
-                        if self.has_bookmarks {
-                            self.pending.push_back(self.bookmark(false));
-                        }
-                    } else {
-                        self.next_bookmark = until + BOOKMARK_INTERVAL;
+                    self.has_ended = until >= self.end;
+                    self.next_bookmark = until + BOOKMARK_INTERVAL;
+                    if self.has_bookmarks {
                         self.pending.push_back(self.bookmark(false));
                     }
                 }
@@ -195,23 +185,23 @@ impl Watch {
         if self.pending.len() == 1 {
             return self.pending.pop_front().unwrap_or_default();
         }
-        let mut whole = Vec::new();
-        while whole.len() < 1 << 16
-            && let Some(piece) = self.pending.pop_front()
+        let mut chunk = Vec::new();
+        while chunk.len() < 1 << 16
+            && let Some(event) = self.pending.pop_front()
         {
-            whole.extend_from_slice(&piece);
+            chunk.extend_from_slice(&event);
         }
-        Bytes::from(whole)
+        Bytes::from(chunk)
     }
 
-    fn look(&mut self) {
-        match self.mirror.changes_since(self.id, self.version) {
+    fn queue_changes(&mut self) {
+        match self.cache.changes_since(self.id, self.version) {
             Ok((changes, version)) => {
-                let now = self.mirror.now();
+                let now = self.cache.now();
                 for change in &changes {
                     if let Some((type_, object)) = self.event_for(change) {
-                        let line = self.line(type_, object, now);
-                        self.pending.push_back(line);
+                        let event_line = self.event_line(type_, object, now);
+                        self.pending.push_back(event_line);
                     }
                 }
                 self.version = self.version.max(version);
@@ -220,23 +210,23 @@ impl Watch {
                 let message =
                     format!("too old resource version: {} ({})", self.version, too_old.oldest_version);
                 let status = failure(&StatusError::new(410, "Expired", message), &StatusDetails::default());
-                let line = format!("{}\n", json!({"type": "ERROR", "object": status}));
-                self.pending.push_back(Bytes::from(line));
-                self.is_over = true;
+                let event_line = format!("{}\n", json!({"type": "ERROR", "object": status}));
+                self.pending.push_back(Bytes::from(event_line));
+                self.has_ended = true;
             }
         }
     }
 
     /// Returns the watch event for a change after applying the selectors, if any.
     fn event_for<'a>(&self, change: &'a Change) -> Option<(&'static str, &'a CachedObject)> {
-        let was = change.old.as_ref().is_some_and(|old| self.filter.matches(old));
-        let is = !change.is_gone && self.filter.matches(&change.now);
-        let type_ = match (was, is) {
+        let matched = change.old.as_ref().is_some_and(|old| self.filter.matches(old));
+        let matches = !change.is_deleted && self.filter.matches(&change.new);
+        let type_ = match (matched, matches) {
             (false, false) => return None,
             (false, true) => "ADDED",
             (true, true) => "MODIFIED",
             (true, false) => "DELETED",
         };
-        Some((type_, &change.now))
+        Some((type_, &change.new))
     }
 }

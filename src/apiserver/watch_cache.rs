@@ -13,11 +13,14 @@ use tokio::sync::watch;
 
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Str, Time};
-use schedscope_sandbox::store::documents::key_of;
+use schedscope_sandbox::store::requests::StatusError;
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::{key_of, string_at};
+
+use crate::body::to_bytes;
 
 /// Maximum number of changes kept per resource for watches.
-const LOG_LENGTH: usize = 8_192;
+const MAX_CHANGES: usize = 8_192;
 
 /// An object as it is served to clients.
 #[derive(Debug, PartialEq)]
@@ -33,33 +36,32 @@ pub struct CachedObject {
     /// The resource version in the watch cache.
     pub version: u64,
     /// The resource version in the sandbox.
-    pub inner_version: String,
+    pub store_version: String,
     /// `metadata.uid`.
     pub uid: String,
 }
 
 impl CachedObject {
-    fn new(id: ResourceId, mut document: Value, version: u64) -> Self {
-        let text = |pointer: &str| document.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
-        let inner_version = text("/metadata/resourceVersion").to_owned();
-        let uid = text("/metadata/uid").to_owned();
-        let labels = document.pointer("/metadata/labels").and_then(Value::as_object);
+    fn new(id: ResourceId, mut value: Value, version: u64) -> Self {
+        let store_version = string_at(&value, "/metadata/resourceVersion").to_owned();
+        let uid = string_at(&value, "/metadata/uid").to_owned();
+        let labels = value.pointer("/metadata/labels").and_then(Value::as_object);
         let labels = labels
             .into_iter()
             .flatten()
-            .map(|(key, value)| (Str::from(key.as_str()), Str::from(value.as_str().unwrap_or_default())))
+            .map(|(key, label)| (Str::from(key.as_str()), Str::from(label.as_str().unwrap_or_default())))
             .collect();
-        let fields = crate::filter::fields_of(id, &document).into();
-        let key = key_of(&document);
-        if let Some(metadata) = document.get_mut("metadata").and_then(Value::as_object_mut) {
+        let fields = crate::filter::fields_of(id, &value).into();
+        let key = key_of(&value);
+        if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
             metadata.insert("resourceVersion".to_owned(), version.to_string().into());
         }
-        let json = Bytes::from(serde_json::to_vec(&document).unwrap_or_default());
-        Self { key, json, labels, fields, version, inner_version, uid }
+        let json = to_bytes(&value);
+        Self { key, json, labels, fields, version, store_version, uid }
     }
 
     /// Parses the serialized object.
-    pub fn document(&self) -> Value {
+    pub fn to_value(&self) -> Value {
         serde_json::from_slice(&self.json).unwrap_or_default()
     }
 }
@@ -72,9 +74,9 @@ pub struct Change {
     /// The previous object, or `None` if it was created.
     pub old: Option<Arc<CachedObject>>,
     /// The new object, or its last state if it was deleted.
-    pub now: Arc<CachedObject>,
+    pub new: Arc<CachedObject>,
     /// Whether the object was deleted.
-    pub is_gone: bool,
+    pub is_deleted: bool,
 }
 
 /// The objects and the change log of one resource.
@@ -92,7 +94,7 @@ struct State {
     /// The initial version. No earlier changes are available.
     start: u64,
     now: Time,
-    shelves: BTreeMap<ResourceId, ResourceCache>,
+    resources: BTreeMap<ResourceId, ResourceCache>,
 }
 
 /// The watch cache from which clients read a sandbox.
@@ -105,7 +107,7 @@ pub struct WatchCache {
 
 /// The result of a list request.
 #[derive(Debug)]
-pub struct Listed {
+pub struct ObjectList {
     /// The objects, sorted by key.
     pub objects: Vec<Arc<CachedObject>>,
     /// The resource version of the list.
@@ -124,7 +126,7 @@ pub struct TooOld {
 impl WatchCache {
     /// Creates an empty cache whose resource versions start after `version`.
     pub fn new(version: u64, now: Time) -> Arc<Self> {
-        let state = State { version, start: version, now, shelves: BTreeMap::new() };
+        let state = State { version, start: version, now, resources: BTreeMap::new() };
         Arc::new(Self { state: Mutex::new(state), version_updates: watch::Sender::new(version) })
     }
 
@@ -149,13 +151,22 @@ impl WatchCache {
 
     /// Returns an object by key.
     pub fn get(&self, id: ResourceId, key: &NamespacedName) -> Option<Arc<CachedObject>> {
-        self.state().shelves.get(&id)?.objects.get(key).cloned()
+        self.state().resources.get(&id)?.objects.get(key).cloned()
+    }
+
+    /// Returns an object by key, or 404.
+    pub(super) fn require(
+        &self,
+        id: ResourceId,
+        key: &NamespacedName,
+    ) -> Result<Arc<CachedObject>, StatusError> {
+        self.get(id, key).ok_or_else(|| StatusError::not_found(id, &key.name))
     }
 
     /// Lists the objects of a resource in one namespace, or in all if `namespace` is `None`.
-    pub fn list(&self, id: ResourceId, namespace: Option<&str>) -> Listed {
+    pub fn list(&self, id: ResourceId, namespace: Option<&str>) -> ObjectList {
         let state = self.state();
-        let objects = state.shelves.get(&id).map(|shelf| &shelf.objects);
+        let objects = state.resources.get(&id).map(|resource| &resource.objects);
         let objects = match (objects, namespace) {
             (None, _) => Vec::new(),
             (Some(objects), None) => objects.values().cloned().collect(),
@@ -165,7 +176,7 @@ impl WatchCache {
                 .map(|(_, object)| Arc::clone(object))
                 .collect(),
         };
-        Listed { objects, version: state.version, now: state.now }
+        ObjectList { objects, version: state.version, now: state.now }
     }
 
     /// Returns a resource's changes after `version`, and the latest version.
@@ -174,14 +185,14 @@ impl WatchCache {
     /// Returns an error if those changes are no longer in the log.
     pub fn changes_since(&self, id: ResourceId, version: u64) -> Result<(Vec<Change>, u64), TooOld> {
         let state = self.state();
-        let shelf = state.shelves.get(&id);
-        let oldest_version = shelf.map_or(0, |shelf| shelf.compacted_version).max(state.start);
+        let resource = state.resources.get(&id);
+        let oldest_version = resource.map_or(0, |resource| resource.compacted_version).max(state.start);
         if version < oldest_version {
             return Err(TooOld { oldest_version });
         }
-        let Some(shelf) = shelf else { return Ok((Vec::new(), state.version)) };
-        let from = shelf.log.partition_point(|change| change.version <= version);
-        Ok((shelf.log.range(from..).cloned().collect(), state.version))
+        let Some(resource) = resource else { return Ok((Vec::new(), state.version)) };
+        let from = resource.log.partition_point(|change| change.version <= version);
+        Ok((resource.log.range(from..).cloned().collect(), state.version))
     }
 
     /// Applies changes atomically, and then notifies subscribers.
@@ -190,11 +201,7 @@ impl WatchCache {
         let outcome = change(&mut Changes { state: &mut state });
         let version = state.version;
         drop(state);
-        self.version_updates.send_if_modified(|known| {
-            let is_newer = *known != version;
-            *known = version;
-            is_newer
-        });
+        self.version_updates.send_if_modified(|published| std::mem::replace(published, version) != version);
         outcome
     }
 }
@@ -213,81 +220,81 @@ impl Changes<'_> {
 
     /// Returns an object by key.
     pub fn get(&self, id: ResourceId, key: &NamespacedName) -> Option<Arc<CachedObject>> {
-        self.state.shelves.get(&id)?.objects.get(key).cloned()
+        self.state.resources.get(&id)?.objects.get(key).cloned()
     }
 
     /// Returns the keys of a resource's objects in a namespace.
     pub fn keys_in(&self, id: ResourceId, namespace: &str) -> Vec<NamespacedName> {
-        let Some(shelf) = self.state.shelves.get(&id) else { return Vec::new() };
-        let from = shelf.objects.range(NamespacedName::new(namespace, "")..);
+        let Some(resource) = self.state.resources.get(&id) else { return Vec::new() };
+        let from = resource.objects.range(NamespacedName::new(namespace, "")..);
         from.map(|(key, _)| key).take_while(|key| &*key.namespace == namespace).cloned().collect()
     }
 
     /// Returns the number of objects of a resource.
     pub fn count(&self, id: ResourceId) -> usize {
-        self.state.shelves.get(&id).map_or(0, |shelf| shelf.objects.len())
+        self.state.resources.get(&id).map_or(0, |resource| resource.objects.len())
     }
 
     /// Returns the key of a resource's least recently written object.
     pub fn oldest(&self, id: ResourceId) -> Option<NamespacedName> {
-        let objects = self.state.shelves.get(&id)?.objects.values();
+        let objects = self.state.resources.get(&id)?.objects.values();
         objects.min_by_key(|object| object.version).map(|object| object.key.clone())
     }
 
-    /// Returns whether a resource's objects match `documents` by key, UID and sandbox version. `documents`
+    /// Returns whether a resource's objects match `values` by key, UID and sandbox version. `values`
     /// must be sorted by key.
-    pub fn is_as(&self, id: ResourceId, documents: &[(NamespacedName, Arc<Value>)]) -> bool {
+    pub fn matches(&self, id: ResourceId, values: &[(NamespacedName, Arc<Value>)]) -> bool {
         let none = BTreeMap::new();
-        let objects = self.state.shelves.get(&id).map_or(&none, |shelf| &shelf.objects);
-        objects.len() == documents.len()
-            && objects.values().zip(documents).all(|(object, (key, document))| {
-                let is = |pointer: &str, text: &str| document.pointer(pointer).is_some_and(|it| it == text);
+        let objects = self.state.resources.get(&id).map_or(&none, |resource| &resource.objects);
+        objects.len() == values.len()
+            && objects.values().zip(values).all(|(object, (key, value))| {
+                let is = |pointer: &str, text: &str| value.pointer(pointer).is_some_and(|it| it == text);
                 object.key == *key
-                    && is("/metadata/resourceVersion", &object.inner_version)
+                    && is("/metadata/resourceVersion", &object.store_version)
                     && is("/metadata/uid", &object.uid)
             })
     }
 
     /// Inserts or replaces an object under a new resource version.
-    pub fn put(&mut self, id: ResourceId, document: Value) -> Arc<CachedObject> {
+    pub fn put(&mut self, id: ResourceId, value: Value) -> Arc<CachedObject> {
         self.state.version += 1;
         let version = self.state.version;
-        let now = Arc::new(CachedObject::new(id, document, version));
-        let shelf = self.state.shelves.entry(id).or_default();
-        let old = shelf.objects.insert(now.key.clone(), Arc::clone(&now));
-        shelf.note(Change { version, old, now: Arc::clone(&now), is_gone: false });
-        now
+        let new = Arc::new(CachedObject::new(id, value, version));
+        let resource = self.state.resources.entry(id).or_default();
+        let old = resource.objects.insert(new.key.clone(), Arc::clone(&new));
+        resource.append(Change { version, old, new: Arc::clone(&new), is_deleted: false });
+        new
     }
 
     /// Removes an object under a new resource version.
     pub fn remove(&mut self, id: ResourceId, key: &NamespacedName) -> Option<Arc<CachedObject>> {
-        let shelf = self.state.shelves.get_mut(&id)?;
-        let old = shelf.objects.remove(key)?;
+        let resource = self.state.resources.get_mut(&id)?;
+        let old = resource.objects.remove(key)?;
         self.state.version += 1;
         let version = self.state.version;
-        let now = Arc::new(CachedObject::new(id, old.document(), version));
-        shelf.note(Change { version, old: Some(old), now: Arc::clone(&now), is_gone: true });
-        Some(now)
+        let new = Arc::new(CachedObject::new(id, old.to_value(), version));
+        resource.append(Change { version, old: Some(old), new: Arc::clone(&new), is_deleted: true });
+        Some(new)
     }
 
     /// Replaces all objects of a resource and clears its change log, so that earlier versions are too old.
-    pub fn replace(&mut self, id: ResourceId, documents: &[(NamespacedName, Arc<Value>)]) {
-        let mut shelf = ResourceCache::default();
-        for (key, document) in documents {
+    pub fn replace(&mut self, id: ResourceId, values: &[(NamespacedName, Arc<Value>)]) {
+        let mut resource = ResourceCache::default();
+        for (key, value) in values {
             self.state.version += 1;
-            let object = CachedObject::new(id, Value::clone(document), self.state.version);
-            shelf.objects.insert(key.clone(), Arc::new(object));
+            let object = CachedObject::new(id, Value::clone(value), self.state.version);
+            resource.objects.insert(key.clone(), Arc::new(object));
         }
         self.state.version += 1;
-        shelf.compacted_version = self.state.version;
-        self.state.shelves.insert(id, shelf);
+        resource.compacted_version = self.state.version;
+        self.state.resources.insert(id, resource);
     }
 }
 
 impl ResourceCache {
-    fn note(&mut self, change: Change) {
+    fn append(&mut self, change: Change) {
         self.log.push_back(change);
-        if self.log.len() > LOG_LENGTH
+        if self.log.len() > MAX_CHANGES
             && let Some(oldest) = self.log.pop_front()
         {
             self.compacted_version = oldest.version;
@@ -306,63 +313,63 @@ mod tests {
         ResourceId::of("", "configmaps").unwrap()
     }
 
-    fn map(name: &str, inner: u64) -> Value {
-        json!({"metadata": {"name": name, "namespace": "a", "uid": name, "resourceVersion": inner.to_string()}})
+    fn map(name: &str, store_version: u64) -> Value {
+        json!({"metadata": {"name": name, "namespace": "a", "uid": name, "resourceVersion": store_version.to_string()}})
     }
 
     #[test]
     fn every_change_gets_a_new_resource_version() {
-        let mirror = WatchCache::new(100, Time::ZERO);
-        let mut version_updates = mirror.version_updates();
-        let first = mirror.change(|changes| changes.put(maps(), map("m", 1)));
+        let cache = WatchCache::new(100, Time::ZERO);
+        let mut version_updates = cache.version_updates();
+        let first = cache.change(|changes| changes.put(maps(), map("m", 1)));
         assert_eq!(
-            (first.version, first.document()["metadata"]["resourceVersion"].as_str()),
+            (first.version, first.to_value()["metadata"]["resourceVersion"].as_str()),
             (101, Some("101"))
         );
-        mirror.change(|changes| changes.put(maps(), map("m", 2)));
-        mirror.change(|changes| changes.remove(maps(), &NamespacedName::new("a", "m"))).unwrap();
+        cache.change(|changes| changes.put(maps(), map("m", 2)));
+        cache.change(|changes| changes.remove(maps(), &NamespacedName::new("a", "m"))).unwrap();
         assert!(version_updates.has_changed().unwrap());
         assert_eq!(*version_updates.borrow_and_update(), 103);
-        let (changes, version) = mirror.changes_since(maps(), 101).unwrap();
+        let (changes, version) = cache.changes_since(maps(), 101).unwrap();
         assert_eq!(version, 103);
         let reported: Vec<(u64, bool, bool)> =
-            changes.iter().map(|change| (change.version, change.old.is_some(), change.is_gone)).collect();
+            changes.iter().map(|change| (change.version, change.old.is_some(), change.is_deleted)).collect();
         assert_eq!(reported, [(102, true, false), (103, true, true)]);
-        assert_eq!(changes[1].now.document()["metadata"]["resourceVersion"], "103");
+        assert_eq!(changes[1].new.to_value()["metadata"]["resourceVersion"], "103");
     }
 
     #[test]
     fn versions_before_a_replace_are_too_old() {
-        let mirror = WatchCache::new(0, Time::ZERO);
-        mirror.change(|changes| changes.put(maps(), map("m", 7)));
+        let cache = WatchCache::new(0, Time::ZERO);
+        cache.change(|changes| changes.put(maps(), map("m", 7)));
         let key = NamespacedName::new("a", "n");
-        let documents = [(key.clone(), Arc::new(map("n", 3)))];
-        mirror.change(|changes| {
-            assert!(!changes.is_as(maps(), &documents));
-            changes.replace(maps(), &documents);
-            assert!(changes.is_as(maps(), &documents));
+        let values = [(key.clone(), Arc::new(map("n", 3)))];
+        cache.change(|changes| {
+            assert!(!changes.matches(maps(), &values));
+            changes.replace(maps(), &values);
+            assert!(changes.matches(maps(), &values));
         });
-        assert_eq!(mirror.changes_since(maps(), 1), Err(TooOld { oldest_version: 3 }));
-        let listed = mirror.list(maps(), Some("a"));
+        assert_eq!(cache.changes_since(maps(), 1), Err(TooOld { oldest_version: 3 }));
+        let listed = cache.list(maps(), Some("a"));
         assert_eq!((listed.objects.len(), listed.version), (1, 3));
-        assert!(mirror.changes_since(maps(), 3).unwrap().0.is_empty());
-        assert_eq!(mirror.get(maps(), &key).unwrap().inner_version, "3");
+        assert!(cache.changes_since(maps(), 3).unwrap().0.is_empty());
+        assert_eq!(cache.get(maps(), &key).unwrap().store_version, "3");
     }
 
     #[test]
     fn versions_before_the_start_are_too_old_even_without_objects() {
-        let mirror = WatchCache::new(100, Time::ZERO);
-        assert_eq!(mirror.changes_since(maps(), 5), Err(TooOld { oldest_version: 100 }));
-        assert!(mirror.changes_since(maps(), 100).unwrap().0.is_empty());
+        let cache = WatchCache::new(100, Time::ZERO);
+        assert_eq!(cache.changes_since(maps(), 5), Err(TooOld { oldest_version: 100 }));
+        assert!(cache.changes_since(maps(), 100).unwrap().0.is_empty());
     }
 
     #[test]
     fn change_log_keeps_only_the_latest_changes() {
-        let mirror = WatchCache::new(0, Time::ZERO);
-        for n in 0..=LOG_LENGTH as u64 {
-            mirror.change(|changes| changes.put(maps(), map("m", n)));
+        let cache = WatchCache::new(0, Time::ZERO);
+        for n in 0..=MAX_CHANGES as u64 {
+            cache.change(|changes| changes.put(maps(), map("m", n)));
         }
-        assert_eq!(mirror.changes_since(maps(), 0), Err(TooOld { oldest_version: 1 }));
-        assert_eq!(mirror.changes_since(maps(), 1).unwrap().0.len(), LOG_LENGTH);
+        assert_eq!(cache.changes_since(maps(), 0), Err(TooOld { oldest_version: 1 }));
+        assert_eq!(cache.changes_since(maps(), 1).unwrap().0.len(), MAX_CHANGES);
     }
 }

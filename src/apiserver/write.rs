@@ -5,135 +5,275 @@
 
 use std::sync::Arc;
 
-use http::{Method, Response, StatusCode};
+use http::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use schedscope_api::{Kind, NamespacedName, Rng, Str};
-use schedscope_sandbox::store::documents::UpdateScope;
+use schedscope_api::{NamespacedName, Rng, Str};
 use schedscope_sandbox::store::names::random_suffix;
 use schedscope_sandbox::store::requests::patch::{PatchKind, patched};
-use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, Deletion, StatusError};
+use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, DeleteOptions, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::{UpdateScope, array_at, set_metadata, string_at};
 
-use crate::body::{Answer, answer, json_response};
-use crate::ephemeral;
+use crate::body::{ApiResponse, ApiResult, json_response, media_type, raw_json};
+use crate::ephemeral::{self, is_ephemeral};
 use crate::filter::Filter;
-use crate::handler::HandlerState;
-use crate::read::Form;
-use crate::route::Query;
-use crate::status::{StatusDetails, has_changed, success};
+use crate::publish::{Reply, Writer, Written};
+use crate::read::Representation;
+use crate::route::{Query, Target};
+use crate::status::{StatusDetails, check_version, method_not_allowed, stale_version, success};
+use crate::watch_cache::{CachedObject, WatchCache};
 
-/// The resource, object and subresource that a request path addresses.
-#[derive(Clone, Debug)]
-pub(super) struct Target {
-    pub(super) id: ResourceId,
-    pub(super) namespace: Option<String>,
-    pub(super) name: Option<String>,
-    pub(super) part: Option<String>,
+/// Handles one write request.
+pub(super) struct WriteHandler<'a> {
+    pub(super) cache: &'a WatchCache,
+    pub(super) writer: &'a Writer,
+    pub(super) target: Target,
+    pub(super) query: &'a Query,
+    pub(super) representation: Representation,
 }
 
-impl Target {
-    fn key(&self) -> NamespacedName {
-        let text = |text: &Option<String>| Str::from(text.as_deref().unwrap_or_default());
-        NamespacedName { namespace: text(&self.namespace), name: text(&self.name) }
+impl WriteHandler<'_> {
+    /// Executes the request.
+    ///
+    /// # Errors
+    /// Returns an error if the request is invalid or the write is rejected.
+    pub(super) async fn handle(self, method: &Method, content_type: &str, body: Option<Value>) -> ApiResult {
+        let body = body.ok_or_else(|| StatusError::bad_request("the request has no body"));
+        let subresource = self.target.subresource.as_deref();
+        let scope = if subresource == Some("status") { UpdateScope::Status } else { UpdateScope::Main };
+        match (method.as_str(), self.target.name.is_some(), subresource) {
+            ("POST", false, None) => self.create(body?).await,
+            ("POST", true, Some("binding")) => self.bind(&body?).await,
+            ("POST", true, Some("eviction")) => {
+                let body = body?;
+                let options = &body["deleteOptions"];
+                self.submit(ClientVerb::Evict(self.delete_options(options)?), options).await?;
+                Ok(success(StatusCode::CREATED, &StatusDetails::default(), ""))
+            }
+            ("PUT", true, Some("scale")) => {
+                self.scale(PatchKind::Merge, &json!({"spec": {"replicas": replicas_of(&body?)}})).await
+            }
+            ("PATCH", true, Some("scale")) => self.scale(patch_kind(content_type)?, &body?).await,
+            ("PUT", true, None | Some("status" | "finalize")) => {
+                self.store(ClientVerb::Update(self.with_store_version(body?)?, scope)).await
+            }
+            ("PATCH", true, None | Some("status")) => {
+                let kind = patch_kind(content_type)?;
+                self.store(ClientVerb::Patch { kind, patch: self.with_store_version(body?)?, scope }).await
+            }
+            ("DELETE", true, None) => self.delete(&body.unwrap_or_default()).await,
+            ("DELETE", false, None) => self.delete_collection(&body.unwrap_or_default()).await,
+            _ => Err(method_not_allowed()),
+        }
+    }
+
+    fn cached(&self) -> Option<Arc<CachedObject>> {
+        self.cache.get(self.target.id, &self.target.key())
+    }
+
+    /// Returns whether the query or the `DeleteOptions` in the body request a dry run.
+    fn is_dry_run(&self, options: &Value) -> bool {
+        self.query.is_dry_run() || !array_at(options, "/dryRun").is_empty()
+    }
+
+    /// Sends a write to the session and waits for its result.
+    async fn submit(&self, verb: ClientVerb, options: &Value) -> Reply {
+        let request = ClientRequest { resource: self.target.id, key: self.target.key(), verb };
+        self.writer.write(request, self.is_dry_run(options)).await
+    }
+
+    fn respond(&self, code: StatusCode, written: Written) -> ApiResponse {
+        match self.cached().filter(|_| self.representation != Representation::Full) {
+            Some(object) => self.representation.respond(code, self.target.id, &object, self.cache.now()),
+            None => raw_json(code, written.object.unwrap_or_default()),
+        }
+    }
+
+    /// Translates the client's resourceVersion, if set, from the watch cache's version to the sandbox's.
+    fn with_store_version(&self, mut value: Value) -> Result<Arc<Value>, StatusError> {
+        // A missing object is reported by the write itself.
+        if !is_ephemeral(self.target.id)
+            && !string_at(&value, "/metadata/resourceVersion").is_empty()
+            && let Some(cached) = self.cached()
+        {
+            check_version(self.target.id, &cached, &value)?;
+            set_metadata(&mut value, "resourceVersion", cached.store_version.as_str());
+        }
+        Ok(Arc::new(value))
+    }
+
+    async fn create(mut self, mut value: Value) -> ApiResult {
+        let resource = self.target.id.get();
+        let (api_version, kind) = (string_at(&value, "/apiVersion"), string_at(&value, "/kind"));
+        if kind == "Binding" && self.target.id == ResourceId::PODS {
+            return Err(StatusError::bad_request("a Binding must be posted to pods/NAME/binding"));
+        }
+        if !kind.is_empty() && (kind != resource.kind || api_version != resource.api_version()) {
+            return Err(StatusError::bad_request(format!(
+                "the API version in the data ({api_version}, {kind}) does not match the expected one ({}, {})",
+                resource.api_version(),
+                resource.kind
+            )));
+        }
+        if resource.is_namespaced {
+            let namespace = string_at(&value, "/metadata/namespace");
+            match &self.target.namespace {
+                Some(in_path) if !namespace.is_empty() && namespace != in_path => {
+                    return Err(StatusError::bad_request(
+                        "the namespace of the provided object does not match the namespace sent on the request",
+                    ));
+                }
+                Some(_) => {}
+                None if namespace.is_empty() => {
+                    return Err(StatusError::bad_request(
+                        "an empty namespace may not be set during creation",
+                    ));
+                }
+                None => self.target.namespace = Some(namespace.to_owned()),
+            }
+        }
+        let name = match (string_at(&value, "/metadata/name"), string_at(&value, "/metadata/generateName")) {
+            ("", prefix) if !prefix.is_empty() => self.generate_name(prefix),
+            (name, _) => name.to_owned(),
+        };
+        self.target.name = Some(name.clone());
+        if let Some(fields) = value.get_mut("metadata").and_then(Value::as_object_mut) {
+            fields.shift_remove("resourceVersion");
+        }
+        let mut response =
+            self.store(ClientVerb::Create(Arc::new(value))).await.map_err(|error| error.named(&name))?;
+        *response.status_mut() = StatusCode::CREATED;
+        Ok(response)
+    }
+
+    /// Returns an unused name that starts with `prefix`.
+    fn generate_name(&self, prefix: &str) -> String {
+        // Seeding the suffix with the cache version makes successive names differ.
+        let name = |n: u64| format!("{prefix}{}", suffix(self.cache.version().wrapping_add(n)));
+        let is_free = |name: &String| {
+            let key = NamespacedName { name: name.as_str().into(), ..self.target.key() };
+            self.cache.get(self.target.id, &key).is_none()
+        };
+        (0..1_000).map(name).find(is_free).unwrap_or_default()
+    }
+
+    /// Applies a create, update or patch and responds with the resulting object.
+    async fn store(&self, verb: ClientVerb) -> ApiResult {
+        let (id, key) = (self.target.id, self.target.key());
+        if is_ephemeral(id) {
+            if key.name.is_empty() {
+                let (field, reason) = ("metadata.name", "Required value: name or generateName is required");
+                return Err(StatusError::with_field(format!("{field}: {reason}"), field, reason));
+            }
+            let now = self.cache.now();
+            let object = if self.query.is_dry_run() {
+                self.cache.require(id, &key)?
+            } else {
+                ephemeral::write(self.cache, id, &key, &verb, now)?
+            };
+            return Ok(self.representation.respond(StatusCode::OK, id, &object, now));
+        }
+        let creates =
+            matches!(verb, ClientVerb::Patch { kind: PatchKind::Apply, .. }) && self.cached().is_none();
+        let written = self.submit(verb, &Value::Null).await?;
+        Ok(self.respond(if creates { StatusCode::CREATED } else { StatusCode::OK }, written))
+    }
+
+    async fn bind(&self, binding: &Value) -> ApiResult {
+        let text = |pointer: &str| Some(string_at(binding, pointer)).filter(|text| !text.is_empty());
+        let kind = text("/target/kind").unwrap_or("Node");
+        let Some(node) = text("/target/name").filter(|_| kind == "Node") else {
+            let message = "Binding is invalid: target: a Node with a name is required";
+            return Err(StatusError::new(422, "Invalid", message));
+        };
+        let verb = ClientVerb::Bind { node: node.into(), uid: text("/metadata/uid").map(Str::from) };
+        self.submit(verb, &Value::Null).await?;
+        Ok(success(StatusCode::CREATED, &StatusDetails::default(), ""))
+    }
+
+    /// Parses the delete options. The body takes precedence over the query.
+    fn delete_options(&self, options: &Value) -> Result<DeleteOptions, StatusError> {
+        let text = |pointer: &str| options.pointer(pointer).and_then(Value::as_str);
+        let policy = text("/propagationPolicy").unwrap_or_else(|| self.query.get("propagationPolicy"));
+        let grace = options["gracePeriodSeconds"]
+            .as_i64()
+            .or_else(|| self.query.get("gracePeriodSeconds").parse().ok());
+        let resource_version = match text("/preconditions/resourceVersion") {
+            Some(version) if !is_ephemeral(self.target.id) => {
+                let cached = self.cached().filter(|cached| cached.version.to_string() == version);
+                let cached = cached.ok_or_else(|| stale_version(self.target.id, &self.target.key().name))?;
+                Some(cached.store_version.clone())
+            }
+            _ => None,
+        };
+        Ok(DeleteOptions {
+            grace_seconds: grace.map(|seconds| u64::try_from(seconds).unwrap_or(1)),
+            is_orphaning: policy == "Orphan" || options["orphanDependents"] == true,
+            uid: text("/preconditions/uid").map(str::to_owned),
+            resource_version,
+        })
+    }
+
+    async fn delete(&self, options: &Value) -> ApiResult {
+        let (id, key) = (self.target.id, self.target.key());
+        let verb = ClientVerb::Delete(self.delete_options(options)?);
+        let uid = self.cached().map(|cached| cached.uid.clone()).unwrap_or_default();
+        if !is_ephemeral(id) {
+            let written = self.submit(verb, options).await?;
+            // Respond with the object if it is still terminating, and always for pods.
+            if written.exists || id == ResourceId::PODS {
+                return Ok(self.respond(StatusCode::OK, written));
+            }
+        } else if !self.is_dry_run(options) {
+            ephemeral::write(self.cache, id, &key, &verb, self.cache.now())?;
+        }
+        Ok(success(StatusCode::OK, &StatusDetails { name: key.name.to_string(), resource: Some(id) }, &uid))
+    }
+
+    async fn delete_collection(&self, options: &Value) -> ApiResult {
+        let (id, namespace) = (self.target.id, self.target.namespace.as_deref());
+        let filter =
+            Filter::new(id, namespace, self.query.get("labelSelector"), self.query.get("fieldSelector"))?;
+        let objects = self.cache.list(id, namespace).objects;
+        let keys: Vec<_> =
+            objects.iter().filter(|object| filter.matches(object)).map(|object| object.key.clone()).collect();
+        let parsed = self.delete_options(options)?;
+        if is_ephemeral(id) {
+            self.cache.change(|changes| keys.iter().for_each(|key| ephemeral::remove(changes, id, key)));
+        } else if !keys.is_empty() {
+            self.submit(ClientVerb::DeleteMany(keys.into(), parsed), options).await?;
+        }
+        Ok(success(StatusCode::OK, &StatusDetails { name: String::new(), resource: Some(id) }, ""))
+    }
+
+    /// Sets the replica count by applying a patch to the `Scale` subresource.
+    async fn scale(&self, kind: PatchKind, patch: &Value) -> ApiResult {
+        let (id, key) = (self.target.id, self.target.key());
+        let cached = self.cache.require(id, &key)?;
+        let scale = patched(&scale_of(&cached.to_value()), kind, patch)?;
+        check_version(id, &cached, &scale)?;
+        let replicas = replicas_of(&scale);
+        if replicas.as_i64().is_none_or(|replicas| replicas < 0) {
+            let message =
+                format!("Scale {:?} is invalid: spec.replicas: Invalid value: {replicas}", key.name);
+            return Err(StatusError::new(422, "Invalid", message));
+        }
+        let patch = Arc::new(json!({"spec": {"replicas": replicas}}));
+        let verb = ClientVerb::Patch { kind: PatchKind::Merge, patch, scope: UpdateScope::Main };
+        let written = self.submit(verb, &Value::Null).await?;
+        let value = written.object.and_then(|object| serde_json::from_slice::<Value>(&object).ok());
+        let value = value.ok_or_else(|| StatusError::not_found(id, &key.name))?;
+        Ok(json_response(StatusCode::OK, &scale_of(&value)))
     }
 }
 
-/// Returns whether a resource has the given subresource.
-pub(super) fn has_subresource(id: ResourceId, part: &str) -> bool {
-    let resource = id.get();
-    match part {
-        "status" => resource.has_status,
-        "scale" => resource.has_scale,
-        "binding" | "eviction" => resource.slim == Some(Kind::Pod),
-        "finalize" => resource.slim == Some(Kind::Namespace),
-        _ => false,
-    }
-}
-
-/// Returns the error for an unsupported subresource.
-pub(super) fn unsupported_subresource(id: ResourceId, part: &str) -> StatusError {
-    if id.get().slim == Some(Kind::Pod) && matches!(part, "log" | "exec" | "attach" | "portforward" | "proxy")
-    {
-        let message = format!("pods/{part} is not supported: no container runs in a sandbox");
-        return StatusError::bad_request(message);
-    }
-    StatusError::new(404, "NotFound", "the server could not find the requested resource")
-}
-
-/// Handles a write request.
-///
-/// # Errors
-/// Returns an error if the request is invalid or the write is rejected.
-pub(super) async fn write(
-    served: &HandlerState,
-    target: Target,
-    method: &Method,
-    query: &Query,
-    content_type: &str,
-    body: Option<Value>,
-    form: Form,
-) -> Result<Response<Answer>, StatusError> {
-    let id = target.id;
-    let not_allowed = || {
-        StatusError::new(
-            405,
-            "MethodNotAllowed",
-            "the server does not allow this method on the requested resource",
-        )
-    };
-    let required =
-        |body: Option<Value>| body.ok_or_else(|| StatusError::bad_request("the request has no body"));
-    match (method.as_str(), &target.name, target.part.as_deref()) {
-        ("POST", None, None) => create(served, target, query, required(body)?, form).await,
-        ("POST", Some(_), Some("binding")) => bind(served, &target, query, &required(body)?).await,
-        ("POST", Some(_), Some("eviction")) => {
-            let body = required(body)?;
-            let options = body.get("deleteOptions").cloned().unwrap_or_else(|| json!({}));
-            let deletion = deletion(served, &target, query, &options)?;
-            let is_dry_run = query.is_dry_run() || is_dry_run(&options);
-            let request =
-                ClientRequest { resource: id, key: target.key(), verb: ClientVerb::Evict(deletion) };
-            served.writer.write(request, is_dry_run).await?;
-            Ok(success(StatusCode::CREATED, &StatusDetails::default(), ""))
-        }
-        ("PUT", Some(_), Some("scale")) => {
-            let replicas = required(body)?.pointer("/spec/replicas").cloned().unwrap_or_else(|| json!(0));
-            scale(served, &target, query, &json!({"spec": {"replicas": replicas}}), PatchKind::Merge).await
-        }
-        ("PATCH", Some(_), Some("scale")) => {
-            let kind = patch_kind(content_type)?;
-            scale(served, &target, query, &required(body)?, kind).await
-        }
-        ("PUT", Some(_), None | Some("status" | "finalize")) => {
-            let mut document = required(body)?;
-            inner_version(served, &target, &mut document)?;
-            let verb = ClientVerb::Update(Arc::new(document), part(&target));
-            change(served, &target, query, verb, form).await
-        }
-        ("PATCH", Some(_), None | Some("status")) => {
-            let kind = patch_kind(content_type)?;
-            let mut patch = required(body)?;
-            inner_version(served, &target, &mut patch)?;
-            let verb = ClientVerb::Patch { kind, patch: Arc::new(patch), part: part(&target) };
-            change(served, &target, query, verb, form).await
-        }
-        ("DELETE", Some(_), None) => {
-            delete(served, &target, query, &body.unwrap_or_else(|| json!({})), form).await
-        }
-        ("DELETE", None, None) => {
-            delete_collection(served, &target, query, &body.unwrap_or_else(|| json!({}))).await
-        }
-        _ => Err(not_allowed()),
-    }
-}
-
-fn part(target: &Target) -> UpdateScope {
-    if target.part.as_deref() == Some("status") { UpdateScope::Status } else { UpdateScope::Main }
+fn replicas_of(value: &Value) -> Value {
+    value.pointer("/spec/replicas").cloned().unwrap_or_else(|| json!(0))
 }
 
 fn patch_kind(content_type: &str) -> Result<PatchKind, StatusError> {
-    match content_type.split(';').next().unwrap_or_default().trim() {
+    match media_type(content_type) {
         "application/json-patch+json" => Ok(PatchKind::Json),
         "application/merge-patch+json" => Ok(PatchKind::Merge),
         "application/strategic-merge-patch+json" => Ok(PatchKind::Strategic),
@@ -150,254 +290,14 @@ fn patch_kind(content_type: &str) -> Result<PatchKind, StatusError> {
     }
 }
 
-/// Translates the client's resourceVersion, if set, from the watch cache's version to the sandbox's.
-fn inner_version(served: &HandlerState, target: &Target, document: &mut Value) -> Result<(), StatusError> {
-    if ephemeral::is_own(target.id) {
-        return Ok(());
-    }
-    let Some(version) = document.pointer_mut("/metadata/resourceVersion") else { return Ok(()) };
-    let asked = version.as_str().unwrap_or_default();
-    if asked.is_empty() {
-        return Ok(());
-    }
-    let key = target.key();
-    // A missing object is reported by the write itself.
-    let Some(seen) = served.mirror.get(target.id, &key) else { return Ok(()) };
-    if seen.version.to_string() != asked {
-        return Err(has_changed(target.id, &key.name));
-    }
-    *version = seen.inner_version.clone().into();
-    Ok(())
-}
-
-async fn create(
-    served: &HandlerState,
-    mut target: Target,
-    query: &Query,
-    mut document: Value,
-    form: Form,
-) -> Result<Response<Answer>, StatusError> {
-    let id = target.id;
-    let resource = id.get();
-    let field = |name: &str| document.get(name).and_then(Value::as_str).unwrap_or_default();
-    let (api_version, kind) = (field("apiVersion"), field("kind"));
-    if kind == "Binding" && resource.slim == Some(Kind::Pod) {
-        return Err(StatusError::bad_request("a Binding must be posted to pods/NAME/binding"));
-    }
-    if !kind.is_empty() && (kind != resource.kind || api_version != resource.api_version()) {
-        return Err(StatusError::bad_request(format!(
-            "the API version in the data ({api_version}, {kind}) does not match the expected one ({}, {})",
-            resource.api_version(),
-            resource.kind
-        )));
-    }
-    let metadata = |field: &str| {
-        document.pointer(&format!("/metadata/{field}")).and_then(Value::as_str).unwrap_or_default().to_owned()
-    };
-    if resource.is_namespaced {
-        let given = metadata("namespace");
-        match &target.namespace {
-            Some(namespace) if !given.is_empty() && given != *namespace => {
-                return Err(StatusError::bad_request(
-                    "the namespace of the provided object does not match the namespace sent on the request",
-                ));
-            }
-            Some(_) => {}
-            None if given.is_empty() => {
-                return Err(StatusError::bad_request("an empty namespace may not be set during creation"));
-            }
-            None => target.namespace = Some(given),
-        }
-    }
-    let (name, prefix) = (metadata("name"), metadata("generateName"));
-    let name = if name.is_empty() && !prefix.is_empty() {
-        // Seeding the suffix with the cache version makes successive names differ.
-        let key = |n: u64| format!("{prefix}{}", suffix(served.mirror.version().wrapping_add(n)));
-        let is_free = |name: &String| {
-            let key = NamespacedName::new(target.namespace.as_deref().unwrap_or_default(), name.as_str());
-            served.mirror.get(id, &key).is_none()
-        };
-        (0..1_000).map(key).find(is_free).unwrap_or_default()
-    } else {
-        name
-    };
-    target.name = Some(name);
-    if let Some(fields) = document.get_mut("metadata").and_then(Value::as_object_mut) {
-        fields.shift_remove("resourceVersion");
-    }
-    let verb = ClientVerb::Create(Arc::new(document));
-    let name = target.name.as_deref().unwrap_or_default();
-    let made = change(served, &target, query, verb, form).await;
-    let mut response = made.map_err(|refusal| refusal.named(name))?;
-    *response.status_mut() = StatusCode::CREATED;
-    Ok(response)
-}
-
 /// Returns the pseudorandom `generateName` suffix for a seed.
-fn suffix(number: u64) -> String {
-    random_suffix(&mut Rng::new(number))
-}
-
-/// Applies a create, update or patch and responds with the resulting object.
-async fn change(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    verb: ClientVerb,
-    form: Form,
-) -> Result<Response<Answer>, StatusError> {
-    let (id, key) = (target.id, target.key());
-    let now = served.mirror.now();
-    if ephemeral::is_own(id) {
-        if key.name.is_empty() {
-            let (field, reason) = ("metadata.name", "Required value: name or generateName is required");
-            return Err(StatusError::with_field(format!("{field}: {reason}"), field, reason));
-        }
-        let object = if query.is_dry_run() {
-            served.mirror.get(id, &key).ok_or_else(|| StatusError::not_found(id, &key.name))?
-        } else {
-            ephemeral::write(&served.mirror, id, &key, &verb, now)?
-        };
-        return Ok(answer(StatusCode::OK, "application/json", form.one(id, &object, now)));
-    }
-    let is_apply = matches!(&verb, ClientVerb::Patch { kind: PatchKind::Apply, .. });
-    let was_there = served.mirror.get(id, &key).is_some();
-    let request = ClientRequest { resource: id, key: key.clone(), verb };
-    let written = served.writer.write(request, query.is_dry_run()).await?;
-    let code = if is_apply && !was_there { StatusCode::CREATED } else { StatusCode::OK };
-    if form != Form::Whole
-        && let Some(object) = served.mirror.get(id, &key)
-    {
-        return Ok(answer(code, "application/json", form.one(id, &object, now)));
-    }
-    Ok(answer(code, "application/json", written.object.unwrap_or_default()))
-}
-
-async fn bind(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    binding: &Value,
-) -> Result<Response<Answer>, StatusError> {
-    let text =
-        |pointer: &str| binding.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
-    let kind = text("/target/kind").unwrap_or("Node");
-    let Some(node) = text("/target/name").filter(|_| kind == "Node") else {
-        let message = "Binding is invalid: target: a Node with a name is required";
-        return Err(StatusError::new(422, "Invalid", message));
-    };
-    let verb = ClientVerb::Bind { node: node.into(), uid: text("/metadata/uid").map(Str::from) };
-    let request = ClientRequest { resource: target.id, key: target.key(), verb };
-    served.writer.write(request, query.is_dry_run()).await?;
-    Ok(success(StatusCode::CREATED, &StatusDetails::default(), ""))
-}
-
-/// Parses the delete options. The body takes precedence over the query.
-fn deletion(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    options: &Value,
-) -> Result<Deletion, StatusError> {
-    let text = |pointer: &str| options.pointer(pointer).and_then(Value::as_str);
-    let policy = text("/propagationPolicy").unwrap_or_else(|| query.get("propagationPolicy"));
-    let orphans = options.get("orphanDependents").and_then(Value::as_bool);
-    let grace = match options.get("gracePeriodSeconds").and_then(Value::as_i64) {
-        Some(seconds) => Some(seconds),
-        None => query.get("gracePeriodSeconds").parse().ok(),
-    };
-    let resource_version = match text("/preconditions/resourceVersion") {
-        Some(version) if !ephemeral::is_own(target.id) => {
-            let seen = served.mirror.get(target.id, &target.key());
-            let seen = seen.filter(|seen| seen.version.to_string() == version);
-            Some(
-                seen.ok_or_else(|| has_changed(target.id, target.name.as_deref().unwrap_or_default()))?
-                    .inner_version
-                    .clone(),
-            )
-        }
-        _ => None,
-    };
-    Ok(Deletion {
-        grace_seconds: grace.map(|seconds| u64::try_from(seconds).unwrap_or(1)),
-        is_orphaning: policy == "Orphan" || orphans == Some(true),
-        uid: text("/preconditions/uid").map(str::to_owned),
-        resource_version,
-    })
-}
-
-fn is_dry_run(options: &Value) -> bool {
-    options["dryRun"].as_array().is_some_and(|dry_run| !dry_run.is_empty())
-}
-
-async fn delete(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    options: &Value,
-    form: Form,
-) -> Result<Response<Answer>, StatusError> {
-    let (id, key) = (target.id, target.key());
-    let deletion = deletion(served, target, query, options)?;
-    let is_dry_run = query.is_dry_run() || is_dry_run(options);
-    let about = StatusDetails { name: key.name.to_string(), resource: Some(id) };
-    let seen = served.mirror.get(id, &key);
-    let uid = seen.map(|seen| seen.uid.clone()).unwrap_or_default();
-    if ephemeral::is_own(id) {
-        if !is_dry_run {
-            ephemeral::write(&served.mirror, id, &key, &ClientVerb::Delete(deletion), served.mirror.now())?;
-        }
-        return Ok(success(StatusCode::OK, &about, &uid));
-    }
-    let request = ClientRequest { resource: id, key: key.clone(), verb: ClientVerb::Delete(deletion) };
-    let written = served.writer.write(request, is_dry_run).await?;
-    // Respond with the object if it is still terminating, and always for pods.
-    if written.exists || id.get().slim == Some(Kind::Pod) {
-        if form != Form::Whole
-            && let Some(object) = served.mirror.get(id, &key)
-        {
-            return Ok(answer(
-                StatusCode::OK,
-                "application/json",
-                form.one(id, &object, served.mirror.now()),
-            ));
-        }
-        return Ok(answer(StatusCode::OK, "application/json", written.object.unwrap_or_default()));
-    }
-    Ok(success(StatusCode::OK, &about, &uid))
-}
-
-async fn delete_collection(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    options: &Value,
-) -> Result<Response<Answer>, StatusError> {
-    let id = target.id;
-    let filter =
-        Filter::new(id, target.namespace.as_deref(), query.get("labelSelector"), query.get("fieldSelector"))
-            .map_err(StatusError::bad_request)?;
-    let listed = served.mirror.list(id, target.namespace.as_deref());
-    let keys: Vec<NamespacedName> = listed
-        .objects
-        .iter()
-        .filter(|object| filter.matches(object))
-        .map(|object| object.key.clone())
-        .collect();
-    let deletion = deletion(served, target, query, options)?;
-    let is_dry_run = query.is_dry_run() || is_dry_run(options);
-    if ephemeral::is_own(id) {
-        served.mirror.change(|changes| keys.iter().for_each(|key| ephemeral::remove(changes, id, key)));
-    } else if !keys.is_empty() {
-        let verb = ClientVerb::DeleteMany(keys.into(), deletion);
-        served.writer.write(ClientRequest { resource: id, key: target.key(), verb }, is_dry_run).await?;
-    }
-    Ok(success(StatusCode::OK, &StatusDetails { name: String::new(), resource: Some(id) }, ""))
+fn suffix(seed: u64) -> String {
+    random_suffix(&mut Rng::new(seed))
 }
 
 /// Returns the `Scale` subresource of an object.
-pub(super) fn scale_of(document: &Value) -> Value {
-    let at = |pointer: &str| document.pointer(pointer).cloned();
+pub(super) fn scale_of(object: &Value) -> Value {
+    let at = |pointer: &str| object.pointer(pointer).cloned();
     let metadata = |field: &str| at(&format!("/metadata/{field}")).unwrap_or_default();
     let selector = at("/spec/selector").unwrap_or_default();
     let labels = selector.get("matchLabels").unwrap_or(&selector).as_object().cloned().unwrap_or_default();
@@ -409,42 +309,11 @@ pub(super) fn scale_of(document: &Value) -> Value {
             "name": metadata("name"), "namespace": metadata("namespace"), "uid": metadata("uid"),
             "resourceVersion": metadata("resourceVersion"), "creationTimestamp": metadata("creationTimestamp"),
         },
-        "spec": {"replicas": at("/spec/replicas").unwrap_or_else(|| json!(0))},
+        "spec": {"replicas": replicas_of(object)},
         "status": {
             "replicas": at("/status/replicas").unwrap_or_else(|| json!(0)), "selector": labels.join(","),
         },
     })
-}
-
-/// Sets the replica count by applying a patch to the `Scale` subresource.
-async fn scale(
-    served: &HandlerState,
-    target: &Target,
-    query: &Query,
-    patch: &Value,
-    kind: PatchKind,
-) -> Result<Response<Answer>, StatusError> {
-    let (id, key) = (target.id, target.key());
-    let lost = || StatusError::not_found(id, &key.name);
-    let object = served.mirror.get(id, &key).ok_or_else(lost)?;
-    let scale = scale_of(&object.document());
-    let wanted = patched(&scale, kind, patch)?;
-    let version = wanted.pointer("/metadata/resourceVersion").and_then(Value::as_str);
-    if version.is_some_and(|version| !version.is_empty() && version != object.version.to_string()) {
-        return Err(has_changed(id, &key.name));
-    }
-    let replicas = wanted.pointer("/spec/replicas").cloned().unwrap_or_else(|| json!(0));
-    if replicas.as_i64().is_none_or(|replicas| replicas < 0) {
-        let message = format!("Scale {:?} is invalid: spec.replicas: Invalid value: {replicas}", &*key.name);
-        return Err(StatusError::new(422, "Invalid", message));
-    }
-    let patch = Arc::new(json!({"spec": {"replicas": replicas}}));
-    let verb = ClientVerb::Patch { kind: PatchKind::Merge, patch, part: UpdateScope::Main };
-    let request = ClientRequest { resource: id, key: key.clone(), verb };
-    let written = served.writer.write(request, query.is_dry_run()).await?;
-    let document: Value =
-        written.object.and_then(|object| serde_json::from_slice(&object).ok()).ok_or_else(lost)?;
-    Ok(json_response(StatusCode::OK, &scale_of(&document)))
 }
 
 #[cfg(test)]

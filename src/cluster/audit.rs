@@ -18,7 +18,7 @@ use crate::mutation::{Mutation, Outcome};
 
 /// The fields common to every line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Heading {
+pub struct AuditContext {
     /// The kubeconfig context.
     pub context: String,
     /// The server's address.
@@ -64,13 +64,13 @@ impl Audit {
     /// Logs a cluster write and its outcome. `confirmed_by` is the user who was prompted to confirm it.
     pub fn mutation(
         &mut self,
-        heading: &Heading,
+        common: &AuditContext,
         now: Time,
         mutation: &Mutation,
         outcome: &Outcome,
         confirmed_by: Option<&str>,
     ) {
-        let mut line = begin(heading, now, mutation.verb);
+        let mut line = common_fields(common, now, mutation.verb);
         line["resource"] = Value::from(mutation.resource.as_str());
         line["object"] = json!({
             "namespace": &*mutation.object.namespace, "name": &*mutation.object.name, "uid": &*mutation.uid,
@@ -89,14 +89,14 @@ impl Audit {
     /// Logs a session event, such as arming.
     pub fn session(
         &mut self,
-        heading: &Heading,
+        common: &AuditContext,
         now: Time,
         verb: &str,
         by: &str,
         outcome: &str,
         detail: &str,
     ) {
-        let mut line = begin(heading, now, verb);
+        let mut line = common_fields(common, now, verb);
         line["resource"] = Value::from("session");
         line["outcome"] = Value::from(outcome);
         line["confirmedBy"] = Value::from(by);
@@ -111,18 +111,18 @@ impl Audit {
     }
 }
 
-fn begin(heading: &Heading, now: Time, verb: &str) -> Value {
+fn common_fields(common: &AuditContext, now: Time, verb: &str) -> Value {
     json!({
         "time": now.to_rfc3339_micros(),
-        "context": heading.context,
-        "server": heading.server,
-        "user": heading.user,
+        "context": common.context,
+        "server": common.server,
+        "user": common.user,
         "verb": verb,
     })
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use std::fs::Permissions;
     use std::os::unix::fs::PermissionsExt as _;
@@ -135,20 +135,20 @@ mod tests {
     fn appends_user_write_and_outcome_to_an_owner_only_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("new/audit.jsonl");
-        let heading = Heading { context: "dev".into(), server: "https://x".into(), user: "ann".into() };
+        let common = AuditContext { context: "dev".into(), server: "https://x".into(), user: "ann".into() };
         let bind = EffectKind::Bind {
             pod: NamespacedName::new("shop", "a"),
             uid: Uid::from("u1"),
             node: "n1".into(),
         };
-        let mutation = Mutation::of(&bind, &ObjectStore::default(), &Default::default()).unwrap();
+        let mutation = Mutation::from_effect(&bind, &ObjectStore::default(), &Default::default()).unwrap();
         let mut audit = Audit::open(&path).unwrap();
-        audit.mutation(&heading, Time::from_secs(0), &mutation, &Outcome::Done, Some("ann"));
+        audit.mutation(&common, Time::from_secs(0), &mutation, &Outcome::Done, Some("ann"));
         drop(audit);
         std::fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
         let mut audit = Audit::open(&path).unwrap();
-        audit.mutation(&heading, Time::from_secs(1), &mutation, &Outcome::Failed("gone".into()), None);
-        audit.session(&heading, Time::from_secs(2), "disarm", "ann", "done", "");
+        audit.mutation(&common, Time::from_secs(1), &mutation, &Outcome::Failed("gone".into()), None);
+        audit.session(&common, Time::from_secs(2), "disarm", "ann", "done", "");
         assert_eq!(audit.failure(), None);
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         let text = std::fs::read_to_string(&path).unwrap();

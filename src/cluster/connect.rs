@@ -14,7 +14,7 @@ use kube::{Client, Config};
 use schedscope_api::Url;
 use schedscope_api::url::mask_urls;
 
-use crate::exec_auth::{PluginError, Terminal};
+use crate::exec_auth::{CredentialError, Terminal};
 use crate::rotating_client;
 
 /// kubectl's connection flags.
@@ -78,21 +78,16 @@ impl fmt::Debug for Connection {
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// The kubeconfig cannot be read or lacks the requested entry.
-    #[error("{place}: {error}")]
+    #[error("{location}: {error}")]
     Kubeconfig {
         /// The kubeconfig's location.
-        place: String,
+        location: String,
         /// The error message.
         error: String,
     },
-    /// A flag has an invalid value.
-    #[error("--{flag}: {error}")]
-    Flag {
-        /// The flag's name.
-        flag: &'static str,
-        /// The error message.
-        error: String,
-    },
+    /// The server's address cannot be parsed.
+    #[error("--server: {0}")]
+    InvalidServer(http::uri::InvalidUri),
     /// No API server is configured.
     #[error(
         "no cluster found: no kubeconfig ({kubeconfig}), and not running in a pod ({in_cluster}); \
@@ -133,13 +128,16 @@ pub struct Target {
 }
 
 /// Resolves the flags and the kubeconfig into a client configuration.
+///
+/// # Errors
+/// Returns an error if the kubeconfig or `--server` is invalid, or if no cluster is configured.
 pub async fn configure(connection: &Connection) -> Result<(Config, Target), ConnectError> {
     let options = KubeConfigOptions {
         context: connection.context.clone(),
         cluster: connection.cluster.clone(),
         user: connection.user.clone(),
     };
-    let place = match &connection.kubeconfig {
+    let location = match &connection.kubeconfig {
         Some(path) => path.display().to_string(),
         None => "the kubeconfig".to_owned(),
     };
@@ -148,14 +146,14 @@ pub async fn configure(connection: &Connection) -> Result<(Config, Target), Conn
         None => Kubeconfig::read(),
     };
     let (mut config, mut target) = match kubeconfig {
-        Ok(kubeconfig) => from_kubeconfig(kubeconfig, &options, &place).await?,
+        Ok(kubeconfig) => from_kubeconfig(kubeconfig, &options, &location).await?,
         Err(error) if connection.kubeconfig.is_some() || connection.context.is_some() => {
             // The client library's message would repeat the file name.
             let error = match &error {
                 KubeconfigError::ReadConfig(error, _) => error.to_string(),
-                error => words(error),
+                error => describe_error(error),
             };
-            return Err(ConnectError::Kubeconfig { place, error });
+            return Err(ConnectError::Kubeconfig { location, error });
         }
         Err(error) => without_kubeconfig(connection, &error)?,
     };
@@ -166,21 +164,21 @@ pub async fn configure(connection: &Connection) -> Result<(Config, Target), Conn
 async fn from_kubeconfig(
     kubeconfig: Kubeconfig,
     options: &KubeConfigOptions,
-    place: &str,
+    location: &str,
 ) -> Result<(Config, Target), ConnectError> {
     let context = options.context.clone().or_else(|| kubeconfig.current_context.clone()).unwrap_or_default();
     let user = options.user.clone().or_else(|| {
         let named = kubeconfig.contexts.iter().find(|named| named.name == context)?;
         named.context.as_ref()?.user.clone()
     });
-    let config = Config::from_custom_kubeconfig(kubeconfig, options)
-        .await
-        .map_err(|error| ConnectError::Kubeconfig { place: place.to_owned(), error: words(&error) })?;
+    let config = Config::from_custom_kubeconfig(kubeconfig, options).await.map_err(|error| {
+        ConnectError::Kubeconfig { location: location.to_owned(), error: describe_error(&error) }
+    })?;
     let target = Target {
         is_from_kubeconfig: !context.is_empty(),
         context,
         user: user.unwrap_or_default(),
-        server: shown(&config.cluster_url),
+        server: display_url(&config.cluster_url),
         is_insecure: config.accept_invalid_certs,
     };
     Ok((config, target))
@@ -200,10 +198,11 @@ fn without_kubeconfig(
     match Config::incluster() {
         Ok(config) => Ok((config, target("in-cluster", "the pod's service account"))),
         Err(in_cluster) => match &connection.server {
-            Some(server) => Ok((Config::new(address("server", server)?), target("--server", ""))),
-            None => {
-                Err(ConnectError::NoCluster { kubeconfig: words(kubeconfig), in_cluster: words(&in_cluster) })
-            }
+            Some(server) => Ok((Config::new(parse_server(server)?), target("--server", ""))),
+            None => Err(ConnectError::NoCluster {
+                kubeconfig: describe_error(kubeconfig),
+                in_cluster: describe_error(&in_cluster),
+            }),
         },
     }
 }
@@ -214,7 +213,7 @@ fn apply_flags(
     target: &mut Target,
 ) -> Result<(), ConnectError> {
     if let Some(server) = &connection.server {
-        config.cluster_url = address("server", server)?;
+        config.cluster_url = parse_server(server)?;
     }
     if let Some(token) = &connection.token {
         config.auth_info.token = Some(token.clone().into());
@@ -266,9 +265,9 @@ fn apply_flags(
     config.accept_invalid_certs |= connection.is_insecure;
     // Retry-After is handled where requests are made, as in client-go.
     config.default_retry = false;
-    target.server = shown(&config.cluster_url);
+    target.server = display_url(&config.cluster_url);
     // The client does not send credentials from the URL, but its libraries would log them.
-    config.cluster_url = address("server", &target.server)?;
+    config.cluster_url = parse_server(&target.server)?;
     target.is_insecure = config.accept_invalid_certs;
     Ok(())
 }
@@ -277,17 +276,15 @@ fn apply_flags(
 ///
 /// # Errors
 /// Returns an error with an actionable message if the check fails.
-pub async fn greet(client: &Client, target: &Target) -> Result<(), ConnectError> {
-    let server = || target.server.clone();
-    match client.apiserver_version().await {
-        Ok(_) => Ok(()),
+pub async fn check_connection(client: &Client, target: &Target) -> Result<(), ConnectError> {
+    let error = match client.apiserver_version().await {
+        Ok(_) => return Ok(()),
         // A user who may not read the version may still be allowed to list and watch.
-        Err(kube::Error::Api(status)) if status.code == 403 => Ok(()),
-        Err(kube::Error::Api(status)) => {
-            Err(ConnectError::Server { server: server(), error: status.message.clone() })
-        }
-        Err(error) => Err(ConnectError::Server { server: server(), error: words(&error) }),
-    }
+        Err(kube::Error::Api(status)) if status.code == 403 => return Ok(()),
+        Err(kube::Error::Api(status)) => status.message,
+        Err(error) => describe_error(&error),
+    };
+    Err(ConnectError::Server { server: target.server.clone(), error })
 }
 
 /// Returns the host name, which distinguishes scheduler instances.
@@ -306,35 +303,34 @@ pub async fn client(
     connection: &Connection,
     terminal: &Terminal,
 ) -> Result<Client, ConnectError> {
-    let patience = connection.request_timeout.filter(|timeout| !timeout.is_zero());
-    rotating_client::client(config, terminal, patience).await.map_err(ConnectError::Client)
+    let timeout = connection.request_timeout.filter(|timeout| !timeout.is_zero());
+    rotating_client::client(config, terminal, timeout)
+        .await
+        .map_err(|error| ConnectError::Client(describe_error(&*error)))
 }
 
-fn address(flag: &'static str, text: &str) -> Result<http::Uri, ConnectError> {
+fn parse_server(text: &str) -> Result<http::Uri, ConnectError> {
     let text = if text.contains("://") { text.to_owned() } else { format!("https://{text}") };
-    text.parse().map_err(|error: http::uri::InvalidUri| ConnectError::Flag { flag, error: error.to_string() })
+    text.parse().map_err(ConnectError::InvalidServer)
 }
 
 /// Formats an address without its credentials.
-fn shown(uri: &http::Uri) -> String {
+fn display_url(uri: &http::Uri) -> String {
     Url::from(uri.to_string()).without_credentials()
 }
 
 /// Formats an error with its chain of causes. Never includes credential plugin output or kubeconfig contents,
 /// which may be secret.
-pub fn words(error: &(dyn std::error::Error + 'static)) -> String {
-    if let Some(text) = redacted_message(error) {
+pub fn describe_error(error: &(dyn std::error::Error + 'static)) -> String {
+    let chain = || std::iter::successors(Some(error), |&error| error.source());
+    if let Some(text) = chain().find_map(redacted_message) {
         return text;
     }
     let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        let cause_text = cause.to_string();
-        if !text.contains(&cause_text) {
-            text.push_str(": ");
-            text.push_str(&cause_text);
+    for cause in chain().skip(1).map(ToString::to_string) {
+        if !text.contains(&cause) {
+            text = format!("{text}: {cause}");
         }
-        source = cause.source();
     }
     // An unsupported proxy is quoted with its password.
     mask_urls(&text).into_owned()
@@ -342,36 +338,21 @@ pub fn words(error: &(dyn std::error::Error + 'static)) -> String {
 
 /// Returns a replacement message for errors whose own message may contain secrets.
 fn redacted_message(error: &(dyn std::error::Error + 'static)) -> Option<String> {
-    let mut at = Some(error);
-    while let Some(error) = at {
-        if let Some(error) = error.downcast_ref::<PluginError>() {
-            return Some(error.to_string());
-        }
-        match error.downcast_ref::<AuthError>() {
-            Some(AuthError::AuthExecRun { out, .. }) => {
-                let status = out.status;
-                return Some(format!("the credential plugin of the kubeconfig has failed ({status})"));
-            }
-            Some(AuthError::AuthExecParse(error)) => {
-                let place = place_of(error.location());
-                return Some(format!(
-                    "cannot parse the output of the credential plugin of the kubeconfig{place}"
-                ));
-            }
-            Some(AuthError::AuthExec(_)) => {
-                return Some("the credential plugin of the kubeconfig has failed".to_owned());
-            }
-            _ => {}
-        }
-        if let Some(KubeconfigError::Parse(error)) = error.downcast_ref::<KubeconfigError>() {
-            return Some(format!("not a valid kubeconfig{}", place_of(error.location())));
-        }
-        at = error.source();
+    const PLUGIN: &str = "the credential plugin of the kubeconfig";
+    if let Some(KubeconfigError::Parse(error)) = error.downcast_ref() {
+        return Some(format!("not a valid kubeconfig{}", line_and_column(error.location())));
     }
-    None
+    match error.downcast_ref() {
+        Some(AuthError::AuthExecRun { out, .. }) => Some(format!("{PLUGIN} has failed ({})", out.status)),
+        Some(AuthError::AuthExecParse(error)) => {
+            Some(format!("cannot parse the output of {PLUGIN}{}", line_and_column(error.location())))
+        }
+        Some(AuthError::AuthExec(_)) => Some(format!("{PLUGIN} has failed")),
+        _ => error.downcast_ref::<CredentialError>().map(ToString::to_string),
+    }
 }
 
-fn place_of(location: Option<serde_saphyr::Location>) -> String {
+fn line_and_column(location: Option<serde_saphyr::Location>) -> String {
     location.map_or_else(String::new, |at| format!(": line {}, column {}", at.line(), at.column()))
 }
 
@@ -381,9 +362,9 @@ mod tests {
 
     #[test]
     fn address_is_shown_without_password() {
-        let of = |text: &str| text.parse().map(|uri| shown(&uri)).unwrap_or_default();
-        assert_eq!(of("https://ann:secret@api.example:6443/base"), "https://api.example:6443/base");
-        assert_eq!(of("https://api.example:6443"), "https://api.example:6443/");
+        let display = |text: &str| text.parse().map(|uri| display_url(&uri)).unwrap_or_default();
+        assert_eq!(display("https://ann:secret@api.example:6443/base"), "https://api.example:6443/base");
+        assert_eq!(display("https://api.example:6443"), "https://api.example:6443/");
     }
 
     #[test]
@@ -395,14 +376,14 @@ mod tests {
             stderr: b"secret-err".to_vec(),
         };
         let auth = AuthError::AuthExecRun { cmd: "plugin --password=secret".to_owned(), out: Box::new(out) };
-        let text = words(&kube::Error::Auth(auth));
+        let text = describe_error(&kube::Error::Auth(auth));
         assert!(text.starts_with("the credential plugin") && !text.contains("secret"), "{text}");
     }
 
     #[test]
     fn invalid_kubeconfig_is_not_quoted_in_errors() {
         let text = "users:\n- name: a\n  user: {token: [secret-token]}\n";
-        let error = Kubeconfig::from_yaml(text).err().map(|error| words(&error)).unwrap_or_default();
+        let error = Kubeconfig::from_yaml(text).err().map(|error| describe_error(&error)).unwrap_or_default();
         assert!(error.starts_with("not a valid kubeconfig") && !error.contains("secret"), "{error}");
     }
 }

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, Object, Time, Uid};
+use schedscope_api::{Duration, Object, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
@@ -17,14 +17,15 @@ use crate::shadow::{Agreement, Case, explain};
 
 /// Number of bindings before a decision that are considered. With its default `clientConnection`,
 /// kube-scheduler has at most this many requests in flight that can be reordered.
-const BEFORE: usize = 16;
+const BINDINGS_BEFORE: usize = 16;
 /// Number of bindings after a decision that are considered.
-const AFTER: usize = 12;
+const BINDINGS_AFTER: usize = 12;
 /// Maximum time to wait for those later bindings.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// Budget of node evaluations per disagreement. `LOOKS` bounds the resulting number of states evaluated.
-const NODES: usize = 20_000;
-const LOOKS: (usize, usize) = (8, 120);
+/// Budget of node evaluations per disagreement.
+const NODE_BUDGET: usize = 20_000;
+/// Minimum and maximum number of states evaluated, regardless of that budget.
+const STATE_COUNT_RANGE: (usize, usize) = (8, 120);
 
 /// A binding observed in the cluster.
 #[derive(Clone, Debug)]
@@ -37,7 +38,6 @@ struct Binding {
 #[derive(Clone, Debug)]
 struct Waiting {
     case: Case,
-    uid: Uid,
     /// The pod before the decision.
     pod: Arc<Pod>,
     /// A clone of the verifier from when the decision arrived.
@@ -55,7 +55,7 @@ struct Waiting {
 pub(crate) struct Explained {
     pub(crate) case: Case,
     pub(crate) agreement: Agreement,
-    pub(crate) why: String,
+    pub(crate) explanation: String,
 }
 
 /// The waiting disagreements and the most recent bindings.
@@ -67,44 +67,44 @@ pub(crate) struct DisagreementAnalyses {
 
 impl DisagreementAnalyses {
     /// Evaluates a disagreement immediately. If that does not explain it, queues it and returns `None`.
-    /// `judge` and `pod` must be in their state before the decision.
-    pub fn take(&mut self, case: Case, pod: &Arc<Pod>, judge: &Scheduler) -> Option<Explained> {
-        let (agreement, why) = explain(case.ours.as_ref(), &case.theirs, judge.evaluate(pod).as_ref());
+    /// `verifier` and `pod` must be in their state before the decision.
+    pub(crate) fn analyze(&mut self, case: Case, pod: &Arc<Pod>, verifier: &Scheduler) -> Option<Explained> {
+        let (agreement, explanation) =
+            explain(case.ours.as_ref(), &case.theirs, verifier.evaluate(pod).as_ref());
         if agreement != Agreement::Different {
-            return Some(Explained { case, agreement, why });
+            return Some(Explained { case, agreement, explanation });
         }
         self.waiting.push_back(Waiting {
             case,
-            uid: pod.uid().clone(),
             pod: Arc::clone(pod),
-            state: judge.clone(),
+            state: verifier.clone(),
             before: self.recent.iter().cloned().collect(),
             after: Vec::new(),
-            first: why,
+            first: explanation,
         });
         None
     }
 
     /// Records a binding observed in the cluster.
-    pub(crate) fn bound(&mut self, old: &Arc<Pod>, new: &Arc<Pod>) {
-        for waiting in self.waiting.iter_mut().filter(|waiting| waiting.uid != *new.uid()) {
+    pub(crate) fn record_binding(&mut self, old: &Arc<Pod>, new: &Arc<Pod>) {
+        for waiting in self.waiting.iter_mut().filter(|waiting| waiting.pod.uid() != new.uid()) {
             waiting.after.push(Binding { old: Arc::clone(old), new: Arc::clone(new) });
         }
-        if self.recent.len() == BEFORE {
+        if self.recent.len() == BINDINGS_BEFORE {
             self.recent.pop_front();
         }
         self.recent.push_back(Arc::clone(new));
     }
 
     /// Returns when the wait of the oldest disagreement ends.
-    pub(crate) fn due(&self) -> Option<Time> {
+    pub(crate) fn next_due(&self) -> Option<Time> {
         self.waiting.front().map(|waiting| waiting.case.at + WAIT_TIMEOUT)
     }
 
     /// Analyzes and returns the oldest disagreement, if its wait has ended.
-    pub fn next(&mut self, now: Time) -> Option<Explained> {
+    pub(crate) fn pop_due(&mut self, now: Time) -> Option<Explained> {
         let first = self.waiting.front()?;
-        if first.after.len() < AFTER && first.case.at + WAIT_TIMEOUT > now {
+        if first.after.len() < BINDINGS_AFTER && first.case.at + WAIT_TIMEOUT > now {
             return None;
         }
         self.waiting.pop_front().map(Waiting::explain)
@@ -114,25 +114,25 @@ impl DisagreementAnalyses {
 impl Waiting {
     fn explain(self) -> Explained {
         let n_nodes = self.state.objects().nodes.len().max(1);
-        let n_looks = (NODES / n_nodes).clamp(LOOKS.0, LOOKS.1);
-        for state in self.states().into_iter().take(n_looks) {
-            let trace = self.with(&state).evaluate(&self.pod);
+        let n_states = (NODE_BUDGET / n_nodes).clamp(STATE_COUNT_RANGE.0, STATE_COUNT_RANGE.1);
+        for state in self.states().into_iter().take(n_states) {
+            let trace = self.scheduler_in(&state).evaluate(&self.pod);
             let (agreement, _) = explain(self.case.ours.as_ref(), &self.case.theirs, trace.as_ref());
             if agreement != Agreement::Different {
-                let why = format!(
+                let explanation = format!(
                     "{}, this scheduler makes the same choice; otherwise {}",
-                    self.words(&state),
+                    self.describe(&state),
                     self.first
                 );
-                return Explained { case: self.case, agreement: Agreement::Timing, why };
+                return Explained { case: self.case, agreement: Agreement::Timing, explanation };
             }
         }
-        Explained { case: self.case, agreement: Agreement::Different, why: self.first }
+        Explained { case: self.case, agreement: Agreement::Different, explanation: self.first }
     }
 
     /// Returns the states that the other scheduler may have seen, most likely first.
     fn states(&self) -> Vec<State> {
-        let (n_after, n_before) = (self.after.len().min(AFTER), self.before.len());
+        let (n_after, n_before) = (self.after.len().min(BINDINGS_AFTER), self.before.len());
         let newest = |n: usize| (n_before - n..n_before).collect::<Vec<_>>();
         let mut states = Vec::new();
         let mut add = |with: Vec<usize>, without: Vec<usize>| states.push(State { with, without });
@@ -149,7 +149,7 @@ impl Waiting {
         states
     }
 
-    fn with(&self, state: &State) -> Scheduler {
+    fn scheduler_in(&self, state: &State) -> Scheduler {
         let mut scheduler = self.state.clone();
         let after = state.with.iter().filter_map(|i| self.after.get(*i)).map(|binding| Input::Updated {
             old: Object::Pod(Arc::clone(&binding.old)),
@@ -162,29 +162,16 @@ impl Waiting {
         scheduler
     }
 
-    fn words(&self, state: &State) -> String {
-        let with: Vec<String> = state
-            .with
-            .iter()
-            .filter_map(|i| self.after.get(*i))
-            .map(|binding| format!("{} on {}", binding.new.key(), binding.new.spec.node_name))
-            .collect();
-        let without: Vec<String> = state
-            .without
-            .iter()
-            .filter_map(|i| self.before.get(*i))
-            .map(|pod| pod.key().to_string())
-            .collect();
+    fn describe(&self, state: &State) -> String {
+        let with = state.with.iter().filter_map(|i| self.after.get(*i));
+        let with = with.map(|Binding { new, .. }| format!("{} on {}", new.key(), new.spec.node_name));
+        let with = with.collect::<Vec<_>>().join(", ");
+        let without = state.without.iter().filter_map(|i| self.before.get(*i));
+        let without = without.map(|pod| pod.key().to_string()).collect::<Vec<_>>().join(", ");
         match (with.is_empty(), without.is_empty()) {
-            (false, true) => format!("with in-flight bindings ({})", with.join(", ")),
-            (true, _) => format!("before {} was bound", without.join(", ")),
-            (false, false) => {
-                format!(
-                    "with in-flight bindings ({}) and before {} was bound",
-                    with.join(", "),
-                    without.join(", ")
-                )
-            }
+            (false, true) => format!("with in-flight bindings ({with})"),
+            (true, _) => format!("before {without} was bound"),
+            (false, false) => format!("with in-flight bindings ({with}) and before {without} was bound"),
         }
     }
 }

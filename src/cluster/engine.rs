@@ -10,7 +10,8 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
-use schedscope_recording::recorder::{InputLog, RecorderStats};
+use schedscope_recording::recorder::InputLog;
+use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderVerb};
@@ -21,6 +22,7 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::disagreement::{DisagreementAnalyses, Explained};
 use crate::informers::{Informers, Report};
 use crate::shadow::{Decision, Observer};
+use crate::writer::DISARMED_MESSAGE;
 
 /// Maximum number of withheld writes retained for the caller.
 const MAX_WITHHELD: usize = 4_096;
@@ -64,28 +66,13 @@ pub struct PendingConfirmation {
     pub trace: Option<Arc<CycleTrace>>,
 }
 
-/// Receives every input that an [`Engine`] passes to its scheduler.
-pub trait InputObserver: std::fmt::Debug + Send {
-    /// Called before the scheduler handles `input`.
-    fn begin(&mut self, at: Time, input: &Input, scheduler: &Scheduler);
-
-    /// Called after the scheduler has handled `input`, with the resulting effects.
-    fn took(&mut self, at: Time, input: Input, effects: std::collections::vec_deque::Iter<'_, Effect>);
-
-    /// Adds a mark or a note at the current position.
-    fn mark(&mut self, text: &str, is_note: bool, at: Time, scheduler: &Scheduler);
-
-    /// Delivers any buffered inputs.
-    fn flush(&mut self, scheduler: &Scheduler);
-}
-
 /// A scheduler on a live cluster.
 #[derive(Debug)]
 pub struct Engine {
     scheduler: Scheduler,
-    /// The verifier: a second scheduler that receives only watch events and never schedules, for evaluating
-    /// pods against the actual cluster state.
-    judge: Scheduler,
+    /// A second scheduler that receives only watch events and never schedules, for evaluating pods against
+    /// the actual cluster state.
+    verifier: Scheduler,
     /// Disagreements whose analysis waits for subsequent watch events.
     disagreements: DisagreementAnalyses,
     informers: Informers,
@@ -94,23 +81,23 @@ pub struct Engine {
     is_confirming: bool,
     to_confirm: VecDeque<PendingConfirmation>,
     /// Predicted binds that were not sent, by pod UID.
-    held: BTreeMap<Uid, Effect>,
+    predicted_binds: BTreeMap<Uid, EffectId>,
     observer: Observer,
     /// Effects from the core that have not been processed yet.
     effects: VecDeque<Effect>,
     /// Effects to execute against the cluster.
     cluster_effects: VecDeque<Effect>,
     /// The input log for recording, if any.
-    recording: Option<InputLog>,
+    input_log: Option<InputLog>,
     /// Captures the scheduler's inputs for the history, if enabled.
-    capture: Option<Box<dyn InputObserver>>,
+    capture: Option<Box<dyn InputSink>>,
     /// The collected watch events, if collection is enabled.
     events: Option<Vec<WatchEvent>>,
     now: Time,
     /// Number of effects withheld in observe mode.
     n_withheld: u64,
     /// The periods during which the session was armed.
-    operated: Vec<ArmedPeriod>,
+    armed_periods: Vec<ArmedPeriod>,
     /// The most recent withheld writes, if their retention is enabled.
     withheld: Option<VecDeque<Effect>>,
 }
@@ -122,30 +109,30 @@ impl Engine {
     /// Returns an error if a scheduler cannot be created from the profiles.
     pub fn new(
         profiles: Vec<Framework>,
-        judging: Vec<Framework>,
+        verifier_profiles: Vec<Framework>,
         options: SchedulerOptions,
         kinds: &[Kind],
         mode: Mode,
     ) -> Result<Self, SchedulerError> {
-        let judge_options = SchedulerOptions { is_tracing: false, ..options.clone() };
+        let verifier_options = SchedulerOptions { is_tracing: false, ..options.clone() };
         Ok(Self {
             scheduler: Scheduler::new(profiles, options)?,
-            judge: Scheduler::new(judging, judge_options)?,
+            verifier: Scheduler::new(verifier_profiles, verifier_options)?,
             disagreements: DisagreementAnalyses::default(),
             informers: Informers::new(kinds),
             mode,
             is_confirming: false,
             to_confirm: VecDeque::new(),
-            held: BTreeMap::new(),
+            predicted_binds: BTreeMap::new(),
             observer: Observer::default(),
             effects: VecDeque::new(),
             cluster_effects: VecDeque::new(),
-            recording: None,
+            input_log: None,
             capture: None,
             events: None,
             now: Time::ZERO,
             n_withheld: 0,
-            operated: Vec::new(),
+            armed_periods: Vec::new(),
             withheld: None,
         })
     }
@@ -191,8 +178,8 @@ impl Engine {
     }
 
     /// Returns the periods during which the session was armed.
-    pub fn operated(&self) -> &[ArmedPeriod] {
-        &self.operated
+    pub fn armed_periods(&self) -> &[ArmedPeriod] {
+        &self.armed_periods
     }
 
     /// Returns the binds that await confirmation, oldest first.
@@ -210,14 +197,14 @@ impl Engine {
     pub fn set_mode(&mut self, mode: Mode, now: Time) {
         if mode != self.mode {
             let n_cycles = self.scheduler.counts().cycles;
-            match (mode, self.operated.last_mut()) {
+            match (mode, self.armed_periods.last_mut()) {
                 (Mode::Operate, _) => {
                     let first = n_cycles + u64::from(!self.scheduler.is_in_cycle());
-                    self.operated.push(ArmedPeriod { first, last: None, from: now, to: None });
+                    self.armed_periods.push(ArmedPeriod { first, last: None, from: now, to: None });
                 }
-                (Mode::Observe, Some(time)) => {
-                    time.last = Some(n_cycles);
-                    time.to = Some(now);
+                (Mode::Observe, Some(period)) => {
+                    period.last = Some(n_cycles);
+                    period.to = Some(now);
                 }
                 (Mode::Observe, None) => {}
             }
@@ -225,9 +212,8 @@ impl Engine {
         if mode == Mode::Operate {
             // Fail the predictions while still in observe mode, so that the failures are not written to the
             // cluster.
-            for (_, effect) in std::mem::take(&mut self.held) {
-                let failure = failure(ApiFailureReason::Other, "it was a prediction; the pod is tried again");
-                self.input(Input::EffectDone { id: effect.id, result: Err(failure) }, now);
+            for id in std::mem::take(&mut self.predicted_binds).into_values() {
+                self.fail(id, "the binding was only a prediction; the pod is requeued", now);
             }
             self.mode = mode;
             return;
@@ -235,8 +221,7 @@ impl Engine {
         self.mode = mode;
         // Unconfirmed binds fail.
         for bind in std::mem::take(&mut self.to_confirm) {
-            let failure = failure(ApiFailureReason::Other, "nothing is written any more");
-            self.input(Input::EffectDone { id: bind.id, result: Err(failure) }, now);
+            self.fail(bind.id, DISARMED_MESSAGE, now);
         }
     }
 
@@ -251,111 +236,94 @@ impl Engine {
     }
 
     /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
-    pub fn confirm(&mut self, id: EffectId, is_wanted: bool, now: Time) -> bool {
+    pub fn confirm(&mut self, id: EffectId, is_confirmed: bool, now: Time) -> bool {
         let Some(position) = self.to_confirm.iter().position(|bind| bind.id == id) else { return false };
         let Some(bind) = self.to_confirm.remove(position) else { return false };
-        if is_wanted {
+        if is_confirmed {
             let kind = EffectKind::Bind { pod: bind.pod, uid: bind.uid, node: bind.node };
             self.cluster_effects.push_back(Effect { id, kind });
         } else {
-            let text = format!("the binding to {} was rejected by the operator", bind.node);
-            self.input(Input::EffectDone { id, result: Err(failure(ApiFailureReason::Other, &text)) }, now);
+            self.fail(id, &format!("the binding to {} was rejected by the operator", bind.node), now);
         }
         true
     }
 
+    fn fail(&mut self, id: EffectId, message: &str, now: Time) {
+        self.input(Input::EffectDone { id, result: Err(failure(ApiFailureReason::Other, message)) }, now);
+    }
+
     /// Handles a report from an informer.
     pub fn report(&mut self, kind: Kind, report: Report, now: Time) {
-        for input in self.informers.take(kind, report, now) {
+        for input in self.informers.handle(kind, report, now) {
             if let (Some(events), Some(event)) = (&mut self.events, event_of(&input)) {
                 events.push(event);
             }
             self.observe(&input, now);
-            self.judge.handle(now, input.clone());
+            self.verifier.handle(now, input.clone());
             self.input(input, now);
         }
-        while self.judge.poll_effect().is_some() {}
+        while self.verifier.poll_effect().is_some() {}
         self.analyze_disagreements(now);
     }
 
     /// Analyzes the disagreements whose wait for subsequent watch events has ended.
     pub fn analyze_disagreements(&mut self, now: Time) {
-        while let Some(Explained { case, agreement, why }) = self.disagreements.next(now) {
-            self.observer.record(case, agreement, why);
+        while let Some(Explained { case, agreement, explanation }) = self.disagreements.pop_due(now) {
+            self.observer.record(case, agreement, explanation);
         }
     }
 
     /// Returns when [`Engine::analyze_disagreements`] next has work to do.
     pub fn next_analysis_at(&self) -> Option<Time> {
-        self.disagreements.due()
+        self.disagreements.next_due()
     }
 
     /// Handles the result of an effect, or a command.
     pub fn input(&mut self, input: Input, now: Time) {
         self.now = self.now.max(now);
         self.handle(input);
-        self.take_effects();
+        self.dispatch_effects();
     }
 
     /// Sets the input log that records every input from the start.
     #[must_use]
-    pub fn recorded(mut self, recording: Option<InputLog>) -> Self {
-        self.recording = recording;
+    pub fn recorded(mut self, input_log: Option<InputLog>) -> Self {
+        self.input_log = input_log;
         self
     }
 
-    /// Returns the recorder's statistics and any error, if a recording is being written.
-    pub fn recording_state(&self) -> Option<(RecorderStats, Option<String>)> {
-        let tap = self.recording.as_ref().filter(|tap| tap.is_writing())?;
-        Some((tap.stats(), tap.failure()))
+    /// Returns the input log, if there is one.
+    pub fn input_log(&self) -> Option<&InputLog> {
+        self.input_log.as_ref()
     }
 
-    /// Returns the input log together with the scheduler.
-    pub fn tap(&mut self) -> Option<(&mut InputLog, &Scheduler)> {
-        Some((self.recording.as_mut()?, &self.scheduler))
+    /// Returns the input log together with the scheduler whose inputs it holds.
+    pub fn input_log_mut(&mut self) -> Option<(&mut InputLog, &Scheduler)> {
+        Some((self.input_log.as_mut()?, &self.scheduler))
     }
 
-    /// Adds a mark or a note at the current position to the recording and the history.
-    pub fn mark(&mut self, text: &str, is_note: bool) {
-        if let Some(capture) = &mut self.capture {
-            capture.mark(text, is_note, self.now, &self.scheduler);
-        }
-        let Some(tap) = &mut self.recording else { return };
-        let behind = tap.inputs();
-        if is_note {
-            tap.note(behind, self.now, text);
-        } else {
-            tap.marker(behind, self.now, text, &self.scheduler);
+    /// Adds a marker or a note at the current position to the history and the recording.
+    pub fn mark(&mut self, kind: MarkKind, text: &str) {
+        for sink in sinks(&mut self.capture, &mut self.input_log) {
+            sink.mark(self.now, kind, text, &self.scheduler);
         }
     }
 
     /// Finishes the recording, if there is one.
     pub fn finish_recording(&mut self, reason: &str) {
-        if let Some(mut tap) = self.recording.take() {
-            tap.finish(tap.inputs(), &self.scheduler, reason);
+        if let Some(mut log) = self.input_log.take() {
+            log.finish(&self.scheduler, reason);
         }
     }
 
     fn handle(&mut self, input: Input) {
-        if let Some(capture) = &mut self.capture {
-            capture.begin(self.now, &input, &self.scheduler);
-        }
-        let recorded = self.recording.is_some().then(|| input.clone());
-        let kept = self.capture.is_some().then(|| input.clone());
-        self.scheduler.handle(self.now, input);
-        let n_before = self.effects.len();
-        self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
-        if let (Some(capture), Some(input)) = (&mut self.capture, kept) {
-            capture.took(self.now, input, self.effects.range(n_before..));
-        }
-        if let (Some(tap), Some(input)) = (&mut self.recording, recorded) {
-            tap.took(tap.inputs(), self.now, input, self.effects.range(n_before..), &self.scheduler);
-        }
+        let mut sinks = sinks(&mut self.capture, &mut self.input_log);
+        self.effects.extend(handle_input(&mut self.scheduler, self.now, input, &mut sinks));
     }
 
     /// Sets the input capture that feeds the session's history.
     #[must_use]
-    pub fn with_capture(mut self, capture: impl InputObserver + 'static) -> Self {
+    pub fn with_capture(mut self, capture: impl InputSink + 'static) -> Self {
         self.capture = Some(Box::new(capture));
         self
     }
@@ -363,14 +331,14 @@ impl Engine {
     /// Retains inputs in memory, so that they can be recorded later.
     #[must_use]
     pub fn with_input_history(mut self) -> Self {
-        let tap = self.recording.take();
-        self.recording = Some(tap.map_or_else(InputLog::in_memory, InputLog::with_memory));
+        let log = self.input_log.take();
+        self.input_log = Some(log.map_or_else(InputLog::in_memory, InputLog::with_memory));
         self
     }
 
     /// Restarts the collection of watch events, or disables it.
-    pub fn collect_events(&mut self, is_wanted: bool) {
-        self.events = is_wanted.then(Vec::new);
+    pub fn collect_events(&mut self, is_enabled: bool) {
+        self.events = is_enabled.then(Vec::new);
     }
 
     /// Returns the watch events since collection was last restarted.
@@ -379,7 +347,7 @@ impl Engine {
     }
 
     /// Flushes the captured inputs to the history.
-    pub fn flush_past(&mut self) {
+    pub fn flush_capture(&mut self) {
         if let Some(capture) = &mut self.capture {
             capture.flush(&self.scheduler);
         }
@@ -414,11 +382,8 @@ impl Engine {
         else {
             return;
         };
-        self.observer.predict(
-            &trace.pod_info.pod,
-            Decision::Unschedulable(message.as_str().into()),
-            self.now,
-        );
+        let decision = Decision::Unschedulable(message.as_str().into());
+        self.observer.predict(&trace.pod_info.pod, decision, self.now);
     }
 
     /// Compares a watch event with the predictions. Must run before the verifier receives the event.
@@ -428,13 +393,13 @@ impl Engine {
             Input::Added(Object::Pod(new)) => (None, new),
             Input::Deleted(Object::Pod(pod)) => {
                 self.observer.forget(pod.uid());
-                let gone = failure(ApiFailureReason::NotFound, "the pod is gone");
+                let deleted = failure(ApiFailureReason::NotFound, "the pod is gone");
                 if let Some(position) = self.to_confirm.iter().position(|bind| bind.uid == *pod.uid())
                     && let Some(bind) = self.to_confirm.remove(position)
                 {
-                    self.input(Input::EffectDone { id: bind.id, result: Err(gone.clone()) }, now);
+                    self.input(Input::EffectDone { id: bind.id, result: Err(deleted.clone()) }, now);
                 }
-                self.settle_held(pod.uid(), Err(gone), now);
+                self.complete_predicted_bind(pod.uid(), Err(deleted), now);
                 return;
             }
             _ => return,
@@ -453,24 +418,24 @@ impl Engine {
             };
             if let (Some(theirs), Some(before)) = (theirs, old)
                 && let Some(case) = self.observer.observe(new, theirs, now)
-                && let Some(Explained { case, agreement, why }) =
-                    self.disagreements.take(case, before, &self.judge)
+                && let Some(Explained { case, agreement, explanation }) =
+                    self.disagreements.analyze(case, before, &self.verifier)
             {
-                self.observer.record(case, agreement, why);
+                self.observer.record(case, agreement, explanation);
             }
         }
         if let (true, true, Some(old)) = (is_new_assignment, has_started, old) {
-            self.disagreements.bound(old, new);
+            self.disagreements.record_binding(old, new);
         }
         if new.is_assigned() {
-            self.settle_held(new.uid(), Ok(()), now);
+            self.complete_predicted_bind(new.uid(), Ok(()), now);
         }
     }
 
-    /// Completes a held bind after the cluster has bound or deleted the pod.
-    fn settle_held(&mut self, uid: &Uid, result: Result<(), ApiFailure>, now: Time) {
-        if let Some(effect) = self.held.remove(uid) {
-            self.input(Input::EffectDone { id: effect.id, result }, now);
+    /// Completes a predicted bind after the cluster has bound or deleted the pod.
+    fn complete_predicted_bind(&mut self, uid: &Uid, result: Result<(), ApiFailure>, now: Time) {
+        if let Some(id) = self.predicted_binds.remove(uid) {
+            self.input(Input::EffectDone { id, result }, now);
         }
     }
 
@@ -479,7 +444,7 @@ impl Engine {
     }
 
     /// Dispatches the core's effects according to the mode.
-    fn take_effects(&mut self) {
+    fn dispatch_effects(&mut self) {
         while let Some(effect) = self.effects.pop_front() {
             match self.mode {
                 Mode::Observe => self.withhold(effect),
@@ -493,15 +458,8 @@ impl Engine {
             EffectKind::Bind { pod, uid, node } if self.is_confirming => {
                 let trace = self.scheduler.trace_of(pod).map(|trace| Arc::new(trace.clone()));
                 let (pod, uid, node) = (pod.clone(), uid.clone(), node.clone());
-                let since = self.now;
-                self.to_confirm.push_back(PendingConfirmation {
-                    id: effect.id,
-                    pod,
-                    uid,
-                    node,
-                    since,
-                    trace,
-                });
+                let (id, since) = (effect.id, self.now);
+                self.to_confirm.push_back(PendingConfirmation { id, pod, uid, node, since, trace });
             }
             _ => self.cluster_effects.push_back(effect),
         }
@@ -518,12 +476,12 @@ impl Engine {
             withheld.push_back(effect.clone());
         }
         let id = effect.id;
-        let answer = match &effect.kind {
+        let result = match &effect.kind {
             EffectKind::Bind { pod, uid, node } => {
                 if let Some(pod) = self.informers.objects().pods.get(pod) {
                     self.observer.predict(pod, Decision::Node(node.clone()), self.now);
                 }
-                self.held.insert(uid.clone(), effect);
+                self.predicted_binds.insert(uid.clone(), id);
                 return;
             }
             EffectKind::Event(_) => return,
@@ -534,15 +492,23 @@ impl Engine {
             }
             EffectKind::CallExtender(_) => Input::ExtenderAnswered {
                 id,
-                answer: ExtenderAnswer::Failed("nothing is bound while this only observes".to_owned()),
+                answer: ExtenderAnswer::Failed("binding is disabled in observe mode".to_owned()),
             },
             EffectKind::Write(write) => Input::Written { id, result: Ok(write.object.clone()) },
             EffectKind::PatchPodStatus { .. }
             | EffectKind::PatchPodGroupStatus { .. }
             | EffectKind::DeletePod { .. } => Input::EffectDone { id, result: Ok(()) },
         };
-        self.handle(answer);
+        self.handle(result);
     }
+}
+
+/// Returns the sinks in the order in which they receive an input.
+fn sinks<'a>(
+    capture: &'a mut Option<Box<dyn InputSink>>,
+    log: &'a mut Option<InputLog>,
+) -> Vec<&'a mut (dyn InputSink + 'static)> {
+    capture.as_deref_mut().into_iter().chain(log.as_mut().map(|log| log as &mut dyn InputSink)).collect()
 }
 
 /// Returns the watch event of an input, if it has one.
@@ -561,10 +527,7 @@ fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {
 
 /// Returns the message of the pod's `PodScheduled` condition if it is `Unschedulable`.
 fn unschedulable_message(pod: &Pod) -> Option<Str> {
-    pod.status
-        .conditions
-        .iter()
-        .find(|condition| condition.type_ == "PodScheduled")
+    pod.condition("PodScheduled")
         .filter(|condition| condition.status == "False" && condition.reason == "Unschedulable")
         .map(|condition| condition.message.as_str().into())
 }

@@ -44,15 +44,11 @@ impl Recorded {
     /// Returns the write that updates the Event's series.
     fn series(&self) -> EventWrite {
         let series = json!({"count": self.count, "lastObservedTime": self.last.to_rfc3339_micros()});
-        let mut whole = self.create.clone();
-        whole.body["series"] = series.clone();
-        let request = ApiRequest {
-            method: "PATCH",
-            path: format!("{}/{}", self.create.path, self.name),
-            content_type: "application/strategic-merge-patch+json",
-            body: json!({"series": series}),
-        };
-        EventWrite { request, if_missing: Some(whole) }
+        let mut recreate = self.create.clone();
+        recreate.body["series"] = series.clone();
+        let path = format!("{}/{}", self.create.path, self.name);
+        let request = ApiRequest::strategic_merge(path, json!({"series": series}));
+        EventWrite { request, if_missing: Some(recreate) }
     }
 }
 
@@ -128,7 +124,7 @@ impl EventRecorder {
             body["related"] = reference(&related.key(), Some(related));
         }
         let path = format!("/apis/events.k8s.io/v1/namespaces/{namespace}/events");
-        let create = ApiRequest { method: "POST", path, content_type: "application/json", body };
+        let create = ApiRequest::json("POST", path, body);
         self.recorded.insert(key, Recorded { name, create: create.clone(), last: now, count: 1 });
         Some(EventWrite { request: create, if_missing: None })
     }
@@ -190,17 +186,17 @@ mod tests {
         let mut recorder = EventRecorder::new("host");
         let profile = Str::from("default-scheduler");
         let at = |secs: u64| Time::from_secs(1_000_000 + secs);
-        let say = |recorder: &mut EventRecorder, secs| {
+        let record = |recorder: &mut EventRecorder, secs| {
             recorder.record(&event("0/1 nodes are available"), &profile, None, None, at(secs))
         };
-        let first = say(&mut recorder, 0).map(|write| (write.request.method, write.request.body));
+        let first = record(&mut recorder, 0).map(|write| (write.request.method, write.request.body));
         let instance = first.as_ref().map(|(_, body)| body["reportingInstance"].clone());
         assert_eq!(instance, Some(Value::from("default-scheduler-host")));
         assert_eq!(first.map(|(method, _)| method), Some("POST"));
-        let second = say(&mut recorder, 10).map(|write| (write.request.method, write.request.body));
+        let second = record(&mut recorder, 10).map(|write| (write.request.method, write.request.body));
         let count = second.as_ref().map(|(_, body)| body["series"]["count"].clone());
         assert_eq!((second.map(|(method, _)| method), count), (Some("PATCH"), Some(Value::from(2))));
-        assert_eq!(say(&mut recorder, 20), None, "the third is only counted");
+        assert_eq!(record(&mut recorder, 20), None, "the third is only counted");
         recorder.refreshed = at(0);
         assert_eq!(recorder.refresh(at(300)), []);
         let last = recorder.refresh(at(400));
@@ -208,6 +204,6 @@ mod tests {
             last.first().map(|write| write.request.body["series"]["count"].clone()),
             Some(Value::from(3))
         );
-        assert_eq!(say(&mut recorder, 410).map(|write| write.request.method), Some("POST"));
+        assert_eq!(record(&mut recorder, 410).map(|write| write.request.method), Some("POST"));
     }
 }

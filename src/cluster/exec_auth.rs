@@ -33,7 +33,7 @@ impl Terminal {
 
 /// An error obtaining credentials from a plugin.
 #[derive(Debug, thiserror::Error)]
-pub enum PluginError {
+pub enum CredentialError {
     /// The kubeconfig specifies no command.
     #[error("the kubeconfig specifies no command for its credential plugin")]
     NoCommand,
@@ -68,13 +68,32 @@ pub enum PluginError {
         status: ExitStatus,
     },
     /// The plugin's output is not a valid credential.
-    #[error("the credential plugin {command} of the kubeconfig returned invalid output: {why}")]
-    Unusable {
+    #[error("the credential plugin {command} of the kubeconfig returned invalid output: {reason}")]
+    InvalidOutput {
         /// The plugin's command.
         command: String,
-        /// The problem, which never quotes the output.
-        why: &'static str,
+        /// What is wrong with the output.
+        reason: OutputError,
     },
+    /// The program is exiting.
+    #[error("shutting down before the credential plugin returned")]
+    Canceled,
+}
+
+/// A defect in a plugin's output. It never quotes the output.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum OutputError {
+    #[error("not an ExecCredential")]
+    Malformed,
+    #[error("its apiVersion does not match the kubeconfig")]
+    ApiVersion,
+    #[error("it has no status")]
+    NoStatus,
+    #[error("it has only one of certificate and key")]
+    IncompletePair,
+    #[error("it has neither a token nor a certificate")]
+    Empty,
 }
 
 /// Credentials returned by a plugin.
@@ -90,7 +109,7 @@ pub struct Credential {
 
 impl Credential {
     /// Returns whether the credential is unexpired at `now`.
-    pub fn is_good(&self, now: Timestamp) -> bool {
+    pub fn is_valid(&self, now: Timestamp) -> bool {
         self.expires.is_none_or(|expires| now <= expires)
     }
 }
@@ -103,7 +122,7 @@ impl std::fmt::Debug for Credential {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Printed {
+struct ExecCredential {
     api_version: Option<String>,
     status: Option<Status>,
 }
@@ -122,12 +141,12 @@ struct Status {
 
 /// An exec credential plugin.
 #[derive(Clone, Debug)]
-pub struct Plugin {
+pub struct CredentialPlugin {
     exec: ExecConfig,
     terminal: Terminal,
 }
 
-impl Plugin {
+impl CredentialPlugin {
     /// Creates a plugin that may use the terminal until `terminal` is taken.
     pub fn new(exec: ExecConfig, terminal: Terminal) -> Self {
         Self { exec, terminal }
@@ -138,13 +157,15 @@ impl Plugin {
     }
 
     /// Returns whether the plugin may prompt the user.
-    fn is_interactive(&self, has_terminal: bool) -> Result<bool, PluginError> {
+    fn is_interactive(&self, has_terminal: bool) -> Result<bool, CredentialError> {
         let is_taken = self.terminal.is_taken();
         match self.exec.interactive_mode {
             Some(ExecInteractiveMode::Never) => Ok(false),
-            Some(ExecInteractiveMode::Always) if is_taken => Err(PluginError::TerminalTaken(self.command())),
+            Some(ExecInteractiveMode::Always) if is_taken => {
+                Err(CredentialError::TerminalTaken(self.command()))
+            }
             Some(ExecInteractiveMode::Always) if !has_terminal => {
-                Err(PluginError::NoTerminal(self.command()))
+                Err(CredentialError::NoTerminal(self.command()))
             }
             Some(ExecInteractiveMode::Always) => Ok(true),
             Some(ExecInteractiveMode::IfAvailable) | None => Ok(has_terminal && !is_taken),
@@ -156,75 +177,76 @@ impl Plugin {
     /// # Errors
     /// Returns an error if the plugin cannot be started, requires an unavailable terminal, fails, or prints
     /// no valid credential.
-    pub fn ask(&self) -> Result<Credential, PluginError> {
-        let name = self.exec.command.as_deref().ok_or(PluginError::NoCommand)?;
+    pub fn run(&self) -> Result<Credential, CredentialError> {
+        let name = self.exec.command.as_deref().ok_or(CredentialError::NoCommand)?;
         let is_interactive = self.is_interactive(std::io::stdin().is_terminal())?;
         let mut spec = json!({"interactive": is_interactive});
         if self.exec.provide_cluster_info {
             spec["cluster"] = json!(self.exec.cluster);
         }
-        let asked = json!({"apiVersion": self.exec.api_version, "kind": "ExecCredential", "spec": spec});
+        let exec_info = json!({"apiVersion": self.exec.api_version, "kind": "ExecCredential", "spec": spec});
         let variables = self.exec.env.iter().flatten();
         let variables = variables.filter_map(|entry| Some((entry.get("name")?, entry.get("value")?)));
         let output = Command::new(name)
             .args(self.exec.args.iter().flatten())
             .envs(variables)
-            .env("KUBERNETES_EXEC_INFO", asked.to_string())
+            .env("KUBERNETES_EXEC_INFO", exec_info.to_string())
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             // stderr may contain secrets, so it is shown only to a user who is being prompted.
             .stderr(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             .stdout(Stdio::piped())
             .output()
-            .map_err(|error| PluginError::NotStarted {
+            .map_err(|error| CredentialError::NotStarted {
                 command: name.to_owned(),
                 error,
                 hint: self.exec.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default(),
             })?;
         if !output.status.success() {
-            return Err(PluginError::Failed { command: name.to_owned(), status: output.status });
+            return Err(CredentialError::Failed { command: name.to_owned(), status: output.status });
         }
-        self.read(&output.stdout).map_err(|why| PluginError::Unusable { command: name.to_owned(), why })
+        self.parse(&output.stdout)
+            .map_err(|reason| CredentialError::InvalidOutput { command: name.to_owned(), reason })
     }
 
-    fn read(&self, printed: &[u8]) -> Result<Credential, &'static str> {
-        let printed: Printed = serde_json::from_slice(printed).map_err(|_| "not an ExecCredential")?;
-        if self.exec.api_version.is_some() && printed.api_version != self.exec.api_version {
-            return Err("its apiVersion does not match the kubeconfig");
+    fn parse(&self, output: &[u8]) -> Result<Credential, OutputError> {
+        let output: ExecCredential = serde_json::from_slice(output).map_err(|_| OutputError::Malformed)?;
+        if self.exec.api_version.is_some() && output.api_version != self.exec.api_version {
+            return Err(OutputError::ApiVersion);
         }
-        let status = printed.status.ok_or("it has no status")?;
+        let status = output.status.ok_or(OutputError::NoStatus)?;
         let pair = match (status.client_certificate_data, status.client_key_data) {
             (cert, key) if cert.is_empty() && key.is_empty() => None,
             (cert, key) if cert.is_empty() || key.is_empty() => {
-                return Err("it has only one of certificate and key");
+                return Err(OutputError::IncompletePair);
             }
             pair => Some(pair),
         };
         let token = Some(status.token).filter(|token| !token.is_empty());
         if token.is_none() && pair.is_none() {
-            return Err("it has neither a token nor a certificate");
+            return Err(OutputError::Empty);
         }
         Ok(Credential { token, pair, expires: status.expiration_timestamp })
     }
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
-    fn plugin(mode: Option<ExecInteractiveMode>, script: &str) -> Plugin {
+    fn plugin(mode: Option<ExecInteractiveMode>, script: &str) -> CredentialPlugin {
         let exec = serde_json::from_value(json!({
             "apiVersion": "client.authentication.k8s.io/v1", "command": "sh", "args": ["-c", script],
             "env": [{"name": "WORD", "value": "w"}],
         }));
         let mut exec: ExecConfig = exec.unwrap();
         exec.interactive_mode = mode;
-        Plugin::new(exec, Terminal::default())
+        CredentialPlugin::new(exec, Terminal::default())
     }
 
     #[test]
     fn interactive_mode_follows_kubectl_and_console_counts_as_no_terminal() {
-        let asks = |mode, has_terminal, is_taken| {
+        let is_interactive = |mode, has_terminal, is_taken| {
             let plugin = plugin(mode, "");
             if is_taken {
                 plugin.terminal.take();
@@ -232,16 +254,16 @@ mod tests {
             plugin.is_interactive(has_terminal).map_err(|error| error.to_string())
         };
         let if_available = Some(ExecInteractiveMode::IfAvailable);
-        assert_eq!(asks(Some(ExecInteractiveMode::Never), true, false), Ok(false));
-        assert_eq!(asks(if_available.clone(), true, false), Ok(true));
-        assert_eq!(asks(if_available.clone(), false, false), Ok(false));
-        assert_eq!(asks(if_available, true, true), Ok(false));
-        assert_eq!(asks(None, true, true), Ok(false));
+        assert_eq!(is_interactive(Some(ExecInteractiveMode::Never), true, false), Ok(false));
+        assert_eq!(is_interactive(if_available.clone(), true, false), Ok(true));
+        assert_eq!(is_interactive(if_available.clone(), false, false), Ok(false));
+        assert_eq!(is_interactive(if_available, true, true), Ok(false));
+        assert_eq!(is_interactive(None, true, true), Ok(false));
         let always = Some(ExecInteractiveMode::Always);
-        assert_eq!(asks(always.clone(), true, false), Ok(true));
-        let no_terminal = asks(always.clone(), false, false).unwrap_err();
+        assert_eq!(is_interactive(always.clone(), true, false), Ok(true));
+        let no_terminal = is_interactive(always.clone(), false, false).unwrap_err();
         assert!(no_terminal.ends_with("standard input is not a terminal"), "{no_terminal}");
-        let taken = asks(always, true, true).unwrap_err();
+        let taken = is_interactive(always, true, true).unwrap_err();
         assert!(taken.contains("quit and restart"), "{taken}");
     }
 
@@ -252,11 +274,11 @@ mod tests {
             case $KUBERNETES_EXEC_INFO in *'"interactive":false'*) ;; *) exit 4 ;; esac
             echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential",
                    "status": {"token": "t", "expirationTimestamp": "2026-01-01T00:00:00Z"}}'"#;
-        let credential = plugin(Some(ExecInteractiveMode::Never), script).ask().unwrap();
+        let credential = plugin(Some(ExecInteractiveMode::Never), script).run().unwrap();
         assert_eq!(credential.token.as_deref(), Some("t"));
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
-        assert!(credential.is_good(at("2025-12-31T23:59:59Z")));
-        assert!(!credential.is_good(at("2026-01-01T00:00:01Z")));
+        assert!(credential.is_valid(at("2025-12-31T23:59:59Z")));
+        assert!(!credential.is_valid(at("2026-01-01T00:00:01Z")));
         assert!(!format!("{credential:?}").contains("\"t\""));
     }
 
@@ -270,7 +292,7 @@ mod tests {
             r#"echo '{"apiVersion": "client.authentication.k8s.io/v1", "status": {}}'"#,
             r#"echo '{"apiVersion": "client.authentication.k8s.io/v1"}'"#,
         ] {
-            let text = plugin(Some(ExecInteractiveMode::Never), script).ask().unwrap_err().to_string();
+            let text = plugin(Some(ExecInteractiveMode::Never), script).run().unwrap_err().to_string();
             assert!(text.contains("the credential plugin sh") && !text.contains("secret"), "{text}");
         }
     }

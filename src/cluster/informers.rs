@@ -146,7 +146,7 @@ impl Informers {
     }
 
     /// Handles a report and returns the resulting scheduler inputs, in order.
-    pub fn take(&mut self, kind: Kind, report: Report, now: Time) -> Vec<Input> {
+    pub fn handle(&mut self, kind: Kind, report: Report, now: Time) -> Vec<Input> {
         let Some(informer) = self.informers.get_mut(&kind) else { return Vec::new() };
         informer.last_report = Some(now);
         let mut inputs = Vec::new();
@@ -161,27 +161,21 @@ impl Informers {
             }
             Report::Listed(object) => {
                 informer.listed.insert(object.key());
-                inputs.extend(self.put(object));
+                inputs.extend(self.upsert(object));
             }
             Report::ListDone => {
                 informer.state = InformerState::Synced;
                 let listed = std::mem::take(&mut informer.listed);
                 let unreadable = &informer.unreadable;
-                let gone: Vec<NamespacedName> = self
-                    .objects
-                    .iter()
-                    .filter(|object| object.kind() == kind)
-                    .map(|object| object.key())
-                    .filter(|key| !listed.contains(key) && !unreadable.contains_key(key))
-                    .collect();
-                inputs
-                    .extend(gone.iter().filter_map(|key| self.objects.remove(kind, key)).map(Input::Deleted));
+                let keys = self.objects.of_kind(kind).into_iter().map(|object| object.key());
+                let missing = keys.filter(|key| !listed.contains(key) && !unreadable.contains_key(key));
+                inputs.extend(missing.filter_map(|key| self.objects.remove(kind, &key)).map(Input::Deleted));
             }
             Report::Applied(object) => {
                 informer.state = InformerState::Synced;
                 informer.n_changes += 1;
                 informer.unreadable.remove(&object.key());
-                inputs.extend(self.put(object));
+                inputs.extend(self.upsert(object));
             }
             Report::Deleted(key) => {
                 informer.state = InformerState::Synced;
@@ -208,16 +202,17 @@ impl Informers {
         }
         if self.informers.values().all(|informer| informer.state.is_settled()) {
             self.has_started = true;
-            return self.everything();
+            return self.initial_inputs();
         }
         Vec::new()
     }
 
-    fn put(&mut self, object: Object) -> Option<Input> {
+    fn upsert(&mut self, object: Object) -> Option<Input> {
         // A relist repeats unchanged objects. Keep the cached instance, as the scheduler does.
         let version = &object.metadata().resource_version;
-        let known = self.objects.get(object.kind(), &object.key());
-        if !version.is_empty() && known.is_some_and(|known| known.metadata().resource_version == *version) {
+        let cached = self.objects.get(object.kind(), &object.key());
+        if !version.is_empty() && cached.is_some_and(|cached| cached.metadata().resource_version == *version)
+        {
             return None;
         }
         match self.objects.insert(object.clone()) {
@@ -227,7 +222,7 @@ impl Informers {
     }
 
     /// Returns all cached objects as inputs: referenced kinds first, and pending pods last, oldest first.
-    fn everything(&self) -> Vec<Input> {
+    fn initial_inputs(&self) -> Vec<Input> {
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
         let (mut pending, settled): (Vec<_>, Vec<_>) = self.objects.iter().partition(is_pending);
@@ -272,11 +267,11 @@ mod tests {
     }
 
     fn listed(informers: &mut Informers, kind: Kind, objects: Vec<Object>) -> Vec<Input> {
-        let mut inputs = informers.take(kind, Report::Listing, NOW);
+        let mut inputs = informers.handle(kind, Report::Listing, NOW);
         for object in objects {
-            inputs.extend(informers.take(kind, Report::Listed(object), NOW));
+            inputs.extend(informers.handle(kind, Report::Listed(object), NOW));
         }
-        inputs.extend(informers.take(kind, Report::ListDone, NOW));
+        inputs.extend(informers.handle(kind, Report::ListDone, NOW));
         inputs
     }
 
@@ -292,8 +287,8 @@ mod tests {
     #[test]
     fn forbidden_and_unserved_kinds_do_not_block_the_start() {
         let mut informers = Informers::new(&[Kind::Node, Kind::PodGroup, Kind::CSINode]);
-        informers.take(Kind::PodGroup, Report::Absent, NOW);
-        informers.take(Kind::CSINode, Report::Forbidden { message: "no".to_owned() }, NOW);
+        informers.handle(Kind::PodGroup, Report::Absent, NOW);
+        informers.handle(Kind::CSINode, Report::Forbidden { message: "no".to_owned() }, NOW);
         assert_eq!(names(&listed(&mut informers, Kind::Node, vec![node("n1", "1")])), ["+n1"]);
         assert!(informers.has_started());
     }
@@ -301,7 +296,7 @@ mod tests {
     #[test]
     fn failing_kind_blocks_the_start_until_it_is_listed() {
         let mut informers = Informers::new(&[Kind::Node, Kind::Pod]);
-        informers.take(Kind::Pod, Report::Failing { error: "refused".to_owned() }, NOW);
+        informers.handle(Kind::Pod, Report::Failing { error: "refused".to_owned() }, NOW);
         assert_eq!(names(&listed(&mut informers, Kind::Node, vec![node("n1", "1")])), Vec::<String>::new());
         assert!(!informers.has_started());
     }
@@ -310,7 +305,7 @@ mod tests {
     fn relist_emits_only_updates_and_deletions() {
         let mut informers = Informers::new(&[Kind::Node]);
         listed(&mut informers, Kind::Node, vec![node("gone", "1"), node("same", "1"), node("changed", "1")]);
-        informers.take(Kind::Node, Report::Failing { error: "410 Gone".to_owned() }, NOW);
+        informers.handle(Kind::Node, Report::Failing { error: "410 Gone".to_owned() }, NOW);
         let again = listed(&mut informers, Kind::Node, vec![node("same", "1"), node("changed", "2")]);
         assert_eq!(names(&again), ["~changed", "-gone"]);
     }
@@ -320,10 +315,10 @@ mod tests {
         let mut informers = Informers::new(&[Kind::Node]);
         listed(&mut informers, Kind::Node, vec![node("n1", "1")]);
         let key = NamespacedName::cluster("n1");
-        informers.take(Kind::Node, Report::Listing, NOW);
+        informers.handle(Kind::Node, Report::Listing, NOW);
         let report = Report::Unreadable { key: key.clone(), error: "no quantity".to_owned() };
-        informers.take(Kind::Node, report, NOW);
-        assert_eq!(names(&informers.take(Kind::Node, Report::ListDone, NOW)), Vec::<String>::new());
+        informers.handle(Kind::Node, report, NOW);
+        assert_eq!(names(&informers.handle(Kind::Node, Report::ListDone, NOW)), Vec::<String>::new());
         assert!(informers.objects().get(Kind::Node, &key).is_some());
         let reported = informers.iter().next().map(|(_, informer)| informer.unreadable.len());
         assert_eq!(reported, Some(1));

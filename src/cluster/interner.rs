@@ -16,37 +16,29 @@ const MIN_SWEEP_THRESHOLD: usize = 16_384;
 
 /// A set of interned strings.
 #[derive(Debug)]
-pub struct Pool {
-    texts: FxHashSet<Str>,
+pub struct Interner {
+    strings: FxHashSet<Str>,
     sweep_at: usize,
 }
 
-impl Default for Pool {
+impl Default for Interner {
     fn default() -> Self {
-        Self { texts: FxHashSet::default(), sweep_at: MIN_SWEEP_THRESHOLD }
+        Self { strings: FxHashSet::default(), sweep_at: MIN_SWEEP_THRESHOLD }
     }
 }
 
-impl Pool {
+impl Interner {
     /// Replaces the strings of a freshly decoded object with their interned copies.
-    pub fn share(&mut self, object: &mut Object) {
+    pub fn intern(&mut self, object: &mut Object) {
         match object {
-            Object::Pod(pod) => {
-                if let Some(pod) = Arc::get_mut(pod) {
-                    self.share_of_pod(pod);
-                }
-            }
-            Object::Node(node) => {
-                if let Some(node) = Arc::get_mut(node) {
-                    self.share_of_node(node);
-                }
-            }
+            Object::Pod(pod) => Arc::get_mut(pod).into_iter().for_each(|pod| self.pod(pod)),
+            Object::Node(node) => Arc::get_mut(node).into_iter().for_each(|node| self.node(node)),
             _ => {}
         }
         self.sweep();
     }
 
-    fn share_of_pod(&mut self, pod: &mut Pod) {
+    fn pod(&mut self, pod: &mut Pod) {
         // The name and UID are unique to the pod, so they are not interned.
         self.text(&mut pod.metadata.namespace);
         self.labels(&mut pod.metadata.labels);
@@ -66,7 +58,7 @@ impl Pool {
         self.text(&mut pod.status.nominated_node_name);
     }
 
-    fn share_of_node(&mut self, node: &mut Node) {
+    fn node(&mut self, node: &mut Node) {
         self.labels(&mut node.metadata.labels);
         self.labels(&mut node.metadata.annotations);
         self.resources(&mut node.status.allocatable);
@@ -84,9 +76,9 @@ impl Pool {
     }
 
     fn text(&mut self, text: &mut Str) {
-        match self.texts.get(text) {
-            Some(known) => *text = Arc::clone(known),
-            None => drop(self.texts.insert(Arc::clone(text))),
+        match self.strings.get(text) {
+            Some(interned) => *text = Arc::clone(interned),
+            None => drop(self.strings.insert(Arc::clone(text))),
         }
     }
 
@@ -112,15 +104,15 @@ impl Pool {
     }
 
     fn sweep(&mut self) {
-        if self.texts.len() >= self.sweep_at {
-            self.texts.retain(|text| Arc::strong_count(text) > 1);
-            self.sweep_at = MIN_SWEEP_THRESHOLD.max(self.texts.len() * 2);
+        if self.strings.len() >= self.sweep_at {
+            self.strings.retain(|text| Arc::strong_count(text) > 1);
+            self.sweep_at = MIN_SWEEP_THRESHOLD.max(self.strings.len() * 2);
         }
     }
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::Kind;
@@ -138,19 +130,19 @@ mod tests {
         Object::deserialize_kind(Kind::Pod, pod).unwrap()
     }
 
-    fn inside(object: &Object) -> &Pod {
+    fn as_pod(object: &Object) -> &Pod {
         let Object::Pod(pod) = object else { unreachable!() };
         pod
     }
 
     #[test]
     fn interning_shares_strings_without_changing_the_pods() {
-        let mut pool = Pool::default();
+        let mut interner = Interner::default();
         let (mut one, mut two) = (pod("a"), pod("b"));
-        pool.share(&mut one);
-        pool.share(&mut two);
+        interner.intern(&mut one);
+        interner.intern(&mut two);
         assert_eq!((&one, &two), (&pod("a"), &pod("b")));
-        let (one, two) = (inside(&one), inside(&two));
+        let (one, two) = (as_pod(&one), as_pod(&two));
         let is_shared = |a: &Str, b: &Str| Arc::ptr_eq(a, b);
         assert!(is_shared(&one.metadata.namespace, &two.metadata.namespace));
         assert!(is_shared(one.metadata.labels.get("app").unwrap(), two.metadata.labels.get("app").unwrap()));
@@ -161,10 +153,10 @@ mod tests {
 
     #[test]
     fn unreferenced_strings_are_swept() {
-        let mut pool = Pool::default();
+        let mut interner = Interner::default();
         for i in 0..40_000 {
-            pool.share(&mut pod(&format!("pod-{i}")));
+            interner.intern(&mut pod(&format!("pod-{i}")));
         }
-        assert!(pool.texts.len() <= MIN_SWEEP_THRESHOLD, "{}", pool.texts.len());
+        assert!(interner.strings.len() <= MIN_SWEEP_THRESHOLD, "{}", interner.strings.len());
     }
 }

@@ -3,6 +3,7 @@
 //! Acquires and renews the Lease and reports the results. The renew deadline is enforced here too: a leader
 //! that fails to renew in time reports the loss before another instance can take over.
 
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use schedscope_api::Time;
 
 use crate::clock::now;
-use crate::connect::words;
+use crate::connect::describe_error;
 use crate::lease::{Election, ElectionOptions, LeaseRecord, LeaseStep, Watchdog};
 
 /// Maximum jitter added to the retry period (`JitterFactor`), in percent.
@@ -32,15 +33,21 @@ pub struct LeaseName {
     pub name: String,
 }
 
+impl fmt::Display for LeaseName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.namespace, self.name)
+    }
+}
+
 /// A leader election event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Elected {
+pub enum ElectionEvent {
     /// This instance became the leader.
     Leading,
     /// This instance lost leadership and must stop writing.
     Lost {
         /// The reason.
-        why: String,
+        reason: String,
     },
     /// Another instance is the leader.
     Other {
@@ -59,7 +66,7 @@ pub async fn elect(
     client: Client,
     lease: LeaseName,
     options: ElectionOptions,
-    notification: UnboundedSender<Elected>,
+    events: UnboundedSender<ElectionEvent>,
     watchdog: Arc<Watchdog>,
 ) {
     let api = Api::namespaced(client, &lease.namespace);
@@ -71,27 +78,27 @@ pub async fn elect(
             Ok(false) => {
                 let holder = elector.election.leader().to_owned();
                 if holder != last_leader
-                    && notification.send(Elected::Other { holder: holder.clone() }).is_err()
+                    && events.send(ElectionEvent::Other { holder: holder.clone() }).is_err()
                 {
                     return;
                 }
                 last_leader = holder;
             }
             Err(error) => {
-                if notification.send(Elected::Failing { error }).is_err() {
+                if events.send(ElectionEvent::Failing { error: describe_error(&error) }).is_err() {
                     return;
                 }
             }
         }
         sleep(jittered(elector.election.options().retry_period)).await;
     }
-    if notification.send(Elected::Leading).is_err() {
+    if events.send(ElectionEvent::Leading).is_err() {
         elector.release().await;
         return;
     }
-    let why = elector.lead(&notification).await;
+    let reason = elector.renew(&events).await;
     // The receiver may have been dropped.
-    let _ = notification.send(Elected::Lost { why });
+    let _ = events.send(ElectionEvent::Lost { reason });
 }
 
 struct Elector {
@@ -103,12 +110,12 @@ struct Elector {
 
 impl Elector {
     /// Renews the Lease until leadership is lost or the receiver is dropped. Returns the reason.
-    async fn lead(&mut self, notification: &UnboundedSender<Elected>) -> String {
+    async fn renew(&mut self, events: &UnboundedSender<ElectionEvent>) -> String {
         let period = self.election.options().retry_period;
         loop {
             tokio::select! {
                 () = sleep(period) => {}
-                () = notification.closed() => {
+                () = events.closed() => {
                     self.release().await;
                     return "the session has ended".to_owned();
                 }
@@ -118,9 +125,8 @@ impl Elector {
             let renewed = timeout(deadline, async {
                 loop {
                     match self.try_once().await {
-                        Ok(true) => return true,
-                        Ok(false) => return false,
-                        Err(error) => last_error = error,
+                        Ok(is_leader) => return is_leader,
+                        Err(error) => last_error = describe_error(&error),
                     }
                     sleep(period).await;
                 }
@@ -134,41 +140,39 @@ impl Elector {
     }
 
     /// Tries once to acquire or renew the Lease. Returns whether this instance is the leader.
-    async fn try_once(&mut self) -> Result<bool, String> {
+    async fn try_once(&mut self) -> Result<bool, kube::Error> {
         let result = self.try_acquire_or_renew().await;
         self.watchdog.record_election(&self.election);
         result
     }
 
-    async fn try_acquire_or_renew(&mut self) -> Result<bool, String> {
-        let found = self.api.get_opt(&self.lease.name).await.map_err(|error| words(&error))?;
-        let seen = found.as_ref().map(record_of);
-        let written = match self.election.step(seen.as_ref(), now()) {
+    async fn try_acquire_or_renew(&mut self) -> Result<bool, kube::Error> {
+        let existing = self.api.get_opt(&self.lease.name).await?;
+        let record = existing.as_ref().map(record_of);
+        let record = match self.election.step(record.as_ref(), now()) {
             LeaseStep::Held { .. } => return Ok(false),
             LeaseStep::Create(record) => {
-                let lease = self.updated_lease(Lease::default(), &record);
-                self.api.create(&PostParams::default(), &lease).await.map(|_| record)
+                self.api
+                    .create(&PostParams::default(), &self.updated_lease(Lease::default(), &record))
+                    .await?;
+                record
             }
             LeaseStep::Update(record) => {
-                let lease = self.updated_lease(found.unwrap_or_default(), &record);
-                self.api.replace(&self.lease.name, &PostParams::default(), &lease).await.map(|_| record)
+                let lease = self.updated_lease(existing.unwrap_or_default(), &record);
+                self.api.replace(&self.lease.name, &PostParams::default(), &lease).await?;
+                record
             }
         };
-        match written {
-            Ok(record) => {
-                self.election.written(record, now());
-                Ok(true)
-            }
-            Err(error) => Err(words(&error)),
-        }
+        self.election.written(record, now());
+        Ok(true)
     }
 
     /// Releases the Lease, so that other instances need not wait for it to expire.
     async fn release(&self) {
         let released = timeout(self.election.options().renew_deadline, async {
-            let found = self.api.get(&self.lease.name).await?;
-            if let Some(record) = self.election.release(&record_of(&found), now()) {
-                let lease = self.updated_lease(found, &record);
+            let existing = self.api.get(&self.lease.name).await?;
+            if let Some(record) = self.election.release(&record_of(&existing), now()) {
+                let lease = self.updated_lease(existing, &record);
                 self.api.replace(&self.lease.name, &PostParams::default(), &lease).await?;
             }
             Ok::<_, kube::Error>(())
@@ -176,7 +180,7 @@ impl Elector {
         match released.await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
-                tracing::warn!(target: "live", "failed to release the lease: {}", words(&error))
+                tracing::warn!(target: "live", "failed to release the lease: {}", describe_error(&error))
             }
             Err(_) => tracing::warn!(target: "live", "timed out releasing the lease"),
         }

@@ -17,6 +17,6 @@ pub enum Leadership {
     /// Arming was refused, because another scheduler serves the same pods.
     Refused {
         /// A message that names the other scheduler.
-        why: String,
+        reason: String,
     },
 }

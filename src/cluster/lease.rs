@@ -71,16 +71,16 @@ pub struct Watchdog(Mutex<Option<Time>>);
 impl Watchdog {
     /// Records the state of the election after an attempt to acquire or renew the Lease.
     pub fn record_election(&self, election: &Election) {
-        let good_until = election.is_leader().then(|| {
+        let healthy_until = election.is_leader().then(|| {
             let options = election.options();
             election.observed_at + options.lease_duration + TOLERANCE
         });
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = good_until;
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = healthy_until;
     }
 
     /// Returns whether the check passes. It always passes on an instance that is not the leader.
     pub fn is_healthy(&self, now: Time) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_none_or(|good_until| now <= good_until)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_none_or(|healthy_until| now <= healthy_until)
     }
 }
 
@@ -114,13 +114,8 @@ impl Election {
         self.observed.holder == self.options.identity
     }
 
-    /// Returns the time until which this instance may act without a renewal, or `None` if it is not the leader.
-    pub fn leadership_deadline(&self) -> Option<Time> {
-        self.is_leader().then(|| self.observed_at + self.options.renew_deadline)
-    }
-
-    /// Returns the next action, given the Lease as just read. `seen` is `None` if the Lease does not exist.
-    pub fn step(&mut self, seen: Option<&LeaseRecord>, now: Time) -> LeaseStep {
+    /// Returns the next action, given the Lease as just read. `current` is `None` if the Lease does not exist.
+    pub fn step(&mut self, current: Option<&LeaseRecord>, now: Time) -> LeaseStep {
         let claim = LeaseRecord {
             holder: self.options.identity.clone(),
             duration_secs: i32::try_from(self.options.lease_duration.as_secs()).unwrap_or(i32::MAX),
@@ -128,7 +123,7 @@ impl Election {
             renewed: Some(now),
             transitions: 0,
         };
-        match self.observe(seen, now) {
+        match self.observe(current, now) {
             LeaseState::Absent => LeaseStep::Create(claim),
             LeaseState::Ours(&LeaseRecord { acquired, transitions, .. }) => {
                 LeaseStep::Update(LeaseRecord { acquired, transitions, ..claim })
@@ -141,8 +136,8 @@ impl Election {
     }
 
     /// Stores the Lease as read and classifies it. Any change of the record restarts the expiry timer.
-    fn observe<'a>(&mut self, seen: Option<&'a LeaseRecord>, now: Time) -> LeaseState<'a> {
-        let Some(lease) = seen else { return LeaseState::Absent };
+    fn observe<'a>(&mut self, current: Option<&'a LeaseRecord>, now: Time) -> LeaseState<'a> {
+        let Some(lease) = current else { return LeaseState::Absent };
         if *lease != self.observed {
             self.observed = lease.clone();
             self.observed_at = now;
@@ -164,13 +159,13 @@ impl Election {
     }
 
     /// Returns the record that releases the Lease for immediate takeover, or `None` if this instance is not the leader.
-    pub fn release(&self, seen: &LeaseRecord, now: Time) -> Option<LeaseRecord> {
+    pub fn release(&self, current: &LeaseRecord, now: Time) -> Option<LeaseRecord> {
         self.is_leader().then(|| LeaseRecord {
             holder: String::new(),
             duration_secs: 1,
             acquired: Some(now),
             renewed: Some(now),
-            transitions: seen.transitions,
+            transitions: current.transitions,
         })
     }
 }
@@ -193,7 +188,7 @@ mod tests {
     }
 
     /// Runs one attempt against the stored `lease` and returns whether the instance holds it.
-    fn act(election: &mut Election, lease: &mut Option<LeaseRecord>, now: Time) -> bool {
+    fn attempt(election: &mut Election, lease: &mut Option<LeaseRecord>, now: Time) -> bool {
         match election.step(lease.as_ref(), now) {
             LeaseStep::Create(record) | LeaseStep::Update(record) => {
                 *lease = Some(record.clone());
@@ -207,10 +202,10 @@ mod tests {
     #[test]
     fn candidates_wait_while_the_leader_renews() {
         let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
-        assert!(act(&mut a, &mut lease, at(0)));
+        assert!(attempt(&mut a, &mut lease, at(0)));
         for second in 1..60 {
-            assert!(act(&mut a, &mut lease, at(second)));
-            assert!(!act(&mut b, &mut lease, at(second)), "second {second}");
+            assert!(attempt(&mut a, &mut lease, at(second)));
+            assert!(!attempt(&mut b, &mut lease, at(second)), "second {second}");
         }
         assert_eq!((b.leader(), lease.map(|lease| lease.transitions)), ("a", Some(0)));
     }
@@ -218,25 +213,25 @@ mod tests {
     #[test]
     fn a_lease_expires_by_the_local_clock() {
         let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
-        act(&mut a, &mut lease, at(0));
+        attempt(&mut a, &mut lease, at(0));
         // The clock of b is an hour ahead; only the time since it first read the record counts.
-        assert!(!act(&mut b, &mut lease, at(3_600)));
-        assert!(!act(&mut b, &mut lease, at(3_614)));
-        assert!(act(&mut b, &mut lease, at(3_615)));
+        assert!(!attempt(&mut b, &mut lease, at(3_600)));
+        assert!(!attempt(&mut b, &mut lease, at(3_614)));
+        assert!(attempt(&mut b, &mut lease, at(3_615)));
         let lease_now = lease.clone().unwrap_or_default();
         assert_eq!((lease_now.holder.as_str(), lease_now.transitions), ("b", 1));
-        assert!(!act(&mut a, &mut lease, at(16)), "the old leader sees that it was replaced");
+        assert!(!attempt(&mut a, &mut lease, at(16)), "the old leader sees that it was replaced");
         assert!(!a.is_leader());
     }
 
     #[test]
     fn a_renewal_keeps_the_acquire_time() {
         let (mut a, mut lease) = (election("a"), None);
-        act(&mut a, &mut lease, at(0));
-        act(&mut a, &mut lease, at(2));
+        attempt(&mut a, &mut lease, at(0));
+        attempt(&mut a, &mut lease, at(2));
         let lease = lease.unwrap_or_default();
         assert_eq!((lease.acquired, lease.renewed), (Some(at(0)), Some(at(2))));
-        assert_eq!(a.leadership_deadline(), Some(at(12)));
+        assert_eq!((a.is_leader(), a.observed_at), (true, at(2)));
     }
 
     #[test]
@@ -259,12 +254,12 @@ mod tests {
     #[test]
     fn a_released_lease_is_free_at_once() {
         let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
-        act(&mut a, &mut lease, at(0));
-        assert!(!act(&mut b, &mut lease, at(1)));
-        let released = lease.as_ref().and_then(|seen| a.release(seen, at(2)));
+        attempt(&mut a, &mut lease, at(0));
+        assert!(!attempt(&mut b, &mut lease, at(1)));
+        let released = lease.as_ref().and_then(|current| a.release(current, at(2)));
         assert_eq!(released.as_ref().map(|record| record.duration_secs), Some(1));
         lease = released;
-        assert!(act(&mut b, &mut lease, at(2)));
+        assert!(attempt(&mut b, &mut lease, at(2)));
         assert_eq!(
             a.release(&LeaseRecord::default(), at(3)).map(|record| record.holder),
             Some(String::new())
@@ -276,14 +271,14 @@ mod tests {
         let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
         let watchdog = Watchdog::default();
         assert!(watchdog.is_healthy(at(0)));
-        act(&mut a, &mut lease, at(0));
+        attempt(&mut a, &mut lease, at(0));
         watchdog.record_election(&a);
         assert!(watchdog.is_healthy(at(35)) && !watchdog.is_healthy(at(36)));
-        act(&mut a, &mut lease, at(10));
+        attempt(&mut a, &mut lease, at(10));
         watchdog.record_election(&a);
         assert!(watchdog.is_healthy(at(45)) && !watchdog.is_healthy(at(46)));
         // A standby instance is healthy even if the Lease is never renewed.
-        act(&mut b, &mut lease, at(11));
+        attempt(&mut b, &mut lease, at(11));
         watchdog.record_election(&b);
         assert!(watchdog.is_healthy(at(10_000)));
     }

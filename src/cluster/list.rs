@@ -5,11 +5,11 @@ use kube::{Api, Client};
 
 use schedscope_api::{Kind, Object};
 
-use crate::connect::words;
-use crate::reflector::{api_resource, read};
+use crate::connect::describe_error;
+use crate::reflector::{NON_TERMINAL_PODS, api_resource, decode};
 
 /// Number of objects per list page.
-const PAGE: u32 = 500;
+const PAGE_SIZE: u32 = 500;
 
 /// The result of reading a cluster.
 #[derive(Debug, Default)]
@@ -35,19 +35,18 @@ pub struct ReadOnceError {
 /// # Errors
 /// Returns an error if a list fails, or if nodes or pods are not served or are forbidden.
 pub async fn read_once(client: &Client, kinds: &[Kind]) -> Result<ReadOnce, ReadOnceError> {
-    let mut found = ReadOnce::default();
+    let mut result = ReadOnce::default();
     for kind in kinds {
-        list(client, *kind, &mut found).await?;
+        list(client, *kind, &mut result).await?;
     }
-    Ok(found)
+    Ok(result)
 }
 
-async fn list(client: &Client, kind: Kind, found: &mut ReadOnce) -> Result<(), ReadOnceError> {
+async fn list(client: &Client, kind: Kind, result: &mut ReadOnce) -> Result<(), ReadOnceError> {
     let api: Api<kube::api::DynamicObject> = Api::all_with(client.clone(), &api_resource(kind));
-    let mut params = ListParams::default().limit(PAGE);
+    let mut params = ListParams::default().limit(PAGE_SIZE);
     if kind == Kind::Pod {
-        // The scheduler ignores terminated pods.
-        params = params.fields("status.phase!=Succeeded,status.phase!=Failed");
+        params = params.fields(NON_TERMINAL_PODS);
     }
     loop {
         let page = match api.list(&params).await {
@@ -56,17 +55,20 @@ async fn list(client: &Client, kind: Kind, found: &mut ReadOnce) -> Result<(), R
                 if matches!(kind, Kind::Node | Kind::Pod) {
                     return Err(ReadOnceError { resource: kind.resource(), error: status.message.clone() });
                 }
-                let why = if status.code == 404 { "not served by the API server" } else { &status.message };
-                found.notes.push(format!("{} are skipped: {why}", kind.resource()));
+                let reason =
+                    if status.code == 404 { "not served by the API server" } else { &status.message };
+                result.notes.push(format!("{} are skipped: {reason}", kind.resource()));
                 return Ok(());
             }
-            Err(error) => return Err(ReadOnceError { resource: kind.resource(), error: words(&error) }),
+            Err(error) => {
+                return Err(ReadOnceError { resource: kind.resource(), error: describe_error(&error) });
+            }
         };
         for object in page.items {
-            match read(kind, object) {
-                Ok(object) => found.objects.push(object),
+            match decode(kind, object) {
+                Ok(object) => result.objects.push(object),
                 Err((key, error)) => {
-                    found.notes.push(format!("{} {key} is skipped: {error}", kind.as_str().to_lowercase()));
+                    result.notes.push(format!("{} {key} is skipped: {error}", kind.as_str().to_lowercase()));
                 }
             }
         }

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
-use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
+use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::framework::WriteVerb;
 use schedscope_scheduler::framework::extender::ExtenderVerb;
+use schedscope_scheduler::view::ObjectEvent;
 
 /// How to undo a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +27,7 @@ pub struct Undo {
 impl Undo {
     /// Creates an undo from a command. If the command cannot be printed safely, the note gives the reason
     /// instead.
-    fn by(command: Option<ShellCommand>, note: &str, connection: &ConnectionFlags) -> Self {
+    fn new(command: Option<ShellCommand>, note: &str, connection: &ConnectionFlags) -> Self {
         match command.map(|command| command.line(connection)).transpose() {
             Ok(command) => Self { command, note: note.to_owned() },
             Err(error) => Self { command: None, note: format!("no command: {error}") },
@@ -48,7 +49,7 @@ pub struct Mutation {
     /// The relevant fields of the request body.
     pub body_summary: Value,
     /// A human-readable summary, such as `bind shop/cart-5 to a-1`.
-    pub what: String,
+    pub summary: String,
     /// How to undo the write. `None` if that does not apply, as for an Event.
     pub undo: Option<Undo>,
 }
@@ -100,94 +101,90 @@ pub struct MutationRow {
 impl Mutation {
     /// Describes an effect. `kubectl` holds the flags that select this cluster. Returns `None` for extender
     /// calls other than bind, which do not write to the cluster.
-    pub fn of(effect: &EffectKind, objects: &ObjectStore, kubectl: &ConnectionFlags) -> Option<Self> {
+    pub fn from_effect(
+        effect: &EffectKind,
+        objects: &ObjectStore,
+        kubectl: &ConnectionFlags,
+    ) -> Option<Self> {
+        let cached = |pod| objects.pods.get(pod).map(AsRef::as_ref);
         Some(match effect {
             EffectKind::Bind { pod, uid, node } => Self {
-                verb: "create",
-                resource: "pods/binding".to_owned(),
-                object: pod.clone(),
-                uid: (**uid).into(),
+                uid: uid.clone(),
                 body_summary: json!({"node": &**node}),
-                what: format!("bind {pod} to {node}"),
-                undo: Some(undo_bind(pod, objects.pods.get(pod).map(AsRef::as_ref), kubectl)),
+                undo: Some(undo_bind(pod, cached(pod), kubectl)),
+                ..Self::new("create", "pods/binding", pod, format!("bind {pod} to {node}"))
             },
             EffectKind::DeletePod { pod, uid } => Self {
-                verb: "delete",
-                resource: "pods".to_owned(),
-                object: pod.clone(),
-                uid: (**uid).into(),
+                uid: uid.clone(),
                 body_summary: json!({"reason": "preemption"}),
-                what: format!("evict {pod}"),
-                undo: Some(undo_eviction(objects.pods.get(pod).map(AsRef::as_ref))),
+                undo: Some(undo_eviction(cached(pod))),
+                ..Self::new("delete", "pods", pod, format!("evict {pod}"))
             },
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, base } => {
                 let nominated =
-                    nominated_node_name.as_ref().filter(|node| ***node != *base.status.nominated_node_name);
+                    nominated_node_name.as_deref().filter(|node| **node != *base.status.nominated_node_name);
                 let condition = condition.as_ref().map(|condition| {
                     json!({
                         "type": condition.type_, "status": condition.status,
                         "reason": condition.reason, "message": condition.message,
                     })
                 });
+                let summary = match nominated {
+                    Some("") => format!("clear the nomination of {pod}"),
+                    Some(node) => format!("nominate {pod} for {node}"),
+                    None => format!("update the status of unschedulable pod {pod}"),
+                };
                 Self {
-                    verb: "patch",
-                    resource: "pods/status".to_owned(),
-                    object: pod.clone(),
-                    uid: (**uid).into(),
-                    body_summary: json!({"condition": condition, "nominatedNodeName": nominated.map(|node| &**node)}),
-                    what: match nominated {
-                        Some(node) if node.is_empty() => format!("clear the nomination of {pod}"),
-                        Some(node) => format!("nominate {pod} for {node}"),
-                        None => format!("update the status of unschedulable pod {pod}"),
-                    },
+                    uid: uid.clone(),
+                    body_summary: json!({"condition": condition, "nominatedNodeName": nominated}),
                     undo: nominated.filter(|node| !node.is_empty()).map(|_| undo_nomination(pod, kubectl)),
+                    ..Self::new("patch", "pods/status", pod, summary)
                 }
             }
-            EffectKind::PatchPodGroupStatus { pod_group, condition, .. } => Self {
-                verb: "patch",
-                resource: "podgroups/status".to_owned(),
-                object: pod_group.clone(),
-                uid: Str::from(""),
+            EffectKind::PatchPodGroupStatus { pod_group: group, condition, .. } => Self {
                 body_summary: json!({"condition": {
                     "type": condition.type_, "status": condition.status, "reason": condition.reason,
                 }}),
-                what: format!("update the status of pod group {pod_group}"),
-                undo: None,
+                ..Self::new(
+                    "patch",
+                    "podgroups/status",
+                    group,
+                    format!("update the status of pod group {group}"),
+                )
             },
-            EffectKind::CallExtender(call) if call.verb == ExtenderVerb::Bind => Self {
-                verb: "bind",
-                resource: "extender".to_owned(),
-                object: NamespacedName::cluster(""),
-                uid: Str::from(""),
-                body_summary: Value::Null,
-                what: "bind a pod through an extender".to_owned(),
-                undo: None,
-            },
+            EffectKind::CallExtender(call) if call.verb == ExtenderVerb::Bind => {
+                let summary = "bind a pod through an extender".to_owned();
+                Self::new("bind", "extender", &NamespacedName::cluster(""), summary)
+            }
             EffectKind::CallExtender(_) => return None,
-            EffectKind::Write(write) => of_write(write.verb, &write.object, objects, kubectl),
-            EffectKind::Event(event) => Self {
-                verb: "create",
-                resource: "events".to_owned(),
-                object: event.regarding.clone(),
-                uid: Str::from(""),
-                body_summary: json!({"reason": event.reason, "note": event.note}),
-                what: format!("emit event {} for {}", event.reason, event.regarding),
-                undo: None,
+            EffectKind::Write(write) => from_write(write.verb, &write.object, objects, kubectl),
+            EffectKind::Event(ObjectEvent { reason, note, regarding, .. }) => Self {
+                body_summary: json!({"reason": reason, "note": note}),
+                ..Self::new("create", "events", regarding, format!("emit event {reason} for {regarding}"))
             },
         })
     }
+
+    fn new(verb: &'static str, resource: &str, object: &NamespacedName, summary: String) -> Self {
+        let (resource, object) = (resource.to_owned(), object.clone());
+        Self { verb, resource, object, uid: Str::from(""), body_summary: Value::Null, summary, undo: None }
+    }
 }
 
-fn of_write(verb: WriteVerb, object: &Object, objects: &ObjectStore, kubectl: &ConnectionFlags) -> Mutation {
+fn from_write(
+    verb: WriteVerb,
+    object: &Object,
+    objects: &ObjectStore,
+    kubectl: &ConnectionFlags,
+) -> Mutation {
     let (kind, key) = (object.kind(), object.key());
-    let (verb_word, subresource) = match verb {
+    let (verb_name, subresource) = match verb {
         WriteVerb::Create => ("create", ""),
         WriteVerb::Delete => ("delete", ""),
         WriteVerb::Update => ("update", ""),
         WriteVerb::UpdateStatus => ("update", "/status"),
         WriteVerb::PatchStatus => ("patch", "/status"),
     };
-    let known = objects.get(kind, &key);
     let (body_summary, undo) = match object {
         Object::PersistentVolume(volume) => {
             let claim =
@@ -202,7 +199,7 @@ fn of_write(verb: WriteVerb, object: &Object, objects: &ObjectStore, kubectl: &C
                 .object("persistentvolume", &key.name)
                 .flag("--type", "json")
                 .flag("-p", r#"[{"op":"remove","path":"/spec/claimRef"}]"#);
-            (json!({"claimRef": claim}), Undo::by(claim.is_some().then_some(command), &note, kubectl))
+            (json!({"claimRef": claim}), Undo::new(claim.is_some().then_some(command), &note, kubectl))
         }
         Object::PersistentVolumeClaim(claim) => {
             const SELECTED: &str = "volume.kubernetes.io/selected-node";
@@ -212,15 +209,18 @@ fn of_write(verb: WriteVerb, object: &Object, objects: &ObjectStore, kubectl: &C
                 .arg(&format!("{SELECTED}-"))
                 .namespace(&key.namespace);
             let note = "cancels provisioning for that node, if the volume does not exist yet";
-            (json!({"selectedNode": node}), Undo::by(node.is_some().then_some(command), note, kubectl))
+            (json!({"selectedNode": node}), Undo::new(node.is_some().then_some(command), note, kubectl))
         }
-        Object::ResourceClaim(_) => undo_claim(verb, &key, known.is_some(), kubectl),
+        Object::ResourceClaim(_) => {
+            (Value::Null, undo_claim(verb, &key, objects.get(kind, &key).is_some(), kubectl))
+        }
         _ => (Value::Null, Undo { command: None, note: "no command reverts it".to_owned() }),
     };
+    let part = if subresource.is_empty() { "" } else { "status of the " };
     Mutation {
-        verb: verb_word,
+        verb: verb_name,
         resource: format!("{}{subresource}", kind.resource()),
-        what: format!("{verb_word} {} {key}", kind_word(kind, subresource)),
+        summary: format!("{verb_name} the {part}{kind} {key}"),
         uid: (*object.metadata().uid).into(),
         object: key,
         body_summary,
@@ -228,24 +228,14 @@ fn of_write(verb: WriteVerb, object: &Object, objects: &ObjectStore, kubectl: &C
     }
 }
 
-fn kind_word(kind: Kind, subresource: &str) -> String {
-    let word = kind.as_str();
-    if subresource.is_empty() { format!("the {word}") } else { format!("the status of the {word}") }
-}
-
-fn undo_claim(
-    verb: WriteVerb,
-    key: &NamespacedName,
-    is_known: bool,
-    kubectl: &ConnectionFlags,
-) -> (Value, Undo) {
-    let undo = match verb {
+fn undo_claim(verb: WriteVerb, key: &NamespacedName, exists: bool, kubectl: &ConnectionFlags) -> Undo {
+    match verb {
         WriteVerb::Create => {
             let delete =
                 ShellCommand::kubectl("delete").object("resourceclaim", &key.name).namespace(&key.namespace);
             // The server may have generated the name.
             let note = "the claim was created for the pod and is deleted with it";
-            Undo::by(is_known.then_some(delete), note, kubectl)
+            Undo::new(exists.then_some(delete), note, kubectl)
         }
         WriteVerb::Delete => Undo { command: None, note: "a deleted claim cannot be restored".to_owned() },
         WriteVerb::Update => Undo {
@@ -254,10 +244,9 @@ fn undo_claim(
         },
         WriteVerb::UpdateStatus | WriteVerb::PatchStatus => {
             let patch = patch_status("resourceclaim", key, &json!({"allocation": null, "reservedFor": null}));
-            Undo::by(Some(patch), "releases the devices; do not run it while a pod uses them", kubectl)
+            Undo::new(Some(patch), "releases the devices; do not run it while a pod uses them", kubectl)
         }
-    };
-    (Value::Null, undo)
+    }
 }
 
 fn undo_bind(key: &NamespacedName, pod: Option<&Pod>, kubectl: &ConnectionFlags) -> Undo {
@@ -272,7 +261,7 @@ fn undo_bind(key: &NamespacedName, pod: Option<&Pod>, kubectl: &ConnectionFlags)
             .to_owned(),
     };
     let delete = ShellCommand::kubectl("delete").object("pod", &key.name).namespace(&key.namespace);
-    Undo::by(Some(delete), &note, kubectl)
+    Undo::new(Some(delete), &note, kubectl)
 }
 
 fn undo_eviction(pod: Option<&Pod>) -> Undo {
@@ -285,7 +274,7 @@ fn undo_eviction(pod: Option<&Pod>) -> Undo {
 
 fn undo_nomination(key: &NamespacedName, kubectl: &ConnectionFlags) -> Undo {
     let patch = patch_status("pod", key, &json!({"nominatedNodeName": null}));
-    Undo::by(Some(patch), "capacity on the node is no longer reserved for it", kubectl)
+    Undo::new(Some(patch), "capacity on the node is no longer reserved for it", kubectl)
 }
 
 fn patch_status(kind: &str, key: &NamespacedName, status: &Value) -> ShellCommand {
@@ -315,10 +304,10 @@ mod tests {
     #[test]
     fn undo_of_binding_deletes_the_pod_in_the_same_cluster() {
         let connection = ConnectionFlags(vec![("--context", "my cluster".to_owned())]);
-        let mutation = Mutation::of(&bind(), &ObjectStore::default(), &connection);
-        assert_eq!(mutation.as_ref().map(|mutation| mutation.what.as_str()), Some("bind shop/a to n1"));
-        let wanted = "kubectl delete pod a -n shop --context='my cluster'";
-        assert_eq!(command(mutation), Some(wanted.to_owned()));
+        let mutation = Mutation::from_effect(&bind(), &ObjectStore::default(), &connection);
+        assert_eq!(mutation.as_ref().map(|mutation| mutation.summary.as_str()), Some("bind shop/a to n1"));
+        let expected = "kubectl delete pod a -n shop --context='my cluster'";
+        assert_eq!(command(mutation), Some(expected.to_owned()));
     }
 
     #[test]
@@ -330,27 +319,21 @@ mod tests {
             nominated_node_name: node.map(Str::from),
             base: Arc::new(Pod::default()),
         };
-        let description =
-            command(Mutation::of(&patch(Some("n1")), &ObjectStore::default(), &ConnectionFlags::default()));
-        let wanted = "kubectl patch pod a -n shop --subresource=status --type=merge -p \
-                      '{\"status\":{\"nominatedNodeName\":null}}'";
-        assert_eq!(description, Some(wanted.to_owned()));
-        assert_eq!(
-            command(Mutation::of(&patch(None), &ObjectStore::default(), &ConnectionFlags::default())),
-            None
-        );
-        assert_eq!(
-            command(Mutation::of(&patch(Some("")), &ObjectStore::default(), &ConnectionFlags::default())),
-            None
-        );
+        let undo =
+            |node| command(Mutation::from_effect(&patch(node), &ObjectStore::default(), &Default::default()));
+        let expected = "kubectl patch pod a -n shop --subresource=status --type=merge -p \
+                        '{\"status\":{\"nominatedNodeName\":null}}'";
+        assert_eq!(undo(Some("n1")), Some(expected.to_owned()));
+        assert_eq!(undo(None), None);
+        assert_eq!(undo(Some("")), None);
     }
 
     #[test]
     fn a_pod_whose_name_looks_like_a_flag_gets_no_undo_command() {
         let pod = NamespacedName::new("shop", "--all");
         let bind = EffectKind::Bind { pod, uid: Uid::from("u"), node: "n1".into() };
-        let undo =
-            Mutation::of(&bind, &ObjectStore::default(), &ConnectionFlags::default()).and_then(|it| it.undo);
+        let undo = Mutation::from_effect(&bind, &ObjectStore::default(), &ConnectionFlags::default())
+            .and_then(|it| it.undo);
         let note = "no command: \"--all\" would be parsed as a flag".to_owned();
         assert_eq!(undo, Some(Undo { command: None, note }));
     }

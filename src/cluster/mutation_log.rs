@@ -1,4 +1,4 @@
-//! The ledger of cluster writes, and the arming state shown to the user.
+//! The log of cluster writes, and the arming state shown to the user.
 //!
 //! Each write is described before it is sent. Once its outcome is determined, it is added to the on-screen
 //! list, the log and the audit file. This module makes no decisions.
@@ -12,11 +12,11 @@ use schedscope_api::{ObjectStore, Time};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::Input;
 
-use crate::audit::{Audit, Heading};
+use crate::audit::{Audit, AuditContext};
 use crate::connect::Target;
 use crate::leadership::Leadership;
 use crate::mutation::{Mutation, MutationRow, Outcome};
-use crate::peers::{PreflightCheck, UserIdentity};
+use crate::preflight::{PreflightCheck, UserIdentity};
 
 /// Maximum number of writes retained for display.
 const MAX_MUTATIONS: usize = 200;
@@ -46,9 +46,9 @@ pub struct OperatorView {
     /// The election's Lease, as `namespace/name`. `None` without leader election.
     pub lease: Option<String>,
     /// The authenticated user.
-    pub who: UserIdentity,
+    pub user: UserIdentity,
     /// The result of the pre-flight check. `None` until it has run.
-    pub survey: Option<PreflightCheck>,
+    pub preflight: Option<PreflightCheck>,
     /// The most recent writes, newest first.
     pub mutations: Vec<Arc<MutationRow>>,
     /// Total number of writes added to the list.
@@ -62,84 +62,86 @@ pub struct OperatorView {
 /// Tracks cluster writes and their outcomes.
 #[derive(Debug)]
 pub struct MutationLog {
-    steering: OperatorSettings,
-    heading: Heading,
+    settings: OperatorSettings,
+    context: AuditContext,
+    /// The user name from the kubeconfig.
     user: String,
     mutations: VecDeque<Arc<MutationRow>>,
     n_mutations: u64,
     n_bound: u64,
     in_flight: BTreeMap<EffectId, Mutation>,
     confirmed: BTreeMap<EffectId, String>,
-    survey: Option<PreflightCheck>,
+    preflight: Option<PreflightCheck>,
 }
 
 impl MutationLog {
     /// Creates an empty log of the writes to `target`.
-    pub fn new(steering: OperatorSettings, target: &Target) -> Self {
-        let heading = Heading {
+    pub fn new(settings: OperatorSettings, target: &Target) -> Self {
+        let context = AuditContext {
             context: target.context.clone(),
             server: target.server.clone(),
             user: target.user.clone(),
         };
         Self {
-            steering,
-            heading,
+            settings,
+            context,
             user: target.user.clone(),
             mutations: VecDeque::new(),
             n_mutations: 0,
             n_bound: 0,
             in_flight: BTreeMap::new(),
             confirmed: BTreeMap::new(),
-            survey: None,
+            preflight: None,
         }
     }
 
     /// Returns the settings that control writes.
-    pub const fn steering(&self) -> &OperatorSettings {
-        &self.steering
+    pub const fn settings(&self) -> &OperatorSettings {
+        &self.settings
     }
 
     /// Returns whether withheld writes are logged too.
     pub const fn logs_withheld(&self) -> bool {
-        self.steering.audit.is_some()
+        self.settings.audit.is_some()
     }
 
     /// Stores the result of the pre-flight check, and adopts the user name that the API server reported.
-    pub fn record_preflight(&mut self, survey: PreflightCheck) {
-        if let Some(who) = &survey.who {
-            self.heading.user.clone_from(who);
+    pub fn record_preflight(&mut self, preflight: PreflightCheck) {
+        if let Some(user) = &preflight.user {
+            self.context.user.clone_from(user);
         }
-        self.survey = Some(survey);
+        self.preflight = Some(preflight);
     }
 
     /// Opens the audit file before writing starts. Returns a warning if there is none.
     pub fn open_audit(&mut self) -> Option<String> {
-        if self.steering.audit.is_some() {
+        if self.settings.audit.is_some() {
             return None;
         }
-        let Some(place) = &self.steering.default_audit_path else {
+        let Some(path) = &self.settings.default_audit_path else {
             return Some("no audit file: specify one with --audit".to_owned());
         };
-        match Audit::open(place) {
-            Ok(audit) => self.steering.audit = Some(audit),
-            Err(error) => return Some(format!("no audit file: {}: {error}", place.display())),
+        match Audit::open(path) {
+            Ok(audit) => self.settings.audit = Some(audit),
+            Err(error) => return Some(format!("no audit file: {}: {error}", path.display())),
         }
         None
     }
 
     /// Logs a session event to the audit file.
-    pub fn session(&mut self, verb: &str, outcome: &str, detail: &str, now: Time) {
-        let by = self.steering.operator.clone();
-        if let Some(audit) = &mut self.steering.audit {
-            audit.session(&self.heading, now, verb, &by, outcome, detail);
+    pub fn record_session_event(&mut self, verb: &str, outcome: &str, detail: &str, now: Time) {
+        if let Some(audit) = &mut self.settings.audit {
+            audit.session(&self.context, now, verb, &self.settings.operator, outcome, detail);
         }
     }
 
     /// Registers a write. Call it just before the write is sent.
     pub fn record_sent(&mut self, effect: &Effect, objects: &ObjectStore, now: Time) {
-        let Some(mutation) = Mutation::of(&effect.kind, objects, &self.steering.kubectl) else { return };
+        let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl) else {
+            return;
+        };
         if matches!(effect.kind, EffectKind::Event(_)) {
-            self.enter(mutation, Outcome::Sent, None, now);
+            self.append(mutation, Outcome::Sent, None, now);
         } else {
             self.in_flight.insert(effect.id, mutation);
         }
@@ -148,21 +150,18 @@ impl MutationLog {
     /// Logs the outcome of a write. Returns a message for the user if the write failed or has undo
     /// information.
     pub fn record_outcome(&mut self, input: &Input, now: Time) -> Option<String> {
-        let (id, outcome) = match input {
-            Input::EffectDone { id, result } => {
-                (id, result.as_ref().err().map(|failure| failure.message.clone()))
-            }
-            Input::Written { id, result } => {
-                (id, result.as_ref().err().map(|failure| failure.message.clone()))
-            }
+        let (id, failure) = match input {
+            Input::EffectDone { id, result } => (id, result.as_ref().err()),
+            Input::Written { id, result } => (id, result.as_ref().err()),
             Input::ExtenderAnswered { id, .. } => (id, None),
             _ => return None,
         };
+        let error = failure.map(|failure| failure.message.clone());
         let mutation = self.in_flight.remove(id)?;
-        let by = self.confirmed.remove(id);
-        let description = match (&outcome, &mutation.undo) {
+        let confirmed_by = self.confirmed.remove(id);
+        let description = match (&error, &mutation.undo) {
             (Some(error), _) => {
-                let description = format!("not done: {}: {error}", mutation.what);
+                let description = format!("not done: {}: {error}", mutation.summary);
                 tracing::warn!(target: "live", "{description}");
                 Some(description)
             }
@@ -171,32 +170,38 @@ impl MutationLog {
                     || format!("it cannot be undone: {}", undo.note),
                     |command| format!("to revert: {command}"),
                 );
-                let description = format!("done: {}; {how}", mutation.what);
+                let description = format!("done: {}; {how}", mutation.summary);
                 tracing::info!(target: "live", "{description}");
                 Some(description)
             }
             (None, None) => None,
         };
-        self.enter(mutation, outcome.map_or(Outcome::Done, Outcome::Failed), by.as_deref(), now);
+        self.append(mutation, error.map_or(Outcome::Done, Outcome::Failed), confirmed_by.as_deref(), now);
         description
     }
 
     /// Logs a write that was withheld because the session is read-only.
-    pub fn withheld(&mut self, effect: &Effect, objects: &ObjectStore, now: Time) {
-        if let Some(mutation) = Mutation::of(&effect.kind, objects, &self.steering.kubectl)
-            && let Some(audit) = &mut self.steering.audit
+    pub fn record_withheld(&mut self, effect: &Effect, objects: &ObjectStore, now: Time) {
+        if let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl)
+            && let Some(audit) = &mut self.settings.audit
         {
-            audit.mutation(&self.heading, now, &mutation, &Outcome::Withheld, None);
+            audit.mutation(&self.context, now, &mutation, &Outcome::Withheld, None);
         }
     }
 
     /// Records that the user confirmed or declined a write.
-    pub fn decided(&mut self, effect: &Effect, is_wanted: bool, objects: &ObjectStore, now: Time) {
-        let by = self.steering.operator.clone();
-        if is_wanted {
-            self.confirmed.insert(effect.id, by);
-        } else if let Some(mutation) = Mutation::of(&effect.kind, objects, &self.steering.kubectl) {
-            self.enter(mutation, Outcome::Declined, Some(&by), now);
+    pub fn record_confirmation(
+        &mut self,
+        effect: &Effect,
+        is_confirmed: bool,
+        objects: &ObjectStore,
+        now: Time,
+    ) {
+        let confirmed_by = self.settings.operator.clone();
+        if is_confirmed {
+            self.confirmed.insert(effect.id, confirmed_by);
+        } else if let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl) {
+            self.append(mutation, Outcome::Declined, Some(&confirmed_by), now);
         }
     }
 
@@ -206,16 +211,16 @@ impl MutationLog {
     }
 
     /// Logs all in-flight writes with an unknown outcome.
-    pub fn give_up(&mut self, now: Time) {
+    pub fn abandon_in_flight(&mut self, now: Time) {
         for (id, mutation) in std::mem::take(&mut self.in_flight) {
-            let by = self.confirmed.remove(&id);
-            self.enter(mutation, Outcome::Unknown, by.as_deref(), now);
+            let confirmed_by = self.confirmed.remove(&id);
+            self.append(mutation, Outcome::Unknown, confirmed_by.as_deref(), now);
         }
     }
 
-    fn enter(&mut self, mutation: Mutation, outcome: Outcome, by: Option<&str>, now: Time) {
-        if let Some(audit) = &mut self.steering.audit {
-            audit.mutation(&self.heading, now, &mutation, &outcome, by);
+    fn append(&mut self, mutation: Mutation, outcome: Outcome, confirmed_by: Option<&str>, now: Time) {
+        if let Some(audit) = &mut self.settings.audit {
+            audit.mutation(&self.context, now, &mutation, &outcome, confirmed_by);
             if let Some(failure) = audit.failure() {
                 tracing::error!(target: "live", "the audit file cannot be written: {failure}");
             }
@@ -229,33 +234,25 @@ impl MutationLog {
         if self.mutations.len() == MAX_MUTATIONS {
             self.mutations.pop_front();
         }
-        self.mutations.push_back(Arc::new(MutationRow {
-            number: self.n_mutations,
-            at: now,
-            mutation,
-            outcome,
-        }));
+        let row = MutationRow { number: self.n_mutations, at: now, mutation, outcome };
+        self.mutations.push_back(Arc::new(row));
     }
 
     /// Returns the state to display. `lease` is the name of the Lease, if leader election is enabled.
     pub fn view(&self, leadership: &Leadership, lease: Option<String>) -> OperatorView {
-        let identity = self.survey.as_ref().and_then(|survey| survey.who.clone());
+        let reported = self.preflight.as_ref().and_then(|preflight| preflight.user.clone());
+        let (is_from_server, name) = (reported.is_some(), reported.unwrap_or_else(|| self.user.clone()));
+        let audit = self.settings.audit.as_ref();
         OperatorView {
             leadership: leadership.clone(),
             lease,
-            who: UserIdentity {
-                is_from_server: identity.is_some(),
-                name: identity.unwrap_or_else(|| self.user.clone()),
-            },
-            survey: self.survey.clone(),
+            user: UserIdentity { is_from_server, name },
+            preflight: self.preflight.clone(),
             mutations: self.mutations.iter().rev().cloned().collect(),
             n_mutations: self.n_mutations,
             n_bound: self.n_bound,
-            audit: self
-                .steering
-                .audit
-                .as_ref()
-                .map(|audit| (audit.path().display().to_string(), audit.failure().map(ToOwned::to_owned))),
+            audit: audit
+                .map(|audit| (audit.path().display().to_string(), audit.failure().map(str::to_owned))),
         }
     }
 }

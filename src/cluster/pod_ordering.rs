@@ -24,36 +24,36 @@ pub struct PodWriteOrder {
 /// A write's position in its pod's sequence of writes.
 #[derive(Debug)]
 pub struct WriteTicket {
-    before: Option<oneshot::Receiver<()>>,
+    previous: Option<oneshot::Receiver<()>>,
     /// Signals the next write when dropped.
     _done: Option<oneshot::Sender<()>>,
 }
 
 impl WriteTicket {
     /// Waits until the previous write to the pod has completed.
-    pub async fn comes(&mut self) {
-        if let Some(before) = self.before.take() {
+    pub async fn wait(&mut self) {
+        if let Some(previous) = self.previous.take() {
             // Completes when the sender is dropped.
-            let _ = before.await;
+            let _ = previous.await;
         }
     }
 }
 
 impl PodWriteOrder {
     /// Enqueues a write. Writes that do not target a pod never wait.
-    pub fn take(&mut self, kind: &EffectKind) -> WriteTicket {
+    pub fn enqueue(&mut self, kind: &EffectKind) -> WriteTicket {
         let (EffectKind::Bind { pod, .. }
         | EffectKind::PatchPodStatus { pod, .. }
         | EffectKind::DeletePod { pod, .. }) = kind
         else {
-            return WriteTicket { before: None, _done: None };
+            return WriteTicket { previous: None, _done: None };
         };
         if self.last.len() >= PRUNE_THRESHOLD {
             self.last.retain(|_, last| matches!(last.try_recv(), Err(TryRecvError::Empty)));
         }
         let (done, is_done) = oneshot::channel();
-        let before = self.last.insert(pod.clone(), is_done);
-        WriteTicket { before, _done: Some(done) }
+        let previous = self.last.insert(pod.clone(), is_done);
+        WriteTicket { previous, _done: Some(done) }
     }
 }
 
@@ -80,14 +80,14 @@ mod tests {
 
     #[test]
     fn writes_to_one_pod_are_ordered_and_other_pods_do_not_wait() {
-        let mut in_turn = PodWriteOrder::default();
+        let mut order = PodWriteOrder::default();
         let [mut a1, mut a2, mut b1, mut a3] =
-            [delete("a"), bind("a"), bind("b"), delete("a")].map(|kind| in_turn.take(&kind));
-        assert!(a1.comes().now_or_never().is_some());
-        assert!(b1.comes().now_or_never().is_some());
-        let mut third = pin!(a3.comes());
+            [delete("a"), bind("a"), bind("b"), delete("a")].map(|kind| order.enqueue(&kind));
+        assert!(a1.wait().now_or_never().is_some());
+        assert!(b1.wait().now_or_never().is_some());
+        let mut third = pin!(a3.wait());
         {
-            let mut second = pin!(a2.comes());
+            let mut second = pin!(a2.wait());
             assert!(second.as_mut().now_or_never().is_none());
             drop(a1);
             assert!(second.now_or_never().is_some());
@@ -99,13 +99,13 @@ mod tests {
 
     #[test]
     fn pods_with_completed_writes_are_no_longer_tracked() {
-        let mut in_turn = PodWriteOrder::default();
-        let kept = in_turn.take(&bind("kept"));
+        let mut order = PodWriteOrder::default();
+        let outstanding = order.enqueue(&bind("kept"));
         for i in 0..2 * PRUNE_THRESHOLD {
-            drop(in_turn.take(&bind(&format!("pod-{i}"))));
+            drop(order.enqueue(&bind(&format!("pod-{i}"))));
         }
-        assert!(in_turn.last.len() <= PRUNE_THRESHOLD, "{}", in_turn.last.len());
-        assert!(in_turn.take(&bind("kept")).before.is_some());
-        drop(kept);
+        assert!(order.last.len() <= PRUNE_THRESHOLD, "{}", order.last.len());
+        assert!(order.enqueue(&bind("kept")).previous.is_some());
+        drop(outstanding);
     }
 }

@@ -14,11 +14,13 @@ use tokio::sync::mpsc::Sender;
 
 use schedscope_api::{Kind, NamespacedName, Object};
 
-use crate::connect::words;
+use crate::connect::describe_error;
 use crate::informers::Report;
-use crate::interner::Pool;
+use crate::interner::Interner;
 use crate::transform::{strip_unused_fields, strip_unused_pod_fields};
 
+/// The field selector for the pods that the scheduler watches.
+pub(crate) const NON_TERMINAL_PODS: &str = "status.phase!=Succeeded,status.phase!=Failed";
 /// Server-side timeout of a watch, in seconds. The next watch resumes where it ended.
 const WATCH_TIMEOUT_SECS: u32 = 290;
 
@@ -32,19 +34,19 @@ enum Listing {
 }
 
 /// Reports all changes to a kind until the receiver is dropped.
-pub async fn feed(client: Client, kind: Kind, reports: Sender<(Kind, Report)>) {
+pub async fn reflect(client: Client, kind: Kind, reports: Sender<(Kind, Report)>) {
     let mut listing = Listing::Streamed;
-    let mut pool = Pool::default();
+    let mut interner = Interner::default();
     loop {
-        match watch(&client, kind, listing, &reports, &mut pool).await {
-            Ended::ReceiverClosed => return,
-            Ended::NoStreamedLists => listing = Listing::Paged,
+        match watch(&client, kind, listing, &reports, &mut interner).await {
+            WatchEnd::ReceiverClosed => return,
+            WatchEnd::NoStreamedLists => listing = Listing::Paged,
         }
     }
 }
 
 /// Why a watch ended.
-enum Ended {
+enum WatchEnd {
     ReceiverClosed,
     /// The server does not support watch-list.
     NoStreamedLists,
@@ -55,38 +57,42 @@ async fn watch(
     kind: Kind,
     listing: Listing,
     reports: &Sender<(Kind, Report)>,
-    pool: &mut Pool,
-) -> Ended {
+    interner: &mut Interner,
+) -> WatchEnd {
     let resource = api_resource(kind);
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource);
     let mut config = watcher::Config::default().timeout(WATCH_TIMEOUT_SECS);
     if kind == Kind::Pod {
-        // The scheduler ignores terminated pods.
-        config = config.fields("status.phase!=Succeeded,status.phase!=Failed");
+        config = config.fields(NON_TERMINAL_PODS);
     }
     if listing == Listing::Streamed {
         config = config.streaming_lists();
     }
+    let mut report_object = |object, report: fn(Object) -> Report| match decode(kind, object) {
+        Ok(mut object) => {
+            interner.intern(&mut object);
+            report(object)
+        }
+        Err((key, error)) => Report::Unreadable { key, error },
+    };
     let mut stream = std::pin::pin!(watcher::watcher(api, config).default_backoff());
     while let Some(event) = stream.next().await {
         let report = match event {
             Ok(Event::Init) => Report::Listing,
-            Ok(Event::InitApply(object)) => {
-                shared(kind, object, pool).map_or_else(unreadable, Report::Listed)
-            }
+            Ok(Event::InitApply(object)) => report_object(object, Report::Listed),
             Ok(Event::InitDone) => Report::ListDone,
-            Ok(Event::Apply(object)) => shared(kind, object, pool).map_or_else(unreadable, Report::Applied),
+            Ok(Event::Apply(object)) => report_object(object, Report::Applied),
             Ok(Event::Delete(object)) => Report::Deleted(key_of(&object)),
             Err(error) if listing == Listing::Streamed && is_watch_list_unsupported(&error) => {
-                return Ended::NoStreamedLists;
+                return WatchEnd::NoStreamedLists;
             }
             Err(error) => failure(&error),
         };
         if reports.send((kind, report)).await.is_err() {
-            return Ended::ReceiverClosed;
+            return WatchEnd::ReceiverClosed;
         }
     }
-    Ended::ReceiverClosed
+    WatchEnd::ReceiverClosed
 }
 
 pub(crate) fn api_resource(kind: Kind) -> ApiResource {
@@ -103,33 +109,22 @@ fn key_of(object: &DynamicObject) -> NamespacedName {
     }
 }
 
-fn unreadable((key, error): (NamespacedName, String)) -> Report {
-    Report::Unreadable { key, error }
-}
-
-/// Decodes the fields that the scheduler reads and interns their strings.
-fn shared(kind: Kind, object: DynamicObject, pool: &mut Pool) -> Result<Object, (NamespacedName, String)> {
-    let mut object = read(kind, object)?;
-    pool.share(&mut object);
-    Ok(object)
-}
-
 /// Decodes the fields that the scheduler reads.
-pub fn read(kind: Kind, object: DynamicObject) -> Result<Object, (NamespacedName, String)> {
+pub(crate) fn decode(kind: Kind, object: DynamicObject) -> Result<Object, (NamespacedName, String)> {
     let key = key_of(&object);
     let mut metadata = object.metadata;
     metadata.managed_fields = None;
     let result = serde_json::to_value(metadata).and_then(|metadata| {
-        let mut whole = match object.data {
+        let mut fields = match object.data {
             Value::Object(fields) => fields,
             _ => serde_json::Map::new(),
         };
-        whole.insert("metadata".to_owned(), metadata);
+        fields.insert("metadata".to_owned(), metadata);
         match kind {
-            Kind::Pod => strip_unused_pod_fields(&mut whole),
-            _ => strip_unused_fields(&mut whole),
+            Kind::Pod => strip_unused_pod_fields(&mut fields),
+            _ => strip_unused_fields(&mut fields),
         }
-        Object::deserialize_kind(kind, Value::Object(whole))
+        Object::deserialize_kind(kind, Value::Object(fields))
     });
     result.map_err(|error| (key, error.to_string()))
 }
@@ -157,7 +152,7 @@ fn failure(error: &watcher::Error) -> Report {
         }
         Some(status) if status.code == 404 => Report::Absent,
         Some(status) => Report::Failing { error: status.message.clone() },
-        None => Report::Failing { error: words(error) },
+        None => Report::Failing { error: describe_error(error) },
     }
 }
 
@@ -175,10 +170,10 @@ mod tests {
             });
             serde_json::from_value::<DynamicObject>(text)
         };
-        let good = object(Value::from("4")).map(|object| read(Kind::Node, object));
+        let good = object(Value::from("4")).map(|object| decode(Kind::Node, object));
         let node = good.ok().and_then(Result::ok);
         assert_eq!(node.map(|node| node.key().to_string()), Some("n1".to_owned()));
-        let bad = object(Value::from("four")).map(|object| read(Kind::Node, object));
+        let bad = object(Value::from("four")).map(|object| decode(Kind::Node, object));
         let description = bad.ok().and_then(Result::err).map(|(key, error)| format!("{key}: {error}"));
         assert!(
             description.as_deref().is_some_and(|description| description.starts_with("n1: ")),

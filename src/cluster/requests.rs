@@ -22,20 +22,25 @@ pub struct ApiRequest {
     pub body: Value,
 }
 
+impl ApiRequest {
+    /// Creates a request with a JSON body.
+    pub(crate) fn json(method: &'static str, path: String, body: Value) -> Self {
+        Self { method, path, content_type: JSON, body }
+    }
+
+    /// Creates a PATCH with a strategic merge patch.
+    pub(crate) fn strategic_merge(path: String, body: Value) -> Self {
+        Self { method: "PATCH", path, content_type: "application/strategic-merge-patch+json", body }
+    }
+}
+
 const JSON: &str = "application/json";
-const STRATEGIC_MERGE: &str = "application/strategic-merge-patch+json";
 const MERGE: &str = "application/merge-patch+json";
 
 /// Returns the API path of an object, including `subresource` unless that is empty.
 pub fn path_of(kind: Kind, key: &NamespacedName, subresource: &str) -> String {
-    let mut path = collection(kind, &key.namespace);
-    path.push('/');
-    path.push_str(&key.name);
-    if !subresource.is_empty() {
-        path.push('/');
-        path.push_str(subresource);
-    }
-    path
+    let path = format!("{}/{}", collection(kind, &key.namespace), key.name);
+    if subresource.is_empty() { path } else { format!("{path}/{subresource}") }
 }
 
 fn collection(kind: Kind, namespace: &str) -> String {
@@ -79,27 +84,19 @@ pub fn rule(request: &ApiRequest) -> String {
 
 /// Builds the POST of a Binding (`DefaultBinder`).
 pub fn bind(pod: &NamespacedName, uid: &Uid, node: &Str) -> ApiRequest {
-    ApiRequest {
-        method: "POST",
-        path: path_of(Kind::Pod, pod, "binding"),
-        content_type: JSON,
-        body: json!({
-            "apiVersion": "v1",
-            "kind": "Binding",
-            "metadata": {"namespace": &*pod.namespace, "name": &*pod.name, "uid": &**uid},
-            "target": {"kind": "Node", "name": &**node},
-        }),
-    }
+    let body = json!({
+        "apiVersion": "v1",
+        "kind": "Binding",
+        "metadata": {"namespace": &*pod.namespace, "name": &*pod.name, "uid": &**uid},
+        "target": {"kind": "Node", "name": &**node},
+    });
+    ApiRequest::json("POST", path_of(Kind::Pod, pod, "binding"), body)
 }
 
 /// Builds the DELETE of a preemption victim. The UID precondition protects a new pod with the same name.
 pub fn delete_pod(pod: &NamespacedName, uid: &Uid) -> ApiRequest {
-    ApiRequest {
-        method: "DELETE",
-        path: path_of(Kind::Pod, pod, ""),
-        content_type: JSON,
-        body: json!({"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": &**uid}}),
-    }
+    let body = json!({"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": &**uid}});
+    ApiRequest::json("DELETE", path_of(Kind::Pod, pod, ""), body)
 }
 
 /// The strategic merge patch directive for the order of conditions. Without it, new conditions come first.
@@ -145,12 +142,8 @@ pub fn patch_pod_status(
         let value = if node.is_empty() { Value::Null } else { Value::from(&**node) };
         status.insert("nominatedNodeName".to_owned(), value);
     }
-    (!status.is_empty()).then(|| ApiRequest {
-        method: "PATCH",
-        path: path_of(Kind::Pod, pod, "status"),
-        content_type: STRATEGIC_MERGE,
-        body: json!({"status": status}),
-    })
+    let path = path_of(Kind::Pod, pod, "status");
+    (!status.is_empty()).then(|| ApiRequest::strategic_merge(path, json!({"status": status})))
 }
 
 /// Builds the PATCH that sets a condition in a PodGroup's status.
@@ -166,26 +159,20 @@ pub fn patch_pod_group_status(
         Some(old) if old.status == condition.status => old.last_transition_time,
         _ => Some(now),
     };
-    ApiRequest {
-        method: "PATCH",
-        path: path_of(Kind::PodGroup, group, "status"),
-        content_type: STRATEGIC_MERGE,
-        body: json!({"status": {"conditions": [condition]}}),
-    }
+    let path = path_of(Kind::PodGroup, group, "status");
+    ApiRequest::strategic_merge(path, json!({"status": {"conditions": [condition]}}))
 }
 
 /// Builds the POST of a new object. A name that ends with `-` is sent as `generateName`.
 pub fn create(object: &Object) -> ApiRequest {
-    let kind = object.kind();
-    let mut body = whole(object);
+    let mut body = to_json(object);
     if object.metadata().name.ends_with('-')
         && let Some(Value::Object(metadata)) = body.get_mut("metadata")
         && let Some(name) = metadata.remove("name")
     {
         metadata.insert("generateName".to_owned(), name);
     }
-    let namespace = &object.metadata().namespace;
-    ApiRequest { method: "POST", path: collection(kind, namespace), content_type: JSON, body }
+    ApiRequest::json("POST", collection(object.kind(), &object.metadata().namespace), body)
 }
 
 /// Builds the DELETE of an object, with its UID as a precondition if it has one.
@@ -195,33 +182,27 @@ pub fn delete(object: &Object) -> ApiRequest {
     if !uid.is_empty() {
         body["preconditions"] = json!({"uid": &**uid});
     }
-    let path = path_of(object.kind(), &object.key(), "");
-    ApiRequest { method: "DELETE", path, content_type: JSON, body }
+    ApiRequest::json("DELETE", path_of(object.kind(), &object.key(), ""), body)
 }
 
 /// Builds the PATCH of the status fields that are set in `object`.
 pub fn patch_status(object: &Object) -> ApiRequest {
-    let status = whole(object).get("status").cloned().unwrap_or_default();
-    ApiRequest {
-        method: "PATCH",
-        path: path_of(object.kind(), &object.key(), "status"),
-        content_type: MERGE,
-        body: json!({"status": status}),
-    }
+    let status = to_json(object).get("status").cloned().unwrap_or_default();
+    let path = path_of(object.kind(), &object.key(), "status");
+    ApiRequest { method: "PATCH", path, content_type: MERGE, body: json!({"status": status}) }
 }
 
-/// Builds the PUT of an object or its status. `server` is the full object from the server, and `known` is the
+/// Builds the PUT of an object or its status. `server` is the full object from the server, and `current` is the
 /// scheduler's projection of it.
-pub fn update(verb: WriteVerb, server: Value, known: &Object, wanted: &Object) -> ApiRequest {
+pub fn update(verb: WriteVerb, server: Value, current: &Object, desired: &Object) -> ApiRequest {
     let subresource = if verb == WriteVerb::UpdateStatus { "status" } else { "" };
     let mut body = server;
-    apply_diff(&mut body, &whole(known), &whole(wanted));
-    let path = path_of(wanted.kind(), &wanted.key(), subresource);
-    ApiRequest { method: "PUT", path, content_type: JSON, body }
+    apply_diff(&mut body, &to_json(current), &to_json(desired));
+    ApiRequest::json("PUT", path_of(desired.kind(), &desired.key(), subresource), body)
 }
 
 /// Serializes an object with its apiVersion and kind.
-fn whole(object: &Object) -> Value {
+fn to_json(object: &Object) -> Value {
     let mut fields = object.serialize_fields(serde_json::value::Serializer).unwrap_or_default();
     if let Value::Object(fields) = &mut fields {
         fields.insert("apiVersion".to_owned(), Value::from(object.kind().api_version()));
@@ -274,20 +255,13 @@ mod tests {
             rule(&bind(&pod, &uid, &node)),
             r#"{apiGroups: [""], resources: ["pods/binding"], verbs: ["create"]}"#
         );
-        let claim = |verb, subresource| ApiRequest {
-            method: verb,
-            path: path_of(Kind::ResourceClaim, &pod, subresource),
-            content_type: JSON,
-            body: Value::Null,
-        };
+        let claim = ApiRequest::json("PUT", path_of(Kind::ResourceClaim, &pod, "status"), Value::Null);
         assert_eq!(
-            rule(&claim("PUT", "status")),
+            rule(&claim),
             r#"{apiGroups: ["resource.k8s.io"], resources: ["resourceclaims/status"], verbs: ["update"]}"#
         );
-        let volume = ApiRequest {
-            path: path_of(Kind::PersistentVolume, &NamespacedName::cluster("v"), ""),
-            ..claim("GET", "")
-        };
+        let path = path_of(Kind::PersistentVolume, &NamespacedName::cluster("v"), "");
+        let volume = ApiRequest::json("GET", path, Value::Null);
         assert_eq!(rule(&volume), r#"{apiGroups: [""], resources: ["persistentvolumes"], verbs: ["get"]}"#);
     }
 
@@ -298,15 +272,15 @@ mod tests {
             "metadata": {"name": "v", "managedFields": [{"manager": "x"}], "annotations": {"a": "b"}},
             "spec": {"capacity": {"storage": "1Gi"}, "persistentVolumeReclaimPolicy": "Retain"},
         });
-        let known =
+        let current =
             Object::deserialize_kind(Kind::PersistentVolume, server.clone()).unwrap_or_else(|error| {
                 unreachable!("{error}");
             });
-        let Object::PersistentVolume(volume) = &known else { unreachable!() };
-        let mut wanted = PersistentVolume::clone(volume);
-        wanted.spec.claim_ref =
+        let Object::PersistentVolume(volume) = &current else { unreachable!() };
+        let mut desired = PersistentVolume::clone(volume);
+        desired.spec.claim_ref =
             Some(ObjectReference { name: "c".into(), namespace: "ns".into(), ..ObjectReference::default() });
-        let request = update(WriteVerb::Update, server, &known, &wanted.into());
+        let request = update(WriteVerb::Update, server, &current, &desired.into());
         assert_eq!(request.body["spec"]["persistentVolumeReclaimPolicy"], "Retain");
         assert_eq!(request.body["metadata"]["managedFields"][0]["manager"], "x");
         assert_eq!(request.body["metadata"]["annotations"]["a"], "b");

@@ -6,9 +6,8 @@
 //! certificate, and adds the plugin's token (`client-go/plugin/pkg/client/auth/exec`). Requests in flight
 //! complete on their original connection. kube itself reloads token and CA files.
 
-#![expect(clippy::disallowed_methods, reason = "credentials have an age")]
+#![expect(clippy::disallowed_methods, reason = "credentials expire by the wall clock")]
 
-use std::future::Future;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -25,9 +24,9 @@ use kube::{Client, Config};
 use tokio::sync::Mutex;
 use tower_service::Service;
 
-use crate::connect::words;
-use crate::exec_auth::{Credential, Plugin, PluginError, Terminal};
-use crate::tls::reload::mark;
+use crate::connect::describe_error;
+use crate::exec_auth::{Credential, CredentialError, CredentialPlugin, Terminal};
+use crate::tls::reload::fingerprint;
 
 /// Minimum interval between checks of the certificate files. Checks are triggered by requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
@@ -42,22 +41,24 @@ pub async fn client(
     mut config: Config,
     terminal: &Terminal,
     call_timeout: Option<Duration>,
-) -> Result<Client, String> {
+) -> Result<Client, BoxError> {
     let auth = &mut config.auth_info;
     let files: Vec<PathBuf> =
         [&auth.client_certificate, &auth.client_key].into_iter().flatten().map(PathBuf::from).collect();
     // Credentials in the kubeconfig itself take precedence over a plugin.
     let plugin = auth.exec.take().filter(|_| !has_credential(auth));
     if files.is_empty() && plugin.is_none() && call_timeout.is_none() {
-        return Client::try_from(config).map_err(|error| words(&error));
+        return Ok(Client::try_from(config)?);
     }
-    let plugin = plugin.map(|exec| Plugin::new(exec, terminal.clone()));
+    let plugin = plugin.map(|exec| CredentialPlugin::new(exec, terminal.clone()));
     let namespace = config.default_namespace.clone();
-    let mut state = State { client: None, mark: mark(&files), checked_at: Instant::now(), credential: None };
-    if let Some(plugin) = &plugin {
-        state.credential = Some(ask(plugin).await.map_err(|error| error.to_string())?);
-    }
-    state.client = Some(made(&config, state.credential.as_deref()).map_err(|error| words(&error))?);
+    let fingerprint = fingerprint(&files);
+    let credential = match &plugin {
+        Some(plugin) => Some(run_plugin(plugin).await?),
+        None => None,
+    };
+    let client = build_client(&config, credential.as_deref())?;
+    let state = State { client, fingerprint, checked_at: Instant::now(), credential };
     let shared = Shared { config, files, plugin, call_timeout, state: Mutex::new(state) };
     Ok(ClientBuilder::new(RotatingService(Arc::new(shared)), namespace).build())
 }
@@ -75,40 +76,36 @@ fn has_credential(auth: &AuthInfo) -> bool {
 struct Shared {
     config: Config,
     files: Vec<PathBuf>,
-    plugin: Option<Plugin>,
+    plugin: Option<CredentialPlugin>,
     call_timeout: Option<Duration>,
     state: Mutex<State>,
 }
 
 struct State {
-    client: Option<Client>,
-    /// A fingerprint of the certificate files.
-    mark: Option<u64>,
+    client: Client,
+    /// A hash of the certificate files.
+    fingerprint: Option<u64>,
     checked_at: Instant,
     credential: Option<Arc<Credential>>,
 }
 
-async fn ask(plugin: &Plugin) -> Result<Arc<Credential>, PluginError> {
+async fn run_plugin(plugin: &CredentialPlugin) -> Result<Arc<Credential>, CredentialError> {
     let plugin = plugin.clone();
-    let asked = tokio::task::spawn_blocking(move || plugin.ask()).await;
-    let stopped = |_| PluginError::Unusable {
-        command: String::new(),
-        why: "shutting down before the credential plugin returned",
-    };
-    asked.map_err(stopped)?.map(Arc::new)
+    let result = tokio::task::spawn_blocking(move || plugin.run()).await;
+    result.map_err(|_| CredentialError::Canceled)?.map(Arc::new)
 }
 
 /// Creates an inner client for the configuration and the current credential.
-fn made(config: &Config, credential: Option<&Credential>) -> Result<Client, kube::Error> {
+fn build_client(config: &Config, credential: Option<&Credential>) -> Result<Client, kube::Error> {
     let mut config = config.clone();
     if let Some((cert, key)) = credential.and_then(|credential| credential.pair.clone()) {
         // Base64-encode, as in a kubeconfig.
-        let in_kubeconfig = |text: String| {
+        let encode = |text: String| {
             let value = serde_json::to_value(ByteString(text.into_bytes())).unwrap_or_default();
             value.as_str().unwrap_or_default().to_owned()
         };
-        config.auth_info.client_certificate_data = Some(in_kubeconfig(cert));
-        config.auth_info.client_key_data = Some(in_kubeconfig(key).into());
+        config.auth_info.client_certificate_data = Some(encode(cert));
+        config.auth_info.client_key_data = Some(encode(key).into());
     }
     Client::try_from(config)
 }
@@ -119,47 +116,46 @@ impl Shared {
         let mut state = self.state.lock().await;
         if state.checked_at.elapsed() >= POLL_INTERVAL {
             state.checked_at = Instant::now();
-            let mark = mark(&self.files);
+            let fingerprint = fingerprint(&self.files);
             // A missing file is assumed to be in the middle of being replaced.
-            if mark.is_some() && mark != state.mark {
-                match made(&self.config, state.credential.as_deref()) {
+            if fingerprint.is_some() && fingerprint != state.fingerprint {
+                match build_client(&self.config, state.credential.as_deref()) {
                     Ok(client) => {
-                        state.client = Some(client);
-                        state.mark = mark;
+                        state.client = client;
+                        state.fingerprint = fingerprint;
                         tracing::info!(target: "live", "the client certificate has changed and was reloaded");
                     }
                     // For example, the certificate has been replaced but its key has not yet.
                     Err(error) => {
-                        tracing::warn!(target: "live", "the client certificate has changed and cannot be used: {}", words(&error));
+                        tracing::warn!(target: "live", "the client certificate has changed and cannot be used: {}", describe_error(&error));
                     }
                 }
             }
         }
-        let is_good = |credential: &Arc<Credential>| credential.is_good(Timestamp::now());
+        let is_valid = |credential: &Arc<Credential>| credential.is_valid(Timestamp::now());
         if let Some(plugin) = &self.plugin
-            && !state.credential.as_ref().is_some_and(is_good)
+            && !state.credential.as_ref().is_some_and(is_valid)
         {
             self.refresh_credential(&mut state, plugin).await?;
         }
-        let client = state.client.clone().ok_or("no client is available")?;
-        Ok((client, state.credential.clone()))
+        Ok((state.client.clone(), state.credential.clone()))
     }
 
-    async fn refresh_credential(&self, state: &mut State, plugin: &Plugin) -> Result<(), BoxError> {
-        let credential = ask(plugin).await?;
-        let has_changed = state.credential.as_ref().is_none_or(|known| known.pair != credential.pair);
+    async fn refresh_credential(&self, state: &mut State, plugin: &CredentialPlugin) -> Result<(), BoxError> {
+        let credential = run_plugin(plugin).await?;
+        let has_changed = state.credential.as_ref().is_none_or(|current| current.pair != credential.pair);
         if has_changed {
-            state.client = Some(made(&self.config, Some(&credential))?);
+            state.client = build_client(&self.config, Some(&credential))?;
         }
         state.credential = Some(credential);
         Ok(())
     }
 
     /// Runs the plugin again after the server rejected `credential`, unless that has already been renewed.
-    async fn refused(&self, credential: &Arc<Credential>) {
+    async fn renew_rejected(&self, credential: &Arc<Credential>) {
         let Some(plugin) = &self.plugin else { return };
         let mut state = self.state.lock().await;
-        if !state.credential.as_ref().is_some_and(|known| Arc::ptr_eq(known, credential)) {
+        if !state.credential.as_ref().is_some_and(|current| Arc::ptr_eq(current, credential)) {
             return;
         }
         if let Err(error) = self.refresh_credential(&mut state, plugin).await {
@@ -205,13 +201,13 @@ impl Service<Request<Body>> for RotatingService {
             let response = match call_timeout {
                 None => client.send(request).await?,
                 Some(call_timeout) => {
-                    let late =
+                    let timed_out =
                         |_| std::io::Error::new(std::io::ErrorKind::TimedOut, RequestTimedOut(call_timeout));
-                    tokio::time::timeout(call_timeout, client.send(request)).await.map_err(late)??
+                    tokio::time::timeout(call_timeout, client.send(request)).await.map_err(timed_out)??
                 }
             };
             if let (StatusCode::UNAUTHORIZED, Some(credential)) = (response.status(), &credential) {
-                shared.refused(credential).await;
+                shared.renew_rejected(credential).await;
             }
             Ok(response)
         })

@@ -15,7 +15,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 /// Maximum number of retained comparisons.
 const MAX_COMPARISONS: usize = 1_000;
 /// Maximum number of plugins named in an explanation.
-const PLUGINS_NAMED: usize = 3;
+const MAX_PLUGINS: usize = 3;
 
 /// A scheduler's decision for a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub enum Agreement {
     Timing,
     /// The cluster's scheduler may not have evaluated the better node (`percentageOfNodesToScore`).
     Sampling,
-    /// This scheduler had not tried the pod yet, but makes the same decision on that state.
+    /// This scheduler had not attempted the pod yet, but makes the same decision on that state.
     Untried,
     /// The decisions differ, and none of the above explains it.
     Different,
@@ -79,14 +79,14 @@ pub struct Comparison {
     pub at: Time,
     /// The pod.
     pub pod: NamespacedName,
-    /// This scheduler's prediction. `None` if it had not tried the pod.
+    /// This scheduler's prediction. `None` if it had not attempted the pod.
     pub ours: Option<Decision>,
     /// The decision of the cluster's scheduler.
     pub theirs: Decision,
     /// The classification.
     pub agreement: Agreement,
     /// A one-sentence explanation.
-    pub why: Str,
+    pub explanation: Str,
 }
 
 /// This scheduler's predicted decision for a pod.
@@ -102,7 +102,7 @@ struct Prediction {
 pub struct Case {
     /// The pod.
     pub pod: NamespacedName,
-    /// This scheduler's prediction. `None` if it had not tried the pod.
+    /// This scheduler's prediction. `None` if it had not attempted the pod.
     pub ours: Option<Decision>,
     /// The decision of the cluster's scheduler.
     pub theirs: Decision,
@@ -115,10 +115,9 @@ pub struct Case {
 pub struct Observer {
     predictions: BTreeMap<Uid, Prediction>,
     /// The cluster's last decision for each unschedulable pod, so that each message is compared only once.
-    said: BTreeMap<Uid, Decision>,
+    last_failures: BTreeMap<Uid, Decision>,
     comparisons: VecDeque<Comparison>,
     counts: BTreeMap<Agreement, u64>,
-    n_discarded: u64,
 }
 
 impl Observer {
@@ -131,12 +130,7 @@ impl Observer {
     /// Removes the state of a deleted pod.
     pub fn forget(&mut self, uid: &Uid) {
         self.predictions.remove(uid);
-        self.said.remove(uid);
-    }
-
-    /// Returns the prediction for a pod and the time that it was made.
-    pub fn prediction(&self, uid: &Uid) -> Option<(&Decision, Time)> {
-        self.predictions.get(uid).map(|prediction| (&prediction.decision, prediction.at))
+        self.last_failures.remove(uid);
     }
 
     /// Returns the predictions that await the cluster's decision, with their pods and ages.
@@ -148,16 +142,16 @@ impl Observer {
     /// decisions agree or this one was already compared.
     pub fn observe(&mut self, pod: &Pod, theirs: Decision, at: Time) -> Option<Case> {
         let uid = pod.uid();
-        if self.said.get(uid) == Some(&theirs) {
+        if self.last_failures.get(uid) == Some(&theirs) {
             return None;
         }
         let ours = match &theirs {
             Decision::Node(_) => {
-                self.said.remove(uid);
+                self.last_failures.remove(uid);
                 self.predictions.remove(uid).map(|prediction| prediction.decision)
             }
             Decision::Unschedulable(_) => {
-                self.said.insert(uid.clone(), theirs.clone());
+                self.last_failures.insert(uid.clone(), theirs.clone());
                 self.predictions.get(uid).map(|prediction| prediction.decision.clone())
             }
         };
@@ -175,15 +169,14 @@ impl Observer {
     }
 
     /// Stores a classified comparison.
-    pub fn record(&mut self, case: Case, agreement: Agreement, why: String) {
+    pub fn record(&mut self, case: Case, agreement: Agreement, explanation: String) {
         *self.counts.entry(agreement).or_default() += 1;
         if self.comparisons.len() == MAX_COMPARISONS {
             self.comparisons.pop_front();
-            self.n_discarded += 1;
         }
         let Case { pod, ours, theirs, at } = case;
-        let number = self.counts.values().sum();
-        self.comparisons.push_back(Comparison { number, at, pod, ours, theirs, agreement, why: why.into() });
+        let (number, explanation) = (self.counts.values().sum(), explanation.into());
+        self.comparisons.push_back(Comparison { number, at, pod, ours, theirs, agreement, explanation });
     }
 
     /// Returns the retained comparisons, oldest first.
@@ -196,17 +189,12 @@ impl Observer {
         self.counts.get(&agreement).copied().unwrap_or_default()
     }
 
-    /// Returns the number of comparisons that are no longer retained.
-    pub const fn n_discarded(&self) -> u64 {
-        self.n_discarded
-    }
-
     /// Returns the percentage of comparisons that agree or are explained by a tie, timing or sampling. `None`
     /// before the first comparison.
     pub fn rate(&self) -> Option<f64> {
         let n: u64 = self.counts.values().sum();
         let different = self.count(Agreement::Different);
-        #[expect(clippy::cast_precision_loss, reason = "a percentage for people")]
+        #[expect(clippy::cast_precision_loss, reason = "the percentage is only displayed")]
         (n > 0).then(|| (n - different) as f64 * 100.0 / n as f64)
     }
 }
@@ -221,28 +209,28 @@ pub(crate) fn explain(
     let Some(trace) = trace else {
         return (Agreement::Different, "the pod could not be re-evaluated".to_owned());
     };
-    let had_tried = ours.is_some();
-    let later = if had_tried { Agreement::Timing } else { Agreement::Untried };
-    let same_rule = |what: &str| {
-        let why = if had_tried {
-            format!("on the cluster's state at that moment this scheduler {what} as well")
+    let was_attempted = ours.is_some();
+    let agreement = if was_attempted { Agreement::Timing } else { Agreement::Untried };
+    let same_decision = |action: &str| {
+        let explanation = if was_attempted {
+            format!("on the cluster's state at that time this scheduler {action} as well")
         } else {
-            format!("this scheduler had not attempted the pod yet; it {what} as well")
+            format!("this scheduler had not attempted the pod yet; it {action} as well")
         };
-        (later, why)
+        (agreement, explanation)
     };
     match (&trace.outcome, theirs) {
-        (CycleOutcome::Unschedulable { .. }, Decision::Unschedulable(_)) => same_rule("finds no node"),
+        (CycleOutcome::Unschedulable { .. }, Decision::Unschedulable(_)) => same_decision("finds no node"),
         (CycleOutcome::Unschedulable { message, .. }, Decision::Node(node)) => {
-            let why = rejection(trace, node).unwrap_or_else(|| message.clone());
-            (Agreement::Different, format!("{node} is rejected: {why}"))
+            let explanation = rejection(trace, node).unwrap_or_else(|| message.clone());
+            (Agreement::Different, format!("{node} is rejected: {explanation}"))
         }
         (_, Decision::Unschedulable(message)) => {
             let host =
                 trace.selection.as_ref().map_or_else(|| "some node".into(), |choice| choice.host.clone());
             (Agreement::Different, format!("{host} is feasible; the cluster's scheduler reports: {message}"))
         }
-        (_, Decision::Node(node)) => explain_node(ours, node, trace, same_rule),
+        (_, Decision::Node(node)) => explain_node(ours, node, trace, same_decision),
     }
 }
 
@@ -250,29 +238,29 @@ fn explain_node(
     ours: Option<&Decision>,
     theirs: &Str,
     trace: &CycleTrace,
-    same_rule: impl Fn(&str) -> (Agreement, String),
+    same_decision: impl Fn(&str) -> (Agreement, String),
 ) -> (Agreement, String) {
     let Some(selection) = &trace.selection else {
         return (Agreement::Different, "no node was chosen on re-evaluation".to_owned());
     };
     if selection.host == *theirs && selection.ties.len() <= 1 {
-        return same_rule(&format!("chooses {theirs}"));
+        return same_decision(&format!("chooses {theirs}"));
     }
     if selection.ties.contains(theirs) {
         let n = selection.ties.len();
         let is_ours_among = matches!(ours, Some(Decision::Node(ours)) if selection.ties.contains(ours));
         return match ours {
-            Some(_) if !is_ours_among => same_rule(&format!("has {theirs} among the best {n}")),
+            Some(_) if !is_ours_among => same_decision(&format!("has {theirs} among the best {n}")),
             _ => (Agreement::Tie, format!("{n} nodes share the highest score, {theirs} among them")),
         };
     }
-    if let Some(why) = rejection(trace, theirs) {
-        return (Agreement::Different, format!("{theirs} is rejected: {why}"));
+    if let Some(explanation) = rejection(trace, theirs) {
+        return (Agreement::Different, format!("{theirs} is rejected: {explanation}"));
     }
     let Some(margin) = Margin::between(trace, &selection.host, theirs) else {
         return (Agreement::Different, format!("{theirs} was not scored"));
     };
-    let is_sampled = trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() > SAMPLED_FROM);
+    let is_sampled = trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() > MIN_FEASIBLE_NODES);
     if is_sampled {
         return (Agreement::Sampling, format!("{margin}, but not every node may have been evaluated"));
     }
@@ -280,7 +268,7 @@ fn explain_node(
 }
 
 /// Number of feasible nodes below which a scheduler always finds all of them.
-const SAMPLED_FROM: usize = 100;
+const MIN_FEASIBLE_NODES: usize = 100;
 
 fn rejection(trace: &CycleTrace, node: &Str) -> Option<String> {
     let position = trace.snapshot.position(node)?;
@@ -307,18 +295,10 @@ impl Margin {
         let (a, b) = (position(leader)?, position(other)?);
         let at = |scores: &[i64], position: usize| scores.get(position).copied();
         let total = at(&score.scores.totals, a)? - at(&score.scores.totals, b)?;
-        let mut by_plugin: Vec<(&'static str, i64)> = score
-            .scores
-            .plugins
-            .iter()
-            .filter_map(|plugin| {
-                Some((
-                    plugin.plugin,
-                    plugin.weight * (at(&plugin.normalized, a)? - at(&plugin.normalized, b)?),
-                ))
-            })
-            .filter(|(_, difference)| *difference != 0)
-            .collect();
+        let differences = score.scores.plugins.iter().filter_map(|plugin| {
+            Some((plugin.plugin, plugin.weight * (at(&plugin.normalized, a)? - at(&plugin.normalized, b)?)))
+        });
+        let mut by_plugin: Vec<_> = differences.filter(|(_, difference)| *difference != 0).collect();
         by_plugin.sort_by_key(|(plugin, difference)| (-difference.abs(), *plugin));
         Some(Self { leader: leader.clone(), other: other.clone(), total, by_plugin })
     }
@@ -327,7 +307,7 @@ impl Margin {
 impl fmt::Display for Margin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} leads {} by {}", self.leader, self.other, self.total)?;
-        for (i, (plugin, difference)) in self.by_plugin.iter().take(PLUGINS_NAMED).enumerate() {
+        for (i, (plugin, difference)) in self.by_plugin.iter().take(MAX_PLUGINS).enumerate() {
             write!(f, "{} {plugin} {difference:+}", if i == 0 { ":" } else { "," })?;
         }
         Ok(())

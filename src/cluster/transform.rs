@@ -72,8 +72,8 @@ fn requests_by_name(pod: &mut Map<String, Value>, containers: &str) -> Map<Strin
 /// Returns whether a container's allocated resources differ from its requests, as during a resize.
 fn is_resized(status: &Value, requests: &Map<String, Value>) -> bool {
     let name = status.get("name").and_then(Value::as_str).unwrap_or_default();
-    let asked = requests.get(name).unwrap_or(&Value::Null);
-    let differs = |given: Option<&Value>| given.is_some_and(|given| given != asked);
+    let requested = requests.get(name).unwrap_or(&Value::Null);
+    let differs = |actual: Option<&Value>| actual.is_some_and(|actual| actual != requested);
     differs(status.get("allocatedResources")) || differs(status.pointer("/resources/requests"))
 }
 
@@ -125,7 +125,7 @@ mod tests {
         })
     }
 
-    fn kept(mut pod: Value) -> Value {
+    fn stripped(mut pod: Value) -> Value {
         if let Value::Object(fields) = &mut pod {
             strip_unused_pod_fields(fields);
         }
@@ -134,15 +134,15 @@ mod tests {
 
     #[test]
     fn unassigned_pod_loses_only_the_last_applied_annotation() {
-        let mut wanted = pod("");
-        wanted["metadata"]["annotations"] = json!({"a": "b"});
-        assert_eq!(kept(pod("")), wanted);
+        let mut expected = pod("");
+        expected["metadata"]["annotations"] = json!({"a": "b"});
+        assert_eq!(stripped(pod("")), expected);
     }
 
     #[test]
     fn assigned_pod_keeps_only_fields_that_plugins_read() {
         assert_eq!(
-            kept(pod("n1")),
+            stripped(pod("n1")),
             json!({
                 "metadata": {"name": "p"},
                 "spec": {
@@ -169,8 +169,8 @@ mod tests {
 
     #[test]
     fn malformed_fields_are_left_for_the_decoder() {
-        let odd =
+        let malformed =
             json!({"metadata": 1, "spec": {"nodeName": "n", "containers": {}, "volumes": "x"}, "status": []});
-        assert_eq!(kept(odd.clone()), odd);
+        assert_eq!(stripped(malformed.clone()), malformed);
     }
 }

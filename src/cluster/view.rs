@@ -12,12 +12,12 @@ use crate::mutation_log::OperatorView;
 use crate::shadow::{Agreement, Comparison, Decision};
 
 /// Maximum number of comparisons shown.
-const COMPARISONS_SHOWN: usize = 200;
+const MAX_COMPARISONS: usize = 200;
 /// Maximum number of open predictions shown.
-const PREDICTIONS_SHOWN: usize = 200;
+const MAX_PREDICTIONS: usize = 200;
 
 /// Maximum number of undecodable objects shown per kind.
-const UNREADABLE_SHOWN: usize = 20;
+const MAX_UNREADABLE: usize = 20;
 
 /// The status of one kind's informer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,24 +81,25 @@ pub struct LiveView {
     /// Number of effects withheld in observe mode.
     pub n_withheld: u64,
     /// The periods during which the session was armed.
-    pub operated: Vec<ArmedPeriod>,
+    pub armed_periods: Vec<ArmedPeriod>,
     /// The arming state and recent writes.
-    pub steering: Arc<OperatorView>,
+    pub operator: Arc<OperatorView>,
 }
 
 impl LiveView {
     /// Returns whether a cycle was only a prediction, whose effects were not executed.
     pub fn is_predicted(&self, number: u64) -> bool {
-        !self.operated.iter().any(|time| time.first <= number && time.last.is_none_or(|last| number <= last))
+        let mut periods = self.armed_periods.iter();
+        !periods.any(|period| period.first <= number && period.last.is_none_or(|last| number <= last))
     }
 
     /// Returns whether the session was armed at the given time.
     pub fn was_writing(&self, at: Time) -> bool {
-        self.operated.iter().any(|time| time.from < at && time.to.is_none_or(|to| at < to))
+        self.armed_periods.iter().any(|period| period.from < at && period.to.is_none_or(|to| at < to))
     }
 
     /// Creates a snapshot of the session.
-    pub fn new(engine: &Engine, target: &Target, steering: OperatorView) -> Self {
+    pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
         let observer = engine.observer();
         let objects = engine.informers().objects();
         let informers = engine
@@ -112,7 +113,7 @@ impl LiveView {
                 unreadable: informer
                     .unreadable
                     .iter()
-                    .take(UNREADABLE_SHOWN)
+                    .take(MAX_UNREADABLE)
                     .map(|(key, error)| (key.clone(), error.as_str().into()))
                     .collect(),
                 last_report: informer.last_report,
@@ -136,17 +137,17 @@ impl LiveView {
                 .collect(),
             informers,
             has_started: engine.informers().has_started(),
-            comparisons: Arc::new(observer.comparisons().rev().take(COMPARISONS_SHOWN).cloned().collect()),
+            comparisons: Arc::new(observer.comparisons().rev().take(MAX_COMPARISONS).cloned().collect()),
             counts: Agreement::ALL.iter().map(|agreement| (*agreement, observer.count(*agreement))).collect(),
             rate: observer.rate(),
             open: observer
                 .open(engine.now())
-                .take(PREDICTIONS_SHOWN)
+                .take(MAX_PREDICTIONS)
                 .map(|(pod, decision, age)| (pod.clone(), decision.clone(), age))
                 .collect(),
             n_withheld: engine.n_withheld(),
-            operated: engine.operated().to_vec(),
-            steering: Arc::new(steering),
+            armed_periods: engine.armed_periods().to_vec(),
+            operator: Arc::new(operator),
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use std::io::ErrorKind;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use http::StatusCode;
@@ -22,7 +22,7 @@ use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectK
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::input::Input;
 
-use crate::connect::words;
+use crate::connect::describe_error;
 use crate::events::{EventRecorder, EventWrite};
 use crate::metrics::families::Metric;
 use crate::metrics::registry::Registry;
@@ -30,17 +30,19 @@ use crate::requests;
 use crate::requests::ApiRequest;
 
 /// Maximum number of retries in response to `Retry-After` (client-go's `maxRetries`).
-const PATIENCE: usize = 10;
+const MAX_RETRIES: usize = 10;
 /// `retry.DefaultBackoff`: an initial delay of 10 ms, a factor of 5, and 4 steps.
-const RETRY_PAUSE: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 const RETRY_FACTOR: u32 = 5;
 const MAX_ATTEMPTS: usize = 4;
-/// Maximum number of times that an Event is sent, `EVENT_PAUSE` apart.
+/// Maximum number of times that an Event is sent, `EVENT_RETRY_DELAY` apart.
 const MAX_EVENT_ATTEMPTS: usize = 12;
-const EVENT_PAUSE: Duration = Duration::from_secs(10);
+const EVENT_RETRY_DELAY: Duration = Duration::from_secs(10);
 
+/// The error message of a write that is dropped because writing was disabled.
+pub const DISARMED_MESSAGE: &str = "the session is disarmed";
 /// The pseudo HTTP status of a request that was not sent because writing is disabled.
-const CLOSED: u16 = 1;
+const NOT_SENT: u16 = 1;
 
 /// A token bucket rate limiter with capacity `burst`, refilled at `qps` tokens per second.
 #[derive(Debug)]
@@ -72,24 +74,24 @@ impl Limiter {
 /// A rate-limited client for writes to the API server.
 #[derive(Clone, Debug)]
 pub struct Writer {
-    client: DebuggedClient,
+    client: OpaqueClient,
     limiter: Arc<Limiter>,
     /// A separate limiter with the same rate, because Events have their own client upstream
     /// (`createClients`).
     event_limiter: Arc<Limiter>,
     events: Arc<Mutex<EventRecorder>>,
     /// The metrics registry for requests, and the value of the `host` label.
-    counted: Option<(Arc<Registry>, String)>,
+    metrics: Option<(Arc<Registry>, String)>,
     /// Whether requests may be sent. Checked just before each request, so that queued requests are not sent
     /// after the Lease is lost.
-    is_open: Arc<AtomicBool>,
+    is_enabled: Arc<AtomicBool>,
 }
 
 /// A client whose `Debug` output is opaque, because it holds credentials.
 #[derive(Clone)]
-struct DebuggedClient(Client);
+struct OpaqueClient(Client);
 
-impl std::fmt::Debug for DebuggedClient {
+impl std::fmt::Debug for OpaqueClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Client")
     }
@@ -97,31 +99,40 @@ impl std::fmt::Debug for DebuggedClient {
 
 /// A failed request.
 #[derive(Clone, Debug)]
-struct Refusal {
-    /// The HTTP status. 0 if there was no response, and [`CLOSED`] if the request was not sent.
+struct RequestError {
+    /// The HTTP status. 0 if there was no response, and [`NOT_SENT`] if the request was not sent.
     code: u16,
     message: String,
     /// The delay from the `Retry-After` header.
     retry_after: Option<Duration>,
-    ended: Ended,
+    connection: ConnectionFailure,
 }
 
 /// The connection-level cause of a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ended {
+enum ConnectionFailure {
     /// The connection was refused, so the server did not receive the request.
     Refused,
     /// The connection broke, so the server may or may not have processed the request.
     Broken,
     /// Any other failure, including an error response.
-    Otherwise,
+    None,
 }
 
-impl Refusal {
+impl RequestError {
+    fn new(code: u16, message: String) -> Self {
+        Self { code, message, retry_after: None, connection: ConnectionFailure::None }
+    }
+
+    /// Creates an error that has no HTTP status.
+    fn local(error: impl std::fmt::Display) -> Self {
+        Self::new(0, error.to_string())
+    }
+
     /// Returns whether the error is an internal error, service unavailable, a conflict or a refused
     /// connection (`util.Retriable`).
     fn is_retriable(&self) -> bool {
-        matches!(self.code, 409 | 500 | 503) || self.ended == Ended::Refused
+        matches!(self.code, 409 | 500 | 503) || self.connection == ConnectionFailure::Refused
     }
 
     /// Returns the `code` label, as in client-go's metrics.
@@ -131,23 +142,23 @@ impl Refusal {
 
     /// Returns the delay before an automatic retry (client-go's `withRetry`): the `Retry-After` value, or one
     /// second for a GET whose connection broke. `None` means no retry.
-    fn pause(&self, method: &str) -> Option<Duration> {
-        match self.ended {
-            Ended::Broken if method == "GET" => Some(Duration::from_secs(1)),
+    fn retry_delay(&self, method: &str) -> Option<Duration> {
+        match self.connection {
+            ConnectionFailure::Broken if method == "GET" => Some(Duration::from_secs(1)),
             _ if self.code == 429 || self.code >= 500 => self.retry_after,
             _ => None,
         }
     }
 }
 
-impl From<Refusal> for ApiFailure {
-    fn from(refusal: Refusal) -> Self {
-        let reason = match refusal.code {
+impl From<RequestError> for ApiFailure {
+    fn from(error: RequestError) -> Self {
+        let reason = match error.code {
             404 => ApiFailureReason::NotFound,
             409 => ApiFailureReason::Conflict,
             _ => ApiFailureReason::Other,
         };
-        Self { reason, message: refusal.message }
+        Self { reason, message: error.message }
     }
 }
 
@@ -165,44 +176,38 @@ impl Writer {
     /// the instance in Events.
     pub fn new(client: Client, qps: f64, burst: u32, host: &str) -> Self {
         Self {
-            client: DebuggedClient(client),
+            client: OpaqueClient(client),
             limiter: Arc::new(Limiter::new(qps, burst)),
             event_limiter: Arc::new(Limiter::new(qps, burst)),
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
-            is_open: Arc::new(AtomicBool::new(false)),
-            counted: None,
+            is_enabled: Arc::new(AtomicBool::new(false)),
+            metrics: None,
         }
     }
 
     /// Enables request metrics, labeled with the host of `server`.
     #[must_use]
-    pub fn counted(mut self, registry: Arc<Registry>, server: &str) -> Self {
+    pub fn with_metrics(mut self, registry: Arc<Registry>, server: &str) -> Self {
         let host = server.split_once("://").map_or(server, |(_, rest)| rest);
-        self.counted = Some((registry, host.trim_end_matches('/').to_owned()));
+        self.metrics = Some((registry, host.trim_end_matches('/').to_owned()));
         self
     }
 
     /// Enables or disables writing, which is initially disabled. Disabling also fails the queued requests.
-    pub fn set_open(&self, is_open: bool) {
-        self.is_open.store(is_open, Ordering::SeqCst);
+    pub fn set_enabled(&self, is_enabled: bool) {
+        self.is_enabled.store(is_enabled, Ordering::SeqCst);
     }
 
     /// Executes an effect and returns the input that reports its result to the core. Returns `None` for
     /// Events and extender calls.
-    pub async fn carry_out(&self, effect: Effect, surroundings: EffectContext, now: Time) -> Option<Input> {
+    pub async fn execute(&self, effect: Effect, context: EffectContext, now: Time) -> Option<Input> {
         let id = effect.id;
         let result = match effect.kind {
             EffectKind::Event(event) => {
-                let write = {
-                    let profile = surroundings.regarding.as_ref().map_or_else(
-                        || Str::from("default-scheduler"),
-                        |pod| pod.spec.scheduler_name.clone(),
-                    );
-                    let mut events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
-                    let (regarding, related) =
-                        (surroundings.regarding.as_deref(), surroundings.related.as_deref());
-                    events.record(&event, &profile, regarding, related, now)
-                };
+                let (regarding, related) = (context.regarding.as_deref(), context.related.as_deref());
+                let profile = regarding
+                    .map_or_else(|| Str::from("default-scheduler"), |pod| pod.spec.scheduler_name.clone());
+                let write = self.events().record(&event, &profile, regarding, related, now);
                 if let Some(write) = write {
                     self.send_event(write).await;
                 }
@@ -217,7 +222,7 @@ impl Writer {
             EffectKind::Bind { pod, uid, node } => self.send(&requests::bind(&pod, &uid, &node)).await,
             EffectKind::DeletePod { pod, uid } => match self.send(&requests::delete_pod(&pod, &uid)).await {
                 // The UID precondition failed: a new pod has the same name, so the victim is already deleted.
-                Err(refusal) if refusal.code == 409 => Err(Refusal { code: 404, ..refusal }),
+                Err(error) if error.code == 409 => Err(RequestError { code: 404, ..error }),
                 result => result,
             },
             EffectKind::PatchPodStatus { pod, condition, nominated_node_name, base, .. } => {
@@ -237,25 +242,29 @@ impl Writer {
 
     /// Writes the Event series that have ended or are due for a refresh.
     pub async fn refresh_events(&self, now: Time) {
-        let writes = self.events.lock().unwrap_or_else(PoisonError::into_inner).refresh(now);
+        let writes = self.events().refresh(now);
         for write in writes {
             self.send_event(write).await;
         }
     }
 
+    fn events(&self) -> MutexGuard<'_, EventRecorder> {
+        self.events.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     async fn send_event(&self, write: EventWrite) {
         for _ in 0..MAX_EVENT_ATTEMPTS {
-            let mut result = self.send_by(&self.event_limiter, &write.request).await;
-            if let (Err(refusal), Some(whole)) = (&result, &write.if_missing)
-                && refusal.code == 404
+            let mut result = self.send_limited(&self.event_limiter, &write.request).await;
+            if let (Err(error), Some(recreate)) = (&result, &write.if_missing)
+                && error.code == 404
             {
-                result = self.send_by(&self.event_limiter, whole).await;
+                result = self.send_limited(&self.event_limiter, recreate).await;
             }
             match result {
                 // Retry only if there was no response; a rejected Event would be rejected again.
-                Err(refusal) if refusal.code == 0 => sleep(EVENT_PAUSE).await,
-                Err(refusal) => {
-                    tracing::debug!(target: "live", "an Event was rejected: {}", refusal.message);
+                Err(error) if error.code == 0 => sleep(EVENT_RETRY_DELAY).await,
+                Err(error) => {
+                    tracing::debug!(target: "live", "an Event was rejected: {}", error.message);
                     return;
                 }
                 Ok(_) => return,
@@ -265,9 +274,9 @@ impl Writer {
     }
 
     /// Executes a plugin's write.
-    async fn write(&self, write: ApiWrite) -> Result<Object, Refusal> {
+    async fn write(&self, write: ApiWrite) -> Result<Object, RequestError> {
         let kind = write.object.kind();
-        let answer = match write.verb {
+        let response = match write.verb {
             WriteVerb::Create => self.send(&requests::create(&write.object)).await?,
             WriteVerb::Delete => {
                 self.send(&requests::delete(&write.object)).await?;
@@ -278,77 +287,77 @@ impl Writer {
                 let path = requests::path_of(kind, &write.object.key(), "");
                 let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };
                 let server = self.send(&get).await?;
-                let known = parse(kind, &server)?;
-                let wanted = &write.object.metadata().resource_version;
-                if !wanted.is_empty() && *wanted != known.metadata().resource_version {
+                let current = parse(kind, &server)?;
+                let expected = &write.object.metadata().resource_version;
+                if !expected.is_empty() && *expected != current.metadata().resource_version {
                     let message = format!(
                         "Operation cannot be fulfilled on {} {:?}: the object has been modified; please apply your \
                          changes to the latest version and try again",
                         kind.resource(),
                         &*write.object.metadata().name
                     );
-                    return Err(refusal(409, message));
+                    return Err(RequestError::new(409, message));
                 }
-                self.send(&requests::update(write.verb, server, &known, &write.object)).await?
+                self.send(&requests::update(write.verb, server, &current, &write.object)).await?
             }
         };
-        parse(kind, &answer)
+        parse(kind, &response)
     }
 
     /// Sends a request and retries retriable errors with kube-scheduler's backoff.
-    async fn send_with_retry(&self, request: &ApiRequest) -> Result<Value, Refusal> {
-        let mut pause = RETRY_PAUSE;
+    async fn send_with_retry(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+        let mut delay = RETRY_DELAY;
         for _ in 1..MAX_ATTEMPTS {
             match self.send(request).await {
-                Err(refusal) if refusal.is_retriable() => sleep(pause).await,
+                Err(error) if error.is_retriable() => sleep(delay).await,
                 result => return result,
             }
-            pause *= RETRY_FACTOR;
+            delay *= RETRY_FACTOR;
         }
         self.send(request).await
     }
 
-    async fn send(&self, request: &ApiRequest) -> Result<Value, Refusal> {
-        self.send_by(&self.limiter, request).await
+    async fn send(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+        self.send_limited(&self.limiter, request).await
     }
 
-    async fn send_by(&self, limiter: &Limiter, request: &ApiRequest) -> Result<Value, Refusal> {
-        let mut n_waits = 0;
+    async fn send_limited(&self, limiter: &Limiter, request: &ApiRequest) -> Result<Value, RequestError> {
+        let mut n_retries = 0;
         loop {
-            let waits_since = Instant::now();
+            let start = Instant::now();
             limiter.wait().await;
-            if let Some((registry, host)) = &self.counted {
-                let waited = waits_since.elapsed().as_secs_f64();
+            if let Some((registry, host)) = &self.metrics {
+                let waited = start.elapsed().as_secs_f64();
                 let labels = [host, request.method];
                 registry.observe(Metric::RestClientRateLimiterDurationSeconds, &labels, waited);
             }
-            if !self.is_open.load(Ordering::SeqCst) {
-                return Err(refusal(CLOSED, "nothing is written any more".to_owned()));
+            if !self.is_enabled.load(Ordering::SeqCst) {
+                return Err(RequestError::new(NOT_SENT, DISARMED_MESSAGE.to_owned()));
             }
             let result = self.send_once(request).await;
-            match result.as_ref().err().and_then(|refusal| refusal.pause(request.method)) {
-                Some(pause) if n_waits < PATIENCE => {
-                    n_waits += 1;
-                    if let (Some((registry, host)), Err(refusal)) = (&self.counted, &result) {
-                        let code = refusal.code_text();
+            match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
+                Some(delay) if n_retries < MAX_RETRIES => {
+                    n_retries += 1;
+                    if let (Some((registry, host)), Err(error)) = (&self.metrics, &result) {
+                        let code = error.code_text();
                         let labels = [code.as_str(), host, request.method];
                         registry.add(Metric::RestClientRequestRetriesTotal, &labels, 1.0);
                     }
-                    sleep(pause).await;
+                    sleep(delay).await;
                 }
                 _ => return result,
             }
         }
     }
 
-    async fn send_once(&self, request: &ApiRequest) -> Result<Value, Refusal> {
+    async fn send_once(&self, request: &ApiRequest) -> Result<Value, RequestError> {
         let start = Instant::now();
-        let result = self.send_uncounted(request).await;
-        if let Some((registry, host)) = &self.counted {
+        let result = self.round_trip(request).await;
+        if let Some((registry, host)) = &self.metrics {
             let code = match &result {
                 Ok(_) if request.method == "POST" => "201".to_owned(),
                 Ok(_) => "200".to_owned(),
-                Err(refusal) => refusal.code_text(),
+                Err(error) => error.code_text(),
             };
             registry.add(Metric::RestClientRequestsTotal, &[&code, host, request.method], 1.0);
             let seconds = start.elapsed().as_secs_f64();
@@ -358,33 +367,34 @@ impl Writer {
     }
 
     fn count_bytes(&self, metric: Metric, method: &str, n: usize) {
-        if let Some((registry, host)) = &self.counted {
+        if let Some((registry, host)) = &self.metrics {
             let n = u32::try_from(n).unwrap_or(u32::MAX);
             registry.observe(metric, &[host, method], f64::from(n));
         }
     }
 
-    async fn send_uncounted(&self, request: &ApiRequest) -> Result<Value, Refusal> {
+    async fn round_trip(&self, request: &ApiRequest) -> Result<Value, RequestError> {
         let body = if request.body.is_null() {
             Vec::new()
         } else {
-            serde_json::to_vec(&request.body).map_err(|error| refusal(0, error.to_string()))?
+            serde_json::to_vec(&request.body).map_err(RequestError::local)?
         };
         self.count_bytes(Metric::RestClientRequestSizeBytes, request.method, body.len());
         let mut builder = http::Request::builder().method(request.method).uri(&request.path);
         if !request.content_type.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
-        let http = builder.body(Body::from(body)).map_err(|error| refusal(0, error.to_string()))?;
-        let (parts, body) = self.client.0.send(http).await.map_err(|error| unanswered(&error))?.into_parts();
-        let body = body.collect_bytes().await.map_err(|error| unanswered(&error))?;
+        let http = builder.body(Body::from(body)).map_err(RequestError::local)?;
+        let (parts, body) =
+            self.client.0.send(http).await.map_err(|error| connection_error(&error))?.into_parts();
+        let body = body.collect_bytes().await.map_err(|error| connection_error(&error))?;
         self.count_bytes(Metric::RestClientResponseSizeBytes, request.method, body.len());
         if parts.status.is_success() {
-            return serde_json::from_slice(&body).map_err(|error| refusal(0, error.to_string()));
+            return serde_json::from_slice(&body).map_err(RequestError::local);
         }
         // A proxy may respond without a `Status` body.
-        let said = serde_json::from_slice::<Value>(&body).ok();
-        let message = said.as_ref().and_then(|status| status.get("message")?.as_str());
+        let status = serde_json::from_slice::<Value>(&body).ok();
+        let message = status.as_ref().and_then(|status| status.get("message")?.as_str());
         let message =
             message.map_or_else(|| String::from_utf8_lossy(&body).trim().to_owned(), ToOwned::to_owned);
         match parts.status {
@@ -397,40 +407,38 @@ impl Writer {
         let retry_after =
             parts.headers.get(RETRY_AFTER).and_then(|seconds| seconds.to_str().ok()?.parse().ok());
         let retry_after = retry_after.map(Duration::from_secs);
-        Err(Refusal { retry_after, ..refusal(parts.status.as_u16(), message) })
+        Err(RequestError { retry_after, ..RequestError::new(parts.status.as_u16(), message) })
     }
 }
 
 /// Classifies an error for which there was no response.
-fn unanswered(error: &kube::Error) -> Refusal {
-    let message = words(error);
-    let ended = match kind_of(error) {
-        Some(ErrorKind::ConnectionRefused) => Ended::Refused,
-        Some(ErrorKind::ConnectionReset | ErrorKind::BrokenPipe | ErrorKind::UnexpectedEof) => Ended::Broken,
-        _ if message.contains("connection closed before message completed") => Ended::Broken,
-        _ => Ended::Otherwise,
+fn connection_error(error: &kube::Error) -> RequestError {
+    let message = describe_error(error);
+    let connection = match io_error_kind(error) {
+        Some(ErrorKind::ConnectionRefused) => ConnectionFailure::Refused,
+        Some(ErrorKind::ConnectionReset | ErrorKind::BrokenPipe | ErrorKind::UnexpectedEof) => {
+            ConnectionFailure::Broken
+        }
+        _ if message.contains("connection closed before message completed") => ConnectionFailure::Broken,
+        _ => ConnectionFailure::None,
     };
-    Refusal { ended, ..refusal(0, message) }
+    RequestError { connection, ..RequestError::new(0, message) }
 }
 
 /// Returns the kind of the first I/O error in the chain of causes, if any.
-fn kind_of(error: &(dyn std::error::Error + 'static)) -> Option<ErrorKind> {
+fn io_error_kind(error: &(dyn std::error::Error + 'static)) -> Option<ErrorKind> {
     if let Some(io) = error.downcast_ref::<std::io::Error>() {
         return Some(io.kind());
     }
-    kind_of(error.source()?)
+    io_error_kind(error.source()?)
 }
 
-fn refusal(code: u16, message: String) -> Refusal {
-    Refusal { code, message, retry_after: None, ended: Ended::Otherwise }
-}
-
-fn parse(kind: schedscope_api::Kind, value: &Value) -> Result<Object, Refusal> {
-    Object::deserialize_kind(kind, value).map_err(|error| refusal(0, error.to_string()))
+fn parse(kind: schedscope_api::Kind, value: &Value) -> Result<Object, RequestError> {
+    Object::deserialize_kind(kind, value).map_err(RequestError::local)
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::{NamespacedName, Uid};
@@ -446,7 +454,7 @@ mod tests {
     }
 
     async fn error_of(writer: &Writer) -> String {
-        let input = writer.carry_out(bind(), EffectContext::default(), Time::ZERO).await;
+        let input = writer.execute(bind(), EffectContext::default(), Time::ZERO).await;
         let Some(Input::EffectDone { result: Err(failure), .. }) = input else { return String::new() };
         failure.message
     }
@@ -455,15 +463,15 @@ mod tests {
     async fn queued_request_is_not_sent_after_writing_is_disabled() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
         let writer = Writer::new(Client::try_from(config).unwrap(), 5.0, 1, "host");
-        assert_eq!(error_of(&writer).await, "nothing is written any more");
-        writer.set_open(true);
+        assert_eq!(error_of(&writer).await, DISARMED_MESSAGE);
+        writer.set_enabled(true);
         // The bucket's only token has been used, so this request waits.
         let waiting = tokio::spawn({
             let writer = writer.clone();
             async move { error_of(&writer).await }
         });
         tokio::task::yield_now().await;
-        writer.set_open(false);
-        assert_eq!(waiting.await.unwrap(), "nothing is written any more");
+        writer.set_enabled(false);
+        assert_eq!(waiting.await.unwrap(), DISARMED_MESSAGE);
     }
 }

@@ -10,13 +10,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use ureq::http::Uri;
+use ureq::http::uri::InvalidUri;
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 use ureq::{Agent, Error};
 
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, go_quoted};
-use schedscope_recording::files::InputBudget;
+use schedscope_recording::files::{InputBudget, InputTooLarge};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderCall, is_complete};
 use schedscope_scheduler::transport::ExtenderTransport;
 
@@ -24,7 +25,26 @@ use super::http_errors::{awaiting_headers, reading_body};
 use super::tls::{TlsError, tls_config};
 
 /// Size of the buffer for reading a response body, in bytes.
-const CHUNK: usize = 16 * 1024;
+const BUFFER_BYTES: usize = 16 * 1024;
+
+/// A failed call. URLs are quoted and contain no credentials.
+#[derive(Debug, thiserror::Error)]
+enum CallError {
+    #[error("Post {0}: there is no such extender")]
+    UnknownExtender(String),
+    #[error("Post {url}: unsupported protocol scheme {scheme:?}")]
+    Scheme { url: String, scheme: String },
+    #[error("parse {url}: {error}")]
+    Url { url: String, error: InvalidUri },
+    /// No response headers arrived. `reason` is in the format of Go's `net/http`.
+    #[error("Post {url}: {}", mask_urls(reason))]
+    Request { url: String, reason: String },
+    /// The body is incomplete. The text is in the format of Go's `net/http`.
+    #[error("{0}")]
+    Body(String),
+    #[error("reading the response: {0}")]
+    TooLarge(#[from] InputTooLarge),
+}
 
 /// The HTTP clients for the configured extenders.
 #[derive(Debug)]
@@ -57,13 +77,11 @@ impl HttpTransport {
 
 impl ExtenderTransport for HttpTransport {
     fn call(&self, call: &ExtenderCall) -> ExtenderAnswer {
-        match self.clients.get(call.extender) {
-            Some(client) => client.call(call).unwrap_or_else(ExtenderAnswer::Failed),
-            None => ExtenderAnswer::Failed(format!(
-                "Post {}: there is no such extender",
-                go_quoted(call.url.redacted())
-            )),
-        }
+        let result = match self.clients.get(call.extender) {
+            Some(client) => client.call(call),
+            None => Err(CallError::UnknownExtender(go_quoted(call.url.redacted()))),
+        };
+        result.unwrap_or_else(|error| ExtenderAnswer::Failed(error.to_string()))
     }
 }
 
@@ -82,7 +100,7 @@ impl Client {
             config = config.proxy(None);
         }
         let last_address = LastAddress::default();
-        let resolver = Lookup {
+        let resolver = RecordingResolver {
             inner: DefaultResolver::default(),
             last_address: Arc::clone(&last_address),
             renamed: url.filter(|_| !server_name.is_empty()).map(|url| (server_name.clone(), url)),
@@ -91,35 +109,33 @@ impl Client {
         Ok(Self { agent, last_address, server_name })
     }
 
-    fn call(&self, call: &ExtenderCall) -> Result<ExtenderAnswer, String> {
-        let failed = |reason: &str| format!("Post {}: {}", go_quoted(call.url.redacted()), mask_urls(reason));
+    fn call(&self, call: &ExtenderCall) -> Result<ExtenderAnswer, CallError> {
+        let quoted = || go_quoted(call.url.redacted());
         let scheme = call.url.redacted().split_once("://").map_or("", |(scheme, _)| scheme);
         if !matches!(scheme, "http" | "https") {
-            return Err(failed(&format!("unsupported protocol scheme {scheme:?}")));
+            return Err(CallError::Scheme { url: quoted(), scheme: mask_urls(scheme).into_owned() });
         }
-        let url: Uri = call
-            .url
-            .expose_secret()
-            .parse()
-            .map_err(|error| format!("parse {}: {error}", go_quoted(call.url.redacted())))?;
-        let (renamed, host) = self.under_server_name(&url);
+        let url: Uri =
+            call.url.expose_secret().parse().map_err(|error| CallError::Url { url: quoted(), error })?;
+        let (renamed, host) = self.with_server_name(&url);
         let mut request = self.agent.post(renamed).header("Content-Type", "application/json");
         if let Some(host) = &host {
             request = request.header("Host", host);
         }
         let mut response = request.send(call.body.as_bytes()).map_err(|error| {
             let address = *self.last_address.lock().unwrap_or_else(PoisonError::into_inner);
-            failed(&awaiting_headers(&error, address, &url))
+            CallError::Request { url: quoted(), reason: awaiting_headers(&error, address, &url) }
         })?;
         let status = response.status().as_u16();
         // The body is ignored for any other status.
-        let body = if status == 200 { read(&mut response.body_mut().as_reader())? } else { String::new() };
+        let body =
+            if status == 200 { read_body(&mut response.body_mut().as_reader())? } else { String::new() };
         Ok(ExtenderAnswer::Http { status, body })
     }
 
     /// Returns the URL with its host replaced by the TLS server name, and the original host for the `Host`
     /// header.
-    fn under_server_name(&self, url: &Uri) -> (Uri, Option<String>) {
+    fn with_server_name(&self, url: &Uri) -> (Uri, Option<String>) {
         let authority = url.authority().filter(|_| !self.server_name.is_empty());
         let Some(authority) = authority else { return (url.clone(), None) };
         let port = authority.port().map(|port| format!(":{port}")).unwrap_or_default();
@@ -142,37 +158,37 @@ fn is_loopback_host(host: &str) -> bool {
 
 /// Reads a response body. A read error after a complete JSON value is ignored, because only that value is
 /// decoded.
-fn read(body: &mut impl Read) -> Result<String, String> {
+fn read_body(body: &mut impl Read) -> Result<String, CallError> {
     let mut bytes = Vec::new();
-    let mut chunk = vec![0; CHUNK];
+    let mut buffer = vec![0; BUFFER_BYTES];
     let budget = InputBudget::default();
-    let broken = loop {
-        match body.read(&mut chunk) {
+    let read_error = loop {
+        match body.read(&mut buffer) {
             Ok(0) => break None,
             Ok(length) => {
-                budget.spend(length as u64).map_err(|error| format!("reading the response: {error}"))?;
-                bytes.extend_from_slice(chunk.get(..length).unwrap_or_default());
+                budget.spend(length as u64)?;
+                bytes.extend_from_slice(buffer.get(..length).unwrap_or_default());
             }
             Err(error) => break Some(error),
         }
     };
     let text = String::from_utf8_lossy(&bytes).into_owned();
-    match broken {
-        Some(error) if !is_complete(&text) => Err(reading_body(error)),
+    match read_error {
+        Some(error) if !is_complete(&text) => Err(CallError::Body(reading_body(error))),
         _ => Ok(text),
     }
 }
 
 /// A DNS resolver that stores the resolved address for error messages.
 #[derive(Debug)]
-struct Lookup {
+struct RecordingResolver {
     inner: DefaultResolver,
     last_address: LastAddress,
     /// A TLS server name, and the original URL whose host is resolved instead.
     renamed: Option<(String, Uri)>,
 }
 
-impl Resolver for Lookup {
+impl Resolver for RecordingResolver {
     fn resolve(
         &self,
         uri: &Uri,

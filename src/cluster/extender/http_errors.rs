@@ -42,9 +42,9 @@ fn io_error(error: &io::Error, address: Option<SocketAddr>) -> String {
     if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         return tls_error(error);
     }
-    let at = |operation: &str, what: &str| match address {
-        Some(address) => format!("{operation} tcp {address}: {what}"),
-        None => format!("{operation} tcp: {what}"),
+    let at = |operation: &str, reason: &str| match address {
+        Some(address) => format!("{operation} tcp {address}: {reason}"),
+        None => format!("{operation} tcp: {reason}"),
     };
     match error.kind() {
         ErrorKind::ConnectionRefused => at("dial", "connect: connection refused"),

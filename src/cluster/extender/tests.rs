@@ -45,7 +45,7 @@ impl Server {
     }
 
     /// Starts a server that writes `response` and closes the connection.
-    fn answering(response: &'static str) -> Self {
+    fn responding(response: &'static str) -> Self {
         Self::start(move |mut stream| {
             let request = read_request(&mut stream);
             stream.write_all(response.as_bytes()).unwrap();
@@ -95,13 +95,13 @@ fn call(extender: &Extender) -> ExtenderAnswer {
     HttpTransport::new(std::slice::from_ref(extender)).unwrap().call(&call)
 }
 
-fn at(server: &Server) -> Extender {
+fn extender_for(server: &Server) -> Extender {
     extender(format!("http://{}/ext/", server.address))
 }
 
 /// Returns the client's result for a server that sends `response`.
-fn answer_to(response: &'static str) -> ExtenderAnswer {
-    call(&at(&Server::answering(response)))
+fn result_for(response: &'static str) -> ExtenderAnswer {
+    call(&extender_for(&Server::responding(response)))
 }
 
 fn ok(body: &str) -> ExtenderAnswer {
@@ -114,8 +114,8 @@ fn failed(extender: &Extender, reason: &str) -> ExtenderAnswer {
 
 #[test]
 fn call_is_a_json_post() {
-    let server = Server::answering("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n{} x");
-    assert_eq!(call(&at(&server)), ok("{} x"));
+    let server = Server::responding("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n{} x");
+    assert_eq!(call(&extender_for(&server)), ok("{} x"));
     let request = server.request.join().unwrap();
     let (head, body) = request.split_once("\r\n\r\n").unwrap();
     assert!(head.starts_with("POST /ext/bind HTTP/1.1\r\n"), "{head}");
@@ -128,27 +128,27 @@ fn call_is_a_json_post() {
 #[test]
 fn reads_chunked_close_delimited_and_empty_bodies() {
     assert_eq!(
-        answer_to("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"),
+        result_for("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"),
         ok("{}")
     );
-    assert_eq!(answer_to("HTTP/1.0 200 OK\r\n\r\n{\"Error\":\"\"}"), ok("{\"Error\":\"\"}"));
-    assert_eq!(answer_to("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), ok(""));
+    assert_eq!(result_for("HTTP/1.0 200 OK\r\n\r\n{\"Error\":\"\"}"), ok("{\"Error\":\"\"}"));
+    assert_eq!(result_for("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), ok(""));
 }
 
 #[test]
 fn body_is_ignored_unless_status_is_200() {
-    let answer = answer_to("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 100\r\n\r\n{");
+    let answer = result_for("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 100\r\n\r\n{");
     assert_eq!(answer, ExtenderAnswer::Http { status: 500, body: String::new() });
-    let answer = answer_to("HTTP/1.1 204 No Content\r\n\r\n");
+    let answer = result_for("HTTP/1.1 204 No Content\r\n\r\n");
     assert_eq!(answer, ExtenderAnswer::Http { status: 204, body: String::new() });
 }
 
 #[test]
 fn truncated_body_is_an_error_unless_its_json_is_complete() {
-    let complete = answer_to("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{} ");
+    let complete = result_for("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{} ");
     assert_eq!(complete, ok("{} "));
-    let cut = answer_to("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"Error\":");
-    assert_eq!(cut, ExtenderAnswer::Failed("unexpected EOF".to_owned()));
+    let truncated = result_for("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"Error\":");
+    assert_eq!(truncated, ExtenderAnswer::Failed("unexpected EOF".to_owned()));
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn timeout_while_awaiting_headers_is_reported() {
         let _ = wait.recv();
         request
     });
-    let extender = Extender { http_timeout: Duration::from_millis(100), ..at(&server) };
+    let extender = Extender { http_timeout: Duration::from_millis(100), ..extender_for(&server) };
     let reason = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
     assert_eq!(call(&extender), failed(&extender, reason));
     drop(release);
@@ -185,7 +185,7 @@ fn body_timeout_is_an_error_unless_its_json_is_complete() {
             let _ = wait.recv();
             request
         });
-        let extender = Extender { http_timeout: Duration::from_millis(100), ..at(&server) };
+        let extender = Extender { http_timeout: Duration::from_millis(100), ..extender_for(&server) };
         let answer = call(&extender);
         drop(release);
         answer
@@ -198,7 +198,7 @@ fn body_timeout_is_an_error_unless_its_json_is_complete() {
 #[test]
 fn closed_connection_is_reported_as_eof() {
     let server = Server::start(|mut stream| read_request(&mut stream));
-    let extender = at(&server);
+    let extender = extender_for(&server);
     assert_eq!(call(&extender), failed(&extender, "EOF"));
 }
 
@@ -216,13 +216,13 @@ fn invalid_and_unresolvable_urls_are_reported() {
     );
 }
 
-fn server_config(asks_for_client: bool) -> ServerConfig {
+fn server_config(requires_client_cert: bool) -> ServerConfig {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let certificate = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
     let key = PrivateKeyDer::from_pem_slice(SERVER_KEY.as_bytes()).unwrap();
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
     let builder = builder.with_safe_default_protocol_versions().unwrap();
-    let builder = if asks_for_client {
+    let builder = if requires_client_cert {
         let mut roots = RootCertStore::empty();
         roots.add(certificate(CA)).unwrap();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
@@ -234,8 +234,8 @@ fn server_config(asks_for_client: bool) -> ServerConfig {
 }
 
 /// Starts a TLS server with a certificate for `extender.test` and returns an extender that points to it.
-fn over_tls(asks_for_client: bool, enable_https: bool, tls: ExtenderTls) -> (Extender, Server) {
-    let server = Server::with_tls(server_config(asks_for_client));
+fn over_tls(requires_client_cert: bool, enable_https: bool, tls: ExtenderTls) -> (Extender, Server) {
+    let server = Server::with_tls(server_config(requires_client_cert));
     let url_prefix = format!("https://{}/ext", server.address);
     (Extender { enable_https, tls: Some(tls), ..extender(url_prefix) }, server)
 }
@@ -280,8 +280,9 @@ fn verification_is_skipped_if_insecure_or_enable_https_has_no_ca() {
 
 #[test]
 fn client_presents_its_certificate() {
-    let known = ExtenderTls { cert_data: CLIENT.into(), key_data: CLIENT_KEY.into(), ..trusting_ca() };
-    let (extender, _server) = over_tls(true, true, known);
+    let with_certificate =
+        ExtenderTls { cert_data: CLIENT.into(), key_data: CLIENT_KEY.into(), ..trusting_ca() };
+    let (extender, _server) = over_tls(true, true, with_certificate);
     assert_eq!(call(&extender), ok("{}"));
     let (extender, _server) = over_tls(true, true, trusting_ca());
     assert_eq!(call(&extender), failed(&extender, "remote error: tls: certificate required"));

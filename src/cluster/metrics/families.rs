@@ -9,7 +9,7 @@ macro_rules! families {
     ($($id:ident: $name:literal, $kind:expr, $stability:expr, [$($label:literal),*], $help:literal;)*) => {
         /// A metric.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[expect(missing_docs, reason = "the names and texts of the metrics say it")]
+        #[expect(missing_docs, reason = "the help texts describe the variants")]
         pub enum Metric {
             $($id,)*
         }
@@ -164,6 +164,6 @@ mod tests {
             table.push_str(&format!("| `{}` | {kind} | {stability} | {labels} |\n", family.name));
         }
         let text = include_str!("../../../docs/metrics.md");
-        assert!(text.contains(&table), "docs/metrics.md is to have these rows:\n{table}");
+        assert!(text.contains(&table), "docs/metrics.md must contain these rows:\n{table}");
     }
 }

@@ -1,10 +1,10 @@
 //! The meter of a headless scheduler: converts the scheduler's measurements into Prometheus metrics.
 
-#![expect(clippy::disallowed_methods, reason = "a meter has a clock")]
+#![expect(clippy::disallowed_methods, reason = "latency is measured by the wall clock")]
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::meter::{Measurement, Meter, Stamp};
@@ -15,14 +15,14 @@ use super::registry::Registry;
 /// Plugin latency is sampled in one of this many cycles (`pluginMetricsSamplePercent`, 10).
 const SAMPLE_EVERY: u64 = 10;
 /// Attempt counts at or above this value share one label value.
-const ATTEMPTS_REPORTED_MAX: u32 = 15;
+const MAX_ATTEMPTS_LABEL: u32 = 15;
 
 /// Records a scheduler's measurements in a registry, and logs cycle results like kube-scheduler.
 #[derive(Debug)]
 pub struct SchedulerMeter {
     registry: Arc<Registry>,
     epoch: Instant,
-    n_asked: AtomicU64,
+    n_cycles: AtomicU64,
 }
 
 impl SchedulerMeter {
@@ -33,7 +33,7 @@ impl SchedulerMeter {
         }
         registry.touch(Metric::InflightEvents, &["PodPopped"]);
         registry.touch(Metric::Goroutines, &["binding"]);
-        Self { registry, epoch: Instant::now(), n_asked: AtomicU64::new(0) }
+        Self { registry, epoch: Instant::now(), n_cycles: AtomicU64::new(0) }
     }
 
     /// Initializes the evaluation counters of a profile's plugins, so that they are exported from the start.
@@ -54,16 +54,37 @@ impl SchedulerMeter {
         }
     }
 
-    fn seconds_since(&self, since: Stamp) -> f64 {
-        let now = self.stamp().0;
-        std::time::Duration::from_nanos(now.saturating_sub(since.0)).as_secs_f64()
+    /// Records the time that has elapsed since `since`.
+    fn time(&self, metric: Metric, labels: &[&str], since: Stamp) {
+        let elapsed = Duration::from_nanos(self.stamp().0.saturating_sub(since.0));
+        self.registry.observe(metric, labels, elapsed.as_secs_f64());
+    }
+
+    fn bound(&self, measurement: Measurement<'_>, profile: &str) {
+        let Measurement::Bound { attempts, first_tried, was_flushed, since, .. } = measurement else {
+            return;
+        };
+        let registry = &self.registry;
+        self.attempt(profile, "scheduled", since);
+        registry.observe(Metric::PodSchedulingAttempts, &[], f64::from(attempts));
+        if let Some(duration) = first_tried {
+            let label = if attempts >= MAX_ATTEMPTS_LABEL {
+                format!("{MAX_ATTEMPTS_LABEL}+")
+            } else {
+                attempts.to_string()
+            };
+            let seconds = duration.as_secs_f64();
+            registry.observe(Metric::PodSchedulingSliDurationSeconds, &[&label], seconds);
+        }
+        if was_flushed {
+            registry.add(Metric::PodScheduledAfterFlushTotal, &[], 1.0);
+        }
     }
 
     fn attempt(&self, profile: &str, result: &str, since: Option<Stamp>) {
         self.registry.add(Metric::ScheduleAttemptsTotal, &[profile, result], 1.0);
         if let Some(since) = since {
-            let seconds = self.seconds_since(since);
-            self.registry.observe(Metric::SchedulingAttemptDurationSeconds, &[profile, result], seconds);
+            self.time(Metric::SchedulingAttemptDurationSeconds, &[profile, result], since);
         }
     }
 }
@@ -75,28 +96,27 @@ impl Meter for SchedulerMeter {
     }
 
     fn is_sample(&self) -> bool {
-        self.n_asked.fetch_add(1, Ordering::Relaxed).is_multiple_of(SAMPLE_EVERY)
+        self.n_cycles.fetch_add(1, Ordering::Relaxed).is_multiple_of(SAMPLE_EVERY)
     }
 
     fn take(&self, measurement: Measurement<'_>) {
         let registry = &self.registry;
         match measurement {
             Measurement::Point { profile, point, code, since } => {
-                let labels = [point, profile, code.as_str()];
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::FrameworkExtensionPointDurationSeconds, &labels, seconds);
+                self.time(
+                    Metric::FrameworkExtensionPointDurationSeconds,
+                    &[point, profile, code.as_str()],
+                    since,
+                );
             }
             Measurement::Plugin { plugin, point, code, since } => {
-                let labels = [point, plugin, code.as_str()];
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::PluginExecutionDurationSeconds, &labels, seconds);
+                self.time(Metric::PluginExecutionDurationSeconds, &[point, plugin, code.as_str()], since);
             }
             Measurement::Evaluated { profile, plugin, point, n } => {
                 registry.add(Metric::PluginEvaluationTotal, &[point, plugin, profile], n as f64);
             }
             Measurement::Algorithm { since } => {
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::SchedulingAlgorithmDurationSeconds, &[], seconds);
+                self.time(Metric::SchedulingAlgorithmDurationSeconds, &[], since);
             }
             Measurement::Failed { profile, pod, is_rejection, message, since } => {
                 if is_rejection {
@@ -119,8 +139,7 @@ impl Meter for SchedulerMeter {
                 );
             }
             Measurement::PermitWait { code, since } => {
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::PermitWaitDurationSeconds, &[code.as_str()], seconds);
+                self.time(Metric::PermitWaitDurationSeconds, &[code.as_str()], since);
             }
             Measurement::PreemptionTried => registry.add(Metric::PreemptionAttemptsTotal, &[], 1.0),
             Measurement::PreemptionVictims { preemptor, node, n } => {
@@ -131,8 +150,7 @@ impl Meter for SchedulerMeter {
                 let result = if is_success { "success" } else { "error" };
                 registry.add(Metric::PreemptionGoroutinesExecutionTotal, &[result], 1.0);
                 if let Some(since) = since {
-                    let seconds = self.seconds_since(since);
-                    registry.observe(Metric::PreemptionGoroutinesDurationSeconds, &[result], seconds);
+                    self.time(Metric::PreemptionGoroutinesDurationSeconds, &[result], since);
                 }
             }
             Measurement::Entered { queue, event } => {
@@ -144,25 +162,20 @@ impl Meter for SchedulerMeter {
                 registry.add(Metric::QueueIncomingPodsTotal, &[event, queue], 1.0);
             }
             Measurement::Hint { plugin, event, hint, since } => {
-                let seconds = self.seconds_since(since);
-                let labels = [event, hint, plugin];
-                registry.observe(Metric::QueueingHintExecutionDurationSeconds, &labels, seconds);
+                self.time(Metric::QueueingHintExecutionDurationSeconds, &[event, hint, plugin], since);
             }
             Measurement::EventHandled { event, since } => {
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::EventHandlingDurationSeconds, &[event], seconds);
+                self.time(Metric::EventHandlingDurationSeconds, &[event], since);
             }
             Measurement::NodeHint { profile, is_hinted, since } => {
                 let hinted = if is_hinted { "hint" } else { "no_hint" };
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::GetNodeHintDurationSeconds, &[hinted, profile], seconds);
+                self.time(Metric::GetNodeHintDurationSeconds, &[hinted, profile], since);
                 if !is_hinted {
                     registry.add(Metric::BatchAttemptsTotal, &[profile, "no_hint"], 1.0);
                 }
             }
             Measurement::ResultsStored { profile, hint, since } => {
-                let seconds = self.seconds_since(since);
-                registry.observe(Metric::StoreScheduleResultsDurationSeconds, &[profile], seconds);
+                self.time(Metric::StoreScheduleResultsDurationSeconds, &[profile], since);
                 if let Some(hint) = hint {
                     registry.add(Metric::BatchAttemptsTotal, &[profile, hint], 1.0);
                 }
@@ -170,29 +183,6 @@ impl Meter for SchedulerMeter {
             Measurement::BatchFlushed { profile, reason } => {
                 registry.add(Metric::BatchCacheFlushedTotal, &[profile, reason], 1.0);
             }
-        }
-    }
-}
-
-impl SchedulerMeter {
-    fn bound(&self, measurement: Measurement<'_>, profile: &str) {
-        let Measurement::Bound { attempts, first_tried, was_flushed, since, .. } = measurement else {
-            return;
-        };
-        let registry = &self.registry;
-        self.attempt(profile, "scheduled", since);
-        registry.observe(Metric::PodSchedulingAttempts, &[], f64::from(attempts));
-        if let Some(took) = first_tried {
-            let label = if attempts >= ATTEMPTS_REPORTED_MAX {
-                format!("{ATTEMPTS_REPORTED_MAX}+")
-            } else {
-                attempts.to_string()
-            };
-            let seconds = took.as_secs_f64();
-            registry.observe(Metric::PodSchedulingSliDurationSeconds, &[&label], seconds);
-        }
-        if was_flushed {
-            registry.add(Metric::PodScheduledAfterFlushTotal, &[], 1.0);
         }
     }
 }

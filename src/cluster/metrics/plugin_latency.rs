@@ -1,7 +1,7 @@
 //! Measures the latency of plugins and extension points for the console, with a [`Meter`] that reads the wall
 //! clock. Measuring does not affect scheduling decisions.
 
-#![expect(clippy::disallowed_methods, reason = "a meter has a clock")]
+#![expect(clippy::disallowed_methods, reason = "latency is measured by the wall clock")]
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -48,11 +48,11 @@ impl Histogram {
         Duration::from_nanos(u64::try_from(self.sum.as_nanos() / n).unwrap_or(u64::MAX))
     }
 
-    fn add(&mut self, took: Duration) {
+    fn add(&mut self, duration: Duration) {
         self.n += 1;
-        self.sum = self.sum.saturating_add(took);
-        self.longest = self.longest.max(took);
-        let bucket = (0..BUCKETS).find(|bucket| Self::upper(*bucket).is_none_or(|upper| took < upper));
+        self.sum = self.sum.saturating_add(duration);
+        self.longest = self.longest.max(duration);
+        let bucket = (0..BUCKETS).find(|bucket| Self::upper(*bucket).is_none_or(|upper| duration < upper));
         if let Some(count) = bucket.and_then(|bucket| self.buckets.get_mut(bucket)) {
             *count += 1;
         }
@@ -71,7 +71,7 @@ pub struct LatencyView {
 }
 
 #[derive(Debug, Default)]
-struct Counted {
+struct Samples {
     view: LatencyView,
     attempts: VecDeque<u64>,
 }
@@ -81,22 +81,22 @@ struct Counted {
 pub struct Latencies {
     epoch: Instant,
     n_attempts: AtomicU64,
-    counted: Mutex<Counted>,
+    samples: Mutex<Samples>,
 }
 
 impl Latencies {
     /// Creates a meter with no measurements.
     pub fn new() -> Arc<Self> {
-        Arc::new(Self { epoch: Instant::now(), n_attempts: AtomicU64::new(0), counted: Mutex::default() })
+        Arc::new(Self { epoch: Instant::now(), n_attempts: AtomicU64::new(0), samples: Mutex::default() })
     }
 
     /// Returns a snapshot of the measurements.
     pub fn view(&self) -> LatencyView {
-        let counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut view = counted.view.clone();
-        if let (Some(first), Some(last)) = (counted.attempts.front(), counted.attempts.back()) {
+        let samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut view = samples.view.clone();
+        if let (Some(first), Some(last)) = (samples.attempts.front(), samples.attempts.back()) {
             let span = Duration::from_nanos(last.saturating_sub(*first));
-            let n = u32::try_from(counted.attempts.len() - 1).unwrap_or(u32::MAX);
+            let n = u32::try_from(samples.attempts.len() - 1).unwrap_or(u32::MAX);
             view.attempts_per_second = (n > 0 && !span.is_zero()).then(|| f64::from(n) / span.as_secs_f64());
         }
         view
@@ -111,11 +111,11 @@ impl Meter for Latencies {
     fn is_sample(&self) -> bool {
         let n = self.n_attempts.fetch_add(1, Ordering::Relaxed);
         let at = self.stamp().0;
-        let mut counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
-        if counted.attempts.len() == RATE_WINDOW {
-            counted.attempts.pop_front();
+        let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
+        if samples.attempts.len() == RATE_WINDOW {
+            samples.attempts.pop_front();
         }
-        counted.attempts.push_back(at);
+        samples.attempts.push_back(at);
         n < WARMUP_CYCLES || n.is_multiple_of(SAMPLE_EVERY)
     }
 
@@ -124,13 +124,13 @@ impl Meter for Latencies {
             Measurement::Point { since, .. } | Measurement::Plugin { since, .. } => since.0,
             _ => return,
         };
-        let took = Duration::from_nanos(self.stamp().0.saturating_sub(since));
-        let mut counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
-        let view = &mut counted.view;
+        let duration = Duration::from_nanos(self.stamp().0.saturating_sub(since));
+        let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
+        let view = &mut samples.view;
         match measurement {
-            Measurement::Point { point, .. } => view.points.entry(point).or_default().add(took),
+            Measurement::Point { point, .. } => view.points.entry(point).or_default().add(duration),
             Measurement::Plugin { plugin, point, .. } => {
-                view.plugins.entry((plugin.to_owned(), point)).or_default().add(took);
+                view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration);
             }
             _ => {}
         }
@@ -144,8 +144,8 @@ mod tests {
     #[test]
     fn duration_above_every_bound_is_in_the_last_bucket() {
         let mut histogram = Histogram::default();
-        for took in [0, 999, 1_000, 3_999, 4_000, 65_536_000, u64::MAX / 4] {
-            histogram.add(Duration::from_nanos(took));
+        for duration in [0, 999, 1_000, 3_999, 4_000, 65_536_000, u64::MAX / 4] {
+            histogram.add(Duration::from_nanos(duration));
         }
         assert_eq!(histogram.n, 7);
         assert_eq!(histogram.buckets, [2, 2, 1, 0, 0, 0, 0, 0, 0, 2]);

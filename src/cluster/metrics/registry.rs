@@ -80,13 +80,13 @@ enum Value {
 }
 
 /// Number of slots in the cache that maps label addresses to series.
-const RECENT: usize = 256;
+const CACHE_SLOTS: usize = 256;
 
 #[derive(Debug)]
 struct Series {
     /// A cache of series indices keyed by the addresses of the label values, nearly all of which are
     /// constants. A hit is verified by value, because an address may have been reused.
-    recent: [u32; RECENT],
+    recent: [u32; CACHE_SLOTS],
     /// Series indices by hash of the label values. Collisions are resolved by comparing the values.
     index: FxHashMap<u64, usize>,
     values: Vec<(Vec<String>, Value)>,
@@ -94,12 +94,12 @@ struct Series {
 
 impl Default for Series {
     fn default() -> Self {
-        Self { recent: [u32::MAX; RECENT], index: FxHashMap::default(), values: Vec::new() }
+        Self { recent: [u32::MAX; CACHE_SLOTS], index: FxHashMap::default(), values: Vec::new() }
     }
 }
 
 /// Returns the cache slot for labels at these addresses.
-fn place_of(labels: &[&str]) -> usize {
+fn cache_slot(labels: &[&str]) -> usize {
     let mixed = labels.iter().fold(0_u64, |mixed, label| {
         (mixed.rotate_left(5) ^ label.as_ptr().addr() as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15)
     });
@@ -109,18 +109,18 @@ fn place_of(labels: &[&str]) -> usize {
 impl Series {
     fn value_of(&mut self, family: &Family, labels: &[&str]) -> &mut Value {
         debug_assert_eq!(labels.len(), family.labels.len(), "{}", family.name);
-        let place = place_of(labels);
-        let at = match self.recent.get(place).and_then(|at| usize::try_from(*at).ok()) {
-            Some(at) if self.values.get(at).is_some_and(|(known, _)| is_same(known, labels)) => at,
+        let slot = cache_slot(labels);
+        let at = match self.recent.get(slot).and_then(|at| usize::try_from(*at).ok()) {
+            Some(at) if self.values.get(at).is_some_and(|(existing, _)| is_same(existing, labels)) => at,
             _ => {
                 let at = self.find(family, labels);
-                if let (Some(recent), Ok(at)) = (self.recent.get_mut(place), u32::try_from(at)) {
+                if let (Some(recent), Ok(at)) = (self.recent.get_mut(slot), u32::try_from(at)) {
                     *recent = at;
                 }
                 at
             }
         };
-        #[expect(clippy::indexing_slicing, reason = "the place was found or made just now")]
+        #[expect(clippy::indexing_slicing, reason = "the series was just found or created")]
         &mut self.values[at].1
     }
 
@@ -129,9 +129,9 @@ impl Series {
         let mut hasher = FxHasher::default();
         labels.hash(&mut hasher);
         let hash = hasher.finish();
-        let known = self.index.get(&hash).copied();
+        let existing = self.index.get(&hash).copied();
         let found =
-            known.filter(|at| self.values.get(*at).is_some_and(|(values, _)| is_same(values, labels)));
+            existing.filter(|at| self.values.get(*at).is_some_and(|(values, _)| is_same(values, labels)));
         let at = found.or_else(|| self.values.iter().position(|(values, _)| is_same(values, labels)));
         let at = at.unwrap_or_else(|| {
             let value = match family.kind {
@@ -143,15 +143,15 @@ impl Series {
             self.values.push((labels.iter().map(|label| (*label).to_owned()).collect(), value));
             self.values.len() - 1
         });
-        if known.is_none() {
+        if existing.is_none() {
             self.index.insert(hash, at);
         }
         at
     }
 }
 
-fn is_same(known: &[String], labels: &[&str]) -> bool {
-    known.len() == labels.len() && known.iter().zip(labels).all(|(known, label)| known == label)
+fn is_same(existing: &[String], labels: &[&str]) -> bool {
+    existing.len() == labels.len() && existing.iter().zip(labels).all(|(existing, label)| existing == label)
 }
 
 /// All metrics with their values.
@@ -233,8 +233,8 @@ impl Registry {
     pub fn get(&self, metric: Metric, labels: &[&str]) -> f64 {
         let Some(series) = self.0.get(metric as usize) else { return 0.0 };
         let series = series.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = series.values.iter().find(|(values, _)| values.iter().eq(labels.iter()));
-        match known {
+        let existing = series.values.iter().find(|(values, _)| values.iter().eq(labels.iter()));
+        match existing {
             Some((_, Value::Number(number))) => *number,
             #[expect(clippy::cast_precision_loss, reason = "counts are small")]
             Some((_, Value::Histogram { count, .. })) => *count as f64,
@@ -243,19 +243,19 @@ impl Registry {
     }
 
     /// Renders the selected metrics in the text format.
-    pub fn text(&self, is_wanted: impl Fn(&Family) -> bool) -> String {
+    pub fn text(&self, is_selected: impl Fn(&Family) -> bool) -> String {
         let mut text = String::new();
         for ((_, family), series) in FAMILIES.iter().zip(&self.0) {
             let series = series.lock().unwrap_or_else(PoisonError::into_inner);
-            if !is_wanted(family) || series.values.is_empty() {
+            if !is_selected(family) || series.values.is_empty() {
                 continue;
             }
-            head(&mut text, family);
+            write_header(&mut text, family);
             let mut values: Vec<_> = series.values.iter().collect();
             values.sort_by(|(a, _), (b, _)| a.cmp(b));
             for (labels, value) in values {
                 let labels: Vec<&str> = labels.iter().map(String::as_str).collect();
-                print(&mut text, family, &labels, value);
+                write_series(&mut text, family, &labels, value);
             }
         }
         text
@@ -263,7 +263,7 @@ impl Registry {
 }
 
 /// Appends a metric's `HELP` and `TYPE` lines.
-pub fn head(text: &mut String, family: &Family) {
+pub(super) fn write_header(text: &mut String, family: &Family) {
     let stability = match family.stability {
         Stability::None => String::new(),
         stability => format!("[{}] ", stability.as_str()),
@@ -274,7 +274,7 @@ pub fn head(text: &mut String, family: &Family) {
 }
 
 /// Appends a sample line.
-pub fn line(text: &mut String, name: &str, labels: &[(&str, &str)], number: f64) {
+pub(super) fn write_sample(text: &mut String, name: &str, labels: &[(&str, &str)], number: f64) {
     text.push_str(name);
     for (i, (label, value)) in labels.iter().enumerate() {
         let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
@@ -286,24 +286,24 @@ pub fn line(text: &mut String, name: &str, labels: &[(&str, &str)], number: f64)
     let _ = writeln!(text, " {}", go_float(number));
 }
 
-fn print(text: &mut String, family: &Family, values: &[&str], value: &Value) {
+fn write_series(text: &mut String, family: &Family, values: &[&str], value: &Value) {
     let labels: Vec<(&str, &str)> = family.labels.iter().copied().zip(values.iter().copied()).collect();
     match value {
-        Value::Number(number) => line(text, family.name, &labels, *number),
+        Value::Number(number) => write_sample(text, family.name, &labels, *number),
         Value::Histogram { counts, sum, count } => {
             let Kind::Histogram(bounds) = family.kind else { return };
             let name = format!("{}_bucket", family.name);
-            let mut so_far = 0;
+            let mut cumulative = 0;
             for (bound, n) in bounds.iter().zip(counts) {
-                so_far += n;
+                cumulative += n;
                 let bound = go_float(*bound);
                 let labels: Vec<_> = labels.iter().copied().chain([("le", bound.as_str())]).collect();
-                line(text, &name, &labels, count_as_f64(so_far));
+                write_sample(text, &name, &labels, count_as_f64(cumulative));
             }
             let labels_inf: Vec<_> = labels.iter().copied().chain([("le", "+Inf")]).collect();
-            line(text, &name, &labels_inf, count_as_f64(*count));
-            line(text, &format!("{}_sum", family.name), &labels, *sum);
-            line(text, &format!("{}_count", family.name), &labels, count_as_f64(*count));
+            write_sample(text, &name, &labels_inf, count_as_f64(*count));
+            write_sample(text, &format!("{}_sum", family.name), &labels, *sum);
+            write_sample(text, &format!("{}_count", family.name), &labels, count_as_f64(*count));
         }
     }
 }
@@ -314,7 +314,7 @@ fn count_as_f64(count: u64) -> f64 {
 }
 
 /// Formats a number like Go's `strconv.FormatFloat(number, 'g', -1, 64)`.
-pub fn go_float(number: f64) -> String {
+fn go_float(number: f64) -> String {
     if number.is_nan() {
         return "NaN".to_owned();
     }
@@ -332,7 +332,7 @@ pub fn go_float(number: f64) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::expect_used, reason = "a test may fail loudly")]
+#[expect(clippy::expect_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
@@ -382,7 +382,7 @@ mod tests {
             "scheduler_preemption_victims_sum 102".to_owned(),
             "scheduler_preemption_victims_count 2".to_owned(),
         ];
-        assert_eq!(lines.get(6..).expect("four lines more"), tail);
+        assert_eq!(lines.get(6..).expect("four more lines"), tail);
     }
 
     /// The reference list comes from kube-scheduler v1.36.3: its output after binding, rejecting and
@@ -391,22 +391,22 @@ mod tests {
     fn metrics_match_kube_scheduler_or_are_documented_as_omitted() {
         let list = include_str!("../../../tests/data/metrics-v1.36.3.txt");
         let documentation = include_str!("../../../docs/metrics.md");
-        let (_, left_out) = documentation.split_once("## What is left out").expect("the part is there");
-        let is_left_out = |name: &str| left_out.contains(&format!("| `{name}` |"));
+        let (_, omitted) = documentation.split_once("## What is left out").expect("the section exists");
+        let is_omitted = |name: &str| omitted.contains(&format!("| `{name}` |"));
         let mut lines = list.lines().filter(|line| !line.starts_with('#'));
-        let (mut n, mut n_left_out, mut promised) = (0, 0, Vec::new());
+        let (mut n, mut n_omitted, mut omitted_stable) = (0, 0, Vec::new());
         while let (Some(line), Some(help)) = (lines.next(), lines.next()) {
             let name = line.split(' ').next().unwrap_or_default();
             let found = FAMILIES.iter().map(|(_, family)| family).find(|family| family.name == name);
             let Some(family) = found else {
-                assert!(is_left_out(name), "{name} is missing, and docs/metrics.md does not say why");
-                n_left_out += 1;
+                assert!(is_omitted(name), "{name} is missing, and docs/metrics.md gives no reason");
+                n_omitted += 1;
                 if line.contains(" STABLE ") || line.contains(" BETA ") {
-                    promised.push(name);
+                    omitted_stable.push(name);
                 }
                 continue;
             };
-            assert!(!is_left_out(name), "{name} is not left out");
+            assert!(!is_omitted(name), "{name} is documented as omitted");
             let or_none = |text: String| if text.is_empty() { "-".to_owned() } else { text };
             let buckets = match family.kind {
                 Kind::Histogram(bounds) => {
@@ -426,15 +426,15 @@ mod tests {
             assert_eq!(family.help.trim(), help.trim(), "{name}");
             n += 1;
         }
-        assert_eq!(n, FAMILIES.len(), "a metric is here that kube-scheduler has not");
-        assert_eq!(left_out.matches("\n| `").count(), n_left_out, "of what is left out, all is in the list");
+        assert_eq!(n, FAMILIES.len(), "a metric does not exist in kube-scheduler");
+        assert_eq!(omitted.matches("\n| `").count(), n_omitted, "every omitted metric exists upstream");
         // None of these is related to scheduling.
-        let unsaid = [
+        let expected = [
             "apiserver_validation_declarative_validation_mismatch_total",
             "apiserver_validation_declarative_validation_panic_total",
             "running_managed_controllers",
         ];
-        assert_eq!(promised, unsaid);
+        assert_eq!(omitted_stable, expected);
     }
 
     #[test]

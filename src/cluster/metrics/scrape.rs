@@ -10,12 +10,12 @@ use schedscope_scheduler::framework::pod_resources::pod_requests;
 use schedscope_scheduler::gauges::Gauges;
 
 use super::families::{FAMILIES, Metric};
-use super::registry::{Registry, head, line};
+use super::registry::{Registry, write_header, write_sample};
 
 /// Clock ticks per second in `/proc`, as Linux reports them to user space.
 const TICKS_PER_SECOND: f64 = 100.0;
 /// The page size, in bytes.
-const PAGE: f64 = 4096.0;
+const PAGE_BYTES: f64 = 4096.0;
 
 /// Sets the scheduler's gauges to their current values.
 #[expect(clippy::cast_precision_loss, reason = "counts are small")]
@@ -30,8 +30,8 @@ pub fn put_gauges(registry: &Registry, gauges: &Gauges) {
         registry.set(Metric::PendingPods, &[queue], n as f64);
     }
     let cached = [("assumed_pods", gauges.assumed_pods), ("nodes", gauges.nodes), ("pods", gauges.pods)];
-    for (what, n) in cached {
-        registry.set(Metric::CacheSize, &[what], n as f64);
+    for (type_, n) in cached {
+        registry.set(Metric::CacheSize, &[type_], n as f64);
     }
     registry.set(Metric::InflightEvents, &["PodPopped"], gauges.in_flight as f64);
     registry.set(Metric::Goroutines, &["binding"], gauges.binding as f64);
@@ -61,7 +61,7 @@ pub fn put_process(registry: &Registry) {
             registry.set(Metric::ProcessVirtualMemoryBytes, &[], bytes);
         }
         if let Some(pages) = at(21) {
-            registry.set(Metric::ProcessResidentMemoryBytes, &[], pages * PAGE);
+            registry.set(Metric::ProcessResidentMemoryBytes, &[], pages * PAGE_BYTES);
         }
     }
     if let Ok(entries) = fs::read_dir("/proc/self/fd") {
@@ -147,11 +147,11 @@ pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
         if lines.is_empty() {
             continue;
         }
-        head(&mut text, family);
+        write_header(&mut text, family);
         for (values, number) in lines {
             let values = values.iter().map(String::as_str);
             let labels: Vec<(&str, &str)> = family.labels.iter().copied().zip(values).collect();
-            line(&mut text, family.name, &labels, number);
+            write_sample(&mut text, family.name, &labels, number);
         }
     }
     text
@@ -171,11 +171,11 @@ fn unit_of(resource: &str) -> &'static str {
 /// resources that have a limit.
 fn pod_limits(pod: &Pod, options: RequestOptions) -> ResourceList {
     let mut as_requests = pod.clone();
-    let turn = |container: &mut Container| {
+    let use_limits = |container: &mut Container| {
         container.resources.requests = std::mem::take(&mut container.resources.limits);
     };
-    as_requests.spec.containers.iter_mut().for_each(turn);
-    as_requests.spec.init_containers.iter_mut().for_each(turn);
+    as_requests.spec.containers.iter_mut().for_each(use_limits);
+    as_requests.spec.init_containers.iter_mut().for_each(use_limits);
     if let Some(resources) = &mut as_requests.spec.resources {
         resources.requests = std::mem::take(&mut resources.limits);
     }
@@ -188,7 +188,7 @@ fn pod_limits(pod: &Pod, options: RequestOptions) -> ResourceList {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use serde_json::json;

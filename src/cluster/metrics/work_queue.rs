@@ -3,7 +3,7 @@
 //! kube-scheduler uses workqueues to reload its certificates and CA bundles. Here that work does not wait for
 //! a worker, so the queue depth and unfinished work are always zero.
 
-#![expect(clippy::disallowed_methods, reason = "how long work takes is measured")]
+#![expect(clippy::disallowed_methods, reason = "latency is measured by the wall clock")]
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -44,8 +44,8 @@ impl WorkQueue {
         let waited = (started - added).as_secs_f64();
         self.registry.observe(Metric::WorkqueueQueueDurationSeconds, &labels, waited);
         let result = work();
-        let took = started.elapsed().as_secs_f64();
-        self.registry.observe(Metric::WorkqueueWorkDurationSeconds, &labels, took);
+        let duration = started.elapsed().as_secs_f64();
+        self.registry.observe(Metric::WorkqueueWorkDurationSeconds, &labels, duration);
         if result.is_err() {
             self.registry.add(Metric::WorkqueueRetriesTotal, &labels, 1.0);
         }

@@ -14,10 +14,9 @@ use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signat
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
+use rustls::server::{ClientHello, ResolvesServerCert, VerifierBuilderError, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
-use thiserror::Error as ThisError;
 
 use schedscope_recording::files;
 
@@ -36,7 +35,7 @@ pub struct CertOptions {
 }
 
 /// An error in loading or generating the serving certificate.
-#[derive(Debug, ThisError)]
+#[derive(Debug, thiserror::Error)]
 pub enum CertError {
     /// Only one of the certificate and key files was given.
     #[error("--tls-cert-file and --tls-private-key-file must be specified together")]
@@ -55,6 +54,27 @@ pub enum CertError {
     /// The key does not match the certificate, or the pair is otherwise unusable.
     #[error("the server's certificate: {0}")]
     Unusable(String),
+}
+
+/// An error in a PEM bundle of certificates.
+#[derive(Debug, thiserror::Error)]
+pub enum PemError {
+    /// The bundle is not valid PEM.
+    #[error("{0}")]
+    Syntax(rustls::pki_types::pem::Error),
+    /// The bundle is empty.
+    #[error("no certificate found")]
+    NoCertificate,
+    /// A certificate cannot be used as a CA.
+    #[error(transparent)]
+    Certificate(#[from] Error),
+    /// No verifier can be built from the certificates.
+    #[error(transparent)]
+    Verifier(#[from] VerifierBuilderError),
+}
+
+fn generate_error(error: impl std::fmt::Display) -> CertError {
+    CertError::Generate(error.to_string())
 }
 
 fn file_error(path: &Path, error: &dyn std::fmt::Display) -> CertError {
@@ -87,11 +107,11 @@ impl ServingCert {
         let pair = match &files {
             Some([cert_file, key_file]) => read_pair(cert_file, key_file)?,
             None => {
-                let (cert, key) = make_pair()?;
+                let (cert, key) = generate_pair("127.0.0.1")?;
                 parse_pair(cert.as_bytes(), key.as_bytes())?
             }
         };
-        Ok(Self { files, current: RwLock::new(Arc::new(usable(pair)?)) })
+        Ok(Self { files, current: RwLock::new(Arc::new(certified_key(pair)?)) })
     }
 
     /// Returns the certificate and key files; empty if the pair was generated in memory.
@@ -105,7 +125,7 @@ impl ServingCert {
     /// Returns an error if the files cannot be read or used. The previous certificate stays in use.
     pub fn reload(&self) -> Result<bool, CertError> {
         let Some([cert_file, key_file]) = &self.files else { return Ok(false) };
-        let new = usable(read_pair(cert_file, key_file)?)?;
+        let new = certified_key(read_pair(cert_file, key_file)?)?;
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         let is_new = current.cert != new.cert;
         *current = Arc::new(new);
@@ -124,7 +144,7 @@ fn load_or_generate(dir: &Path) -> Result<[PathBuf; 2], CertError> {
     let cert_file = dir.join(format!("{PAIR_NAME}.crt"));
     let key_file = dir.join(format!("{PAIR_NAME}.key"));
     if !(cert_file.exists() && key_file.exists()) {
-        let (cert, key) = make_pair()?;
+        let (cert, key) = generate_pair("127.0.0.1")?;
         fs::create_dir_all(dir).map_err(|error| file_error(dir, &error))?;
         write(&cert_file, &cert, fs::OpenOptions::new())?;
         write(&key_file, &key, schedscope_recording::secret_file::options())?;
@@ -138,8 +158,8 @@ fn load_or_generate(dir: &Path) -> Result<[PathBuf; 2], CertError> {
 /// # Errors
 /// Returns an error if the certificate cannot be generated.
 pub fn self_signed(address: &str) -> Result<(ServerConfig, String), CertError> {
-    let (cert, key) = make_pair_for(address)?;
-    let pair = usable(parse_pair(cert.as_bytes(), key.as_bytes())?)?;
+    let (cert, key) = generate_pair(address)?;
+    let pair = certified_key(parse_pair(cert.as_bytes(), key.as_bytes())?)?;
     let serving = ServingCert { files: None, current: RwLock::new(Arc::new(pair)) };
     Ok((server_config(Arc::new(serving))?, cert))
 }
@@ -160,18 +180,18 @@ pub fn server_config(cert: Arc<ServingCert>) -> Result<ServerConfig, CertError> 
 }
 
 /// Builds a `CertifiedKey`, checking that the key matches the certificate.
-fn usable((certs, key): Pair) -> Result<CertifiedKey, CertError> {
+fn certified_key((certs, key): Pair) -> Result<CertifiedKey, CertError> {
     CertifiedKey::from_der(certs, key, &provider()).map_err(|error| CertError::Unusable(error.to_string()))
 }
 
 fn write(path: &Path, text: &str, mut options: fs::OpenOptions) -> Result<(), CertError> {
-    let written = options
+    let result = options
         .create(true)
         .truncate(true)
         .write(true)
         .open(path)
         .and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(|error| file_error(path, &error))
+    result.map_err(|error| file_error(path, &error))
 }
 
 type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
@@ -188,40 +208,35 @@ fn read_pair(cert_file: &Path, key_file: &Path) -> Result<Pair, CertError> {
 }
 
 fn parse_pair(cert: &[u8], key: &[u8]) -> Result<Pair, CertError> {
-    let certs = parse_certs(cert).map_err(CertError::Generate)?;
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| CertError::Generate(error.to_string()))?;
-    Ok((certs, key))
+    Ok((
+        parse_certs(cert).map_err(generate_error)?,
+        PrivateKeyDer::from_pem_slice(key).map_err(generate_error)?,
+    ))
 }
 
-fn parse_certs(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    let certs: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
-    let certs = certs.map_err(|error| error.to_string())?;
-    if certs.is_empty() { Err("no certificate found".to_owned()) } else { Ok(certs) }
+fn parse_certs(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
+    let certs =
+        CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().map_err(PemError::Syntax)?;
+    if certs.is_empty() { Err(PemError::NoCertificate) } else { Ok(certs) }
 }
 
-fn make_pair() -> Result<(String, String), CertError> {
-    make_pair_for("127.0.0.1")
-}
-
-fn make_pair_for(address: &str) -> Result<(String, String), CertError> {
+/// Returns a self-signed certificate for `localhost` and `address`, and its key, as PEM.
+fn generate_pair(address: &str) -> Result<(String, String), CertError> {
     let names = vec!["localhost".to_owned(), address.to_owned()];
-    let made =
-        rcgen::generate_simple_self_signed(names).map_err(|error| CertError::Generate(error.to_string()))?;
-    Ok((made.cert.pem(), made.signing_key.serialize_pem()))
+    let pair = rcgen::generate_simple_self_signed(names).map_err(generate_error)?;
+    Ok((pair.cert.pem(), pair.signing_key.serialize_pem()))
 }
 
 /// Builds a client certificate verifier from a PEM CA bundle.
 ///
 /// # Errors
 /// Returns an error if the bundle contains no valid CA certificate.
-pub fn client_verifier(authorities: &[u8]) -> Result<Arc<dyn ClientCertVerifier>, String> {
+pub fn client_verifier(authorities: &[u8]) -> Result<Arc<dyn ClientCertVerifier>, PemError> {
     let mut roots = RootCertStore::empty();
     for cert in parse_certs(authorities)? {
-        roots.add(cert).map_err(|error| error.to_string())?;
+        roots.add(cert)?;
     }
-    WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider())
-        .build()
-        .map_err(|error| error.to_string())
+    Ok(WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider()).build()?)
 }
 
 /// Requests a client certificate and accepts any for which the client holds the private key.

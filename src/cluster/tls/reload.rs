@@ -4,7 +4,7 @@
 //! content stays in use, and all files are reloaded once a minute regardless. Files are polled every second
 //! instead of watched, which detects changes to mounted Secrets as well as plain files.
 
-#![expect(clippy::disallowed_methods, reason = "files are looked at from time to time")]
+#![expect(clippy::disallowed_methods, reason = "files are polled by the wall clock")]
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash as _, Hasher as _};
@@ -20,7 +20,7 @@ const FILE_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Hashes the files' contents without retaining them, because they may hold secrets. Returns `None` if a file
 /// cannot be read.
-pub fn mark(files: &[PathBuf]) -> Option<u64> {
+pub(crate) fn fingerprint(files: &[PathBuf]) -> Option<u64> {
     let mut hasher = DefaultHasher::new();
     for file in files {
         schedscope_recording::files::read(file).ok()?.hash(&mut hasher);
@@ -28,28 +28,28 @@ pub fn mark(files: &[PathBuf]) -> Option<u64> {
     Some(hasher.finish())
 }
 
-/// Polls and reloads files until the future is dropped. `read` returns whether the content changed.
-pub async fn follow(
+/// Polls and reloads files until the future is dropped. `reload` returns whether the content changed.
+pub async fn watch_files<E: std::fmt::Display>(
     name: &str,
     files: Vec<PathBuf>,
     queue: WorkQueue,
-    mut read: impl FnMut() -> Result<bool, String>,
+    mut reload: impl FnMut() -> Result<bool, E>,
 ) {
     // Always reload once, because the files may have changed since the initial load.
-    let (mut known, mut read_at) = (None, None::<Instant>);
+    let (mut loaded, mut read_at) = (None, None::<Instant>);
     let mut last_logged = String::new();
     loop {
         if read_at.is_some() {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        let now = mark(&files);
-        if now == known && read_at.is_some_and(|at| at.elapsed() < FILE_REFRESH_INTERVAL) {
+        let current = fingerprint(&files);
+        if current == loaded && read_at.is_some_and(|at| at.elapsed() < FILE_REFRESH_INTERVAL) {
             continue;
         }
         read_at = Some(Instant::now());
-        match queue.run(&mut read) {
+        match queue.run(&mut reload).map_err(|error| error.to_string()) {
             Ok(is_new) => {
-                known = now;
+                loaded = current;
                 last_logged.clear();
                 if is_new {
                     tracing::info!(v = 2, name, "Loaded new content");

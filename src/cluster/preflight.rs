@@ -20,14 +20,14 @@ use tokio::time::sleep;
 
 use schedscope_api::{Str, Time};
 
-use crate::connect::words;
+use crate::connect::describe_error;
 use crate::leader_election::{LeaseName, record_of};
 use crate::lease::LeaseRecord;
 
 /// The scheduler name that kube-scheduler serves by default.
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 /// The namespace of the control plane's Leases.
-const SYSTEM: &str = "kube-system";
+const SYSTEM_NAMESPACE: &str = "kube-system";
 /// The name of kube-scheduler's Lease.
 const DEFAULT_LEASE: &str = "kube-scheduler";
 /// Delay before a Lease is read again. With upstream's defaults a holder renews sooner (`retryPeriod` is 2
@@ -64,16 +64,16 @@ pub struct UserIdentity {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreflightCheck {
     /// The authenticated user name, if the server reports it.
-    pub who: Option<String>,
+    pub user: Option<String>,
     /// The Leases held by other schedulers.
     pub holders: Vec<Holder>,
     /// The Leases that could not be read, with the error messages.
-    pub unread: Vec<(String, String)>,
+    pub unreadable: Vec<(String, String)>,
 }
 
 impl PreflightCheck {
     /// Returns the message that refuses arming, if another scheduler serves the same pods.
-    pub fn refusal(&self) -> Option<String> {
+    pub fn conflict_message(&self) -> Option<String> {
         let all: Vec<String> = self.holders.iter().map(ToString::to_string).collect();
         (!all.is_empty()).then(|| {
             format!(
@@ -87,41 +87,38 @@ impl PreflightCheck {
 
 /// Finds other schedulers that serve `names`, and the authenticated user. `own` is this program's leader
 /// election Lease.
-pub async fn survey(client: &Client, names: &[Str], own: Option<&LeaseName>) -> PreflightCheck {
-    let mut survey = PreflightCheck { who: who_am_i(client).await, holders: Vec::new(), unread: Vec::new() };
+pub async fn run_preflight(client: &Client, names: &[Str], own: Option<&LeaseName>) -> PreflightCheck {
+    let mut check =
+        PreflightCheck { user: who_am_i(client).await, holders: Vec::new(), unreadable: Vec::new() };
     let mut stale = Vec::new();
     for (lease, serves) in candidates(names, own) {
         match read(client, &lease).await {
             Ok(None) => {}
             Ok(Some(record)) if record.holder.is_empty() => {}
             Ok(Some(record)) if is_fresh(&record, crate::clock::now()) => {
-                survey.holders.push(holder(&lease, serves, record));
+                check.holders.push(holder(&lease, serves, record));
             }
             Ok(Some(record)) => stale.push((lease, serves, record)),
-            Err(error) => survey.unread.push((text_of(&lease), error)),
+            Err(error) => check.unreadable.push((lease.to_string(), describe_error(&error))),
         }
     }
     if stale.is_empty() {
-        return survey;
+        return check;
     }
     sleep(LEASE_RECHECK_DELAY).await;
     for (lease, serves, first) in stale {
         match read(client, &lease).await {
             Ok(Some(record)) if record != first && !record.holder.is_empty() => {
-                survey.holders.push(holder(&lease, serves, record));
+                check.holders.push(holder(&lease, serves, record));
             }
             _ => {}
         }
     }
-    survey
+    check
 }
 
 fn holder(lease: &LeaseName, serves: Str, record: LeaseRecord) -> Holder {
-    Holder { serves, lease: text_of(lease), holder: record.holder }
-}
-
-fn text_of(lease: &LeaseName) -> String {
-    format!("{}/{}", lease.namespace, lease.name)
+    Holder { serves, lease: lease.to_string(), holder: record.holder }
 }
 
 /// Returns the Leases whose holders, by convention, serve one of the names.
@@ -130,13 +127,13 @@ fn candidates(names: &[Str], own: Option<&LeaseName>) -> Vec<(LeaseName, Str)> {
         |namespace: &str, name: &str| LeaseName { namespace: namespace.to_owned(), name: name.to_owned() };
     let mut all: Vec<(LeaseName, Str)> = Vec::new();
     for name in names {
-        let mut leases = vec![lease(SYSTEM, name)];
+        let mut leases = vec![lease(SYSTEM_NAMESPACE, name)];
         if &**name == DEFAULT_SCHEDULER {
-            leases.insert(0, lease(SYSTEM, DEFAULT_LEASE));
+            leases.insert(0, lease(SYSTEM_NAMESPACE, DEFAULT_LEASE));
         }
         leases.extend(own.map(|own| lease(&own.namespace, name)));
         for lease in leases {
-            if Some(&lease) != own && !all.iter().any(|(known, _)| *known == lease) {
+            if Some(&lease) != own && !all.iter().any(|(existing, _)| *existing == lease) {
                 all.push((lease, name.clone()));
             }
         }
@@ -150,10 +147,9 @@ fn is_fresh(record: &LeaseRecord, now: Time) -> bool {
     record.renewed.is_some_and(|renewed| renewed + duration > now)
 }
 
-async fn read(client: &Client, lease: &LeaseName) -> Result<Option<LeaseRecord>, String> {
+async fn read(client: &Client, lease: &LeaseName) -> Result<Option<LeaseRecord>, kube::Error> {
     let api: Api<Lease> = Api::namespaced(client.clone(), &lease.namespace);
-    let found = api.get_opt(&lease.name).await.map_err(|error| words(&error))?;
-    Ok(found.as_ref().map(record_of))
+    Ok(api.get_opt(&lease.name).await?.as_ref().map(record_of))
 }
 
 /// Returns the authenticated user name from a `SelfSubjectReview`, which any user may create and which
@@ -166,8 +162,8 @@ async fn who_am_i(client: &Client) -> Option<String> {
         .header("Content-Type", "application/json")
         .body(serde_json::to_vec(&body).ok()?)
         .ok()?;
-    let answer = client.request::<Value>(request).await.ok()?;
-    answer.pointer("/status/userInfo/username")?.as_str().map(ToOwned::to_owned)
+    let review = client.request::<Value>(request).await.ok()?;
+    review.pointer("/status/userInfo/username")?.as_str().map(ToOwned::to_owned)
 }
 
 #[cfg(test)]
@@ -180,7 +176,7 @@ mod tests {
 
     fn texts(names: &[&str], own: Option<&LeaseName>) -> Vec<String> {
         let names: Vec<Str> = names.iter().map(|name| Str::from(*name)).collect();
-        candidates(&names, own).iter().map(|(lease, serves)| format!("{}:{serves}", text_of(lease))).collect()
+        candidates(&names, own).iter().map(|(lease, serves)| format!("{lease}:{serves}")).collect()
     }
 
     #[test]
@@ -228,12 +224,12 @@ mod tests {
             lease: "kube-system/kube-scheduler".to_owned(),
             holder: "cp-1_9f".to_owned(),
         };
-        let survey = PreflightCheck { who: None, holders: vec![holder], unread: Vec::new() };
-        let text = survey.refusal().unwrap_or_default();
+        let check = PreflightCheck { user: None, holders: vec![holder], unreadable: Vec::new() };
+        let text = check.conflict_message().unwrap_or_default();
         assert!(text.starts_with(
             "default-scheduler is already served: cp-1_9f holds the lease kube-system/kube-scheduler."
         ));
         assert!(text.contains("--serve-anyway"));
-        assert_eq!(PreflightCheck { holders: Vec::new(), ..survey }.refusal(), None);
+        assert_eq!(PreflightCheck { holders: Vec::new(), ..check }.conflict_message(), None);
     }
 }
