@@ -254,9 +254,9 @@ mod tests {
             ("app==web, tier!=back", true),
             ("app in (web, db),tier", true),
             ("app notin (web)", false),
-            ("!lost", true),
+            ("!missing", true),
             ("!app", false),
-            ("lost!=x", true),
+            ("missing!=x", true),
             ("n>4", true),
             ("n<4", false),
         ] {

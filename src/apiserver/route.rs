@@ -174,7 +174,7 @@ mod tests {
         let query = Query::new("labelSelector=a%3Db%2Cc+in+%28d%29&watch=true&limit=5&x");
         assert_eq!(query.get("labelSelector"), "a=b,c in (d)");
         assert!(query.is_set("watch") && !query.is_set("x"));
-        assert_eq!(query.get("lost"), "");
+        assert_eq!(query.get("missing"), "");
         assert_eq!(Query::new("a=%zz%4").get("a"), "%zz%4");
     }
 }

@@ -81,12 +81,12 @@ fn map_in<'a>(object: &'a mut Map<String, Value>, path: &[&str]) -> Option<&'a m
     path.iter().try_fold(object, |object, field| object.get_mut(*field)?.as_object_mut())
 }
 
-fn list_in<'a>(pod: &'a mut Map<String, Value>, part: &str, list: &str) -> Option<&'a mut Vec<Value>> {
-    map_in(pod, &[part])?.get_mut(list)?.as_array_mut()
+fn list_in<'a>(pod: &'a mut Map<String, Value>, section: &str, list: &str) -> Option<&'a mut Vec<Value>> {
+    map_in(pod, &[section])?.get_mut(list)?.as_array_mut()
 }
 
-fn retain(pod: &mut Map<String, Value>, part: &str, list: &str, is_kept: impl FnMut(&Value) -> bool) {
-    if let Some(list) = list_in(pod, part, list) {
+fn retain(pod: &mut Map<String, Value>, section: &str, list: &str, is_kept: impl FnMut(&Value) -> bool) {
+    if let Some(list) = list_in(pod, section, list) {
         list.retain(is_kept);
     }
 }

@@ -28,8 +28,8 @@ use crate::edit::{Edit, permit};
 use crate::extender_cache::Answered;
 use crate::replay::ReplayState;
 use crate::scenario::Scenario;
-use crate::store::object_limit::ObjectLimit;
 use crate::store::SandboxApi;
+use crate::store::object_limit::ObjectLimit;
 use crate::workload_manifests;
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.

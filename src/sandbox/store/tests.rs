@@ -90,7 +90,7 @@ fn bind_errors_match_api_server_messages() {
     api.delete_pod(&key("terminating"), START).unwrap();
     api.take_events();
     for (name, uid, message) in [
-        ("lost", uid("lost"), "pods \"lost\" not found"),
+        ("missing", uid("missing"), "pods \"missing\" not found"),
         (
             "bound",
             uid("bound"),

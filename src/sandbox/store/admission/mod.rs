@@ -497,11 +497,11 @@ mod tests {
         assert_eq!(found.priority, Some(2_000_001_000));
         let found = with("{priorityClassName: system-cluster-critical}").unwrap().spec;
         assert_eq!(found.priority, Some(2_000_000_000));
-        let found = with("{priorityClassName: lost, priority: 7}").unwrap().spec;
+        let found = with("{priorityClassName: missing, priority: 7}").unwrap().spec;
         assert_eq!(found.priority, Some(7));
         assert_eq!(
-            with("{priorityClassName: lost}").unwrap_err().to_string(),
-            "Pod \"web\" is invalid: spec.priorityClassName: no PriorityClass with name lost was found"
+            with("{priorityClassName: missing}").unwrap_err().to_string(),
+            "Pod \"web\" is invalid: spec.priorityClassName: no PriorityClass with name missing was found"
         );
     }
 

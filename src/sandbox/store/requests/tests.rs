@@ -153,8 +153,8 @@ fn server_side_apply_creates_missing_object() {
     send(&mut api, maps, "m", apply(json!({"a": "1"}))).unwrap();
     let map = send(&mut api, maps, "m", apply(json!({"b": "2"}))).unwrap().unwrap();
     assert_eq!(map["data"], json!({"a": "1", "b": "2"}));
-    let error = send(&mut api, maps, "lost", patch(json!({}), PatchKind::Merge)).unwrap_err();
-    assert_eq!(error.message, "configmaps \"lost\" not found");
+    let error = send(&mut api, maps, "missing", patch(json!({}), PatchKind::Merge)).unwrap_err();
+    assert_eq!(error.message, "configmaps \"missing\" not found");
 }
 
 #[test]
