@@ -3,7 +3,7 @@
 use schedscope_api::watch::WatchEvent;
 use schedscope_scheduler::view::ObjectEvent;
 
-use crate::controllers::Controllers;
+use crate::controllers::workload_status;
 use crate::simulator::{Simulator, TICK};
 use crate::store::documents::DocumentChange;
 use crate::store::requests::{Answer, ClientRequest};
@@ -30,9 +30,7 @@ impl Simulator {
     pub fn enable_change_feed(&mut self) {
         self.change_feed.get_or_insert_default();
         self.api.set_served();
-        if let Some(world) = self.controllers.as_mut().and_then(Controllers::manager_mut) {
-            world.touch_all();
-        }
+        self.controllers.touch_workloads();
         self.settle();
     }
 
@@ -47,9 +45,10 @@ impl Simulator {
     /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
     pub fn execute_request(&mut self, request: &ClientRequest) -> Answer {
         self.now += TICK;
-        let answer = self.check_workload(request).and_then(|()| self.api.execute_request(request, self.now));
+        let answer = workload_status::validate(&self.controllers, &self.api, request)
+            .and_then(|()| self.api.execute_request(request, self.now));
         if answer.is_ok() {
-            self.notify_controllers(request);
+            workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
         }
         self.settle();
         answer

@@ -22,4 +22,3 @@ pub mod scenario;
 pub mod simulator;
 pub mod store;
 pub mod testkit;
-mod workload_manifests;

@@ -1,6 +1,6 @@
 # A small cluster that lives: five nodes in two zones, a web shop that a deployment keeps, a database with volumes, an
 # agent on every node, a job and a nightly report, a budget, and a group of nodes that the autoscaler can add to.
-# It is an ordinary manifest; docs/world.md tells of the annotations and of NodeGroup.
+# It is an ordinary manifest; docs/controllers.md tells of the annotations and of NodeGroup.
 apiVersion: v1
 kind: Node
 metadata: {name: a-1, labels: {kubernetes.io/hostname: a-1, topology.kubernetes.io/zone: eu-1a}}

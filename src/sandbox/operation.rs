@@ -8,7 +8,7 @@ use schedscope_recording::recorder::segment::{Segment, SegmentKind};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::view::CycleSummary;
 
-use crate::edit::Edit;
+use crate::edit::{Edit, EditError, EditOutcome};
 use crate::extender_cache::Answered;
 use crate::machine::{Done, Machine};
 use crate::simulator::{OperationCapture, SharedInputLog, Simulator};
@@ -187,7 +187,7 @@ pub enum OperationResult {
     /// Whether the operation did anything.
     Moved(bool),
     /// The result of an edit.
-    Edited(Result<String, String>),
+    Edited(Result<EditOutcome, EditError>),
     /// The response to a client request.
     Answered(Answer),
 }

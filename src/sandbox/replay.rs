@@ -128,7 +128,7 @@ impl Simulator {
         self.effects = VecDeque::from_iter(following.open.into_values());
         if let Some(mut controllers) = controllers {
             controllers.start(&mut self.api, self.now);
-            self.controllers = Some(controllers);
+            self.controllers = controllers;
         }
         self.settle();
     }

@@ -4,7 +4,7 @@
 //! observes its own writes no earlier than in a real cluster. This module reads no clock; the caller advances
 //! time.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use schedscope_api::watch::WatchEvent;
@@ -21,16 +21,14 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::ControllersView;
-use crate::controllers::pod_replacement::PodReplacement;
-use crate::controllers::static_drain::Draining;
-use crate::controllers::{ControllerEventLog, Controllers};
-use crate::edit::{Edit, permit};
+use crate::controllers::{ControllerEventLog, Controllers, workload_status};
+use crate::edit::{self, Edit, EditError, EditOutcome};
 use crate::extender_cache::Answered;
 use crate::replay::ReplayState;
-use crate::scenario::Scenario;
+use crate::scenario::plan::Plan;
+use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
 use crate::store::{ApiError, SandboxApi};
-use crate::workload_manifests;
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
 pub const TICK: Duration = Duration::from_micros(1);
@@ -55,12 +53,7 @@ pub struct Simulator {
     /// Effects from the core that have not been executed yet.
     pub(super) effects: VecDeque<Effect>,
     transport: Arc<dyn ExtenderTransport>,
-    /// The controllers; `None` if only the scheduler runs.
-    pub(super) controllers: Option<Controllers>,
-    /// Pod replacement state.
-    pub(super) replacements: PodReplacement,
-    /// Drains in progress, if the workload and node controllers are not running.
-    pub(super) draining: Draining,
+    pub(super) controllers: Controllers,
     /// The running scenario, if any.
     pub(super) scenario: Option<Scenario>,
     /// Set while a recording is being replayed.
@@ -167,9 +160,7 @@ impl Simulator {
             start,
             effects: VecDeque::new(),
             transport: Arc::new(NoTransport),
-            controllers: None,
-            replacements: PodReplacement::default(),
-            draining: Draining::default(),
+            controllers: Controllers::default(),
             scenario: None,
             following: None,
             notes: None,
@@ -204,8 +195,6 @@ impl Simulator {
         simulator.recording = InputLogHandle { shared: Some(tap), is_active, behind: 0 };
         simulator.notes = notes;
         simulator.controllers.clone_from(&other.controllers);
-        simulator.replacements.clone_from(&other.replacements);
-        simulator.draining.clone_from(&other.draining);
         simulator.scenario.clone_from(&other.scenario);
         simulator.configuration.clone_from(&other.configuration);
         simulator.change_feed.clone_from(&other.change_feed);
@@ -218,7 +207,9 @@ impl Simulator {
             let configuration = configuration.to_string();
             simulator.handle(Input::Command(Command::Configure { configuration }));
         }
-        simulator.copy_weights_from(&other.scheduler);
+        for input in edit::scheduler::copy_weights(&simulator.scheduler, &other.scheduler) {
+            simulator.input(input);
+        }
         for (n, key) in waiting.iter().enumerate() {
             if n == n_rejected {
                 simulator.settle();
@@ -267,9 +258,7 @@ impl Simulator {
             start,
             effects: VecDeque::new(),
             transport: Arc::new(NoTransport),
-            controllers: None,
-            replacements: PodReplacement::default(),
-            draining: Draining::default(),
+            controllers: Controllers::default(),
             scenario: None,
             following: Some(following),
             notes: None,
@@ -296,9 +285,34 @@ impl Simulator {
     #[must_use]
     pub fn with_controllers(mut self, mut controllers: Controllers) -> Self {
         controllers.start(&mut self.api, self.now);
-        self.controllers = Some(controllers);
+        self.controllers = controllers;
         self.settle();
         self
+    }
+
+    /// Enables recreation of preempted pods that have a controller.
+    #[must_use]
+    pub fn with_victim_replacement(mut self) -> Self {
+        self.controllers.replace_victims();
+        self
+    }
+
+    /// Returns the map from each replacement pod to the pod that it replaces.
+    pub fn replacements(&self) -> &BTreeMap<NamespacedName, NamespacedName> {
+        self.controllers.replacements()
+    }
+
+    /// Attaches a scenario that starts at the current time.
+    #[must_use]
+    pub fn with_scenario(mut self, plan: Arc<Plan>) -> Self {
+        self.scenario = Some(Scenario::new(plan, self.now));
+        scenario::run::run_due(&mut self);
+        self
+    }
+
+    /// Returns the scenario, if any.
+    pub fn scenario(&self) -> Option<&Scenario> {
+        self.scenario.as_ref()
     }
 
     /// Sets the limit on the number of objects that the simulation creates.
@@ -308,7 +322,7 @@ impl Simulator {
 
     /// Returns the controllers' event log, if there are controllers.
     pub fn controllers(&self) -> Option<&ControllerEventLog> {
-        self.controllers.as_ref().map(Controllers::controller_log)
+        self.controllers.event_log()
     }
 
     /// Returns the scheduler.
@@ -498,7 +512,7 @@ impl Simulator {
     pub fn next_timeout(&self) -> Option<(Time, Str)> {
         let scheduler = self.scheduler.next_timeout_reason();
         let api = self.api.next_timeout().map(|at| (at, Str::from("a terminating pod is removed")));
-        let controllers = self.controllers.as_ref().and_then(Controllers::next_timeout);
+        let controllers = self.controllers.next_timeout();
         let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout);
         // On a tie, the scheduler's timer is reported last.
         [scenario, controllers, api, scheduler].into_iter().flatten().min_by_key(|(at, _)| *at)
@@ -509,7 +523,7 @@ impl Simulator {
         !self.scheduler.can_schedule()
             && !self.scheduler.has_pending_work()
             && self.api.next_timeout().is_none()
-            && !self.controllers.as_ref().is_some_and(Controllers::has_pending_work)
+            && !self.controllers.has_pending_work()
             && !self.scenario.as_ref().is_some_and(Scenario::has_pending_work)
     }
 
@@ -565,78 +579,26 @@ impl Simulator {
 
     fn process_timers(&mut self) {
         self.api.advance(self.now);
-        if let Some(controllers) = &mut self.controllers {
-            controllers.advance(&mut self.api, self.now);
-        }
+        self.controllers.advance(&mut self.api, self.now);
         self.settle();
-        self.scan();
-        self.input(Input::Timeout);
-        self.play_scenario();
-    }
-
-    /// Runs an autoscaler scan if one is due.
-    fn scan(&mut self) {
-        if let Some(controllers) = self.controllers.as_mut().filter(|controllers| controllers.is_scan_due()) {
-            controllers.scan(&self.scheduler, &mut self.api, self.now);
+        if self.controllers.autoscale(&self.scheduler, &mut self.api, self.now) {
             self.settle();
         }
+        self.input(Input::Timeout);
+        scenario::run::run_due(self);
     }
 
     /// Returns a view of the workload and node controllers, if they are running.
     pub fn controllers_view(&self) -> Option<ControllersView> {
-        self.controllers.as_ref()?.controllers_view(&self.api)
+        self.controllers.view(&self.api)
     }
 
-    /// Applies a user edit and returns its result message.
+    /// Applies an edit and executes all resulting work.
     ///
     /// # Errors
-    /// Returns a message if the edit fails. The cluster is unchanged in that case.
-    pub fn edit(&mut self, edit: &Edit) -> Result<String, String> {
-        self.now += TICK;
-        let (api, now) = (&mut self.api, self.now);
-        let said = match edit {
-            Edit::Apply { source, text } => match &mut self.controllers {
-                Some(controllers) => workload_manifests::apply_text(controllers, api, source, text, now),
-                None => api.apply_text(source, text, now),
-            },
-            Edit::World(order) => {
-                let controllers = self.controllers.as_mut().ok_or(workload_manifests::NO_CONTROLLERS)?;
-                let said = controllers.order(api, now, order);
-                self.settle();
-                return said;
-            }
-            Edit::DeletePod(key) => api.delete_pod_by_name(key, now),
-            Edit::Delete { kind, key } => {
-                let deleted = api.delete(*kind, key, now);
-                self.settle();
-                // By now the controllers have removed the finalizers of unused objects.
-                return match deleted {
-                    Ok(()) => Ok(self.api.deletion_message(*kind, key)),
-                    Err(error) => Err(error.to_string()),
-                };
-            }
-            Edit::Change(change) => {
-                return self.change_cluster(change);
-            }
-            Edit::Weight { plugin, weight } => return self.set_weight(plugin, *weight),
-            Edit::Configure { source, text } => return self.configure(source, text),
-            Edit::DeleteNode(node) => api.delete_node(node),
-            Edit::Cordon(node) => api.cordon(node),
-            Edit::Uncordon(node) => api.uncordon(node),
-            Edit::Taint { node, taint } => api.taint(node, taint),
-            Edit::Label { node, label } => {
-                api.label(Kind::Node, &NamespacedName::cluster(node.clone()), label)
-            }
-            Edit::Activate(pod) => return self.activate(pod),
-            Edit::Several { what, edits } => return self.edit_all(what, edits),
-            Edit::Allow(_) | Edit::Reject(_) => {
-                let (inputs, said) = permit::signals(&self.scheduler, edit)?;
-                inputs.into_iter().for_each(|input| self.input(input));
-                return Ok(said);
-            }
-        };
-        self.settle();
-        said.map_err(|error| error.to_string())
+    /// Returns an error if the edit is invalid. The cluster is unchanged in that case.
+    pub fn edit(&mut self, edit: &Edit) -> Result<EditOutcome, EditError> {
+        edit::apply::apply(self, edit)
     }
 
     /// Changes the cluster, then executes all resulting work.
@@ -651,17 +613,14 @@ impl Simulator {
     pub(super) fn settle(&mut self) {
         loop {
             self.deliver_events();
-            if let Some(controllers) = &mut self.controllers {
-                controllers.work(&mut self.api, self.now);
-            }
-            self.replacements.work(&mut self.api, self.now);
-            self.draining.work(&mut self.api, &mut self.replacements, self.now);
+            self.controllers.reconcile(&mut self.api, self.now);
             if self.api.has_events() {
                 continue;
             }
             match self.effects.pop_front() {
                 Some(effect) => self.carry_out(effect),
-                None if self.report_workloads() => {}
+                None if self.change_feed.is_some()
+                    && workload_status::publish(&mut self.controllers, &mut self.api, self.now) => {}
                 None => return,
             }
         }
@@ -680,11 +639,7 @@ impl Simulator {
                 notes.changed.push((event.object().kind(), event.object().key()));
                 notes.events.push(event.clone());
             }
-            if let Some(controllers) = &mut self.controllers {
-                controllers.observe(&event);
-            }
-            self.replacements.observe(&event);
-            self.draining.observe(&event);
+            self.controllers.observe(&event, &mut self.api, self.now);
             if let Some(scenario) = &mut self.scenario {
                 scenario.observe(&event, self.now);
             }
@@ -719,10 +674,7 @@ impl Simulator {
                 self.api.patch_pod_group_status(&pod_group, condition, self.now)
             }
             EffectKind::DeletePod { pod, uid } => {
-                if let Some(victim) = self.api.objects().pods.get(&pod) {
-                    let world = self.controllers.as_ref().and_then(Controllers::world);
-                    self.replacements.evicted(victim, world);
-                }
+                self.controllers.on_preempted(&pod, &mut self.api, self.now);
                 self.api.evict_pod(&pod, &uid, self.now)
             }
         };

@@ -169,7 +169,7 @@ fn generate_is_deterministic_and_its_output_loads_without_warnings() {
     assert!(run.code < 2);
     let again = stage.run(&[&flags as &[&str], &["-o", "out"]].concat());
     assert_eq!(again.code, 2, "already exists and is not overwritten");
-    assert!(stage.run(&["generate", "--mix", "wep"]).said.contains("\"wep\" is no work that is known"));
+    assert!(stage.run(&["generate", "--mix", "wep"]).said.contains("unknown workload type \"wep\""));
     assert!(stage.run(&["generate", "--utilization", "7"]).said.contains("a fraction such as 0.6 or 60%"));
 }
 

@@ -24,11 +24,13 @@ use serde::Deserialize;
 use schedscope_api::objects::{
     Device, LabelSelector, Node, ObjectMeta, ResourcePool, ResourceSlice, ResourceSliceSpec,
 };
-use schedscope_api::{Kind, NamespacedName, Selector, Str};
+use schedscope_api::selector::SelectorError;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Kind, NamespacedName, Object, Selector, Str};
 
-use super::Cx;
+use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use crate::store::object_limit::ObjectLimit;
+use crate::store::object_limit::{ObjectLimit, TooManyObjects};
 
 const NAME: &str = "device-driver";
 
@@ -67,15 +69,47 @@ struct DriverConfig {
 /// The simulated device drivers of a sandbox.
 #[derive(Clone, Debug, Default)]
 pub struct DeviceDrivers {
-    offers: Vec<DriverConfig>,
+    configs: Vec<DriverConfig>,
     /// Published slices as they were written, by node.
     published: BTreeMap<Str, Vec<ResourceSlice>>,
 }
 
 /// An error in a device drivers file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct DeviceDriversError(String);
+pub enum DeviceDriversError {
+    /// The YAML parser's message for a file that does not match the format.
+    #[error("{0}")]
+    Syntax(String),
+    /// The file describes too many devices.
+    #[error(transparent)]
+    TooManyDevices(#[from] TooManyObjects),
+    /// The entry at this index names no driver.
+    #[error("[{0}]: driver is missing")]
+    MissingDriver(usize),
+    /// The entry with this index and driver has an invalid node selector.
+    #[error("[{0}] {1}: nodeSelector: {2}")]
+    InvalidSelector(usize, Str, SelectorError),
+    /// The entry with this index and driver has a device without a name.
+    #[error("[{0}] {1}: a device has no name")]
+    UnnamedDevice(usize, Str),
+    /// The entry with this index and driver has several devices with this name.
+    #[error("[{0}] {1}: duplicate device {2}")]
+    DuplicateDevice(usize, Str, Str),
+}
+
+impl Controller for DeviceDrivers {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        if let Object::Node(node) = event.object() {
+            cx.queue.insert(Item::Devices(node.name().clone()));
+        }
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        if let Item::Devices(node) = item {
+            self.sync_node(cx, node);
+        }
+    }
+}
 
 impl DeviceDrivers {
     /// Parses a device drivers file.
@@ -83,85 +117,87 @@ impl DeviceDrivers {
     /// # Errors
     /// Returns an error if the file is invalid or describes more devices than `limit`.
     pub fn parse(text: &str, limit: ObjectLimit) -> Result<Self, DeviceDriversError> {
-        let offers: Vec<RawDriverConfig> =
-            serde_saphyr::from_str(text).map_err(|error| DeviceDriversError(error.to_string()))?;
-        let counts = offers.iter().flat_map(|offer| &offer.devices).map(|it| it.count.unwrap_or(1) as usize);
-        limit
-            .check(counts.fold(0, usize::saturating_add), || "devices[].count".to_owned())
-            .map_err(|error| DeviceDriversError(error.to_string()))?;
-        let offers = offers.into_iter().enumerate().map(|(i, offer)| {
-            let wrong = |what: String| DeviceDriversError(format!("[{i}] {}: {what}", offer.driver));
-            if offer.driver.is_empty() {
-                return Err(DeviceDriversError(format!("[{i}]: driver is missing")));
+        let configs: Vec<RawDriverConfig> =
+            serde_saphyr::from_str(text).map_err(|error| DeviceDriversError::Syntax(error.to_string()))?;
+        let counts =
+            configs.iter().flat_map(|config| &config.devices).map(|it| it.count.unwrap_or(1) as usize);
+        limit.check(counts.fold(0, usize::saturating_add), || "devices[].count".to_owned())?;
+        let configs = configs.into_iter().enumerate().map(|(i, config)| {
+            let driver = Str::from(config.driver.as_str());
+            if config.driver.is_empty() {
+                return Err(DeviceDriversError::MissingDriver(i));
             }
-            let selector = offer.node_selector.as_ref();
+            let selector = config.node_selector.as_ref();
             let selector = selector.map(|selector| Selector::from_label_selector(Some(selector))).transpose();
-            let selector = selector.map_err(|error| wrong(format!("nodeSelector: {error}")))?;
-            let devices: Vec<Device> = offer.devices.iter().flat_map(several).collect();
+            let selector =
+                selector.map_err(|error| DeviceDriversError::InvalidSelector(i, driver.clone(), error))?;
+            let devices: Vec<Device> = config.devices.iter().flat_map(expand).collect();
             let mut names: Vec<&Str> = devices.iter().map(|device| &device.name).collect();
             names.sort_unstable();
             if names.first().is_some_and(|name| name.is_empty()) {
-                return Err(wrong("a device has no name".to_owned()));
+                return Err(DeviceDriversError::UnnamedDevice(i, driver));
             }
-            if let Some([twice, _]) = names.array_windows().find(|[one, other]| one == other) {
-                return Err(wrong(format!("duplicate device {twice}")));
+            if let Some([name, _]) = names.array_windows().find(|[one, other]| one == other) {
+                return Err(DeviceDriversError::DuplicateDevice(i, driver, Str::clone(name)));
             }
-            Ok(DriverConfig { driver: Str::from(offer.driver.as_str()), selector, devices })
+            Ok(DriverConfig { driver, selector, devices })
         });
-        Ok(Self { offers: offers.collect::<Result<_, _>>()?, published: BTreeMap::new() })
+        Ok(Self { configs: configs.collect::<Result<_, _>>()?, published: BTreeMap::new() })
     }
 
     /// Publishes or deletes the slices of a node. A change increments the pool's generation.
-    pub(super) fn sync_node(&mut self, cx: &mut Cx<'_>, name: &Str) {
+    fn sync_node(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
         let node = cx.api.objects().node(name).cloned();
-        let mut wanted = node.map(|node| self.slices_of(&node)).unwrap_or_default();
-        let known = self.published.get(name).map(Vec::as_slice).unwrap_or_default();
-        let generation = known.first().map_or(0, |slice| slice.spec.pool.generation);
-        for slice in &mut wanted {
+        let mut desired = node.map(|node| self.slices_of(&node)).unwrap_or_default();
+        let published = self.published.get(name).map(Vec::as_slice).unwrap_or_default();
+        let generation = published.first().map_or(0, |slice| slice.spec.pool.generation);
+        for slice in &mut desired {
             slice.spec.pool.generation = generation;
         }
-        if wanted == known {
+        if desired == published {
             return;
         }
-        let is_wanted =
-            |slice: &&ResourceSlice| wanted.iter().any(|new| new.metadata.name == slice.metadata.name);
+        let is_desired =
+            |slice: &&ResourceSlice| desired.iter().any(|new| new.metadata.name == slice.metadata.name);
         let old: Vec<NamespacedName> =
-            known.iter().filter(|slice| !is_wanted(slice)).map(|slice| slice.metadata.key()).collect();
+            published.iter().filter(|slice| !is_desired(slice)).map(|slice| slice.metadata.key()).collect();
         for key in old {
             if cx.api.delete_object(Kind::ResourceSlice, &key, cx.now).is_ok() {
-                let said =
-                    EventMessage::done("Withdrawn", format!("is withdrawn: node {name} no longer has it"));
-                cx.log_event(NAME, Kind::ResourceSlice, &key, said);
+                let event = EventMessage::progress(
+                    "Withdrawn",
+                    format!("is withdrawn: node {name} no longer has it"),
+                );
+                cx.log_event(NAME, "ResourceSlice", &key, event);
             }
         }
-        for slice in &mut wanted {
+        for slice in &mut desired {
             slice.spec.pool.generation = generation + 1;
             publish(cx, name, slice.clone());
         }
-        if wanted.is_empty() {
+        if desired.is_empty() {
             self.published.remove(name);
         } else {
-            self.published.insert(name.clone(), wanted);
+            self.published.insert(name.clone(), desired);
         }
     }
 
     fn slices_of(&self, node: &Node) -> Vec<ResourceSlice> {
         let mut per_driver: BTreeMap<&Str, Vec<&Device>> = BTreeMap::new();
-        let has = |offer: &&DriverConfig| {
-            offer.selector.as_ref().is_none_or(|selector| selector.matches(&node.metadata.labels))
+        let selects_node = |config: &&DriverConfig| {
+            config.selector.as_ref().is_none_or(|selector| selector.matches(&node.metadata.labels))
         };
-        for offer in self.offers.iter().filter(has) {
-            per_driver.entry(&offer.driver).or_default().extend(&offer.devices);
+        for config in self.configs.iter().filter(selects_node) {
+            per_driver.entry(&config.driver).or_default().extend(&config.devices);
         }
         per_driver.into_iter().flat_map(|(driver, devices)| slices(node, driver, &devices)).collect()
     }
 }
 
 /// Expands a device to `name-0`, `name-1` and so on. Without a count, returns the device unchanged.
-fn several(text: &RawDeviceConfig) -> Vec<Device> {
-    let Some(count) = text.count else { return vec![text.device.clone()] };
+fn expand(raw: &RawDeviceConfig) -> Vec<Device> {
+    let Some(count) = raw.count else { return vec![raw.device.clone()] };
     let numbered = |number: u32| {
-        let mut device = text.device.clone();
+        let mut device = raw.device.clone();
         device.name = Str::from(format!("{}-{number}", device.name));
         device
     };
@@ -170,8 +206,8 @@ fn several(text: &RawDeviceConfig) -> Vec<Device> {
 
 fn slices(node: &Node, driver: &Str, devices: &[&Device]) -> Vec<ResourceSlice> {
     let name = &node.metadata.name;
-    let is_elaborate = |device: &&Device| !device.taints.is_empty() || !device.consumes_counters.is_empty();
-    let size = if devices.iter().any(is_elaborate) { ADVANCED_DEVICES_PER_SLICE } else { DEVICES_PER_SLICE };
+    let is_advanced = |device: &&Device| !device.taints.is_empty() || !device.consumes_counters.is_empty();
+    let size = if devices.iter().any(is_advanced) { ADVANCED_DEVICES_PER_SLICE } else { DEVICES_PER_SLICE };
     let chunks = devices.chunks(size);
     let resource_slice_count = i64::try_from(chunks.len()).unwrap_or(i64::MAX);
     chunks
@@ -192,11 +228,11 @@ fn slices(node: &Node, driver: &Str, devices: &[&Device]) -> Vec<ResourceSlice> 
         .collect()
 }
 
-fn publish(cx: &mut Cx<'_>, node: &Str, slice: ResourceSlice) {
+fn publish(cx: &mut ControllerContext<'_>, node: &Str, slice: ResourceSlice) {
     let (key, n_devices) = (slice.metadata.key(), slice.spec.devices.len());
-    let said = match cx.api.apply(slice.into(), cx.now) {
-        Ok(_) => EventMessage::done("Published", format!("publishes {n_devices} devices of node {node}")),
-        Err(error) => EventMessage::failed("Failed", error.to_string()),
+    let event = match cx.api.apply(slice.into(), cx.now) {
+        Ok(_) => EventMessage::progress("Published", format!("publishes {n_devices} devices of node {node}")),
+        Err(error) => EventMessage::warning("Failed", error.to_string()),
     };
-    cx.log_event(NAME, Kind::ResourceSlice, &key, said);
+    cx.log_event(NAME, "ResourceSlice", &key, event);
 }

@@ -40,45 +40,45 @@ pub(crate) struct EventMessage {
     is_warning: bool,
     is_progress: bool,
     /// Whether to log the event even if it repeats the object's previous event.
-    skips_deduplication: bool,
+    is_repeatable: bool,
     reason: &'static str,
     note: String,
 }
 
 impl EventMessage {
-    /// Creates an event for a completed action.
-    pub(crate) fn done(reason: &'static str, note: impl Into<String>) -> Self {
-        Self { is_warning: false, is_progress: true, skips_deduplication: true, reason, note: note.into() }
+    /// Creates an event for a completed action. It is never deduplicated.
+    pub(crate) fn progress(reason: &'static str, note: impl Into<String>) -> Self {
+        Self { is_warning: false, is_progress: true, is_repeatable: true, reason, note: note.into() }
     }
 
     /// Creates an event for an action that has started or is waiting.
-    pub(crate) fn begun(reason: &'static str, note: impl Into<String>) -> Self {
-        Self { is_progress: false, skips_deduplication: false, ..Self::done(reason, note) }
+    pub(crate) fn normal(reason: &'static str, note: impl Into<String>) -> Self {
+        Self { is_progress: false, is_repeatable: false, ..Self::progress(reason, note) }
     }
 
     /// Creates a warning event.
-    pub(crate) fn failed(reason: &'static str, note: impl Into<String>) -> Self {
-        Self { is_warning: true, ..Self::begun(reason, note) }
+    pub(crate) fn warning(reason: &'static str, note: impl Into<String>) -> Self {
+        Self { is_warning: true, ..Self::normal(reason, note) }
     }
 
     /// Exempts the event from deduplication.
-    pub(crate) fn again(self) -> Self {
-        Self { skips_deduplication: true, ..self }
+    pub(crate) fn repeatable(self) -> Self {
+        Self { is_repeatable: true, ..self }
     }
 }
 
 /// The most recent events of all controllers.
 #[derive(Clone, Debug, Default)]
 pub struct ControllerEventLog {
-    controller_events: VecDeque<ControllerEvent>,
+    events: VecDeque<ControllerEvent>,
     n_events: u64,
     n_progress: u64,
 }
 
 impl ControllerEventLog {
     /// Returns the retained events, oldest first.
-    pub const fn controller_events(&self) -> &VecDeque<ControllerEvent> {
-        &self.controller_events
+    pub const fn events(&self) -> &VecDeque<ControllerEvent> {
+        &self.events
     }
 
     /// Returns the total number of events, including those no longer retained.
@@ -89,7 +89,7 @@ impl ControllerEventLog {
     /// Returns the retained events that follow the first `n_events`.
     pub fn since(&self, n_events: u64) -> impl Iterator<Item = &ControllerEvent> {
         let n_new = usize::try_from(self.n_events.saturating_sub(n_events)).unwrap_or(usize::MAX);
-        self.controller_events.iter().skip(self.controller_events.len().saturating_sub(n_new))
+        self.events.iter().skip(self.events.len().saturating_sub(n_new))
     }
 
     /// Returns the number of events that made progress.
@@ -103,23 +103,21 @@ impl ControllerEventLog {
         controller: &'static str,
         kind: &'static str,
         object: &NamespacedName,
-        said: EventMessage,
+        message: EventMessage,
     ) {
-        let EventMessage { is_warning, is_progress, skips_deduplication, reason, note } = said;
-        let mut of_object =
-            self.controller_events.iter().rev().filter(|event| event.kind == kind && event.object == *object);
-        if !skips_deduplication
-            && of_object.next().is_some_and(|last| last.reason == reason && last.note == note)
-        {
+        let EventMessage { is_warning, is_progress, is_repeatable, reason, note } = message;
+        let mut previous =
+            self.events.iter().rev().filter(|event| event.kind == kind && event.object == *object);
+        if !is_repeatable && previous.next().is_some_and(|last| last.reason == reason && last.note == note) {
             return;
         }
         let event =
             ControllerEvent { at, controller, kind, object: object.clone(), is_warning, reason, note };
         self.n_events += 1;
         self.n_progress += u64::from(is_progress);
-        if self.controller_events.len() == CAPACITY {
-            self.controller_events.pop_front();
+        if self.events.len() == CAPACITY {
+            self.events.pop_front();
         }
-        self.controller_events.push_back(event);
+        self.events.push_back(event);
     }
 }

@@ -1,364 +1,300 @@
-//! Simulated controllers for volumes and devices.
+//! The simulated controllers and the loop that runs them.
 //!
-//! - [`volumes`]: the PV controller. Binds claims, completes bindings that the scheduler started, and
-//!   releases volumes.
-//! - [`provisioner`]: CSI provisioning, which takes time and can be configured to fail.
-//! - [`pod_claims`]: creates and deletes claims for ephemeral volumes and ResourceClaimTemplates with their
-//!   pods.
-//! - [`protection`]: blocks the deletion of a claim while bound pods use it.
-//! - [`resource_claims`]: deallocates devices once the pods that reserved them are gone.
-//! - [`device_drivers`]: publishes ResourceSlices for nodes, configured by a small file.
+//! Every controller implements the `Controller` trait and shares one work queue, one set of timers and one
+//! event log with the others. There are three groups:
 //!
-//! The optional workload and node controllers are in [`ControllerManager`].
+//! - Drains and [`pod_replacement`] run in every sandbox.
+//! - The resource controllers bind and provision volumes, create and release the claims of pods, and publish
+//!   devices ([`device_drivers`]). They run in a sandbox that has [`Controllers::new`].
+//! - The kubelets and the node, workload and disruption controllers of the [`manager`] are optional.
 //!
-//! Except for provisioning, all work happens at the simulated time of the change that triggers it.
-//! Controllers reconcile one object at a time and are idempotent: if nothing needs to change, nothing is
-//! written. Their actions are logged as [`ControllerEvent`]s.
+//! The controllers are deterministic: they run in simulated time, are cloned with the sandbox, draw random
+//! numbers from one seed and iterate in a defined order.
 
+mod context;
 pub mod device_drivers;
+mod drain;
 mod event_log;
 pub mod manager;
-pub mod pod_claims;
+mod pod_claims;
+mod pod_index;
 pub mod pod_replacement;
-pub mod protection;
-pub mod provisioner;
-pub mod resource_claims;
-pub(crate) mod static_drain;
-pub mod volumes;
-mod workload_status;
+mod protection;
+mod provisioner;
+mod resource_claims;
+mod timers;
+mod volumes;
+pub(crate) mod workload_status;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::workloads::{Living, WorkloadKind};
-use schedscope_api::{Kind, NamespacedName, Object, Rng, Str, Time, Uid};
+use schedscope_api::workloads::ControllerObject;
+use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_scheduler::Scheduler;
 
-use crate::controllers::manager::{
-    ControllerCommand, ControllerManager, ControllerSettings, ControllersView,
-};
-use crate::store::SandboxApi;
+use crate::edit::{EditError, EditOutcome};
+use crate::store::{Applied, SandboxApi};
+use context::{Controller, ControllerContext, SharedState};
 use device_drivers::DeviceDrivers;
-pub(super) use event_log::EventMessage;
+use drain::Drainer;
 pub use event_log::{ControllerEvent, ControllerEventLog};
-use provisioner::Provisioner;
+use manager::workloads::store::WorkloadStore;
+use manager::{ControllerKind, ControllerManager, ControllerSettings, ControllersView};
+use pod_claims::PodClaimController;
+use pod_replacement::PodReplacement;
+use protection::ProtectionController;
+use resource_claims::ResourceClaimController;
+use volumes::VolumeController;
 
-/// A work item. Items are processed in the order of the variants.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Item {
-    Node(NamespacedName),
-    Pod(NamespacedName),
-    Volume(NamespacedName),
-    VolumeClaim(NamespacedName),
-    ResourceClaim(NamespacedName),
-    /// Objects owned by a deleted pod.
-    Orphans {
-        namespace: Str,
-        owner: Uid,
-    },
-}
-
-/// The context passed to a controller.
-struct Cx<'a> {
-    api: &'a mut SandboxApi,
-    now: Time,
-    controller_log: &'a mut ControllerEventLog,
-    due: &'a mut BTreeSet<Item>,
-}
-
-/// The controllers of a sandbox.
+/// The controllers of a sandbox. The default has only drains and pod replacement.
 #[derive(Clone, Debug)]
 pub struct Controllers {
-    due: BTreeSet<Item>,
-    /// Claims with no matching volume and no way to provision one. Retried when volumes or StorageClasses
-    /// change.
-    waiting_claims: BTreeSet<NamespacedName>,
-    /// Pods whose resource claim template is missing.
-    waiting_pods: BTreeSet<NamespacedName>,
-    provisioner: Provisioner,
+    state: SharedState,
+    running: Running,
+    /// Workloads and node groups to adopt when the manager starts.
+    initial_objects: Vec<ControllerObject>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Running {
+    resources: Option<ResourceControllers>,
+    manager: Option<ControllerManager>,
+    replacement: PodReplacement,
+    drainer: Drainer,
+}
+
+impl Running {
+    /// Returns the controllers in the order in which they receive an event, a work item or a timer.
+    fn iter_mut(&mut self) -> impl Iterator<Item = &mut dyn Controller> {
+        let always: [&mut dyn Controller; 2] = [&mut self.replacement, &mut self.drainer];
+        let resources = self.resources.iter_mut().flat_map(ResourceControllers::controllers);
+        resources.chain(self.manager.iter_mut().flat_map(ControllerManager::controllers)).chain(always)
+    }
+}
+
+#[derive(Clone, Debug)]
+struct ResourceControllers {
     drivers: DeviceDrivers,
-    controller_log: ControllerEventLog,
-    /// The workload and node controllers, if enabled.
-    world: Option<Box<ControllerManager>>,
-    /// Workloads and node groups to create at startup.
-    living: Vec<Living>,
-    seed: u64,
+    pod_claims: PodClaimController,
+    protection: ProtectionController,
+    volumes: VolumeController,
+    resource_claims: ResourceClaimController,
+}
+
+impl ResourceControllers {
+    fn controllers(&mut self) -> [&mut dyn Controller; 5] {
+        let Self { drivers, pod_claims, protection, volumes, resource_claims } = self;
+        [drivers, pod_claims, protection, volumes, resource_claims]
+    }
+}
+
+impl Default for Controllers {
+    fn default() -> Self {
+        Self { state: SharedState::new(0), running: Running::default(), initial_objects: Vec::new() }
+    }
 }
 
 impl Controllers {
-    /// Creates the controllers with a random number generator seeded by `seed`.
+    /// Creates the resource controllers. `seed` seeds the random numbers of all controllers.
     pub fn new(seed: u64) -> Self {
-        Self {
-            due: BTreeSet::new(),
-            waiting_claims: BTreeSet::new(),
-            waiting_pods: BTreeSet::new(),
-            provisioner: Provisioner::new(Rng::new(seed)),
+        let resources = ResourceControllers {
             drivers: DeviceDrivers::default(),
-            controller_log: ControllerEventLog::default(),
-            world: None,
-            living: Vec::new(),
-            seed,
-        }
+            pod_claims: PodClaimController::default(),
+            protection: ProtectionController,
+            volumes: VolumeController::new(seed),
+            resource_claims: ResourceClaimController,
+        };
+        let running = Running { resources: Some(resources), ..Running::default() };
+        Self { state: SharedState::new(seed), running, initial_objects: Vec::new() }
     }
 
-    /// Sets the device drivers.
+    /// Sets the device drivers of the resource controllers.
     #[must_use]
     pub fn with_drivers(mut self, drivers: DeviceDrivers) -> Self {
-        self.drivers = drivers;
+        if let Some(resources) = &mut self.running.resources {
+            resources.drivers = drivers;
+        }
         self
     }
 
-    /// Enables the workload and node controllers, with initial workloads and node groups.
+    /// Enables the optional controllers, with initial workloads and node groups.
     #[must_use]
-    pub fn with_manager(mut self, settings: ControllerSettings, living: Vec<Living>) -> Self {
-        self.world = Some(Box::new(ControllerManager::new(self.seed, settings)));
-        self.living = living;
+    pub fn with_manager(mut self, settings: ControllerSettings, objects: Vec<ControllerObject>) -> Self {
+        self.state.settings = settings;
+        self.running.manager = Some(ControllerManager::default());
+        self.initial_objects = objects;
         self
-    }
-
-    /// Returns the workload and node controllers, if enabled.
-    pub fn world(&self) -> Option<&ControllerManager> {
-        self.world.as_deref()
-    }
-
-    /// Returns the workload and node controllers mutably, to drain their pending updates.
-    pub(super) fn manager_mut(&mut self) -> Option<&mut ControllerManager> {
-        self.world.as_deref_mut()
-    }
-
-    /// Handles the deletion of a workload whose dependents are orphaned.
-    pub(super) fn orphan(&mut self, api: &mut SandboxApi, now: Time, of: (WorkloadKind, NamespacedName)) {
-        if let Some(world) = &mut self.world {
-            world.orphan(api, now, &mut self.controller_log, of);
-        }
-    }
-
-    /// Returns a view of the workload and node controllers, if enabled.
-    pub fn controllers_view(&self, api: &SandboxApi) -> Option<ControllersView> {
-        self.world.as_ref().map(|world| world.view(api, &self.controller_log))
-    }
-
-    /// Executes a command for the workload and node controllers. If they are not running, only a command that
-    /// enables them is accepted.
-    ///
-    /// # Errors
-    /// Returns a message if the command fails.
-    pub(super) fn order(
-        &mut self,
-        api: &mut SandboxApi,
-        now: Time,
-        order: &ControllerCommand,
-    ) -> Result<String, String> {
-        if self.world.is_none() {
-            let parts = match order {
-                ControllerCommand::Start(parts) => parts.as_str(),
-                ControllerCommand::Switch { part, is_on: true } => part.as_str(),
-                _ => {
-                    return Err(
-                        "controllers are not running in this sandbox; start them with `:world on`".to_owned()
-                    );
-                }
-            };
-            let settings = ControllerSettings::default().with_parts(parts)?;
-            self.enable_controllers(api, now, settings);
-        }
-        let Self { world, controller_log, .. } = self;
-        world.as_mut().map_or_else(|| Ok(String::new()), |world| world.order(api, now, controller_log, order))
-    }
-
-    fn enable_controllers(&mut self, api: &mut SandboxApi, now: Time, settings: ControllerSettings) {
-        let mut world = Box::new(ControllerManager::new(self.seed, settings));
-        world.start(api, now, &mut self.controller_log, std::mem::take(&mut self.living));
-        self.world = Some(world);
-    }
-
-    /// Creates or updates workloads and node groups, starting their controllers if necessary.
-    pub(super) fn apply_controller_objects(
-        &mut self,
-        api: &mut SandboxApi,
-        now: Time,
-        living: Vec<Living>,
-    ) -> Vec<String> {
-        if self.world.is_none() {
-            self.enable_controllers(api, now, ControllerSettings::default());
-        }
-        let Self { world, controller_log, .. } = self;
-        world.as_mut().map(|world| world.apply(api, now, controller_log, living)).unwrap_or_default()
-    }
-
-    /// Whether the autoscaler is due to query the scheduler.
-    pub(super) fn is_scan_due(&self) -> bool {
-        self.world.as_ref().is_some_and(|world| world.is_scan_due())
-    }
-
-    /// Runs an autoscaler scan against the scheduler.
-    pub(super) fn scan(&mut self, scheduler: &Scheduler, api: &mut SandboxApi, now: Time) {
-        if let Some(world) = &mut self.world {
-            world.scan(scheduler, api, now, &mut self.controller_log);
-        }
-    }
-
-    /// Returns the event log.
-    pub const fn controller_log(&self) -> &ControllerEventLog {
-        &self.controller_log
     }
 
     /// Starts the controllers and reconciles every existing object.
-    pub fn start(&mut self, api: &mut SandboxApi, now: Time) {
-        api.set_has_controllers();
-        for object in api.objects().iter() {
-            self.observe_object(&WatchEvent::Added(object));
+    pub(crate) fn start(&mut self, api: &mut SandboxApi, now: Time) {
+        if let Some(resources) = &mut self.running.resources {
+            api.set_has_controllers();
+            observe_existing(&mut self.state.context(api, now), &mut resources.controllers());
         }
-        if let Some(world) = &mut self.world {
-            world.start(api, now, &mut self.controller_log, std::mem::take(&mut self.living));
+        if self.has_manager() {
+            self.start_manager(api, now);
         }
-        self.work(api, now);
+        self.reconcile(api, now);
+    }
+
+    fn start_manager(&mut self, api: &mut SandboxApi, now: Time) {
+        let cx = &mut self.state.context(api, now);
+        let manager = self.running.manager.get_or_insert_default();
+        observe_existing(cx, &mut manager.controllers());
+        manager.start(cx, std::mem::take(&mut self.initial_objects));
     }
 
     /// Queues work for a watch event.
-    pub fn observe(&mut self, event: &WatchEvent) {
-        if let Some(world) = &mut self.world {
-            world.observe(event);
+    pub(crate) fn observe(&mut self, event: &WatchEvent, api: &mut SandboxApi, now: Time) {
+        let cx = &mut self.state.context(api, now);
+        self.running.iter_mut().for_each(|controller| controller.observe(cx, event));
+    }
+
+    /// Reconciles all queued items, including those queued in the process. The resulting watch events must be
+    /// observed before the next call.
+    pub(crate) fn reconcile(&mut self, api: &mut SandboxApi, now: Time) {
+        let cx = &mut self.state.context(api, now);
+        while let Some(item) = cx.queue.pop_first() {
+            self.running.iter_mut().for_each(|controller| controller.reconcile(cx, &item));
         }
-        self.observe_object(event);
-    }
-
-    fn observe_object(&mut self, event: &WatchEvent) {
-        match event {
-            WatchEvent::Added(object) | WatchEvent::Modified { new: object, .. } => self.changed(object),
-            WatchEvent::Deleted(object) => self.gone(object),
-        }
-    }
-
-    fn changed(&mut self, object: &Object) {
-        let key = object.key();
-        match object {
-            Object::Node(_) => {
-                self.due.insert(Item::Node(key));
-            }
-            Object::Pod(pod) if pod_claims::needs_claims(pod) => {
-                self.due.insert(Item::Pod(key));
-            }
-            Object::PersistentVolumeClaim(_) => {
-                self.due.insert(Item::VolumeClaim(key));
-            }
-            Object::PersistentVolume(volume) => {
-                if volume.spec.claim_ref.is_none() {
-                    self.retry_claims();
-                }
-                self.due.insert(Item::Volume(key));
-            }
-            Object::StorageClass(_) => self.retry_claims(),
-            Object::ResourceClaim(_) => {
-                self.due.insert(Item::ResourceClaim(key));
-            }
-            Object::ResourceClaimTemplate(_) => {
-                self.due.extend(std::mem::take(&mut self.waiting_pods).into_iter().map(Item::Pod));
-            }
-            _ => {}
-        }
-    }
-
-    fn gone(&mut self, object: &Object) {
-        match object {
-            Object::Node(_) => {
-                self.due.insert(Item::Node(object.key()));
-            }
-            Object::Pod(pod) => {
-                let namespace = &pod.metadata.namespace;
-                self.due.extend(protection::claims_of(pod).map(Item::VolumeClaim));
-                self.due.extend(resource_claims::claims_of(pod).map(Item::ResourceClaim));
-                if pod_claims::needs_claims(pod) || pod.status.extended_resource_claim_status.is_some() {
-                    let owner = pod.uid().clone();
-                    self.due.insert(Item::Orphans { namespace: namespace.clone(), owner });
-                }
-            }
-            Object::PersistentVolumeClaim(_) => {
-                self.waiting_claims.remove(&object.key());
-                self.due.insert(Item::VolumeClaim(object.key()));
-            }
-            Object::PersistentVolume(volume) => {
-                if let Some(claim) = &volume.spec.claim_ref {
-                    self.due.insert(Item::VolumeClaim(claim.key()));
-                }
-            }
-            _ => {}
-        }
-    }
-
-    fn retry_claims(&mut self) {
-        self.due.extend(std::mem::take(&mut self.waiting_claims).into_iter().map(Item::VolumeClaim));
-    }
-
-    /// Reconciles all queued items, including those queued in the process. Changes made elsewhere in the
-    /// meantime are handled by the next call.
-    pub fn work(&mut self, api: &mut SandboxApi, now: Time) {
-        while let Some(item) = self.due.pop_first() {
-            let Self { due, controller_log, .. } = self;
-            let cx = &mut Cx { api, now, controller_log, due };
-            match item {
-                Item::Node(key) => self.drivers.sync_node(cx, &key.name),
-                Item::Pod(key) => {
-                    if !pod_claims::sync_pod(cx, &key) {
-                        self.waiting_pods.insert(key);
-                    }
-                }
-                Item::Volume(key) => volumes::sync_volume(cx, &key),
-                Item::VolumeClaim(key) => {
-                    protection::sync_claim(cx, &key);
-                    if volumes::sync_claim(cx, &mut self.provisioner, &key) == volumes::Outcome::Pending {
-                        self.waiting_claims.insert(key);
-                    }
-                }
-                Item::ResourceClaim(key) => resource_claims::sync_claim(cx, &key),
-                Item::Orphans { namespace, owner } => pod_claims::collect_orphans(cx, &namespace, &owner),
-            }
-        }
-        if let Some(world) = &mut self.world {
-            world.work(api, now, &mut self.controller_log);
-        }
-    }
-
-    /// Returns the time and description of the next controller timer.
-    pub fn next_timeout(&self) -> Option<(Time, Str)> {
-        let world = self.world.as_ref().and_then(|world| world.next_timeout());
-        [self.provisioner.next_timeout(), world].into_iter().flatten().min_by_key(|(at, _)| *at)
-    }
-
-    /// Whether work is in progress that is likely to succeed.
-    pub(super) fn has_pending_work(&self) -> bool {
-        self.provisioner.has_pending_work()
-            || self.world.as_ref().is_some_and(|world| world.has_pending_work())
     }
 
     /// Fires the timers that are due at `now`.
-    pub fn advance(&mut self, api: &mut SandboxApi, now: Time) {
-        let Self { due, controller_log, .. } = self;
-        self.provisioner.advance(&mut Cx { api, now, controller_log, due });
-        if let Some(world) = &mut self.world {
-            world.advance(api, now, &mut self.controller_log);
+    pub(crate) fn advance(&mut self, api: &mut SandboxApi, now: Time) {
+        let cx = &mut self.state.context(api, now);
+        while let Some(timer) = cx.timers.pop_due(now) {
+            self.running.iter_mut().for_each(|controller| controller.on_timer(cx, &timer));
         }
+    }
+
+    /// Runs an autoscaler scan against the scheduler if one is due, and returns whether it was.
+    pub(crate) fn autoscale(&mut self, scheduler: &Scheduler, api: &mut SandboxApi, now: Time) -> bool {
+        self.manager(api, now).is_ok_and(|(manager, mut cx)| manager.autoscaler.scan(&mut cx, scheduler))
+    }
+
+    /// Returns the time and description of the next timer.
+    pub(crate) fn next_timeout(&self) -> Option<(Time, Str)> {
+        self.state.timers.first().map(|(at, timer)| (*at, Str::from(timer.describe())))
+    }
+
+    /// Whether finite work is in progress, such as provisioning, a pod that is starting, stopping or running
+    /// for a limited time, a drain, or a booting node.
+    pub(crate) fn has_pending_work(&self) -> bool {
+        let Running { resources, manager, drainer, .. } = &self.running;
+        resources.as_ref().is_some_and(|resources| resources.volumes.provisioner.has_pending_work())
+            || manager.as_ref().is_some_and(|manager| manager.has_pending_work(&self.state.settings))
+            || self.state.timers.has_pending_work()
+            || drainer.has_pending_work()
+    }
+
+    /// Whether the resource controllers run, which the optional controllers require.
+    pub(crate) const fn is_running(&self) -> bool {
+        self.running.resources.is_some()
+    }
+
+    /// Whether the optional controllers have been started. Each of them may still be disabled.
+    pub(crate) const fn has_manager(&self) -> bool {
+        self.running.manager.is_some()
+    }
+
+    /// Returns the event log, if the resource controllers run.
+    pub(crate) fn event_log(&self) -> Option<&ControllerEventLog> {
+        self.is_running().then_some(&self.state.event_log)
+    }
+
+    /// Returns a view of the optional controllers, if they have been started.
+    pub(crate) fn view(&self, api: &SandboxApi) -> Option<ControllersView> {
+        self.running.manager.as_ref().map(|manager| manager.view(&self.state, api))
+    }
+
+    pub(crate) const fn workloads(&self) -> &WorkloadStore {
+        &self.state.workloads
+    }
+
+    /// Marks all workloads as changed, so that their status is published.
+    pub(crate) fn touch_workloads(&mut self) {
+        self.state.workloads.touch_all();
+    }
+
+    pub(crate) fn context<'a>(&'a mut self, api: &'a mut SandboxApi, now: Time) -> ControllerContext<'a> {
+        self.state.context(api, now)
+    }
+
+    /// Returns the optional controllers with a context, or an error if they have not been started.
+    pub(crate) fn manager<'a>(
+        &'a mut self,
+        api: &'a mut SandboxApi,
+        now: Time,
+    ) -> Result<(&'a mut ControllerManager, ControllerContext<'a>), EditError> {
+        let error =
+            if self.is_running() { EditError::ControllersNotRunning } else { EditError::NoControllers };
+        Ok((self.running.manager.as_mut().ok_or(error)?, self.state.context(api, now)))
+    }
+
+    /// Enables exactly the optional controllers in `names`, starting the manager if necessary.
+    pub(crate) fn set_enabled(
+        &mut self,
+        api: &mut SandboxApi,
+        now: Time,
+        names: &str,
+    ) -> Result<EditOutcome, EditError> {
+        let settings = self.state.settings.clone().with_enabled(names)?;
+        if self.is_running() && !self.has_manager() {
+            self.state.settings = settings.clone();
+            self.start_manager(api, now);
+        }
+        let (manager, mut cx) = self.manager(api, now)?;
+        for kind in ControllerKind::ALL {
+            manager.switch(&mut cx, *kind, settings.is_enabled(*kind));
+        }
+        Ok(EditOutcome::ControllersSet(settings))
+    }
+
+    /// Creates or updates a workload or node group, starting the manager if necessary.
+    pub(crate) fn apply(&mut self, api: &mut SandboxApi, now: Time, object: ControllerObject) -> Applied {
+        if !self.has_manager() {
+            self.start_manager(api, now);
+        }
+        self.running.manager.get_or_insert_default().apply(&mut self.state.context(api, now), object)
+    }
+
+    /// Starts draining a node. Unless `is_forced`, fails if one of its pods has no controller.
+    pub(crate) fn drain(
+        &mut self,
+        api: &mut SandboxApi,
+        now: Time,
+        node: &Str,
+        is_forced: bool,
+    ) -> Result<EditOutcome, EditError> {
+        let retry = if self.has_manager() { drain::Retry::Timer } else { drain::Retry::WatchEvent };
+        self.running.drainer.start(&mut self.state.context(api, now), node, is_forced, retry)
+    }
+
+    /// Enables the replacement of preemption victims, unless the optional controllers recreate pods.
+    pub(crate) const fn replace_victims(&mut self) {
+        self.running.replacement.replaces_victims |= !self.has_manager();
+    }
+
+    /// Handles the preemption of a pod, before it is deleted.
+    pub(crate) fn on_preempted(&mut self, pod: &NamespacedName, api: &mut SandboxApi, now: Time) {
+        let mut cx = self.state.context(api, now);
+        if let Some(pod) = cx.pod(pod).filter(|_| self.running.replacement.replaces_victims) {
+            cx.replace_on_deletion(&pod);
+        }
+    }
+
+    /// Returns the map from each replacement pod to the pod that it replaces.
+    pub(crate) const fn replacements(&self) -> &BTreeMap<NamespacedName, NamespacedName> {
+        &self.running.replacement.replaced
     }
 }
 
-/// Returns the objects in a namespace, sorted by name.
-fn in_namespace<'a, T>(
-    objects: &'a std::collections::BTreeMap<NamespacedName, T>,
-    namespace: &'a Str,
-) -> impl Iterator<Item = &'a T> {
-    let first = NamespacedName::new(namespace.clone(), "");
-    objects.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
-}
-
-impl Cx<'_> {
-    /// Logs a controller event.
-    fn log_event(
-        &mut self,
-        controller: &'static str,
-        kind: Kind,
-        key: &NamespacedName,
-        said: event_log::EventMessage,
-    ) {
-        self.controller_log.add(self.now, controller, kind.as_str(), key, said);
+/// Delivers every existing object to controllers that are starting, like a watch's initial list.
+fn observe_existing(cx: &mut ControllerContext<'_>, controllers: &mut [&mut dyn Controller]) {
+    let events: Vec<WatchEvent> = cx.api.objects().iter().map(WatchEvent::Added).collect();
+    for event in &events {
+        controllers.iter_mut().for_each(|controller| controller.observe(cx, event));
     }
 }

@@ -3,6 +3,7 @@
 //! Follows `pkg/controller/volume/ephemeral`, the pod handling in `pkg/controller/resourceclaim`, and the
 //! garbage collector for objects owned by pods.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -11,13 +12,14 @@ use schedscope_api::objects::{
     ObjectMeta, OwnerReference, PersistentVolumeClaim, Pod, PodResourceClaim, PodResourceClaimStatus,
     ResourceClaim, ResourceClaimConsumerReference,
 };
-use schedscope_api::{Kind, NamespacedName, Str, Uid};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Kind, NamespacedName, Object, Str, Uid};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::plugins::helper::ephemeral;
 use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, source};
 
+use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use super::{Cx, in_namespace};
 
 const EPHEMERAL_VOLUME: &str = "ephemeral-volume";
 const RESOURCE_CLAIM: &str = "resourceclaim";
@@ -28,19 +30,59 @@ const POD_CLAIM_NAME: &str = "resource.kubernetes.io/pod-claim-name";
 /// Maximum prefix length that leaves room for a hyphen and a five-character suffix.
 const MAX_PREFIX_LEN: usize = 57;
 
+#[derive(Clone, Debug, Default)]
+pub(super) struct PodClaimController {
+    /// Pods whose ResourceClaimTemplate is missing.
+    waiting: BTreeSet<NamespacedName>,
+}
+
+impl Controller for PodClaimController {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        match (event.object(), matches!(event, WatchEvent::Deleted(_))) {
+            (Object::Pod(pod), false) if needs_claims(pod) => _ = cx.queue.insert(Item::PodClaims(pod.key())),
+            (Object::Pod(pod), true)
+                if needs_claims(pod) || pod.status.extended_resource_claim_status.is_some() =>
+            {
+                cx.queue.insert(Item::OrphanedClaims(pod.metadata.namespace.clone(), pod.uid().clone()));
+            }
+            (Object::ResourceClaimTemplate(_), false) => {
+                cx.queue.extend(std::mem::take(&mut self.waiting).into_iter().map(Item::PodClaims));
+            }
+            _ => {}
+        }
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        match item {
+            Item::PodClaims(key) if !sync_pod(cx, key) => _ = self.waiting.insert(key.clone()),
+            Item::OrphanedClaims(namespace, owner) => collect_orphans(cx, namespace, owner),
+            _ => {}
+        }
+    }
+}
+
+/// Returns the objects in a namespace, sorted by name.
+fn in_namespace<'a, T>(
+    objects: &'a BTreeMap<NamespacedName, T>,
+    namespace: &'a Str,
+) -> impl Iterator<Item = &'a T> {
+    let first = NamespacedName::new(namespace.clone(), "");
+    objects.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
+}
+
 /// Returns the name of a pod's volume.
 pub(super) fn volume_name(volume: &Volume) -> &str {
     volume.get("name").and_then(Value::as_str).unwrap_or_default()
 }
 
 /// Whether the pod may need claims of its own, or a reservation.
-pub(super) fn needs_claims(pod: &Pod) -> bool {
+fn needs_claims(pod: &Pod) -> bool {
     !pod.spec.resource_claims.is_empty() || pod.spec.volumes.iter().any(|volume| has(volume, EPHEMERAL))
 }
 
 /// Creates the pod's missing claims. Returns false if a template does not exist.
-pub(super) fn sync_pod(cx: &mut Cx<'_>, key: &NamespacedName) -> bool {
-    let Some(pod) = cx.api.objects().pods.get(key).cloned() else { return true };
+fn sync_pod(cx: &mut ControllerContext<'_>, key: &NamespacedName) -> bool {
+    let Some(pod) = cx.pod(key) else { return true };
     if pod.is_terminating() {
         return true;
     }
@@ -67,18 +109,14 @@ fn owner(pod: &Pod) -> OwnerReference {
     }
 }
 
-fn create_volume_claim(cx: &mut Cx<'_>, pod: &Pod, volume: &Volume) {
+fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volume) {
     let name = volume_name(volume);
     let key = NamespacedName::new(pod.metadata.namespace.clone(), ephemeral::claim_name(pod, name));
     if let Some(claim) = cx.api.objects().persistent_volume_claims.get(&key) {
         if let Err(reason) = ephemeral::check_is_for_pod(pod, claim) {
             let note = format!("ephemeral volume {name}: {reason}");
-            cx.log_event(
-                EPHEMERAL_VOLUME,
-                Kind::Pod,
-                &pod.key(),
-                EventMessage::failed("FailedBinding", note),
-            );
+            let event = EventMessage::warning("FailedBinding", note);
+            cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), event);
         }
         return;
     }
@@ -88,12 +126,8 @@ fn create_volume_claim(cx: &mut Cx<'_>, pod: &Pod, volume: &Volume) {
         Ok(claim) => claim,
         Err(error) => {
             let note = format!("ephemeral volume {name}: volumeClaimTemplate: {error}");
-            cx.log_event(
-                EPHEMERAL_VOLUME,
-                Kind::Pod,
-                &pod.key(),
-                EventMessage::failed("FailedBinding", note),
-            );
+            let event = EventMessage::warning("FailedBinding", note);
+            cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), event);
             return;
         }
     };
@@ -105,37 +139,37 @@ fn create_volume_claim(cx: &mut Cx<'_>, pod: &Pod, volume: &Volume) {
         owner_references: vec![owner(pod)],
         ..ObjectMeta::default()
     };
-    let said = match cx.api.create(claim.into(), cx.now) {
-        Ok(_) => EventMessage::done(
+    let event = match cx.api.create(claim.into(), cx.now) {
+        Ok(_) => EventMessage::progress(
             "Created",
             format!("is created for volume {name} of pod {}", pod.metadata.name),
         ),
-        Err(error) => EventMessage::failed("FailedBinding", format!("create PVC {}: {error}", key.name)),
+        Err(error) => EventMessage::warning("FailedBinding", format!("create PVC {}: {error}", key.name)),
     };
-    cx.log_event(EPHEMERAL_VOLUME, Kind::PersistentVolumeClaim, &key, said);
+    cx.log_event(EPHEMERAL_VOLUME, "PersistentVolumeClaim", &key, event);
 }
 
 /// Creates claims from templates and records their names in the pod's status. Returns false if a template is
 /// missing.
-fn create_resource_claims(cx: &mut Cx<'_>, pod: &Pod) -> bool {
+fn create_resource_claims(cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
     let mut statuses = pod.status.resource_claim_statuses.clone();
     let mut is_complete = true;
-    for wanted in &pod.spec.resource_claims {
-        let Some(template) = &wanted.resource_claim_template_name else { continue };
-        let status = statuses.iter().find(|status| status.name == wanted.name);
+    for pod_claim in &pod.spec.resource_claims {
+        let Some(template) = &pod_claim.resource_claim_template_name else { continue };
+        let status = statuses.iter().find(|status| status.name == pod_claim.name);
         match status.map(|status| status.resource_claim_name.as_deref()) {
             // The status indicates that no claim is needed.
             Some(None) => continue,
             Some(Some(name)) if claim_exists(cx, pod, name) => continue,
             Some(Some(_)) | None => {}
         }
-        let Some(name) = find_or_create(cx, pod, wanted, template) else {
+        let Some(name) = find_or_create(cx, pod, pod_claim, template) else {
             is_complete = false;
             continue;
         };
-        statuses.retain(|status| status.name != wanted.name);
+        statuses.retain(|status| status.name != pod_claim.name);
         let resource_claim_name = Some(name);
-        statuses.push(PodResourceClaimStatus { name: wanted.name.clone(), resource_claim_name });
+        statuses.push(PodResourceClaimStatus { name: pod_claim.name.clone(), resource_claim_name });
     }
     if statuses != pod.status.resource_claim_statuses {
         let mut pod = pod.clone();
@@ -149,19 +183,24 @@ fn is_owned_by(claim: &ResourceClaim, pod: &Pod) -> bool {
     claim.metadata.controller().is_some_and(|owner| owner.uid.as_str() == &**pod.uid())
 }
 
-fn claim_exists(cx: &Cx<'_>, pod: &Pod, name: &str) -> bool {
+fn claim_exists(cx: &ControllerContext<'_>, pod: &Pod, name: &str) -> bool {
     let key = NamespacedName::new(pod.metadata.namespace.clone(), name);
     cx.api.objects().resource_claims.get(&key).is_some_and(|claim| is_owned_by(claim, pod))
 }
 
-fn find_or_create(cx: &mut Cx<'_>, pod: &Pod, wanted: &PodResourceClaim, template: &str) -> Option<String> {
+fn find_or_create(
+    cx: &mut ControllerContext<'_>,
+    pod: &Pod,
+    pod_claim: &PodResourceClaim,
+    template: &str,
+) -> Option<String> {
     let namespace = &pod.metadata.namespace;
     let mut claims = in_namespace(&cx.api.objects().resource_claims, namespace);
-    let is_it = |claim: &&Arc<ResourceClaim>| {
+    let is_generated_for_pod = |claim: &&Arc<ResourceClaim>| {
         let name = claim.metadata.annotations.get(POD_CLAIM_NAME);
-        name.is_some_and(|name| **name == *wanted.name) && is_owned_by(claim, pod)
+        name.is_some_and(|name| **name == *pod_claim.name) && is_owned_by(claim, pod)
     };
-    if let Some(claim) = claims.find(is_it) {
+    if let Some(claim) = claims.find(is_generated_for_pod) {
         return Some(claim.metadata.name.to_string());
     }
     drop(claims);
@@ -170,21 +209,17 @@ fn find_or_create(cx: &mut Cx<'_>, pod: &Pod, wanted: &PodResourceClaim, templat
         let note = format!(
             "PodResourceClaim {}: resource claim template {template:?}: \
              resourceclaimtemplate.resource.k8s.io {template:?} not found",
-            wanted.name
+            pod_claim.name
         );
-        cx.log_event(
-            RESOURCE_CLAIM,
-            Kind::Pod,
-            &pod.key(),
-            EventMessage::failed("FailedResourceClaimCreation", note),
-        );
+        let event = EventMessage::warning("FailedResourceClaimCreation", note);
+        cx.log_event(RESOURCE_CLAIM, "Pod", &pod.key(), event);
         return None;
     };
     let mut annotations = template.spec.metadata.annotations.clone();
-    annotations.insert(Str::from(POD_CLAIM_NAME), Str::from(wanted.name.as_str()));
+    annotations.insert(Str::from(POD_CLAIM_NAME), Str::from(pod_claim.name.as_str()));
     let claim = ResourceClaim {
         metadata: ObjectMeta {
-            name: Str::from(name_prefix(&pod.metadata.name, &wanted.name)),
+            name: Str::from(name_prefix(&pod.metadata.name, &pod_claim.name)),
             namespace: namespace.clone(),
             labels: template.spec.metadata.labels.clone(),
             annotations,
@@ -198,18 +233,14 @@ fn find_or_create(cx: &mut Cx<'_>, pod: &Pod, wanted: &PodResourceClaim, templat
         Ok(claim) => {
             let name = claim.metadata().name.to_string();
             let note = format!("is created for pod {} from template {}", pod.metadata.name, key.name);
-            cx.log_event(
-                RESOURCE_CLAIM,
-                Kind::ResourceClaim,
-                &claim.key(),
-                EventMessage::done("Created", note),
-            );
+            let event = EventMessage::progress("Created", note);
+            cx.log_event(RESOURCE_CLAIM, "ResourceClaim", &claim.key(), event);
             Some(name)
         }
         Err(error) => {
-            let note = format!("PodResourceClaim {}: create ResourceClaim : {error}", wanted.name);
-            let said = EventMessage::failed("FailedResourceClaimCreation", note);
-            cx.log_event(RESOURCE_CLAIM, Kind::Pod, &pod.key(), said);
+            let note = format!("PodResourceClaim {}: create ResourceClaim : {error}", pod_claim.name);
+            let event = EventMessage::warning("FailedResourceClaimCreation", note);
+            cx.log_event(RESOURCE_CLAIM, "Pod", &pod.key(), event);
             None
         }
     }
@@ -217,17 +248,18 @@ fn find_or_create(cx: &mut Cx<'_>, pod: &Pod, wanted: &PodResourceClaim, templat
 
 /// Returns the name prefix `<pod>-<claim>-`. If it is too long, both parts are truncated proportionally.
 fn name_prefix(pod: &str, claim: &str) -> String {
-    let whole = format!("{pod}-{claim}-");
-    if whole.len() <= MAX_PREFIX_LEN {
-        return whole;
+    let prefix = format!("{pod}-{claim}-");
+    if prefix.len() <= MAX_PREFIX_LEN {
+        return prefix;
     }
-    let cut = |text: &str| text.chars().take(text.len() * MAX_PREFIX_LEN / whole.len()).collect::<String>();
-    format!("{}-{}-", cut(pod), cut(claim))
+    let truncate =
+        |text: &str| text.chars().take(text.len() * MAX_PREFIX_LEN / prefix.len()).collect::<String>();
+    format!("{}-{}-", truncate(pod), truncate(claim))
 }
 
 /// Reserves allocated claims for a pod that was created with a node name and so bypassed the scheduler.
-fn reserve_claims(cx: &mut Cx<'_>, key: &NamespacedName) {
-    let Some(pod) = cx.api.objects().pods.get(key).cloned() else { return };
+fn reserve_claims(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    let Some(pod) = cx.pod(key) else { return };
     for key in super::resource_claims::claims_of(&pod) {
         let Some(claim) = cx.api.objects().resource_claims.get(&key) else { continue };
         let is_reserved = claim.status.reserved_for.iter().any(|consumer| consumer.uid == *pod.uid());
@@ -243,12 +275,12 @@ fn reserve_claims(cx: &mut Cx<'_>, key: &NamespacedName) {
         });
         cx.api.store(claim.into());
         let note = format!("is reserved for pod {}, which was created with a nodeName", pod.metadata.name);
-        cx.log_event(RESOURCE_CLAIM, Kind::ResourceClaim, &key, EventMessage::done("Reserved", note));
+        cx.log_event(RESOURCE_CLAIM, "ResourceClaim", &key, EventMessage::progress("Reserved", note));
     }
 }
 
 /// Deletes the claims owned by a deleted pod.
-pub(super) fn collect_orphans(cx: &mut Cx<'_>, namespace: &Str, uid: &Uid) {
+fn collect_orphans(cx: &mut ControllerContext<'_>, namespace: &Str, uid: &Uid) {
     let is_orphan = |metadata: &ObjectMeta| {
         metadata.controller().is_some_and(|owner| owner.kind == "Pod" && owner.uid.as_str() == &**uid)
     };
@@ -263,15 +295,11 @@ pub(super) fn collect_orphans(cx: &mut Cx<'_>, namespace: &Str, uid: &Uid) {
     for (kind, key) in orphans {
         // The claim was just listed, so it exists.
         if cx.api.delete_object(kind, &key, cx.now).is_ok() {
-            cx.log_event(
-                GARBAGE_COLLECTOR,
-                kind,
-                &key,
-                EventMessage::done("Deleted", "is deleted with its pod"),
-            );
-            cx.due.insert(match kind {
-                Kind::ResourceClaim => super::Item::ResourceClaim(key),
-                _ => super::Item::VolumeClaim(key),
+            let event = EventMessage::progress("Deleted", "is deleted with its pod");
+            cx.log_event(GARBAGE_COLLECTOR, kind.as_str(), &key, event);
+            cx.queue.insert(match kind {
+                Kind::ResourceClaim => Item::ResourceClaim(key),
+                _ => Item::VolumeClaim(key),
             });
         }
     }

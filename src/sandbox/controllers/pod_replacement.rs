@@ -5,13 +5,13 @@
 //! soon as it is terminating, and a StatefulSet pod under the same name once it is gone. DaemonSet pods,
 //! mirror pods and pods without a controller are not replaced.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use schedscope_api::objects::{Pod, PodStatus};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, Object, Rng, Str, Time, Uid};
+use schedscope_api::{NamespacedName, Object, Rng, Str, Uid};
 
-use super::manager::ControllerManager;
+use super::context::{Controller, ControllerContext, Item};
 use crate::store::SandboxApi;
 use crate::store::names::random_suffix;
 
@@ -35,78 +35,56 @@ pub fn eviction_outcome(pod: &Pod) -> EvictionOutcome {
     }
 }
 
-/// Tracks the pods that need a replacement.
+/// Whether the pod's controller has this kind.
+pub(super) fn is_controlled_by(pod: &Pod, kind: &str) -> bool {
+    pod.metadata.controller().is_some_and(|owner| owner.kind == kind)
+}
+
+/// Whether a replacement of the pod has the same name.
+pub(crate) fn is_stateful(pod: &Pod) -> bool {
+    is_controlled_by(pod, "StatefulSet")
+}
+
+/// Replaces the pods that [`ControllerContext::replace_on_deletion`] has marked.
 #[derive(Clone, Debug, Default)]
-pub struct PodReplacement {
-    /// UIDs of the pods to replace when they are deleted.
-    awaited: BTreeSet<Uid>,
+pub(super) struct PodReplacement {
     /// Pods whose replacement is due.
     due: Vec<Pod>,
     /// Whether preemption victims are also replaced.
-    replaces_victims: bool,
+    pub replaces_victims: bool,
     /// Maps each replacement pod to the pod that it replaces.
-    made: BTreeMap<NamespacedName, NamespacedName>,
+    pub replaced: BTreeMap<NamespacedName, NamespacedName>,
 }
 
-impl PodReplacement {
-    /// Enables the replacement of preemption victims.
-    pub(crate) const fn replace_victims(&mut self) {
-        self.replaces_victims = true;
-    }
-
-    /// Returns the map from each replacement pod to the pod that it replaces.
-    pub const fn made(&self) -> &BTreeMap<NamespacedName, NamespacedName> {
-        &self.made
-    }
-
-    /// Marks a pod for replacement on deletion, if its controller would recreate it and is not simulated.
-    pub(crate) fn expect(&mut self, pod: &Pod, world: Option<&ControllerManager>) {
-        let is_made_here =
-            || world.zip(pod.metadata.controller()).is_some_and(|(world, owner)| world.runs(owner));
-        if eviction_outcome(pod) == EvictionOutcome::Recreated && !is_made_here() {
-            self.awaited.insert(pod.metadata.uid.clone());
-        }
-    }
-
-    /// Handles the preemption of a pod.
-    pub(crate) fn evicted(&mut self, pod: &Pod, world: Option<&ControllerManager>) {
-        if self.replaces_victims {
-            self.expect(pod, world);
-        }
-    }
-
-    /// Queues a replacement if the watch event deletes a marked pod.
-    pub(crate) fn observe(&mut self, event: &WatchEvent) {
-        if self.awaited.is_empty() {
-            return;
-        }
-        let (pod, is_gone) = match event {
-            WatchEvent::Modified { new: Object::Pod(pod), .. } if pod.is_terminating() => (pod, false),
-            WatchEvent::Deleted(Object::Pod(pod)) => (pod, true),
+impl Controller for PodReplacement {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        let pod = match event {
+            WatchEvent::Modified { new: Object::Pod(pod), .. }
+                if pod.is_terminating() && !is_stateful(pod) =>
+            {
+                pod
+            }
+            WatchEvent::Deleted(Object::Pod(pod)) => pod,
             _ => return,
         };
-        let keeps_name = pod.metadata.controller().is_some_and(|owner| owner.kind == "StatefulSet");
-        if (is_gone || !keeps_name) && self.awaited.remove(&pod.metadata.uid) {
+        if cx.to_replace.remove(pod.uid()) {
             self.due.push(Pod::clone(pod));
+            cx.queue.insert(Item::Replacements);
         }
     }
 
-    /// Creates the replacements that are due. Returns whether any pod was created.
-    pub(crate) fn work(&mut self, api: &mut SandboxApi, now: Time) -> bool {
-        let due = std::mem::take(&mut self.due);
-        let mut has_made = false;
-        for old in due {
-            let keeps_name = old.metadata.controller().is_some_and(|owner| owner.kind == "StatefulSet");
-            let key = old.key();
-            let name = if keeps_name { key.name.clone() } else { free_name(api, &old) };
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        if !matches!(item, Item::Replacements) {
+            return;
+        }
+        for old in self.due.drain(..) {
+            let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
             let new = fresh_copy(&old, name);
-            let new_key = new.key();
-            if api.create(new.into(), now).is_ok() {
-                self.made.insert(new_key, key);
-                has_made = true;
+            let key = new.key();
+            if cx.api.create(new.into(), cx.now).is_ok() {
+                self.replaced.insert(key, old.key());
             }
         }
-        has_made
     }
 }
 
@@ -132,15 +110,17 @@ pub(crate) fn free_name(api: &SandboxApi, pod: &Pod) -> Str {
         _ => &key.name,
     };
     // Seed from the pod's identity, so that the name is the same in every run.
-    let text = format!("{key}/{}", pod.metadata.uid);
-    let seed = text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    });
-    let mut rng = Rng::new(seed);
+    let mut rng = Rng::new(fnv1a(&format!("{key}/{}", pod.metadata.uid)));
     loop {
         let name = Str::from(format!("{base}-{}", random_suffix(&mut rng)));
         if !api.objects().pods.contains_key(&NamespacedName::new(key.namespace.clone(), name.clone())) {
             return name;
         }
     }
+}
+
+/// Returns the 64-bit FNV-1a hash of a text.
+pub(super) fn fnv1a(text: &str) -> u64 {
+    text.bytes()
+        .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }

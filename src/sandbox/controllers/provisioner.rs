@@ -13,24 +13,23 @@ use schedscope_api::objects::{
     NodeSelectorRequirement, NodeSelectorTerm, ObjectMeta, PersistentVolume, PersistentVolumeClaim,
     PersistentVolumeSpec, PersistentVolumeStatus, StorageClass, VolumeNodeAffinity,
 };
-use schedscope_api::{
-    Digest, Duration, GoDuration, Kind, NamespacedName, Quantity, Rng, Selector, Str, Time, Uid,
-};
+use schedscope_api::{Digest, Duration, GoDuration, NamespacedName, Quantity, Rng, Selector, Str, Uid};
 use schedscope_scheduler::plugins::helper::csi_translation::InTreePlugin;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
-use super::Cx;
+use super::context::ControllerContext;
 use super::event_log::EventMessage;
+use super::timers::Timer;
 use super::volumes::reference_to;
 
 const NAME: &str = "external-provisioner";
 
 /// StorageClass annotation: the provisioning time, such as `5s`.
-pub const PROVISIONING_TIME: &str = "sandbox.schedscope.dev/provisioning-time";
+const PROVISIONING_TIME: &str = "sandbox.schedscope.dev/provisioning-time";
 /// StorageClass annotation: the number of attempts that fail for each claim, or `always`.
-pub const PROVISIONING_FAILURES: &str = "sandbox.schedscope.dev/provisioning-failures";
+const PROVISIONING_FAILURES: &str = "sandbox.schedscope.dev/provisioning-failures";
 /// StorageClass annotation: the gRPC code of the failures. Defaults to `ResourceExhausted`.
-pub const PROVISIONING_ERROR: &str = "sandbox.schedscope.dev/provisioning-error";
+const PROVISIONING_ERROR: &str = "sandbox.schedscope.dev/provisioning-error";
 
 /// PersistentVolume annotation: the driver that provisioned the volume.
 const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
@@ -49,21 +48,12 @@ const MAX_BACKOFF: Duration = Duration::from_secs(300);
 /// Number of failures after which further retries are not expected to succeed.
 const MAX_TRANSIENT_FAILURES: u32 = 5;
 
-/// A provisioning attempt in progress.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Attempt {
-    claim: NamespacedName,
-    /// The node that the scheduler selected.
-    node: Option<Str>,
-    due: Time,
-}
-
 /// The provisioners of all drivers.
 #[derive(Clone, Debug)]
 pub(super) struct Provisioner {
     rng: Rng,
-    /// Attempts in progress, by claim UID.
-    attempts: BTreeMap<Uid, Attempt>,
+    /// The selected node of each attempt in progress, by claim UID.
+    attempts: BTreeMap<Uid, Option<Str>>,
     /// Number of failed attempts, by claim UID.
     failures: BTreeMap<Uid, u32>,
 }
@@ -79,12 +69,6 @@ impl Provisioner {
         Self { rng, attempts: BTreeMap::new(), failures: BTreeMap::new() }
     }
 
-    /// Returns the time at which the next attempt succeeds or fails, and a description.
-    pub(super) fn next_timeout(&self) -> Option<(Time, Str)> {
-        let next = self.attempts.values().min_by_key(|attempt| attempt.due)?;
-        Some((next.due, Str::from(format!("a volume for claim {} is provisioned", next.claim))))
-    }
-
     /// Whether an attempt is in progress for a claim with fewer than `MAX_TRANSIENT_FAILURES` failures.
     pub(super) fn has_pending_work(&self) -> bool {
         self.attempts.keys().any(|uid| self.n_failed(uid) < MAX_TRANSIENT_FAILURES)
@@ -95,96 +79,78 @@ impl Provisioner {
     }
 
     /// Starts provisioning a volume. Returns false if the claim has no provisioner.
-    pub(super) fn begin(&mut self, cx: &mut Cx<'_>, claim: &PersistentVolumeClaim) -> bool {
+    pub(super) fn start(&mut self, cx: &mut ControllerContext<'_>, claim: &PersistentVolumeClaim) -> bool {
         let (uid, key) = (&claim.metadata.uid, claim.key());
         let node = claim.metadata.annotations.get(SELECTED_NODE).cloned();
-        if self.attempts.get(uid).is_some_and(|attempt| attempt.node == node) {
+        if self.attempts.get(uid) == Some(&node) {
             return true;
         }
         let name = claim.class();
         let Some(class) = cx.api.objects().storage_classes.get(&NamespacedName::cluster(name)).cloned()
         else {
             let note = format!("storageclass.storage.k8s.io {name:?} not found");
-            cx.log_event(
-                NAME,
-                Kind::PersistentVolumeClaim,
-                &key,
-                EventMessage::failed("ProvisioningFailed", note),
-            );
+            let event = EventMessage::warning("ProvisioningFailed", note);
+            cx.log_event(NAME, "PersistentVolumeClaim", &key, event);
             return false;
         };
         if *class.provisioner == *NO_PROVISIONER {
             return false;
         }
-        assign(cx, claim, &driver_of(&class));
-        let due = cx.now.saturating_add(self.time(cx, &class));
-        self.attempts.insert(uid.clone(), Attempt { claim: key.clone(), node, due });
+        set_claim_provisioner(cx, claim, &driver_of(&class));
+        let due = cx.now.saturating_add(self.attempt_duration(cx, &class));
+        self.attempts.insert(uid.clone(), node);
+        cx.timers.set(Timer::Provision(uid.clone(), key.clone()), due);
         let note = format!("External provisioner is provisioning volume for claim {:?}", key.to_string());
-        cx.log_event(
-            NAME,
-            Kind::PersistentVolumeClaim,
-            &key,
-            EventMessage::begun("Provisioning", note).again(),
-        );
+        let event = EventMessage::normal("Provisioning", note).repeatable();
+        cx.log_event(NAME, "PersistentVolumeClaim", &key, event);
         true
     }
 
     /// Returns the duration of an attempt: the StorageClass annotation, or a random one to three seconds.
-    fn time(&mut self, cx: &mut Cx<'_>, class: &StorageClass) -> Duration {
+    fn attempt_duration(&mut self, cx: &mut ControllerContext<'_>, class: &StorageClass) -> Duration {
         if let Some(text) = class.metadata.annotations.get(&Str::from(PROVISIONING_TIME)) {
             let nanos = GoDuration::parse(text).and_then(|duration| u64::try_from(duration.0).ok());
             if let Some(nanos) = nanos {
                 return Duration::from_nanos(nanos);
             }
             let note = format!("{PROVISIONING_TIME}: {text:?} is not a duration such as 5s");
-            let said = EventMessage::failed("Misconfigured", note);
-            cx.log_event(NAME, Kind::StorageClass, &class.metadata.key(), said);
+            let event = EventMessage::warning("Misconfigured", note);
+            cx.log_event(NAME, "StorageClass", &class.metadata.key(), event);
         }
         Duration::from_millis(1000 + u64::try_from(self.rng.below(2001)).unwrap_or_default())
     }
 
-    /// Completes all attempts that are due.
-    pub(super) fn advance(&mut self, cx: &mut Cx<'_>) {
-        loop {
-            let due = self.attempts.iter().filter(|(_, attempt)| attempt.due <= cx.now);
-            // Ties are broken by UID.
-            let Some(uid) = due.min_by_key(|(_, attempt)| attempt.due).map(|(uid, _)| uid.clone()) else {
-                return;
-            };
-            let Some(attempt) = self.attempts.remove(&uid) else { return };
-            self.end(cx, &uid, attempt);
-        }
-    }
-
-    fn end(&mut self, cx: &mut Cx<'_>, uid: &Uid, attempt: Attempt) {
+    /// Completes the attempt for a claim, with success or failure.
+    pub(super) fn complete(&mut self, cx: &mut ControllerContext<'_>, uid: &Uid, key: &NamespacedName) {
+        let Some(node) = self.attempts.remove(uid) else { return };
         let objects = cx.api.objects();
-        let claim = objects.persistent_volume_claims.get(&attempt.claim).cloned();
+        let claim = objects.persistent_volume_claims.get(key).cloned();
         let claim = claim.filter(|claim| {
             claim.metadata.uid == *uid
                 && claim.spec.volume_name.is_empty()
-                && claim.metadata.annotations.get(SELECTED_NODE) == attempt.node.as_ref()
+                && claim.metadata.annotations.get(SELECTED_NODE) == node.as_ref()
         });
         // The claim was deleted, was bound, or has a different selected node.
         let Some(claim) = claim else { return };
         let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class())).cloned();
         let Some(class) = class else { return };
-        match self.requested_failure(uid, &class).map_or_else(|| make(cx, &claim, &class), Err) {
+        match self.injected_failure(uid, &class).map_or_else(|| provision(cx, &claim, &class), Err) {
             Ok(()) => {
                 self.failures.remove(uid);
             }
-            Err(error) => self.fail(cx, uid, attempt, &claim, &class, &error),
+            Err(error) => self.fail(cx, node, &claim, &class, &error),
         }
     }
 
     /// Returns the failure that the StorageClass annotations inject, if any.
-    fn requested_failure(&self, uid: &Uid, class: &StorageClass) -> Option<Failure> {
+    fn injected_failure(&self, uid: &Uid, class: &StorageClass) -> Option<Failure> {
         let annotation = |key: &str| class.metadata.annotations.get(&Str::from(key)).map(|value| &**value);
-        let n_wanted = match annotation(PROVISIONING_FAILURES)? {
+        let n_injected = match annotation(PROVISIONING_FAILURES)? {
             "always" => u32::MAX,
             // An invalid number injects no failures.
             text => text.parse().unwrap_or_default(),
         };
-        (self.n_failed(uid) < n_wanted).then(|| Failure {
+        (self.n_failed(uid) < n_injected).then(|| Failure {
             code: annotation(PROVISIONING_ERROR).unwrap_or(EXHAUSTED).to_owned(),
             description: "failure injected by the StorageClass".to_owned(),
         })
@@ -192,30 +158,31 @@ impl Provisioner {
 
     fn fail(
         &mut self,
-        cx: &mut Cx<'_>,
-        uid: &Uid,
-        attempt: Attempt,
+        cx: &mut ControllerContext<'_>,
+        node: Option<Str>,
         claim: &PersistentVolumeClaim,
         class: &StorageClass,
         failure: &Failure,
     ) {
+        let uid = &claim.metadata.uid;
         let n_failed = self.failures.entry(uid.clone()).or_default();
-        let pause = INITIAL_BACKOFF.saturating_mul(1 << (*n_failed).min(16)).min(MAX_BACKOFF);
+        let backoff = INITIAL_BACKOFF.saturating_mul(1 << (*n_failed).min(16)).min(MAX_BACKOFF);
         *n_failed = n_failed.saturating_add(1);
         let note = format!(
             "failed to provision volume with StorageClass {:?}: rpc error: code = {} desc = {}",
             class.metadata.name, failure.code, failure.description
         );
-        let said = EventMessage::failed("ProvisioningFailed", note).again();
-        cx.log_event(NAME, Kind::PersistentVolumeClaim, &attempt.claim, said);
-        if attempt.node.is_some() && failure.code == EXHAUSTED {
-            let mut given_back = claim.clone();
-            given_back.metadata.annotations.remove(&Str::from(SELECTED_NODE));
-            cx.api.store(given_back.into());
+        let event = EventMessage::warning("ProvisioningFailed", note).repeatable();
+        cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), event);
+        if node.is_some() && failure.code == EXHAUSTED {
+            let mut unselected = claim.clone();
+            unselected.metadata.annotations.remove(&Str::from(SELECTED_NODE));
+            cx.api.store(unselected.into());
             return;
         }
-        let due = cx.now.saturating_add(pause).saturating_add(self.time(cx, class));
-        self.attempts.insert(uid.clone(), Attempt { due, ..attempt });
+        let due = cx.now.saturating_add(backoff).saturating_add(self.attempt_duration(cx, class));
+        self.attempts.insert(uid.clone(), node);
+        cx.timers.set(Timer::Provision(uid.clone(), claim.key()), due);
     }
 }
 
@@ -227,7 +194,7 @@ struct Failure {
 }
 
 /// Annotates the claim with its provisioning driver (`setClaimProvisioner`).
-fn assign(cx: &mut Cx<'_>, claim: &PersistentVolumeClaim, driver: &Str) {
+fn set_claim_provisioner(cx: &mut ControllerContext<'_>, claim: &PersistentVolumeClaim, driver: &Str) {
     let mut assigned = claim.clone();
     for annotation in PROVISIONER_OF_CLAIM {
         assigned.metadata.annotations.insert(Str::from(annotation), driver.clone());
@@ -244,7 +211,11 @@ fn driver_of(class: &StorageClass) -> Str {
 }
 
 /// Creates the volume for a claim.
-fn make(cx: &mut Cx<'_>, claim: &PersistentVolumeClaim, class: &StorageClass) -> Result<(), Failure> {
+fn provision(
+    cx: &mut ControllerContext<'_>,
+    claim: &PersistentVolumeClaim,
+    class: &StorageClass,
+) -> Result<(), Failure> {
     let driver = driver_of(class);
     let node = claim.metadata.annotations.get(SELECTED_NODE);
     let size = claim.request().unwrap_or_default();
@@ -277,45 +248,45 @@ fn make(cx: &mut Cx<'_>, claim: &PersistentVolumeClaim, class: &StorageClass) ->
     let internal = |error: String| Failure { code: "Internal".to_owned(), description: error };
     cx.api.create(volume.into(), cx.now).map_err(|error| internal(error.to_string()))?;
     let note = format!("Successfully provisioned volume {name}");
-    let said = EventMessage::done("ProvisioningSucceeded", note);
-    cx.log_event(NAME, Kind::PersistentVolumeClaim, &claim.key(), said);
+    let event = EventMessage::progress("ProvisioningSucceeded", note);
+    cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), event);
     Ok(())
 }
 
 /// Returns the CSIStorageCapacity objects of a class that are accessible from `node`, or from any node if
 /// `None`.
 fn capacities<'a>(
-    cx: &'a Cx<'_>,
+    cx: &'a ControllerContext<'_>,
     class: &'a StorageClass,
     node: Option<&Str>,
 ) -> impl Iterator<Item = &'a Arc<CSIStorageCapacity>> {
     let labels: Option<&Labels> =
         node.and_then(|name| cx.api.objects().node(name)).map(|node| &node.metadata.labels);
     cx.api.objects().csi_storage_capacities.values().filter(move |capacity| {
-        let is_reached = || {
+        let is_accessible = || {
             let selector = capacity.node_topology.as_ref()?;
             let selector = Selector::from_label_selector(Some(selector)).ok()?;
             Some(labels.is_none_or(|labels| selector.matches(labels)))
         };
-        capacity.storage_class_name == class.metadata.name && is_reached() == Some(true)
+        capacity.storage_class_name == class.metadata.name && is_accessible() == Some(true)
     })
 }
 
 /// Subtracts `size` from the first capacity that fits. If none fits, fails only if the driver enables storage
 /// capacity tracking.
 fn consume_capacity(
-    cx: &mut Cx<'_>,
+    cx: &mut ControllerContext<'_>,
     driver: &Str,
     class: &StorageClass,
     node: Option<&Str>,
     size: Quantity,
 ) -> Result<Option<Arc<CSIStorageCapacity>>, Failure> {
     let fits = |capacity: &&Arc<CSIStorageCapacity>| {
-        let has = |limit: Option<Quantity>| limit.is_none_or(|limit| size <= limit);
-        capacity.capacity.is_some() && has(capacity.capacity) && has(capacity.maximum_volume_size)
+        let is_within = |limit: Option<Quantity>| limit.is_none_or(|limit| size <= limit);
+        capacity.capacity.is_some() && is_within(capacity.capacity) && is_within(capacity.maximum_volume_size)
     };
     let found = capacities(cx, class, node).find(fits).cloned();
-    let Some(known) = found else {
+    let Some(capacity_before) = found else {
         let driver = cx.api.objects().csi_drivers.get(&NamespacedName::cluster(driver.clone()));
         if driver.is_some_and(|driver| driver.spec.storage_capacity == Some(true)) {
             let description = format!("insufficient capacity for {size}");
@@ -323,42 +294,44 @@ fn consume_capacity(
         }
         return Ok(None);
     };
-    let mut less = CSIStorageCapacity::clone(&known);
-    less.capacity = less.capacity.map(|capacity| capacity - size);
-    cx.api.store(less.into());
-    Ok(Some(known))
+    let mut reduced = CSIStorageCapacity::clone(&capacity_before);
+    reduced.capacity = reduced.capacity.map(|capacity| capacity - size);
+    cx.api.store(reduced.into());
+    Ok(Some(capacity_before))
 }
 
 /// Adds a volume's size back to the capacity that it was most likely provisioned from.
-pub(super) fn release_capacity(cx: &mut Cx<'_>, volume: &PersistentVolume) {
+pub(super) fn release_capacity(cx: &mut ControllerContext<'_>, volume: &PersistentVolume) {
     let key = NamespacedName::cluster(volume.spec.storage_class_name.clone());
     let Some(class) = cx.api.objects().storage_classes.get(&key).cloned() else { return };
     let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
     let nodes = cx.api.objects().nodes.values();
-    let reaches = |labels: &Labels| {
+    let matches_affinity = |labels: &Labels| {
         affinity.is_none_or(|selector| {
             selector.node_selector_terms.iter().any(|term| {
                 term.match_expressions.iter().all(|requirement| {
                     labels
                         .get(&Str::from(requirement.key.as_str()))
-                        .is_some_and(|value| requirement.values.iter().any(|wanted| **wanted == **value))
+                        .is_some_and(|value| requirement.values.iter().any(|allowed| **allowed == **value))
                 })
             })
         })
     };
-    let node =
-        nodes.filter(|node| reaches(&node.metadata.labels)).map(|node| node.metadata.name.clone()).next();
+    let node = nodes
+        .filter(|node| matches_affinity(&node.metadata.labels))
+        .map(|node| node.metadata.name.clone())
+        .next();
     let found = capacities(cx, &class, node.as_ref()).find(|capacity| capacity.capacity.is_some()).cloned();
     let (Some(capacity), Some(size)) = (found, volume.size()) else { return };
-    let mut more = CSIStorageCapacity::clone(&capacity);
-    more.capacity = more.capacity.map(|capacity| capacity + size);
-    cx.api.store(more.into());
+    let mut increased = CSIStorageCapacity::clone(&capacity);
+    increased.capacity = increased.capacity.map(|capacity| capacity + size);
+    cx.api.store(increased.into());
 }
 
 /// Returns the volume's node affinity, from the first of: the driver's topology keys on the selected node,
 /// the class's allowed topologies, the topology of the capacity used. `None` means all nodes.
 fn volume_node_affinity(
-    cx: &Cx<'_>,
+    cx: &ControllerContext<'_>,
     driver: &Str,
     class: &StorageClass,
     node: Option<&Str>,
@@ -373,18 +346,18 @@ fn volume_node_affinity(
         match_expressions,
         match_fields: Vec::new(),
     };
-    let of_node = || {
+    let from_node = || {
         let name = node?;
         let labels = &cx.api.objects().node(name)?.metadata.labels;
         let csi_node = cx.api.objects().csi_nodes.get(&NamespacedName::cluster(name.clone()))?;
-        let driver = csi_node.spec.drivers.iter().find(|known| known.name == *driver)?;
+        let driver = csi_node.spec.drivers.iter().find(|it| it.name == *driver)?;
         let keys = driver.topology_keys.iter();
         let found = keys.filter_map(|key| {
             Some(requirement(key, vec![labels.get(&Str::from(key.as_str()))?.to_string()]))
         });
         Some(found.collect::<Vec<_>>()).filter(|found| !found.is_empty()).map(|found| vec![term(found)])
     };
-    let of_class = || {
+    let from_class = || {
         let terms = class.allowed_topologies.iter().map(|allowed| {
             let expressions = allowed.match_label_expressions.iter();
             term(
@@ -395,12 +368,12 @@ fn volume_node_affinity(
         });
         Some(terms.collect::<Vec<_>>()).filter(|terms| !terms.is_empty())
     };
-    let of_capacity = || {
+    let from_capacity = || {
         let LabelSelector { match_labels, .. } = capacity?.node_topology.as_ref()?;
         let labels = match_labels.iter();
         let found: Vec<_> = labels.map(|(key, value)| requirement(key, vec![value.to_string()])).collect();
         (!found.is_empty()).then(|| vec![term(found)])
     };
-    let node_selector_terms = of_node().or_else(of_class).or_else(of_capacity)?;
+    let node_selector_terms = from_node().or_else(from_class).or_else(from_capacity)?;
     Some(NodeSelector { node_selector_terms })
 }

@@ -4,17 +4,20 @@
 //! only to a volume that is pre-bound to it, manually or by a provisioner or the scheduler. Not implemented:
 //! recycling, migration annotations and the handling of failed volumes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::{ObjectReference, PersistentVolume, PersistentVolumeClaim, StorageClass};
-use schedscope_api::{Kind, NamespacedName, Quantity, Str};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Kind, NamespacedName, Object, Quantity, Rng, Str};
 use schedscope_scheduler::plugins::volume_binding::{
     BIND_COMPLETED, BOUND_BY_CONTROLLER, ClaimRequirements, Match, SELECTED_NODE, is_bound_to,
 };
 
+use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use super::provisioner::Provisioner;
-use super::{Cx, provisioner};
+use super::provisioner::{self, Provisioner};
+use super::timers::Timer;
 
 const NAME: &str = "persistentvolume-controller";
 
@@ -23,15 +26,76 @@ const IS_DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
 /// The result of reconciling a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+enum Outcome {
     /// The claim is waiting for a volume or a StorageClass.
     Pending,
     /// There is nothing to do until the claim itself changes.
     Settled,
 }
 
+#[derive(Clone, Debug)]
+pub(super) struct VolumeController {
+    pub provisioner: Provisioner,
+    /// Claims that no volume matches and no provisioner serves. Retried when volumes or StorageClasses change.
+    waiting: BTreeSet<NamespacedName>,
+}
+
+impl VolumeController {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { provisioner: Provisioner::new(Rng::new(seed)), waiting: BTreeSet::new() }
+    }
+
+    fn retry_waiting(&mut self, cx: &mut ControllerContext<'_>) {
+        cx.queue.extend(std::mem::take(&mut self.waiting).into_iter().map(Item::VolumeClaim));
+    }
+}
+
+impl Controller for VolumeController {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        match (event.object(), matches!(event, WatchEvent::Deleted(_))) {
+            (Object::PersistentVolumeClaim(claim), is_deleted) => {
+                if is_deleted {
+                    self.waiting.remove(&claim.key());
+                }
+                cx.queue.insert(Item::VolumeClaim(claim.key()));
+            }
+            (Object::PersistentVolume(volume), false) => {
+                if volume.spec.claim_ref.is_none() {
+                    self.retry_waiting(cx);
+                }
+                cx.queue.insert(Item::Volume(volume.metadata.key()));
+            }
+            (Object::PersistentVolume(volume), true) => {
+                cx.queue.extend(volume.spec.claim_ref.as_ref().map(|claim| Item::VolumeClaim(claim.key())));
+            }
+            (Object::StorageClass(_), false) => self.retry_waiting(cx),
+            _ => {}
+        }
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        match item {
+            Item::Volume(key) => sync_volume(cx, key),
+            Item::VolumeClaim(key) if sync_claim(cx, &mut self.provisioner, key) == Outcome::Pending => {
+                self.waiting.insert(key.clone());
+            }
+            _ => {}
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        if let Timer::Provision(uid, claim) = timer {
+            self.provisioner.complete(cx, uid, claim);
+        }
+    }
+}
+
 /// Reconciles a claim.
-pub(super) fn sync_claim(cx: &mut Cx<'_>, provisioner: &mut Provisioner, key: &NamespacedName) -> Outcome {
+fn sync_claim(
+    cx: &mut ControllerContext<'_>,
+    provisioner: &mut Provisioner,
+    key: &NamespacedName,
+) -> Outcome {
     let Some(claim) = cx.api.objects().persistent_volume_claims.get(key).cloned() else {
         release_volumes_of(cx, key);
         return Outcome::Settled;
@@ -51,63 +115,44 @@ pub(super) fn sync_claim(cx: &mut Cx<'_>, provisioner: &mut Provisioner, key: &N
 }
 
 /// Reconciles a claim whose binding has completed.
-fn sync_bound(cx: &mut Cx<'_>, claim: &Arc<PersistentVolumeClaim>) {
+fn sync_bound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeClaim>) {
     let key = NamespacedName::cluster(claim.spec.volume_name.clone());
     let volume = cx.api.objects().persistent_volumes.get(&key).cloned();
-    let lost = match &volume {
-        None if claim.spec.volume_name.is_empty() => Some((
-            "ClaimLost",
-            "Bound claim has lost reference to PersistentVolume. Data on the volume is lost!",
-        )),
-        None => Some(("ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!")),
-        Some(volume) => match &volume.spec.claim_ref {
-            Some(reference) if reference.uid != claim.metadata.uid => Some((
-                "ClaimMisbound",
-                "Two claims are bound to the same volume, this one is bound incorrectly",
-            )),
-            Some(_) | None => None,
-        },
-    };
-    match (lost, volume) {
-        (Some((reason, note)), _) => {
-            if claim.status.phase != "Lost" {
-                let mut lost = PersistentVolumeClaim::clone(claim);
-                lost.status.phase = "Lost".to_owned();
-                cx.api.store(lost.into());
-                cx.log_event(
-                    NAME,
-                    Kind::PersistentVolumeClaim,
-                    &claim.key(),
-                    EventMessage::failed(reason, note),
-                );
-            }
+    let (reason, note) = match volume {
+        None if claim.spec.volume_name.is_empty() => {
+            ("ClaimLost", "Bound claim has lost reference to PersistentVolume. Data on the volume is lost!")
         }
-        (None, Some(volume)) => bind(cx, &volume, claim),
-        (None, None) => {}
+        None => ("ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!"),
+        Some(volume) if volume.spec.claim_ref.as_ref().is_some_and(|it| it.uid != claim.metadata.uid) => {
+            ("ClaimMisbound", "Two claims are bound to the same volume, this one is bound incorrectly")
+        }
+        Some(volume) => return bind(cx, &volume, claim),
+    };
+    if claim.status.phase != "Lost" {
+        let mut lost = PersistentVolumeClaim::clone(claim);
+        lost.status.phase = "Lost".to_owned();
+        cx.api.store(lost.into());
+        cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::warning(reason, note));
     }
 }
 
 /// Reconciles an unbound claim that does not name a volume.
 fn sync_unbound(
-    cx: &mut Cx<'_>,
+    cx: &mut ControllerContext<'_>,
     provisioner: &mut Provisioner,
     claim: &Arc<PersistentVolumeClaim>,
 ) -> Outcome {
     let key = claim.key();
     let is_delayed = is_delayed(cx, claim);
-    match best_match(cx, claim, is_delayed) {
+    match ClaimRequirements::by(claim).map(|requirements| best_match(cx, &requirements, is_delayed)) {
         Ok(Some(volume)) => {
             bind(cx, &volume, claim);
             return Outcome::Settled;
         }
         Ok(None) => {}
         Err(error) => {
-            cx.log_event(
-                NAME,
-                Kind::PersistentVolumeClaim,
-                &key,
-                EventMessage::failed("FailedBinding", error),
-            );
+            let event = EventMessage::warning("FailedBinding", error.to_string());
+            cx.log_event(NAME, "PersistentVolumeClaim", &key, event);
             return Outcome::Settled;
         }
     }
@@ -116,7 +161,7 @@ fn sync_unbound(
         with_class.spec.storage_class_name = Some(class.clone());
         cx.api.store(with_class.into());
         let note = format!("gets the default class {class}");
-        cx.log_event(NAME, Kind::PersistentVolumeClaim, &key, EventMessage::done("Classified", note));
+        cx.log_event(NAME, "PersistentVolumeClaim", &key, EventMessage::progress("Classified", note));
         return Outcome::Settled;
     }
     let has_node = claim.metadata.annotations.contains_key(SELECTED_NODE);
@@ -126,32 +171,32 @@ fn sync_unbound(
     }
     if claim.class().is_empty() {
         let note = "no persistent volumes available for this claim and no storage class is set";
-        cx.log_event(NAME, Kind::PersistentVolumeClaim, &key, EventMessage::begun("FailedBinding", note));
+        cx.log_event(NAME, "PersistentVolumeClaim", &key, EventMessage::normal("FailedBinding", note));
         return Outcome::Pending;
     }
-    if provisioner.begin(cx, claim) { Outcome::Settled } else { Outcome::Pending }
+    if provisioner.start(cx, claim) { Outcome::Settled } else { Outcome::Pending }
 }
 
 /// Reconciles an unbound claim that names a volume.
-fn sync_prebound(cx: &mut Cx<'_>, claim: &Arc<PersistentVolumeClaim>) -> Outcome {
+fn sync_prebound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeClaim>) -> Outcome {
     let name = &claim.spec.volume_name;
     let key = NamespacedName::cluster(name.clone());
     let Some(volume) = cx.api.objects().persistent_volumes.get(&key).cloned() else {
         return Outcome::Pending;
     };
-    let refusal = match &volume.spec.claim_ref {
+    let mismatch = match &volume.spec.claim_ref {
         Some(_) if is_bound_to(&volume, claim) => None,
         Some(_) => Some(("FailedBinding", format!("volume {name:?} already bound to a different claim."))),
         None => volume_mismatch(&volume, claim)
-            .map(|why| ("VolumeMismatch", format!("Cannot bind to requested volume {name:?}: {why}"))),
+            .map(|cause| ("VolumeMismatch", format!("Cannot bind to requested volume {name:?}: {cause}"))),
     };
-    match refusal {
+    match mismatch {
         None => {
             bind(cx, &volume, claim);
             Outcome::Settled
         }
         Some((reason, note)) => {
-            cx.log_event(NAME, Kind::PersistentVolumeClaim, &claim.key(), EventMessage::failed(reason, note));
+            cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::warning(reason, note));
             Outcome::Pending
         }
     }
@@ -181,13 +226,13 @@ fn volume_mismatch(volume: &PersistentVolume, claim: &PersistentVolumeClaim) -> 
 }
 
 /// Whether the claim's StorageClass uses `WaitForFirstConsumer`.
-fn is_delayed(cx: &Cx<'_>, claim: &PersistentVolumeClaim) -> bool {
+fn is_delayed(cx: &ControllerContext<'_>, claim: &PersistentVolumeClaim) -> bool {
     let class = cx.api.objects().storage_classes.get(&NamespacedName::cluster(claim.class()));
     class.is_some_and(|class| class.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"))
 }
 
 /// Returns the newest default StorageClass, if the claim has no class.
-fn default_class(cx: &Cx<'_>, claim: &PersistentVolumeClaim) -> Option<Str> {
+fn default_class(cx: &ControllerContext<'_>, claim: &PersistentVolumeClaim) -> Option<Str> {
     let has_class = claim.spec.storage_class_name.is_some() || !claim.class().is_empty();
     if has_class {
         return None;
@@ -204,35 +249,35 @@ fn default_class(cx: &Cx<'_>, claim: &PersistentVolumeClaim) -> Option<Str> {
 /// Returns the volume that is pre-bound to the claim. Otherwise, unless binding is delayed, returns the
 /// smallest of the matching volumes with the fewest access modes.
 fn best_match(
-    cx: &Cx<'_>,
-    claim: &PersistentVolumeClaim,
+    cx: &ControllerContext<'_>,
+    requirements: &ClaimRequirements<'_>,
     is_delayed: bool,
-) -> Result<Option<Arc<PersistentVolume>>, String> {
-    let wanted = ClaimRequirements::by(claim)?;
+) -> Option<Arc<PersistentVolume>> {
     let volumes = cx.api.objects().persistent_volumes.values();
     let mut best: Option<(Rank, &Arc<PersistentVolume>)> = None;
     for volume in volumes {
-        let rank = match wanted.judge(volume) {
-            Ok(Match::Reserved) => return Ok(Some(Arc::clone(volume))),
+        let rank = match requirements.judge(volume) {
+            Ok(Match::Reserved) => return Some(Arc::clone(volume)),
             Ok(Match::Available) if !is_delayed => {
                 (volume.spec.access_modes.len(), volume.size().unwrap_or_default())
             }
             Ok(Match::Available) | Err(_) => continue,
         };
-        if best.as_ref().is_none_or(|(known, _)| rank < *known) {
+        if best.as_ref().is_none_or(|(best, _)| rank < *best) {
             best = Some((rank, volume));
         }
     }
-    Ok(best.map(|(_, volume)| Arc::clone(volume)))
+    best.map(|(_, volume)| Arc::clone(volume))
 }
 
 /// A volume's number of access modes and its size.
 type Rank = (usize, Quantity);
 
 /// Binds a volume and a claim to each other. Writes only the objects that change.
-fn bind(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>, claim: &Arc<PersistentVolumeClaim>) {
+fn bind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, claim: &Arc<PersistentVolumeClaim>) {
     let (mut bound, was_reserved) = (PersistentVolume::clone(volume), is_bound_to(volume, claim));
-    let is_complete = volume.spec.claim_ref.as_ref().is_some_and(|known| known.uid == claim.metadata.uid);
+    let is_complete =
+        volume.spec.claim_ref.as_ref().is_some_and(|reference| reference.uid == claim.metadata.uid);
     if !is_complete {
         bound.spec.claim_ref = Some(reference_to(claim));
     }
@@ -240,24 +285,24 @@ fn bind(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>, claim: &Arc<PersistentV
         annotate(&mut bound.metadata.annotations, BOUND_BY_CONTROLLER, "yes");
     }
     "Bound".clone_into(&mut bound.status.phase);
-    let mut owner = PersistentVolumeClaim::clone(claim);
-    if owner.spec.volume_name != volume.metadata.name {
-        owner.spec.volume_name = volume.metadata.name.clone();
-        annotate(&mut owner.metadata.annotations, BOUND_BY_CONTROLLER, "yes");
+    let mut bound_claim = PersistentVolumeClaim::clone(claim);
+    if bound_claim.spec.volume_name != volume.metadata.name {
+        bound_claim.spec.volume_name = volume.metadata.name.clone();
+        annotate(&mut bound_claim.metadata.annotations, BOUND_BY_CONTROLLER, "yes");
     }
-    annotate(&mut owner.metadata.annotations, BIND_COMPLETED, "yes");
-    "Bound".clone_into(&mut owner.status.phase);
-    owner.status.access_modes.clone_from(&volume.spec.access_modes);
-    owner.status.capacity.clone_from(&volume.spec.capacity);
+    annotate(&mut bound_claim.metadata.annotations, BIND_COMPLETED, "yes");
+    "Bound".clone_into(&mut bound_claim.status.phase);
+    bound_claim.status.access_modes.clone_from(&volume.spec.access_modes);
+    bound_claim.status.capacity.clone_from(&volume.spec.capacity);
     if bound != **volume {
         cx.api.store(bound.into());
     }
-    if owner != **claim {
-        let skips_deduplication = !claim.metadata.annotations.contains_key(BIND_COMPLETED);
-        cx.api.store(owner.into());
-        if skips_deduplication {
+    if bound_claim != **claim {
+        let is_first_binding = !claim.metadata.annotations.contains_key(BIND_COMPLETED);
+        cx.api.store(bound_claim.into());
+        if is_first_binding {
             let note = format!("is bound to volume {}", volume.metadata.name);
-            cx.log_event(NAME, Kind::PersistentVolumeClaim, &claim.key(), EventMessage::done("Bound", note));
+            cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::progress("Bound", note));
         }
     }
 }
@@ -279,15 +324,15 @@ fn annotate(annotations: &mut schedscope_api::objects::Labels, key: &str, value:
 }
 
 /// Queues the volumes that were bound to a deleted claim.
-fn release_volumes_of(cx: &mut Cx<'_>, claim: &NamespacedName) {
+fn release_volumes_of(cx: &mut ControllerContext<'_>, claim: &NamespacedName) {
     let volumes = cx.api.objects().persistent_volumes.iter();
-    let own =
-        volumes.filter(|(_, volume)| volume.spec.claim_ref.as_ref().is_some_and(|own| own.key() == *claim));
-    cx.due.extend(own.map(|(key, _)| super::Item::Volume(key.clone())));
+    let bound =
+        volumes.filter(|(_, volume)| volume.spec.claim_ref.as_ref().is_some_and(|it| it.key() == *claim));
+    cx.queue.extend(bound.map(|(key, _)| Item::Volume(key.clone())));
 }
 
 /// Reconciles a volume.
-pub(super) fn sync_volume(cx: &mut Cx<'_>, key: &NamespacedName) {
+fn sync_volume(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     let Some(volume) = cx.api.objects().persistent_volumes.get(key).cloned() else { return };
     let Some(reference) = volume.spec.claim_ref.clone() else { return set_phase(cx, &volume, "Available") };
     let claim_key = reference.key();
@@ -295,7 +340,7 @@ pub(super) fn sync_volume(cx: &mut Cx<'_>, key: &NamespacedName) {
         set_phase(cx, &volume, "Available");
         // A claim that is created later finds the volume in its own sync.
         if cx.api.objects().persistent_volume_claims.contains_key(&claim_key) {
-            cx.due.insert(super::Item::VolumeClaim(claim_key));
+            cx.queue.insert(Item::VolumeClaim(claim_key));
         }
         return;
     }
@@ -303,7 +348,7 @@ pub(super) fn sync_volume(cx: &mut Cx<'_>, key: &NamespacedName) {
     match claim.filter(|claim| claim.metadata.uid == reference.uid) {
         None => release(cx, &volume),
         Some(claim) if claim.spec.volume_name.is_empty() => {
-            cx.due.insert(super::Item::VolumeClaim(claim_key));
+            cx.queue.insert(Item::VolumeClaim(claim_key));
         }
         Some(claim) if claim.spec.volume_name == volume.metadata.name => set_phase(cx, &volume, "Bound"),
         Some(_) if provisioner::is_dynamic_and_deletable(&volume) => release(cx, &volume),
@@ -311,7 +356,7 @@ pub(super) fn sync_volume(cx: &mut Cx<'_>, key: &NamespacedName) {
     }
 }
 
-fn set_phase(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>, phase: &str) {
+fn set_phase(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, phase: &str) {
     if volume.status.phase != phase {
         let mut volume = PersistentVolume::clone(volume);
         phase.clone_into(&mut volume.status.phase);
@@ -321,7 +366,7 @@ fn set_phase(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>, phase: &str) {
 
 /// Unbinds a volume whose claim is bound to another volume. A `claimRef` that the user set keeps the claim's
 /// name.
-fn unbind(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>) {
+fn unbind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>) {
     let mut free = PersistentVolume::clone(volume);
     if free.metadata.annotations.remove(&Str::from(BOUND_BY_CONTROLLER)).is_some() {
         free.spec.claim_ref = None;
@@ -332,25 +377,21 @@ fn unbind(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>) {
     "Available".clone_into(&mut free.status.phase);
     cx.api.store(free.into());
     let key = volume.metadata.key();
-    let said = EventMessage::done("Unbound", "is available again: its claim is bound to another volume");
-    cx.log_event(NAME, Kind::PersistentVolume, &key, said);
+    let event = EventMessage::progress("Unbound", "is available again: its claim is bound to another volume");
+    cx.log_event(NAME, "PersistentVolume", &key, event);
 }
 
 /// Handles a volume whose claim is gone: deletes it, or marks it Released and retains its data.
-fn release(cx: &mut Cx<'_>, volume: &Arc<PersistentVolume>) {
+fn release(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>) {
     let key = volume.metadata.key();
     if provisioner::is_dynamic_and_deletable(volume) {
         provisioner::release_capacity(cx, volume);
         cx.api.remove(Kind::PersistentVolume, &key);
-        cx.log_event(
-            NAME,
-            Kind::PersistentVolume,
-            &key,
-            EventMessage::done("Deleted", "is deleted: its claim was deleted"),
-        );
+        let event = EventMessage::progress("Deleted", "is deleted: its claim was deleted");
+        cx.log_event(NAME, "PersistentVolume", &key, event);
     } else if volume.status.phase != "Released" && volume.status.phase != "Failed" {
         set_phase(cx, volume, "Released");
         let note = "is released: its claim was deleted, the data is retained";
-        cx.log_event(NAME, Kind::PersistentVolume, &key, EventMessage::done("Released", note));
+        cx.log_event(NAME, "PersistentVolume", &key, EventMessage::progress("Released", note));
     }
 }

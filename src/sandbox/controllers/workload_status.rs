@@ -10,151 +10,135 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 
 use schedscope_api::workloads::{
-    ControllerObjectKind, Living, Workload, WorkloadKind, WorkloadSpec, WorkloadValidationError,
+    ControllerObject, ControllerObjectKind, Workload, WorkloadKind, WorkloadSpec, WorkloadValidationError,
 };
 use schedscope_api::{Kind, NamespacedName, Time};
 
 use super::Controllers;
-use super::manager::{ControllerCommand, WorkloadState, has_same_spec, template_pointer};
-use crate::simulator::Simulator;
-use crate::store::documents::{UpdateScope, default_document};
+use super::manager::workloads::status::{self, WorkloadState};
+use super::manager::workloads::templates::default_template;
+use super::manager::workloads::{self, resource_of, unstructured_template};
+use crate::store::SandboxApi;
 use crate::store::requests::patch::patched;
 use crate::store::requests::{ClientRequest, ClientVerb, StatusError};
 use crate::store::resources::ResourceId;
+use crate::store::unstructured::{self, UpdateScope, apply_defaults};
 
 /// Returns the workload kind of a resource, if the controllers manage it.
 fn workload_kind(id: ResourceId) -> Option<WorkloadKind> {
     WorkloadKind::find(&id.get().api_version(), id.get().kind)
 }
 
-fn resource_of(kind: WorkloadKind) -> Option<ResourceId> {
-    ResourceId::of_kind(kind.api_version(), kind.as_str())
+fn read(kind: WorkloadKind, document: &Value) -> Result<ControllerObject, serde_json::Error> {
+    ControllerObject::deserialize_kind(ControllerObjectKind::Workload(kind), document)
 }
 
-fn read(kind: WorkloadKind, document: &Value) -> Result<Living, serde_json::Error> {
-    Living::deserialize_kind(ControllerObjectKind::Workload(kind), document)
+/// Validates the workload that would result from a request.
+pub(crate) fn validate(
+    controllers: &Controllers,
+    api: &SandboxApi,
+    request: &ClientRequest,
+) -> Result<(), StatusError> {
+    let Some(kind) = workload_kind(request.resource).filter(|_| controllers.is_running()) else {
+        return Ok(());
+    };
+    let document = match &request.verb {
+        ClientVerb::Create(document)
+        | ClientVerb::Update(document, UpdateScope::Main | UpdateScope::Whole) => Arc::clone(document),
+        ClientVerb::Patch { kind, patch, scope: UpdateScope::Main | UpdateScope::Whole } => {
+            match unstructured::get(api, request.resource, &request.key) {
+                None => Arc::clone(patch),
+                Some(old) => match patched(&old, *kind, patch) {
+                    Ok(new) => Arc::new(new),
+                    // Let the API report the patch error.
+                    Err(_) => return Ok(()),
+                },
+            }
+        }
+        _ => return Ok(()),
+    };
+    let object = read(kind, &document)
+        .map_err(|error| StatusError::bad_request(format!("{kind} {:?}: {error}", &*request.key.name)))?;
+    object.check().map_err(|problem| {
+        let name = &*request.key.name;
+        let WorkloadValidationError { path, reason } = &problem;
+        let message =
+            format!("{} {name:?} is invalid: {path}: {reason}", request.resource.get().qualified_kind());
+        StatusError::with_field(message, path, reason)
+    })
 }
 
-impl Simulator {
-    /// Validates the workload that would result from a request.
-    pub(crate) fn check_workload(&self, request: &ClientRequest) -> Result<(), StatusError> {
-        let Some(kind) = workload_kind(request.resource).filter(|_| self.controllers.is_some()) else {
-            return Ok(());
-        };
-        let document = match &request.verb {
-            ClientVerb::Create(document)
-            | ClientVerb::Update(document, UpdateScope::Main | UpdateScope::Whole) => Arc::clone(document),
-            ClientVerb::Patch { kind, patch, part: UpdateScope::Main | UpdateScope::Whole } => {
-                match self.api.document(request.resource, &request.key) {
-                    None => Arc::clone(patch),
-                    Some(old) => match patched(&old, *kind, patch) {
-                        Ok(new) => Arc::new(new),
-                        // Let the API report the patch error.
-                        Err(_) => return Ok(()),
-                    },
-                }
+/// Passes a client's write to a workload on to the controllers.
+pub(crate) fn notify(
+    controllers: &mut Controllers,
+    api: &mut SandboxApi,
+    now: Time,
+    request: &ClientRequest,
+) {
+    let kind = workload_kind(request.resource);
+    match &request.verb {
+        ClientVerb::Create(_)
+        | ClientVerb::Update(_, UpdateScope::Main | UpdateScope::Whole)
+        | ClientVerb::Patch { scope: UpdateScope::Main | UpdateScope::Whole, .. } => {
+            let Some(kind) = kind.filter(|_| controllers.is_running()) else { return };
+            let Some(document) = unstructured::get(api, request.resource, &request.key) else { return };
+            if let Ok(object) = read(kind, &document) {
+                controllers.apply(api, now, object);
+                // Update `observedGeneration` even if nothing changed for the controller.
+                controllers.context(api, now).workloads.touch((kind, request.key.clone()));
             }
-            _ => return Ok(()),
-        };
-        let living = read(kind, &document)
-            .map_err(|error| StatusError::bad_request(format!("{kind} {:?}: {error}", &*request.key.name)))?;
-        living.check().map_err(|problem| {
-            let name = &*request.key.name;
-            let WorkloadValidationError { path, reason } = &problem;
-            let message =
-                format!("{} {name:?} is invalid: {path}: {reason}", request.resource.get().qualified_kind());
-            StatusError::with_field(message, path, reason)
-        })
+        }
+        ClientVerb::Delete(options) | ClientVerb::DeleteMany(_, options)
+            if kind.is_some() || request.resource.get().projection == Some(Kind::Namespace) =>
+        {
+            let deleted = controllers.workloads().iter().map(|managed| managed.key());
+            let deleted: Vec<_> = deleted
+                .filter(|(kind, key)| {
+                    resource_of(*kind).is_some_and(|id| !unstructured::exists(api, id, key))
+                })
+                .collect();
+            let remove = if options.is_orphaning { workloads::orphan } else { workloads::remove };
+            deleted.iter().for_each(|key| remove(&mut controllers.context(api, now), key));
+        }
+        _ => {}
     }
+}
 
-    /// Passes a client's write to a workload on to the controllers.
-    pub(crate) fn notify_controllers(&mut self, request: &ClientRequest) {
-        let Some(controllers) = &mut self.controllers else { return };
-        match &request.verb {
-            ClientVerb::Create(_)
-            | ClientVerb::Update(_, UpdateScope::Main | UpdateScope::Whole)
-            | ClientVerb::Patch { part: UpdateScope::Main | UpdateScope::Whole, .. } => {
-                let Some(kind) = workload_kind(request.resource) else { return };
-                let Some(document) = self.api.document(request.resource, &request.key) else { return };
-                if let Ok(living) = read(kind, &document) {
-                    controllers.apply_controller_objects(&mut self.api, self.now, vec![living]);
-                    // Update `observedGeneration` even if nothing changed for the controller.
-                    if let Some(world) = controllers.manager_mut() {
-                        world.touch(kind, request.key.clone());
+/// Updates the unstructured objects of changed workloads. Returns whether any workload was marked as changed.
+pub(crate) fn publish(controllers: &mut Controllers, api: &mut SandboxApi, now: Time) -> bool {
+    let touched = controllers.context(api, now).workloads.take_touched();
+    let states: Vec<_> = touched.iter().map(|key| status::state(controllers.workloads(), api, key)).collect();
+    for ((kind, key), state) in touched.iter().zip(states) {
+        let Some(id) = resource_of(*kind) else { continue };
+        let old = unstructured::get(api, id, key);
+        // These writes should not fail. If one does, the object stays unchanged.
+        let _ = match state {
+            Some(state) => {
+                let new = document_of(&state, old.as_deref(), template_of_owner(api, &state));
+                match old {
+                    None => unstructured::create(api, id, new, now).map(drop),
+                    Some(old) if *old != new => {
+                        unstructured::update(api, id, new, UpdateScope::Whole, now).map(drop)
                     }
+                    Some(_) => Ok(()),
                 }
             }
-            ClientVerb::Delete(deletion) | ClientVerb::DeleteMany(_, deletion) => {
-                let is_workload = workload_kind(request.resource).is_some();
-                if is_workload || request.resource.get().slim == Some(Kind::Namespace) {
-                    self.remove_deleted_workloads(deletion.is_orphaning);
-                }
+            // The controllers delete the kinds that have a projection themselves.
+            None if id.get().projection.is_none() && old.is_some() => {
+                unstructured::delete(api, id, key, None, now)
             }
-            _ => {}
-        }
-    }
-
-    /// Removes the workloads whose objects were deleted from the controllers, and deletes or orphans their
-    /// dependents.
-    fn remove_deleted_workloads(&mut self, is_orphaning: bool) {
-        let Some(controllers) = &mut self.controllers else { return };
-        let Some(world) = controllers.world() else { return };
-        let is_there = |kind: WorkloadKind, key: &NamespacedName| {
-            resource_of(kind).is_none_or(|id| self.api.has_document(id, key))
+            None => Ok(()),
         };
-        let all = world.workloads().cloned();
-        let gone: Vec<(WorkloadKind, NamespacedName)> =
-            all.filter(|(kind, key)| !is_there(*kind, key)).collect();
-        for (kind, key) in gone {
-            if is_orphaning {
-                controllers.orphan(&mut self.api, self.now, (kind, key));
-            } else {
-                // The workload may already have been deleted as a dependent of another.
-                let _ = controllers.order(&mut self.api, self.now, &ControllerCommand::Delete { kind, key });
-            }
-        }
     }
+    !touched.is_empty()
+}
 
-    /// Updates the unstructured objects of changed workloads, if the API is served. Returns whether any
-    /// workload was marked as changed.
-    pub(crate) fn report_workloads(&mut self) -> bool {
-        if self.change_feed.is_none() {
-            return false;
-        }
-        let world = self.controllers.as_mut().and_then(Controllers::manager_mut);
-        let touched = world.map(|world| world.take_touched(&self.api)).unwrap_or_default();
-        for (kind, key, state) in &touched {
-            let Some(id) = resource_of(*kind) else { continue };
-            let old = self.api.document(id, key);
-            // These writes should not fail. If one does, the object stays unchanged.
-            let _ = match state {
-                Some(state) => {
-                    let new = document_of(state, old.as_deref(), self.template_of_owner(state));
-                    match old {
-                        None => self.api.create_document(id, new, self.now).map(drop),
-                        Some(old) if *old != new => {
-                            self.api.update_document(id, new, UpdateScope::Whole, self.now).map(drop)
-                        }
-                        Some(_) => Ok(()),
-                    }
-                }
-                // The controllers delete the kinds that have a projection themselves.
-                None if id.get().slim.is_none() && old.is_some() => {
-                    self.api.delete_document(id, key, None, self.now)
-                }
-                None => Ok(()),
-            };
-        }
-        !touched.is_empty()
-    }
-
-    /// Returns the unstructured pod template of a workload's owner.
-    fn template_of_owner(&self, state: &WorkloadState) -> Option<Value> {
-        let owner = state.workload.metadata.controller()?;
-        let kind = WorkloadKind::find(&owner.api_version, &owner.kind)?;
-        let key = NamespacedName::new(state.row.key.namespace.clone(), owner.name.as_str());
-        self.api.written(resource_of(kind)?, &key)?.pointer(template_pointer(kind)).cloned()
-    }
+/// Returns the unstructured pod template of a workload's owner.
+fn template_of_owner(api: &SandboxApi, state: &WorkloadState) -> Option<Value> {
+    let owner = state.workload.metadata.controller()?;
+    let kind = WorkloadKind::find(&owner.api_version, &owner.kind)?;
+    let key = NamespacedName::new(state.row.key.namespace.clone(), owner.name.as_str());
+    unstructured_template(api, &(kind, key))
 }
 
 /// Builds a workload's unstructured object from the controller's state. Fields that the controller does not
@@ -164,27 +148,29 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
     let mut document = old.cloned().unwrap_or_else(|| {
         json!({
             "apiVersion": state.row.kind.api_version(), "kind": state.row.kind.as_str(),
-            "metadata": plain(serde_json::to_value(&workload.metadata)),
+            "metadata": omit_empty(serde_json::to_value(&workload.metadata)),
         })
     });
-    let own = defaulted(workload);
-    if !spec_matches(&document, workload, own.as_ref()) {
+    let with_defaults = defaulted(workload);
+    if !spec_matches(&document, workload, with_defaults.as_ref()) {
         let spec = spec_of(workload);
         // Usually only the scale has changed.
         let mut scaled = document.clone();
         for field in ["replicas", "parallelism"] {
             if let Some(number) = spec.get(field) {
-                put(&mut scaled, "spec", field, number.clone());
+                set_field(&mut scaled, "spec", field, number.clone());
             }
         }
-        let mut plain = document;
-        if let Some(fields) = plain.as_object_mut() {
+        let mut replaced = document;
+        if let Some(fields) = replaced.as_object_mut() {
             fields.insert("spec".to_owned(), spec);
         }
-        let whole = template.map(|template| with_template(plain.clone(), template));
-        let fits =
-            [Some(scaled), whole].into_iter().flatten().find(|it| spec_matches(it, workload, own.as_ref()));
-        document = fits.unwrap_or(plain);
+        let with_owner_template = template.map(|template| with_template(replaced.clone(), template));
+        let matching = [Some(scaled), with_owner_template]
+            .into_iter()
+            .flatten()
+            .find(|it| spec_matches(it, workload, with_defaults.as_ref()));
+        document = matching.unwrap_or(replaced);
     }
     for (name, value) in &workload.metadata.annotations {
         let annotations = document["metadata"].as_object_mut().map(|metadata| metadata.entry("annotations"));
@@ -201,7 +187,7 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
         }
     };
     for (field, value) in status_of(state, generation) {
-        put(&mut document, "status", field, value);
+        set_field(&mut document, "status", field, value);
     }
     document
 }
@@ -209,20 +195,20 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
 /// Replaces the pod template of an unstructured workload, keeping the existing template labels.
 fn with_template(mut document: Value, mut template: Value) -> Value {
     let labels = document.pointer("/spec/template/metadata/labels").cloned().unwrap_or_else(|| json!({}));
-    put(&mut template, "metadata", "labels", labels);
-    put(&mut document, "spec", "template", template);
+    set_field(&mut template, "metadata", "labels", labels);
+    set_field(&mut document, "spec", "template", template);
     document
 }
 
 /// Whether an unstructured object's spec matches `workload`, with or without API server defaults.
 fn spec_matches(document: &Value, workload: &Workload, defaulted: Option<&Workload>) -> bool {
-    let Ok(Living::Workload(written)) = read(workload.kind(), document) else { return false };
-    let is_as = |own: &Workload| has_same_spec(own, Workload::clone(&written));
-    is_as(workload) || defaulted.is_some_and(is_as)
+    let Ok(ControllerObject::Workload(mut written)) = read(workload.kind(), document) else { return false };
+    default_template(written.template_mut());
+    written.spec == workload.spec || defaulted.is_some_and(|defaulted| written.spec == defaulted.spec)
 }
 
 fn spec_of(workload: &Workload) -> Value {
-    plain(match &workload.spec {
+    omit_empty(match &workload.spec {
         WorkloadSpec::CronJob(spec) => serde_json::to_value(spec),
         WorkloadSpec::Job(spec) => serde_json::to_value(spec),
         WorkloadSpec::Deployment(spec) => serde_json::to_value(spec),
@@ -235,22 +221,22 @@ fn spec_of(workload: &Workload) -> Value {
 /// Returns the workload with API server defaults applied.
 fn defaulted(workload: &Workload) -> Option<Workload> {
     let mut document = json!({"spec": spec_of(workload)});
-    default_document(resource_of(workload.kind())?.get(), &mut document);
+    apply_defaults(resource_of(workload.kind())?.get(), &mut document);
     match read(workload.kind(), &document) {
-        Ok(Living::Workload(workload)) => Some(*workload),
+        Ok(ControllerObject::Workload(workload)) => Some(*workload),
         _ => None,
     }
 }
 
-fn put(document: &mut Value, part: &str, field: &str, value: Value) {
-    let part = document.as_object_mut().map(|fields| fields.entry(part));
-    if let Some(part) = part.and_then(|part| part.or_insert_with(|| json!({})).as_object_mut()) {
-        part.insert(field.to_owned(), value);
+fn set_field(document: &mut Value, section: &str, field: &str, value: Value) {
+    let section = document.as_object_mut().map(|fields| fields.entry(section));
+    if let Some(section) = section.and_then(|section| section.or_insert_with(|| json!({})).as_object_mut()) {
+        section.insert(field.to_owned(), value);
     }
 }
 
 /// Recursively removes null and empty fields, which a manifest would omit.
-fn plain(value: Result<Value, serde_json::Error>) -> Value {
+fn omit_empty(value: Result<Value, serde_json::Error>) -> Value {
     fn without_empty(value: Value) -> Value {
         match value {
             Value::Object(fields) => {
@@ -274,42 +260,33 @@ fn plain(value: Result<Value, serde_json::Error>) -> Value {
 /// Returns the status fields that the controllers maintain.
 fn status_of(state: &WorkloadState, generation: i64) -> Vec<(&'static str, Value)> {
     let row = &state.row;
-    let condition = |type_: &str, is_so: bool, reason: &str| json!({"type": type_, "status": if is_so { "True" } else { "False" }, "reason": reason});
-    let seen = ("observedGeneration", json!(generation));
+    let condition = |type_: &str, is_true: bool, reason: &str| json!({"type": type_, "status": if is_true { "True" } else { "False" }, "reason": reason});
+    let observed = ("observedGeneration", json!(generation));
     let is_complete = [state.updated, row.current, row.ready].iter().all(|count| *count == row.desired);
+    let progress = if is_complete { "NewReplicaSetAvailable" } else { "ReplicaSetUpdated" };
+    let progressing = condition("Progressing", true, progress);
+    let is_available = row.ready >= row.desired;
+    let availability = if is_available { "MinimumReplicasAvailable" } else { "MinimumReplicasUnavailable" };
+    let available = condition("Available", is_available, availability);
     match row.kind {
         WorkloadKind::Deployment => vec![
-            seen,
+            observed,
             ("replicas", json!(row.current)),
             ("updatedReplicas", json!(state.updated)),
             ("readyReplicas", json!(row.ready)),
             ("availableReplicas", json!(row.ready)),
             ("unavailableReplicas", json!((row.desired - row.ready).max(0))),
-            (
-                "conditions",
-                json!([
-                    if row.ready >= row.desired {
-                        condition("Available", true, "MinimumReplicasAvailable")
-                    } else {
-                        condition("Available", false, "MinimumReplicasUnavailable")
-                    },
-                    if is_complete {
-                        condition("Progressing", true, "NewReplicaSetAvailable")
-                    } else {
-                        condition("Progressing", true, "ReplicaSetUpdated")
-                    },
-                ]),
-            ),
+            ("conditions", json!([available, progressing])),
         ],
         WorkloadKind::ReplicaSet => vec![
-            seen,
+            observed,
             ("replicas", json!(row.current)),
             ("fullyLabeledReplicas", json!(row.current)),
             ("readyReplicas", json!(row.ready)),
             ("availableReplicas", json!(row.ready)),
         ],
         WorkloadKind::StatefulSet => vec![
-            seen,
+            observed,
             ("replicas", json!(row.current)),
             ("currentReplicas", json!(row.current)),
             ("updatedReplicas", json!(state.updated)),
@@ -317,7 +294,7 @@ fn status_of(state: &WorkloadState, generation: i64) -> Vec<(&'static str, Value
             ("availableReplicas", json!(row.ready)),
         ],
         WorkloadKind::DaemonSet => vec![
-            seen,
+            observed,
             ("desiredNumberScheduled", json!(row.desired)),
             ("currentNumberScheduled", json!(row.current)),
             ("updatedNumberScheduled", json!(state.updated)),
@@ -330,14 +307,14 @@ fn status_of(state: &WorkloadState, generation: i64) -> Vec<(&'static str, Value
             let mut status = vec![
                 ("active", json!(row.current)),
                 ("ready", json!(row.ready)),
-                ("succeeded", json!(state.ended.0)),
-                ("failed", json!(state.ended.1)),
+                ("succeeded", json!(state.job.succeeded)),
+                ("failed", json!(state.job.failed)),
             ];
-            status.extend(state.started.map(|at| ("startTime", time(at))));
-            if let Some((at, is_success, reason)) = &state.finished {
-                let mut over = condition(if *is_success { "Complete" } else { "Failed" }, true, reason);
-                over["lastTransitionTime"] = time(*at);
-                status.push(("conditions", json!([over])));
+            status.extend(state.job.started.map(|at| ("startTime", time(at))));
+            if let Some((at, is_success, reason)) = &state.job.finished {
+                let mut finished = condition(if *is_success { "Complete" } else { "Failed" }, true, reason);
+                finished["lastTransitionTime"] = time(*at);
+                status.push(("conditions", json!([finished])));
                 if *is_success {
                     status.push(("completionTime", time(*at)));
                 }

@@ -1,18 +1,24 @@
-//! Changes that a user makes to the sandbox, and their execution.
+//! The edit language: every change that a user or a scenario makes to a sandbox.
+//!
+//! [`kubectl`] implements the edits of single objects, [`cluster`] those of several objects, and [`scheduler`]
+//! those of the scheduler itself. [`parse`] reads the textual form.
 
-mod batch;
+pub(crate) mod apply;
 pub mod cluster;
 pub mod kubectl;
+mod outcome;
 pub mod parse;
-pub mod permit;
-mod reconfigure;
+pub mod scheduler;
 
+use std::fmt;
+
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 
-use crate::controllers::manager::ControllerCommand;
-use crate::edit::cluster::Change;
+use crate::controllers::manager::ControllerKind;
+pub use outcome::{ApplySummary, EditError, EditOutcome};
 
-/// A user's change to the sandbox.
+/// A change to a sandbox. `Display` formats it in the imperative, such as `drain node-1`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Edit {
     /// Applies the objects of a manifest (pods, nodes, ...).
@@ -44,8 +50,56 @@ pub enum Edit {
         /// The taint.
         taint: String,
     },
-    /// A change that affects several objects, such as draining a node or scaling a workload.
-    Change(Change),
+    /// `kubectl drain --ignore-daemonsets --delete-emptydir-data`. Evictions respect PodDisruptionBudgets.
+    Drain {
+        /// The node.
+        node: Str,
+        /// The treatment of pods that no simulated controller recreates.
+        mode: DrainMode,
+    },
+    /// Deletes a node and its pods. Pods with a controller are recreated.
+    RemoveNode(Str),
+    /// Adds empty copies of an existing node.
+    AddNodes {
+        /// The node to copy.
+        like: Str,
+        /// Number of nodes to add.
+        count: usize,
+    },
+    /// Stops a node's kubelet. Without simulated controllers, the node is tainted as unreachable at once.
+    NodeDown(Str),
+    /// Restarts a node's kubelet.
+    NodeUp(Str),
+    /// `kubectl scale`.
+    Scale {
+        /// The workload to scale.
+        workload: WorkloadSelector,
+        /// Desired number of pods.
+        replicas: usize,
+    },
+    /// `kubectl rollout restart`.
+    RestartWorkload {
+        /// The workload's kind.
+        kind: WorkloadKind,
+        /// The workload's namespace and name.
+        key: NamespacedName,
+    },
+    /// Deletes a workload of the simulated controllers, with its pods.
+    DeleteWorkload {
+        /// The workload's kind.
+        kind: WorkloadKind,
+        /// The workload's namespace and name.
+        key: NamespacedName,
+    },
+    /// Enables exactly the listed controllers: `all`, `none` or comma-separated names.
+    SetControllers(String),
+    /// Enables or disables one controller.
+    SwitchController {
+        /// The controller.
+        controller: ControllerKind,
+        /// Whether to enable it.
+        is_enabled: bool,
+    },
     /// Sets the weight of a Score plugin.
     Weight {
         /// Name of the plugin.
@@ -74,12 +128,125 @@ pub enum Edit {
     /// Moves a pending pod to activeQ from wherever it is in the queue.
     Activate(NamespacedName),
     /// Applies several edits in order, atomically.
-    Several {
+    Batch {
         /// Description of the batch.
-        what: String,
+        description: String,
         /// The edits.
         edits: Vec<Self>,
     },
-    /// Sends a command to the simulated controllers.
-    World(ControllerCommand),
+}
+
+/// How a drain treats pods that no simulated controller recreates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DrainMode {
+    /// Fails if a pod has no controller.
+    Default,
+    /// Also evicts pods without a controller (`--force`).
+    Force,
+    /// Like `Force`, and replaces the pods whose controller is not in the sandbox, as the real one would.
+    /// Without simulated controllers, every drain replaces these pods.
+    ForceAndReplace,
+}
+
+/// Identifies the workload to scale.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WorkloadSelector {
+    /// A workload of the simulated controllers.
+    Simulated(WorkloadKind, NamespacedName),
+    /// The pods of a controller that may not be in the sandbox. A Deployment is matched through its ReplicaSets.
+    Owner {
+        /// The controller's namespace. `None` matches any namespace, if the controller is unambiguous.
+        namespace: Option<Str>,
+        /// The controller's kind, such as `ReplicaSet`. Case-insensitive.
+        kind: Str,
+        /// The controller's name.
+        name: Str,
+    },
+    /// The pods that match a label selector.
+    Labels {
+        /// The pods' namespace. `None` matches any namespace.
+        namespace: Option<Str>,
+        /// Required labels, such as `app=web`.
+        pairs: Vec<(Str, Str)>,
+    },
+}
+
+impl Edit {
+    /// Describes the edit in the past tense, such as `drained node-1`.
+    pub fn past_tense(&self) -> String {
+        let (verb, arguments) = match self {
+            Self::Weight { plugin, weight } => return format!("set {plugin} weight to {weight}"),
+            Self::NodeDown(node) => return format!("took {node} down"),
+            Self::NodeUp(node) => return format!("brought {node} back"),
+            Self::Batch { description, .. } => return description.clone(),
+            _ => self.verb_and_arguments(),
+        };
+        match verb {
+            "apply" => format!("applied {arguments}"),
+            "config" => format!("applied configuration {arguments}"),
+            _ => format!("{}ed {arguments}", verb.trim_end_matches('e')),
+        }
+    }
+
+    fn verb_and_arguments(&self) -> (&'static str, String) {
+        let object = |kind: &str, key: &NamespacedName| format!("{} {key}", kind.to_lowercase());
+        match self {
+            Self::Apply { source, .. } => ("apply", source.clone()),
+            Self::DeletePod(pod) => ("delete", format!("pod {pod}")),
+            Self::Delete { kind, key } => ("delete", object(kind.as_str(), key)),
+            Self::DeleteNode(node) => ("delete", format!("node {node}")),
+            Self::Cordon(node) => ("cordon", node.to_string()),
+            Self::Uncordon(node) => ("uncordon", node.to_string()),
+            Self::Taint { node, taint } => ("taint", format!("{node} {taint}")),
+            Self::Label { node, label } => ("label", format!("{node} {label}")),
+            Self::Drain { node, .. } => ("drain", node.to_string()),
+            Self::RemoveNode(node) => ("remove", node.to_string()),
+            Self::AddNodes { like, count } => ("add", format!("{count} like {like}")),
+            Self::NodeDown(node) => ("node", format!("{node} down")),
+            Self::NodeUp(node) => ("node", format!("{node} up")),
+            Self::Scale { workload, replicas } => ("scale", format!("{workload} to {replicas}")),
+            Self::RestartWorkload { kind, key } => ("restart", object(kind.as_str(), key)),
+            Self::DeleteWorkload { kind, key } => ("delete", object(kind.as_str(), key)),
+            Self::SetControllers(_) => ("start", "the controllers".to_owned()),
+            Self::SwitchController { controller, is_enabled } => {
+                ("switch", format!("{controller} {}", on_or_off(*is_enabled)))
+            }
+            Self::Weight { plugin, weight } => ("weight", format!("{plugin}={weight}")),
+            Self::Configure { source, .. } => ("config", source.clone()),
+            Self::Allow(pod) => ("allow", pod.to_string()),
+            Self::Reject(pod) => ("reject", pod.to_string()),
+            Self::Activate(pod) => ("activate", pod.to_string()),
+            Self::Batch { description, .. } => ("", description.clone()),
+        }
+    }
+}
+
+impl fmt::Display for Edit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.verb_and_arguments() {
+            ("", description) => f.write_str(&description),
+            (verb, arguments) => write!(f, "{verb} {arguments}"),
+        }
+    }
+}
+
+impl fmt::Display for WorkloadSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (text, namespace) = match self {
+            Self::Simulated(kind, key) => return write!(f, "{} {key}", kind.as_str().to_lowercase()),
+            Self::Owner { namespace, kind, name } => (format!("{}/{name}", kind.to_lowercase()), namespace),
+            Self::Labels { namespace, pairs } => {
+                let pairs: Vec<String> = pairs.iter().map(|(key, value)| format!("{key}={value}")).collect();
+                (pairs.join(","), namespace)
+            }
+        };
+        match namespace {
+            Some(namespace) => write!(f, "{text} in {namespace}"),
+            None => f.write_str(&text),
+        }
+    }
+}
+
+const fn on_or_off(is_enabled: bool) -> &'static str {
+    if is_enabled { "on" } else { "off" }
 }

@@ -7,11 +7,41 @@
 
 use schedscope_api::{Kind, NamespacedName, Str};
 
-use super::cluster::{Change, Workload};
-use crate::edit::Edit;
+use super::{DrainMode, Edit, WorkloadSelector};
+
+/// An error from a caller's callback for reading files.
+pub type ReadError = Box<dyn std::error::Error + Send + Sync>;
 
 /// A callback that reads a file named in a change.
-pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, String>;
+pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadError>;
+
+/// An invalid change.
+#[derive(Debug, thiserror::Error)]
+pub enum ParseError {
+    /// The first word is not the verb of any form.
+    #[error("unknown change {0:?}; changes are: {forms}", forms = FORMS.map(|(form, _)| form).join(", "))]
+    UnknownVerb(String),
+    /// The arguments match no form of this verb.
+    #[error("{}", usage(.0))]
+    Usage(String),
+    /// An argument is not a number.
+    #[error("{text:?} is not a number; {}", usage(.verb))]
+    NotANumber {
+        /// The verb of the change.
+        verb: String,
+        /// The argument.
+        text: String,
+    },
+    /// The kind to delete does not exist.
+    #[error("delete: unknown kind {0:?}")]
+    UnknownKind(String),
+    /// The label selector is invalid.
+    #[error("scale: {0:?} is not LABEL=VALUE[,LABEL=VALUE]")]
+    InvalidSelector(String),
+    /// A file cannot be read.
+    #[error("{0}")]
+    Read(ReadError),
+}
 
 /// The syntax and description of each change.
 pub const FORMS: [(&str, &str); 15] = [
@@ -33,7 +63,7 @@ pub const FORMS: [(&str, &str); 15] = [
 ];
 
 /// kubectl-style short names of kinds.
-const SHORT: [(&str, Kind); 13] = [
+const SHORT_NAMES: [(&str, Kind); 13] = [
     ("po", Kind::Pod),
     ("no", Kind::Node),
     ("ns", Kind::Namespace),
@@ -52,72 +82,53 @@ const SHORT: [(&str, Kind); 13] = [
 /// Parses a sequence of changes.
 ///
 /// # Errors
-/// Returns a message for the first invalid change.
-pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, String> {
+/// Returns an error for the first invalid change.
+pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, ParseError> {
     let mut edits = Vec::new();
     let mut rest = words;
     while !rest.is_empty() {
-        let (edit, behind) = one(rest, read_file)?;
+        let (edit, remaining) = parse_one(rest, read_file)?;
         edits.push(edit);
-        rest = behind;
+        rest = remaining;
     }
     Ok(edits)
 }
 
-/// Returns a short description of an edit.
-pub fn summary(edit: &Edit) -> String {
-    match edit {
-        Edit::Apply { source, .. } => format!("apply {source}"),
-        Edit::DeletePod(pod) => format!("delete pod {pod}"),
-        Edit::Delete { kind, key } => format!("delete {} {key}", kind.as_str().to_lowercase()),
-        Edit::DeleteNode(node) => format!("delete node {node}"),
-        Edit::Cordon(node) => format!("cordon {node}"),
-        Edit::Uncordon(node) => format!("uncordon {node}"),
-        Edit::Taint { node, taint } => format!("taint {node} {taint}"),
-        Edit::Label { node, label } => format!("label {node} {label}"),
-        Edit::Change(change) => change.to_string(),
-        Edit::Weight { plugin, weight } => format!("weight {plugin}={weight}"),
-        Edit::Configure { source, .. } => format!("config {source}"),
-        Edit::Allow(pod) => format!("allow {pod}"),
-        Edit::Reject(pod) => format!("reject {pod}"),
-        Edit::Activate(pod) => format!("activate {pod}"),
-        Edit::Several { what, .. } => what.clone(),
-        Edit::World(order) => order.describe(),
-    }
-}
-
-fn one<'w, 't>(words: &'w [&'t str], read_file: ReadFile<'_>) -> Result<(Edit, &'w [&'t str]), String> {
+/// Parses the first change and returns it with the remaining words.
+fn parse_one<'w, 't>(
+    words: &'w [&'t str],
+    read_file: ReadFile<'_>,
+) -> Result<(Edit, &'w [&'t str]), ParseError> {
     let verb = words.first().copied().unwrap_or_default();
-    let word =
-        |index: usize| -> Result<&'t str, String> { words.get(index).copied().ok_or_else(|| form(verb)) };
+    let usage = || ParseError::Usage(verb.to_owned());
+    let word = |index: usize| words.get(index).copied().ok_or_else(usage);
     let name = |index: usize| word(index).map(Str::from);
-    let number =
-        |text: &str| text.parse::<usize>().map_err(|_| format!("{text:?} is not a number; {}", form(verb)));
-    let file = |index: usize| -> Result<(String, String), String> {
+    let number = |text: &str| {
+        text.parse::<usize>()
+            .map_err(|_| ParseError::NotANumber { verb: verb.to_owned(), text: text.to_owned() })
+    };
+    let file = |index: usize| -> Result<(String, String), ParseError> {
         let path = word(index)?;
-        Ok((path.to_owned(), read_file(path)?))
+        Ok((path.to_owned(), read_file(path).map_err(ParseError::Read)?))
     };
     let (edit, n) = match verb {
-        "drain" => (Edit::Change(Change::Drain(name(1)?)), 2),
-        "remove" => (Edit::Change(Change::RemoveNode(name(1)?)), 2),
-        "down" => (Edit::Change(Change::NodeDown(name(1)?)), 2),
-        "up" => (Edit::Change(Change::NodeUp(name(1)?)), 2),
+        "drain" => (Edit::Drain { node: name(1)?, mode: DrainMode::ForceAndReplace }, 2),
+        "remove" => (Edit::RemoveNode(name(1)?), 2),
+        "down" => (Edit::NodeDown(name(1)?), 2),
+        "up" => (Edit::NodeUp(name(1)?), 2),
         "cordon" => (Edit::Cordon(name(1)?), 2),
         "uncordon" => (Edit::Uncordon(name(1)?), 2),
         "taint" => (Edit::Taint { node: name(1)?, taint: word(2)?.to_owned() }, 3),
         "label" => (Edit::Label { node: name(1)?, label: word(2)?.to_owned() }, 3),
-        "add" => match (word(1)?.parse::<usize>(), words.get(2), words.get(3)) {
-            (Ok(count), Some(&("node" | "nodes")), Some(&"like")) => {
-                (Edit::Change(Change::AddNodes { like: name(4)?, count }), 5)
+        "add" if word(1)?.parse::<usize>().is_ok() => {
+            let count = number(word(1)?)?;
+            match (word(2)?, word(3)?) {
+                ("node" | "nodes", "like") => (Edit::AddNodes { like: name(4)?, count }, 5),
+                ("like", like) => (Edit::AddNodes { like: like.into(), count }, 4),
+                _ => return Err(usage()),
             }
-            (Ok(count), Some(&"like"), _) => (Edit::Change(Change::AddNodes { like: name(3)?, count }), 4),
-            (Ok(_), ..) => return Err(form(verb)),
-            (Err(_), ..) => {
-                let (source, text) = file(1)?;
-                (Edit::Apply { source, text }, 2)
-            }
-        },
-        "apply" => {
+        }
+        "add" | "apply" => {
             let (source, text) = file(1)?;
             (Edit::Apply { source, text }, 2)
         }
@@ -130,30 +141,27 @@ fn one<'w, 't>(words: &'w [&'t str], read_file: ReadFile<'_>) -> Result<(Edit, &
                 Some((plugin, weight)) => (plugin, weight, 2),
                 None => (word(1)?, word(2)?, 3),
             };
-            let weight = i64::try_from(number(weight)?).map_err(|_| form(verb))?;
+            let weight = i64::try_from(number(weight)?).map_err(|_| usage())?;
             (Edit::Weight { plugin: plugin.into(), weight }, n)
         }
         "scale" => {
-            let count = number(word(2)?)?;
-            (Edit::Change(Change::Scale { of: workload(word(1)?)?, count }), 3)
+            let replicas = number(word(2)?)?;
+            (Edit::Scale { workload: workload(word(1)?)?, replicas }, 3)
         }
         "delete" => {
-            let (kind_word, target, n) = match word(1)?.split_once('/') {
+            let (kind_name, target, n) = match word(1)?.split_once('/') {
                 Some((kind, name)) => (kind, name, 2),
                 None => (word(1)?, word(2)?, 3),
             };
-            let kind = kind_named(kind_word).ok_or_else(|| format!("delete: unknown kind {kind_word:?}"))?;
+            let kind = kind_named(kind_name).ok_or_else(|| ParseError::UnknownKind(kind_name.to_owned()))?;
             (delete(kind, target), n)
         }
-        _ => {
-            let forms: Vec<&str> = FORMS.iter().map(|(form, _)| *form).collect();
-            return Err(format!("unknown change {verb:?}; changes are: {}", forms.join(", ")));
-        }
+        _ => return Err(ParseError::UnknownVerb(verb.to_owned())),
     };
     Ok((edit, words.get(n..).unwrap_or_default()))
 }
 
-fn form(verb: &str) -> String {
+fn usage(verb: &str) -> String {
     let forms = FORMS.iter().map(|(form, _)| *form).filter(|form| form.split(' ').next() == Some(verb));
     let forms: Vec<&str> = forms.collect();
     format!("{verb}: expected {}", forms.join(" or "))
@@ -172,18 +180,18 @@ fn delete(kind: Kind, target: &str) -> Edit {
     }
 }
 
-fn workload(text: &str) -> Result<Workload, String> {
+fn workload(text: &str) -> Result<WorkloadSelector, ParseError> {
     if text.contains('=') {
         let pairs: Option<Vec<(Str, Str)>> =
             text.split(',').map(|pair| pair.split_once('=').map(|(k, v)| (k.into(), v.into()))).collect();
-        let pairs = pairs.ok_or_else(|| format!("scale: {text:?} is not LABEL=VALUE[,LABEL=VALUE]"))?;
-        return Ok(Workload::Labels { namespace: None, pairs });
+        let pairs = pairs.ok_or_else(|| ParseError::InvalidSelector(text.to_owned()))?;
+        return Ok(WorkloadSelector::Labels { namespace: None, pairs });
     }
     let parts: Vec<&str> = text.split('/').collect();
     let (kind, namespace, name) = match parts.as_slice() {
         [kind, name] => (*kind, None, *name),
         [kind, namespace, name] => (*kind, Some(Str::from(*namespace)), *name),
-        _ => return Err(form("scale")),
+        _ => return Err(ParseError::Usage("scale".to_owned())),
     };
     let kind = match kind {
         "deploy" | "deployments" => "deployment",
@@ -192,13 +200,13 @@ fn workload(text: &str) -> Result<Workload, String> {
         "jobs" => "job",
         kind => kind,
     };
-    Ok(Workload::Controller { namespace, kind: kind.into(), name: name.into() })
+    Ok(WorkloadSelector::Owner { namespace, kind: kind.into(), name: name.into() })
 }
 
 /// Resolves a kind, plural or short name as kubectl does.
 pub fn kind_named(word: &str) -> Option<Kind> {
     let word = word.to_lowercase();
-    let short = SHORT.iter().find(|(short, _)| *short == word).map(|(_, kind)| *kind);
+    let short = SHORT_NAMES.iter().find(|(short, _)| *short == word).map(|(_, kind)| *kind);
     short.or_else(|| {
         Kind::ALL.iter().copied().find(|kind| kind.as_str().to_lowercase() == word || kind.resource() == word)
     })
@@ -211,9 +219,11 @@ mod tests {
 
     fn read(words: &str) -> Result<Vec<String>, String> {
         let words: Vec<&str> = words.split_whitespace().collect();
-        let read_file =
-            |name: &str| if name == "lost" { Err(format!("{name}: not there")) } else { Ok(String::new()) };
-        parse(&words, &read_file).map(|edits| edits.iter().map(summary).collect())
+        let read_file = |name: &str| -> Result<String, ReadError> {
+            if name == "lost" { Err(format!("{name}: not found").into()) } else { Ok(String::new()) }
+        };
+        let edits = parse(&words, &read_file).map_err(|error| error.to_string())?;
+        Ok(edits.iter().map(ToString::to_string).collect())
     }
 
     #[test]
@@ -260,14 +270,14 @@ mod tests {
 
     #[test]
     fn syntax_error_shows_the_expected_form() {
-        for (words, wrong) in [
+        for (words, message) in [
             ("drain", "drain: expected drain NODE"),
             ("add 3 n-1", "add: expected add FILE or add N like NODE"),
             ("scale web 3", "scale: expected scale KIND/[NAMESPACE/]NAME N"),
             ("delete thing x", "delete: unknown kind \"thing\""),
-            ("config lost", "lost: not there"),
+            ("config lost", "lost: not found"),
         ] {
-            assert_eq!(read(words).unwrap_err(), wrong);
+            assert_eq!(read(words).unwrap_err(), message);
         }
         assert!(
             read("explode n-1")

@@ -15,7 +15,7 @@ use std::fmt;
 
 use schedscope_api::Rng;
 
-use crate::store::object_limit::ObjectLimit;
+use crate::store::object_limit::{ObjectLimit, TooManyObjects};
 
 /// A type of workload in a generated cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,6 +77,38 @@ pub struct GenerateOptions {
     pub pending: usize,
 }
 
+/// An invalid option.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OptionsError {
+    /// The number of nodes is zero.
+    #[error("nodes: must be at least 1")]
+    NoNodes,
+    /// The number of nodes or pods exceeds the object limit.
+    #[error(transparent)]
+    TooManyObjects(#[from] TooManyObjects),
+    /// The number of zones is zero or exceeds the number of nodes.
+    #[error("zones: {0} is not from 1 to the number of nodes, {1}")]
+    Zones(usize, usize),
+    /// The number of pending pods exceeds the number of pods.
+    #[error("pending: {0} is more than all pods, {1}")]
+    Pending(usize, usize),
+    /// The utilization exceeds 100%.
+    #[error("utilization: must be from 0 to 1")]
+    Utilization,
+    /// The mix has no workload type.
+    #[error("specify at least one workload type, such as web,batch")]
+    EmptyMix,
+    /// The name is not a [`WorkloadType`].
+    #[error("unknown workload type {0:?}: expected one of {names}", names = WorkloadType::ALL.map(WorkloadType::as_str).join(", "))]
+    UnknownType(String),
+    /// The share in this entry of the mix is out of range.
+    #[error("{0:?}: the share must be a number from 1 to 1000")]
+    InvalidShare(String),
+    /// The mix lists this type twice.
+    #[error("duplicate workload type {0}")]
+    DuplicateType(String),
+}
+
 impl Default for GenerateOptions {
     fn default() -> Self {
         Self {
@@ -101,28 +133,25 @@ impl GenerateOptions {
     /// Validates the options.
     ///
     /// # Errors
-    /// Returns a message that names the invalid option.
-    pub fn check(&self, limit: ObjectLimit) -> Result<(), String> {
+    /// Returns an error that names the invalid option.
+    pub fn check(&self, limit: ObjectLimit) -> Result<(), OptionsError> {
         if self.nodes == 0 {
-            return Err("nodes: must be at least 1".to_owned());
+            return Err(OptionsError::NoNodes);
         }
         for (field, count) in [("nodes", self.nodes), ("pods", self.pods)] {
-            limit.check(count, || field.to_owned()).map_err(|error| error.to_string())?;
+            limit.check(count, || field.to_owned())?;
         }
         if self.zones == 0 || self.zones > self.nodes {
-            return Err(format!(
-                "zones: {} is not from 1 to the number of nodes, {}",
-                self.zones, self.nodes
-            ));
+            return Err(OptionsError::Zones(self.zones, self.nodes));
         }
         if self.pending > self.pods {
-            return Err(format!("pending: {} is more than all pods, {}", self.pending, self.pods));
+            return Err(OptionsError::Pending(self.pending, self.pods));
         }
         if self.utilization > 1_000 {
-            return Err("utilization: it is a share from 0 to 1".to_owned());
+            return Err(OptionsError::Utilization);
         }
         if self.mix.is_empty() {
-            return Err("mix: name some work".to_owned());
+            return Err(OptionsError::EmptyMix);
         }
         Ok(())
     }
@@ -131,24 +160,21 @@ impl GenerateOptions {
 /// Parses a workload mix such as `web,batch,gpu` or `web=5,batch=2`.
 ///
 /// # Errors
-/// Returns a message if the mix is empty, a share is invalid, or a type is repeated or unknown. For an
-/// unknown type it lists the valid ones.
-pub fn parse_mix(text: &str) -> Result<Vec<(WorkloadType, u32)>, String> {
+/// Returns an error if the mix is empty, a share is invalid, or a type is repeated or unknown.
+pub fn parse_mix(text: &str) -> Result<Vec<(WorkloadType, u32)>, OptionsError> {
     let mut mix = Vec::new();
     for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-        let (word, weight) = part.split_once('=').unwrap_or((part, "1"));
-        let Some(work) = WorkloadType::ALL.into_iter().find(|work| work.as_str() == word) else {
-            let known: Vec<&str> = WorkloadType::ALL.iter().map(|work| work.as_str()).collect();
-            return Err(format!("{word:?} is no work that is known; known are {}", known.join(", ")));
-        };
+        let (name, weight) = part.split_once('=').unwrap_or((part, "1"));
+        let kind = WorkloadType::ALL.into_iter().find(|kind| kind.as_str() == name);
+        let kind = kind.ok_or_else(|| OptionsError::UnknownType(name.to_owned()))?;
         let weight = weight.parse().ok().filter(|weight| (1..=1_000).contains(weight));
-        let weight = weight.ok_or_else(|| format!("{part:?}: its share is a number from 1 to 1000"))?;
-        if mix.iter().any(|(known, _)| *known == work) {
-            return Err(format!("{word} is there twice"));
+        let weight = weight.ok_or_else(|| OptionsError::InvalidShare(part.to_owned()))?;
+        if mix.iter().any(|(listed, _)| *listed == kind) {
+            return Err(OptionsError::DuplicateType(name.to_owned()));
         }
-        mix.push((work, weight));
+        mix.push((kind, weight));
     }
-    if mix.is_empty() { Err("name some work, such as web,batch".to_owned()) } else { Ok(mix) }
+    if mix.is_empty() { Err(OptionsError::EmptyMix) } else { Ok(mix) }
 }
 
 /// Parses a ratio such as `0.6` or `60%` into thousandths.
@@ -172,7 +198,7 @@ pub struct ManifestFile {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Generated {
     /// The manifests.
-    pub parts: Vec<ManifestFile>,
+    pub files: Vec<ManifestFile>,
     /// Number of pods bound to a node.
     pub n_running: usize,
     /// Number of pending pods.
@@ -185,7 +211,7 @@ impl fmt::Display for Generated {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} pods on nodes, {} pending, {}.{}% of the CPU asked for",
+            "{} pods on nodes, {} pending, {}.{}% of the CPU requested",
             self.n_running,
             self.n_pending,
             self.utilization / 10,
@@ -197,23 +223,23 @@ impl fmt::Display for Generated {
 /// Generates a cluster.
 pub fn generate(options: &GenerateOptions) -> Generated {
     let mut rng = Rng::new(options.seed);
-    let mut nodes = nodes::make(options, &mut rng);
-    let mut cluster = workloads::make(options, &nodes, &mut rng);
+    let mut nodes = nodes::generate(options, &mut rng);
+    let mut cluster = workloads::generate(options, &nodes, &mut rng);
     place::place(options, &mut nodes, &mut cluster, &mut rng);
-    let asked: u64 = nodes.iter().map(|node| node.used_cpu).sum();
-    let there: u64 = nodes.iter().map(|node| node.cpu).sum();
+    let requested: u64 = nodes.iter().map(|node| node.used_cpu).sum();
+    let allocatable: u64 = nodes.iter().map(|node| node.cpu).sum();
     let n_running = cluster.pods.iter().filter(|pod| pod.node.is_some()).count();
     Generated {
         n_running,
         n_pending: cluster.pods.len() - n_running,
-        utilization: u32::try_from(asked * 1_000 / there.max(1)).unwrap_or(u32::MAX),
-        parts: write::parts(&nodes, &cluster),
+        utilization: u32::try_from(requested * 1_000 / allocatable.max(1)).unwrap_or(u32::MAX),
+        files: write::files(&nodes, &cluster),
     }
 }
 
 /// Generates a cluster and returns only the manifest texts.
 pub fn manifests(options: &GenerateOptions) -> Vec<String> {
-    generate(options).parts.into_iter().map(|part| part.text).collect()
+    generate(options).files.into_iter().map(|part| part.text).collect()
 }
 
 /// Returns a random element.
@@ -235,7 +261,7 @@ mod tests {
         GenerateOptions {
             nodes: 40,
             pods: 400,
-            mix: WorkloadType::ALL.iter().map(|work| (*work, 1)).collect(),
+            mix: WorkloadType::ALL.iter().map(|kind| (*kind, 1)).collect(),
             pending: 30,
             ..GenerateOptions::default()
         }
@@ -243,7 +269,7 @@ mod tests {
 
     fn loaded(options: &GenerateOptions) -> SandboxApi {
         let sources: Vec<Source> = generate(options)
-            .parts
+            .files
             .into_iter()
             .map(|part| Source { name: part.file.to_owned(), text: part.text })
             .collect();
@@ -264,9 +290,9 @@ mod tests {
             let options = GenerateOptions { seed, ..everything() };
             let api = loaded(&options);
             assert_eq!((api.objects().nodes.len(), api.objects().pods.len()), (40, 400));
-            let made = generate(&options);
+            let generated = generate(&options);
             let n_pending = api.objects().pods.values().filter(|pod| !pod.is_assigned()).count();
-            assert_eq!(n_pending, made.n_pending);
+            assert_eq!(n_pending, generated.n_pending);
             assert!(n_pending >= 30, "{n_pending}");
         }
     }
@@ -287,8 +313,12 @@ mod tests {
                 utilization,
                 ..GenerateOptions::default()
             };
-            let made = generate(&options);
-            assert!(made.utilization.abs_diff(utilization) < 80, "{utilization}: {}", made.utilization);
+            let generated = generate(&options);
+            assert!(
+                generated.utilization.abs_diff(utilization) < 80,
+                "{utilization}: {}",
+                generated.utilization
+            );
         }
     }
 
@@ -296,17 +326,17 @@ mod tests {
     fn cpu_requests_do_not_exceed_node_allocatable() {
         let api = loaded(&everything());
         for node in api.objects().nodes.values() {
-            let on_it: Vec<_> =
+            let pods: Vec<_> =
                 api.objects().pods.values().filter(|pod| pod.spec.node_name == *node.name()).collect();
             let cpu = |quantity: Option<&schedscope_api::quantity::Quantity>| {
                 quantity.map_or(0, |q| q.milli_value())
             };
-            let asked: i64 = on_it
+            let requested: i64 = pods
                 .iter()
                 .flat_map(|pod| &pod.spec.containers)
                 .map(|container| cpu(container.resources.requests.get("cpu")))
                 .sum();
-            assert!(asked <= cpu(node.status.allocatable.get("cpu")), "{}", node.name());
+            assert!(requested <= cpu(node.status.allocatable.get("cpu")), "{}", node.name());
         }
     }
 
@@ -314,7 +344,10 @@ mod tests {
     fn parses_mix_with_shares() {
         assert_eq!(parse_mix("web, batch=3").unwrap(), [(WorkloadType::Web, 1), (WorkloadType::Batch, 3)]);
         assert!(
-            parse_mix("web,wep").unwrap_err().starts_with("\"wep\" is no work that is known; known are web,")
+            parse_mix("web,wep")
+                .unwrap_err()
+                .to_string()
+                .starts_with("unknown workload type \"wep\": expected one of web,")
         );
         assert!(parse_mix("web=0").is_err() && parse_mix("").is_err() && parse_mix("web,web").is_err());
     }

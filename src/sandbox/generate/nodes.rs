@@ -60,15 +60,15 @@ pub(super) struct Node {
 }
 
 /// Generates the nodes pool by pool, assigning zones round-robin.
-pub(super) fn make(options: &GenerateOptions, rng: &mut Rng) -> Vec<Node> {
+pub(super) fn generate(options: &GenerateOptions, rng: &mut Rng) -> Vec<Node> {
     // A pool's size is proportional to its share of the pods, excluding DaemonSets.
-    let share = |work: &[WorkloadType]| {
-        let of = |wanted: &dyn Fn(WorkloadType) -> bool| -> usize {
-            options.mix.iter().filter(|(known, _)| wanted(*known)).map(|(_, weight)| *weight as usize).sum()
+    let share = |kinds: &[WorkloadType]| {
+        let weight = |filter: &dyn Fn(WorkloadType) -> bool| -> usize {
+            options.mix.iter().filter(|(kind, _)| filter(*kind)).map(|(_, weight)| *weight as usize).sum()
         };
-        options.nodes * of(&|known| work.contains(&known)) / of(&|known| known != WorkloadType::System).max(1)
+        options.nodes * weight(&|it| kinds.contains(&it)) / weight(&|it| it != WorkloadType::System).max(1)
     };
-    let has = |work: &[WorkloadType]| options.mix.iter().any(|(known, _)| work.contains(known));
+    let has = |kinds: &[WorkloadType]| options.mix.iter().any(|(kind, _)| kinds.contains(kind));
     let gpus = [WorkloadType::Gpu, WorkloadType::Devices];
     let gpu = if has(&gpus) { share(&gpus).max(1) } else { 0 };
     let memory = share(&[WorkloadType::Db, WorkloadType::Cache]);

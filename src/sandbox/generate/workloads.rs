@@ -11,7 +11,7 @@ use crate::store::names::letters;
 /// A generated workload.
 #[derive(Clone, Debug)]
 pub(super) struct Workload {
-    pub work: WorkloadType,
+    pub kind: WorkloadType,
     pub namespace: &'static str,
     pub name: String,
     /// Kind and name of the pods' controller.
@@ -35,7 +35,7 @@ pub(super) struct Workload {
 #[derive(Clone, Debug)]
 pub(super) struct Pod {
     /// Index of the pod's workload.
-    pub of: usize,
+    pub workload: usize,
     pub name: String,
     /// Index of the pod's node.
     pub node: Option<usize>,
@@ -63,19 +63,19 @@ struct Shape {
     /// Possible requests: CPU in millicores and memory in MiB.
     sizes: &'static [(u64, u64)],
     pool: Pool,
-    kind: &'static str,
+    owner_kind: &'static str,
     priority_class: &'static str,
 }
 
-fn shape(work: WorkloadType) -> Shape {
-    match work {
+fn shape(kind: WorkloadType) -> Shape {
+    match kind {
         WorkloadType::Web => Shape {
             namespace: "shop",
             names: &["storefront", "search", "checkout", "catalog", "images", "account", "blog", "landing"],
             replicas: (3, 24),
             sizes: &[(100, 128), (250, 256), (500, 512), (1_000, 1_024)],
             pool: Pool::General,
-            kind: "ReplicaSet",
+            owner_kind: "ReplicaSet",
             priority_class: "serving",
         },
         WorkloadType::Api => Shape {
@@ -84,7 +84,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (2, 12),
             sizes: &[(250, 512), (500, 512), (500, 1_024), (1_000, 2_048)],
             pool: Pool::General,
-            kind: "ReplicaSet",
+            owner_kind: "ReplicaSet",
             priority_class: "serving",
         },
         WorkloadType::Batch => Shape {
@@ -93,7 +93,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (1, 20),
             sizes: &[(500, 512), (1_000, 1_024), (2_000, 2_048), (4_000, 4_096)],
             pool: Pool::General,
-            kind: "Job",
+            owner_kind: "Job",
             priority_class: "batch",
         },
         WorkloadType::Db => Shape {
@@ -102,7 +102,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (3, 5),
             sizes: &[(1_000, 4_096), (2_000, 8_192), (2_000, 16_384)],
             pool: Pool::Memory,
-            kind: "StatefulSet",
+            owner_kind: "StatefulSet",
             priority_class: "data",
         },
         WorkloadType::Cache => Shape {
@@ -111,7 +111,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (3, 9),
             sizes: &[(250, 4_096), (500, 8_192)],
             pool: Pool::Memory,
-            kind: "StatefulSet",
+            owner_kind: "StatefulSet",
             priority_class: "serving",
         },
         WorkloadType::Gpu => Shape {
@@ -120,7 +120,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (1, 6),
             sizes: &[(2_000, 16_384), (4_000, 32_768)],
             pool: Pool::Gpu,
-            kind: "Job",
+            owner_kind: "Job",
             priority_class: "training",
         },
         WorkloadType::Devices => Shape {
@@ -129,7 +129,7 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (1, 6),
             sizes: &[(1_000, 4_096), (2_000, 8_192)],
             pool: Pool::Gpu,
-            kind: "ReplicaSet",
+            owner_kind: "ReplicaSet",
             priority_class: "serving",
         },
         WorkloadType::System => Shape {
@@ -138,42 +138,46 @@ fn shape(work: WorkloadType) -> Shape {
             replicas: (0, 0),
             sizes: &[(50, 64), (100, 128)],
             pool: Pool::General,
-            kind: "DaemonSet",
+            owner_kind: "DaemonSet",
             priority_class: "system-node-critical",
         },
     }
 }
 
 /// Generates the workloads and their pods, not yet assigned to nodes.
-pub(super) fn make(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng) -> Cluster {
+pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng) -> Cluster {
     let mut cluster = Cluster::default();
-    let mut left = options.pods;
+    let mut remaining = options.pods;
     // DaemonSets first. Each has one pod per node, so create only as many as fit in a third of all pods.
-    if options.mix.iter().any(|(work, _)| *work == WorkloadType::System) {
+    if options.mix.iter().any(|(kind, _)| *kind == WorkloadType::System) {
         let is_alone = options.mix.len() == 1;
-        let sorts = if is_alone { left / nodes.len().max(1) } else { left / 3 / nodes.len().max(1) };
-        for _ in 0..sorts.min(3) {
-            left -= nodes.len();
+        let n_daemon_sets =
+            if is_alone { remaining / nodes.len().max(1) } else { remaining / 3 / nodes.len().max(1) };
+        for _ in 0..n_daemon_sets.min(3) {
+            remaining -= nodes.len();
             add(&mut cluster, WorkloadType::System, nodes.len(), rng);
         }
     }
     let mix: Vec<(WorkloadType, u32)> =
-        options.mix.iter().copied().filter(|(work, _)| *work != WorkloadType::System).collect();
+        options.mix.iter().copied().filter(|(kind, _)| *kind != WorkloadType::System).collect();
     let mix = if mix.is_empty() { vec![(WorkloadType::Web, 1)] } else { mix };
     let total: u32 = mix.iter().map(|(_, weight)| *weight).sum();
     // Larger clusters get larger workloads.
     let scale = 1 + options.pods / 4_000;
-    let all = left;
-    for (index, (work, weight)) in mix.iter().enumerate() {
+    let n_pods = remaining;
+    for (index, (kind, weight)) in mix.iter().enumerate() {
         let is_last = index + 1 == mix.len();
-        let mut share =
-            if is_last { left } else { (all * *weight as usize / total.max(1) as usize).min(left) };
-        left -= share;
-        let (fewest, most) = shape(*work).replicas;
+        let mut share = if is_last {
+            remaining
+        } else {
+            (n_pods * *weight as usize / total.max(1) as usize).min(remaining)
+        };
+        remaining -= share;
+        let (min, max) = shape(*kind).replicas;
         while share > 0 {
-            let wanted = (fewest + rng.below(most.saturating_sub(fewest) + 1)) * scale;
-            let replicas = wanted.clamp(1, share);
-            add(&mut cluster, *work, replicas, rng);
+            let target = (min + rng.below(max.saturating_sub(min) + 1)) * scale;
+            let replicas = target.clamp(1, share);
+            add(&mut cluster, *kind, replicas, rng);
             share -= replicas;
         }
     }
@@ -185,55 +189,55 @@ pub(super) fn make(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng) -> 
 /// Returns a random name suffix that is unique within the workload.
 fn unique_suffix(taken: &mut BTreeSet<String>, rng: &mut Rng) -> String {
     loop {
-        let end = letters(rng, 5);
-        if taken.insert(end.clone()) {
-            return end;
+        let suffix = letters(rng, 5);
+        if taken.insert(suffix.clone()) {
+            return suffix;
         }
     }
 }
 
-fn add(cluster: &mut Cluster, work: WorkloadType, replicas: usize, rng: &mut Rng) {
-    let shape = shape(work);
-    let n = cluster.workloads.iter().filter(|known| known.work == work).count();
+fn add(cluster: &mut Cluster, kind: WorkloadType, replicas: usize, rng: &mut Rng) {
+    let shape = shape(kind);
+    let n = cluster.workloads.iter().filter(|it| it.kind == kind).count();
     let base = shape.names.get(n % shape.names.len().max(1)).copied().unwrap_or("app");
     let round = n / shape.names.len().max(1);
     let name = if round == 0 { base.to_owned() } else { format!("{base}-{}", round + 1) };
     let (cpu, memory) = pick(rng, shape.sizes).copied().unwrap_or((100, 128));
-    let owner = match shape.kind {
+    let owner = match shape.owner_kind {
         "ReplicaSet" => format!("{name}-{}", letters(rng, 9)),
         _ => name.clone(),
     };
-    let of = cluster.workloads.len();
-    let mut ends = BTreeSet::new();
+    let workload = cluster.workloads.len();
+    let mut suffixes = BTreeSet::new();
     for index in 0..replicas {
-        let name = match shape.kind {
+        let name = match shape.owner_kind {
             "StatefulSet" => format!("{owner}-{index}"),
-            _ => format!("{owner}-{}", unique_suffix(&mut ends, rng)),
+            _ => format!("{owner}-{}", unique_suffix(&mut suffixes, rng)),
         };
         let age = rng.below(600);
-        cluster.pods.push(Pod { of, name, node: None, is_pending: false, device: None, age });
+        cluster.pods.push(Pod { workload, name, node: None, is_pending: false, device: None, age });
     }
-    let budget = match work {
+    let budget = match kind {
         WorkloadType::Web => Some((replicas as u64 / 4).max(1)),
         WorkloadType::Api | WorkloadType::Db | WorkloadType::Cache => Some(1),
         _ => None,
     };
     cluster.workloads.push(Workload {
-        work,
+        kind,
         namespace: shape.namespace,
         name,
-        owner: (shape.kind, owner),
+        owner: (shape.owner_kind, owner),
         replicas,
         cpu,
         memory,
-        gpus: if work == WorkloadType::Gpu { [1, 1, 2].get(rng.below(3)).copied().unwrap_or(1) } else { 0 },
+        gpus: if kind == WorkloadType::Gpu { [1, 1, 2].get(rng.below(3)).copied().unwrap_or(1) } else { 0 },
         pool: shape.pool,
-        spread: match work {
+        spread: match kind {
             WorkloadType::Web => Some((1, true)),
             WorkloadType::Api => Some((2, false)),
             _ => None,
         },
-        has_anti_affinity: matches!(work, WorkloadType::Db | WorkloadType::Cache),
+        has_anti_affinity: matches!(kind, WorkloadType::Db | WorkloadType::Cache),
         priority_class: shape.priority_class,
         budget: budget.filter(|_| replicas > 1),
     });
@@ -245,7 +249,9 @@ fn mark_pending(options: &GenerateOptions, cluster: &mut Cluster, rng: &mut Rng)
         .pods
         .iter()
         .enumerate()
-        .filter(|(_, pod)| cluster.workloads.get(pod.of).is_some_and(|of| of.work != WorkloadType::System))
+        .filter(|(_, pod)| {
+            cluster.workloads.get(pod.workload).is_some_and(|workload| workload.kind != WorkloadType::System)
+        })
         .map(|(index, _)| index)
         .collect();
     for _ in 0..options.pending {
@@ -270,23 +276,26 @@ fn scale_requests(options: &GenerateOptions, nodes: &[Node], cluster: &mut Clust
 }
 
 fn scale_pool(options: &GenerateOptions, nodes: &[Node], cluster: &mut Cluster, pool: Pool) {
-    let is_there = |node: &&Node| node.pool == pool;
-    let cpu_there: u64 = nodes.iter().filter(is_there).map(|node| node.cpu).sum();
-    let memory_there: u64 = nodes.iter().filter(is_there).map(|node| node.memory).sum();
-    let smallest = nodes.iter().filter(is_there).map(|node| (node.cpu, node.memory)).min();
-    let Some((least_cpu, least_memory)) = smallest else { return };
-    let mut asked = (0_u64, 0_u64);
+    let is_in_pool = |node: &&Node| node.pool == pool;
+    let allocatable_cpu: u64 = nodes.iter().filter(is_in_pool).map(|node| node.cpu).sum();
+    let allocatable_memory: u64 = nodes.iter().filter(is_in_pool).map(|node| node.memory).sum();
+    let smallest = nodes.iter().filter(is_in_pool).map(|node| (node.cpu, node.memory)).min();
+    let Some((min_cpu, min_memory)) = smallest else { return };
+    let mut requested = (0_u64, 0_u64);
     for pod in cluster.pods.iter().filter(|pod| !pod.is_pending) {
-        let Some(of) = cluster.workloads.get(pod.of).filter(|of| of.pool == pool) else { continue };
-        asked = (asked.0 + of.cpu, asked.1 + of.memory);
+        let Some(workload) = cluster.workloads.get(pod.workload).filter(|workload| workload.pool == pool)
+        else {
+            continue;
+        };
+        requested = (requested.0 + workload.cpu, requested.1 + workload.memory);
     }
-    let wanted = |there: u64| there * u64::from(options.utilization) / 1_000;
+    let target = |allocatable: u64| allocatable * u64::from(options.utilization) / 1_000;
     // Use a lower target for memory, so that only one resource is the bottleneck.
-    let (cpu_wanted, memory_wanted) = (wanted(cpu_there), wanted(memory_there) * 4 / 5);
-    for of in cluster.workloads.iter_mut().filter(|of| of.pool == pool) {
-        let cpu = of.cpu * cpu_wanted / asked.0.max(1);
-        let memory = of.memory * memory_wanted / asked.1.max(1);
-        of.cpu = (cpu / 5 * 5).clamp(10, (least_cpu / 3).max(10));
-        of.memory = (memory / 16 * 16).clamp(16, (least_memory / 3).max(16));
+    let (target_cpu, target_memory) = (target(allocatable_cpu), target(allocatable_memory) * 4 / 5);
+    for workload in cluster.workloads.iter_mut().filter(|workload| workload.pool == pool) {
+        let cpu = workload.cpu * target_cpu / requested.0.max(1);
+        let memory = workload.memory * target_memory / requested.1.max(1);
+        workload.cpu = (cpu / 5 * 5).clamp(10, (min_cpu / 3).max(10));
+        workload.memory = (memory / 16 * 16).clamp(16, (min_memory / 3).max(16));
     }
 }

@@ -21,26 +21,26 @@ macro_rules! put {
 }
 
 /// Returns the manifests, grouped by file.
-pub(super) fn parts(nodes: &[Node], cluster: &Cluster) -> Vec<ManifestFile> {
-    let has = |work: WorkloadType| cluster.workloads.iter().any(|of| of.work == work);
-    let mut parts = vec![
+pub(super) fn files(nodes: &[Node], cluster: &Cluster) -> Vec<ManifestFile> {
+    let has = |kind: WorkloadType| cluster.workloads.iter().any(|workload| workload.kind == kind);
+    let mut files = vec![
         ManifestFile { file: "cluster.yaml", text: classes(cluster) },
         ManifestFile { file: "nodes.yaml", text: nodes_text(nodes, has(WorkloadType::Devices)) },
         ManifestFile { file: "workloads.yaml", text: workloads(cluster) },
     ];
     if has(WorkloadType::Db) {
-        parts.push(ManifestFile { file: "storage.yaml", text: storage(nodes, cluster) });
+        files.push(ManifestFile { file: "storage.yaml", text: storage(nodes, cluster) });
     }
     if has(WorkloadType::Devices) {
-        parts.push(ManifestFile { file: "devices.yaml", text: devices(nodes, cluster) });
+        files.push(ManifestFile { file: "devices.yaml", text: devices(nodes, cluster) });
     }
-    parts.push(ManifestFile { file: "pods.yaml", text: pods(nodes, cluster) });
-    parts
+    files.push(ManifestFile { file: "pods.yaml", text: pods(nodes, cluster) });
+    files
 }
 
 fn classes(cluster: &Cluster) -> String {
     let mut out = String::new();
-    let namespaces: BTreeSet<&str> = cluster.workloads.iter().map(|of| of.namespace).collect();
+    let namespaces: BTreeSet<&str> = cluster.workloads.iter().map(|workload| workload.namespace).collect();
     for namespace in namespaces {
         put!(
             out,
@@ -98,12 +98,12 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
             }
         }
         let gpus = if node.pool == Pool::Gpu { format!(", {GPU}: '{GPUS}'") } else { String::new() };
-        let room = format!(
+        let capacity = format!(
             "{{cpu: {cpu}m, memory: {memory}Mi, ephemeral-storage: 200Gi, pods: '{max_pods}'{gpus}}}"
         );
         put!(
             out,
-            "status:\n  capacity: {room}\n  allocatable: {room}\n  conditions: [{{type: Ready, status: 'True'}}]\n"
+            "status:\n  capacity: {capacity}\n  allocatable: {capacity}\n  conditions: [{{type: Ready, status: 'True'}}]\n"
         );
         put!(
             out,
@@ -125,52 +125,53 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
     out
 }
 
-fn uid(of: &Workload) -> String {
-    format!("{}/{}/{}", of.owner.0.to_lowercase(), of.namespace, of.owner.1)
+fn uid(workload: &Workload) -> String {
+    format!("{}/{}/{}", workload.owner.0.to_lowercase(), workload.namespace, workload.owner.1)
 }
 
-fn pod_uid(of: &Workload, pod: &Pod) -> String {
-    format!("pod/{}/{}", of.namespace, pod.name)
+fn pod_uid(workload: &Workload, pod: &Pod) -> String {
+    format!("pod/{}/{}", workload.namespace, pod.name)
 }
 
 fn workloads(cluster: &Cluster) -> String {
     let mut out = String::new();
     let mut running = vec![0_u64; cluster.workloads.len()];
     for pod in cluster.pods.iter().filter(|pod| pod.node.is_some()) {
-        if let Some(n) = running.get_mut(pod.of) {
+        if let Some(n) = running.get_mut(pod.workload) {
             *n += 1;
         }
     }
-    for (of, running) in cluster.workloads.iter().zip(running) {
-        let (kind, owner) = &of.owner;
-        let Workload { namespace, name, replicas, .. } = of;
-        if matches!(*kind, "ReplicaSet" | "StatefulSet") {
+    for (workload, running) in cluster.workloads.iter().zip(running) {
+        let (owner_kind, owner) = &workload.owner;
+        let Workload { namespace, name, replicas, .. } = workload;
+        if matches!(*owner_kind, "ReplicaSet" | "StatefulSet") {
             let service =
-                if *kind == "StatefulSet" { format!("\n  serviceName: {name}") } else { String::new() };
+                if *owner_kind == "StatefulSet" { format!("\n  serviceName: {name}") } else { String::new() };
             put!(
                 out,
-                "---\napiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: {owner}, namespace: {namespace}, uid: {}}}\nspec:\n  \
+                "---\napiVersion: apps/v1\nkind: {owner_kind}\nmetadata: {{name: {owner}, namespace: {namespace}, uid: {}}}\nspec:\n  \
                  replicas: {replicas}{service}\n  selector: {{matchLabels: {{app: {name}}}}}\n  template:\n    metadata: \
                  {{labels: {}}}\n    spec:\n{}",
-                uid(of),
-                labels(of),
-                spec(of, 6, ""),
+                uid(workload),
+                labels(workload),
+                spec(workload, 6),
             );
         }
-        if let WorkloadType::Web | WorkloadType::Api | WorkloadType::Db | WorkloadType::Cache = of.work {
+        if let WorkloadType::Web | WorkloadType::Api | WorkloadType::Db | WorkloadType::Cache = workload.kind
+        {
             put!(
                 out,
                 "---\napiVersion: v1\nkind: Service\nmetadata: {{name: {name}, namespace: {namespace}}}\nspec: {{selector: \
                  {{app: {name}}}}}\n"
             );
         }
-        if let Some(away) = of.budget {
+        if let Some(max_unavailable) = workload.budget {
             let expected = *replicas as u64;
-            let desired = expected.saturating_sub(away);
+            let desired = expected.saturating_sub(max_unavailable);
             put!(
                 out,
                 "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {{name: {name}, namespace: \
-                 {namespace}}}\nspec: {{maxUnavailable: {away}, selector: {{matchLabels: {{app: {name}}}}}}}\nstatus: \
+                 {namespace}}}\nspec: {{maxUnavailable: {max_unavailable}, selector: {{matchLabels: {{app: {name}}}}}}}\nstatus: \
                  {{disruptionsAllowed: {}, currentHealthy: {running}, desiredHealthy: {desired}, expectedPods: {expected}}}\n",
                 running.saturating_sub(desired),
             );
@@ -179,28 +180,28 @@ fn workloads(cluster: &Cluster) -> String {
     out
 }
 
-fn labels(of: &Workload) -> String {
-    format!("{{app: {}, tier: {}}}", of.name, of.work.as_str())
+fn labels(workload: &Workload) -> String {
+    format!("{{app: {}, tier: {}}}", workload.name, workload.kind.as_str())
 }
 
-/// Returns the fields of a pod spec, indented by `indent` spaces and preceded by the lines in `first`.
-fn spec(of: &Workload, indent: usize, first: &str) -> String {
+/// Returns the fields of a pod spec, indented by `indent` spaces.
+fn spec(workload: &Workload, indent: usize) -> String {
     let pad = " ".repeat(indent);
     let mut out = String::new();
-    let Workload { name, cpu, memory, .. } = of;
-    out.push_str(first);
-    let gpus = if of.gpus > 0 { format!(", {GPU}: '{}'", of.gpus) } else { String::new() };
+    let Workload { name, cpu, memory, .. } = workload;
+    let gpus = if workload.gpus > 0 { format!(", {GPU}: '{}'", workload.gpus) } else { String::new() };
     let requests = format!("{{cpu: {cpu}m, memory: {memory}Mi{gpus}}}");
-    let limits = if of.gpus > 0 { format!(", limits: {{{GPU}: '{}'}}", of.gpus) } else { String::new() };
-    let claims = if of.work == WorkloadType::Devices { ", claims: [{name: npu}]" } else { "" };
+    let limits =
+        if workload.gpus > 0 { format!(", limits: {{{GPU}: '{}'}}", workload.gpus) } else { String::new() };
+    let claims = if workload.kind == WorkloadType::Devices { ", claims: [{name: npu}]" } else { "" };
     put!(
         out,
         "{pad}priorityClassName: {}\n{pad}containers: [{{name: main, image: registry.example.com/{}:v1, resources: \
          {{requests: {requests}{limits}{claims}}}}}]\n",
-        of.priority_class,
+        workload.priority_class,
         name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-'),
     );
-    match of.pool {
+    match workload.pool {
         Pool::Gpu => {
             put!(
                 out,
@@ -208,13 +209,13 @@ fn spec(of: &Workload, indent: usize, first: &str) -> String {
                  NoSchedule}}]\n"
             );
         }
-        _ if of.work == WorkloadType::System => {
+        _ if workload.kind == WorkloadType::System => {
             put!(out, "{pad}tolerations: [{{operator: Exists}}]\n");
         }
         Pool::General | Pool::Memory => {}
     }
-    if let Some((skew, is_rule)) = of.spread {
-        let action = if is_rule { "DoNotSchedule" } else { "ScheduleAnyway" };
+    if let Some((skew, is_required)) = workload.spread {
+        let action = if is_required { "DoNotSchedule" } else { "ScheduleAnyway" };
         put!(
             out,
             "{pad}topologySpreadConstraints: [{{maxSkew: {skew}, topologyKey: topology.kubernetes.io/zone, \
@@ -222,7 +223,7 @@ fn spec(of: &Workload, indent: usize, first: &str) -> String {
         );
     }
     let mut affinity = Vec::new();
-    if of.pool == Pool::Memory {
+    if workload.pool == Pool::Memory {
         affinity.push(
             "nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 50, preference: \
              {matchExpressions: [{key: pool, operator: In, values: [memory]}]}}]}"
@@ -231,10 +232,10 @@ fn spec(of: &Workload, indent: usize, first: &str) -> String {
     }
     let term =
         format!("{{topologyKey: kubernetes.io/hostname, labelSelector: {{matchLabels: {{app: {name}}}}}}}");
-    if of.has_anti_affinity {
+    if workload.has_anti_affinity {
         affinity
             .push(format!("podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{term}]}}"));
-    } else if of.work == WorkloadType::Api {
+    } else if workload.kind == WorkloadType::Api {
         affinity.push(format!(
             "podAntiAffinity: {{preferredDuringSchedulingIgnoredDuringExecution: [{{weight: 100, podAffinityTerm: {term}}}]}}"
         ));
@@ -253,11 +254,11 @@ fn storage(nodes: &[Node], cluster: &Cluster) -> String {
          true}}\n---\napiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {{name: fast-disks}}\nprovisioner: \
          {DRIVER}\nvolumeBindingMode: WaitForFirstConsumer\n"
     );
-    for (of, pod) in pods_of(cluster, WorkloadType::Db) {
-        let (namespace, claim) = (of.namespace, format!("data-{}", pod.name));
+    for (workload, pod) in pods_of(cluster, WorkloadType::Db) {
+        let (namespace, claim) = (workload.namespace, format!("data-{}", pod.name));
         let node = pod.node.and_then(|index| nodes.get(index));
         let volume = format!("pv-{namespace}-{}", pod.name);
-        let (bound, done, phase) = match node {
+        let (bound, annotations, phase) = match node {
             Some(_) => (
                 format!(", volumeName: {volume}"),
                 ", annotations: {pv.kubernetes.io/bind-completed: 'yes'}",
@@ -267,7 +268,7 @@ fn storage(nodes: &[Node], cluster: &Cluster) -> String {
         };
         put!(
             out,
-            "---\napiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {{name: {claim}, namespace: {namespace}{done}}}\n\
+            "---\napiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {{name: {claim}, namespace: {namespace}{annotations}}}\n\
              spec: {{storageClassName: fast-disks, accessModes: [ReadWriteOnce], resources: {{requests: {{storage: \
              100Gi}}}}{bound}}}\n{phase}\n"
         );
@@ -285,10 +286,10 @@ fn storage(nodes: &[Node], cluster: &Cluster) -> String {
     out
 }
 
-fn pods_of(cluster: &Cluster, work: WorkloadType) -> impl Iterator<Item = (&Workload, &Pod)> {
+fn pods_of(cluster: &Cluster, kind: WorkloadType) -> impl Iterator<Item = (&Workload, &Pod)> {
     cluster.pods.iter().filter_map(move |pod| {
-        let of = cluster.workloads.get(pod.of).filter(|of| of.work == work)?;
-        Some((of, pod))
+        let workload = cluster.workloads.get(pod.workload).filter(|workload| workload.kind == kind)?;
+        Some((workload, pod))
     })
 }
 
@@ -297,8 +298,8 @@ fn devices(nodes: &[Node], cluster: &Cluster) -> String {
         "---\napiVersion: resource.k8s.io/v1\nkind: DeviceClass\nmetadata: {{name: npu}}\nspec: {{selectors: [{{cel: \
          {{expression: 'device.driver == \"{DEVICE_DRIVER}\"'}}}}]}}\n"
     );
-    for (of, pod) in pods_of(cluster, WorkloadType::Devices) {
-        let namespace = of.namespace;
+    for (workload, pod) in pods_of(cluster, WorkloadType::Devices) {
+        let namespace = workload.namespace;
         put!(
             out,
             "---\napiVersion: resource.k8s.io/v1\nkind: ResourceClaim\nmetadata: {{name: npu-{}, namespace: \
@@ -313,7 +314,7 @@ fn devices(nodes: &[Node], cluster: &Cluster) -> String {
                  device: npu-{device}}}]}}\n    nodeSelector: {{nodeSelectorTerms: [{{matchFields: [{{key: metadata.name, \
                  operator: In, values: [{node}]}}]}}]}}\n  reservedFor: [{{resource: pods, name: {}, uid: {}}}]\n",
                 pod.name,
-                pod_uid(of, pod),
+                pod_uid(workload, pod),
             );
         }
     }
@@ -322,40 +323,40 @@ fn devices(nodes: &[Node], cluster: &Cluster) -> String {
 
 fn pods(nodes: &[Node], cluster: &Cluster) -> String {
     let mut out = String::with_capacity(cluster.pods.len() * 700);
-    let bodies: Vec<String> = cluster.workloads.iter().map(|of| spec(of, 2, "")).collect();
-    let namings: Vec<String> = cluster
+    let bodies: Vec<String> = cluster.workloads.iter().map(|workload| spec(workload, 2)).collect();
+    let metadata_texts: Vec<String> = cluster
         .workloads
         .iter()
-        .map(|of| {
-            let (kind, owner) = &of.owner;
-            let version = if *kind == "Job" { "batch/v1" } else { "apps/v1" };
+        .map(|workload| {
+            let (owner_kind, owner) = &workload.owner;
+            let version = if *owner_kind == "Job" { "batch/v1" } else { "apps/v1" };
             format!(
-                "  namespace: {}\n  labels: {}\n  ownerReferences: [{{apiVersion: {version}, kind: {kind}, name: {owner}, uid: \
+                "  namespace: {}\n  labels: {}\n  ownerReferences: [{{apiVersion: {version}, kind: {owner_kind}, name: {owner}, uid: \
                  {}, controller: true}}]\n",
-                of.namespace,
-                labels(of),
-                uid(of),
+                workload.namespace,
+                labels(workload),
+                uid(workload),
             )
         })
         .collect();
     for pod in &cluster.pods {
-        let (Some(of), Some(naming), Some(body)) =
-            (cluster.workloads.get(pod.of), namings.get(pod.of), bodies.get(pod.of))
+        let (Some(workload), Some(metadata), Some(body)) =
+            (cluster.workloads.get(pod.workload), metadata_texts.get(pod.workload), bodies.get(pod.workload))
         else {
             continue;
         };
         let node = pod.node.and_then(|index| nodes.get(index));
         put!(
             out,
-            "---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {}\n  uid: {}\n{naming}spec:\n",
+            "---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {}\n  uid: {}\n{metadata}spec:\n",
             pod.name,
-            pod_uid(of, pod)
+            pod_uid(workload, pod)
         );
         if let Some(node) = node {
             put!(out, "  nodeName: {}\n", node.name);
         }
         out.push_str(body);
-        match of.work {
+        match workload.kind {
             WorkloadType::Db => {
                 put!(
                     out,

@@ -105,9 +105,10 @@ pub(super) struct Arrivals {
 impl Arrivals {
     /// Creates a process for a scenario that begins at `start`.
     pub fn new(plan: Arc<ArrivalPlan>, seed: u64, start: Time) -> Self {
-        let is_named = plan.template.contains("${n}") || plan.template.contains("${i}");
+        let has_placeholders = plan.template.contains("${n}") || plan.template.contains("${i}");
         let source = Source { name: plan.name.to_string(), text: plan.template.to_string() };
-        let objects = (!is_named).then(|| load(&[source]).ok().map(|loaded| loaded.objects.into())).flatten();
+        let objects =
+            (!has_placeholders).then(|| load(&[source]).ok().map(|loaded| loaded.objects.into())).flatten();
         let begin = start + plan.from;
         let mut arrivals = Self {
             plan,
@@ -120,18 +121,14 @@ impl Arrivals {
             n: 0,
         };
         // Random processes draw a first interval, so that the start is not a special case.
-        let first = match &arrivals.plan.process {
-            Process::Bursts { is_random: false, .. } | Process::Every(_) => Some(begin),
-            _ => None,
-        };
-        match (first, arrivals.plan.process.clone()) {
-            (Some(first), Process::Bursts { size, within, .. }) => {
-                arrivals.fill_burst(first, size, within);
-                arrivals.next = arrivals.burst.pop_front();
+        arrivals.next = match arrivals.plan.process {
+            Process::Every(_) => Some(begin),
+            Process::Bursts { is_random: false, size, within, .. } => {
+                arrivals.fill_burst(begin, size, within);
+                arrivals.burst.pop_front()
             }
-            (Some(first), _) => arrivals.next = Some(first),
-            (None, _) => arrivals.next = arrivals.draw(begin),
-        }
+            _ => arrivals.draw(begin),
+        };
         arrivals.keep_within_bounds();
         arrivals
     }
@@ -150,10 +147,10 @@ impl Arrivals {
     pub fn arrive(&mut self) -> Arrival {
         let Some(at) = self.next else { return Arrival::Objects(Vec::new()) };
         self.n += 1;
-        let came = self.next_payload();
+        let arrival = self.next_payload();
         self.next = self.draw(at);
         self.keep_within_bounds();
-        came
+        arrival
     }
 
     fn keep_within_bounds(&mut self) {
@@ -171,42 +168,34 @@ impl Arrivals {
             );
         }
         let number = self.n.to_string();
-        match &self.objects {
-            Some(objects) => Arrival::Objects(
-                (0..self.plan.copies)
-                    .flat_map(|copy| {
-                        let number = &number;
-                        objects.iter().map(move |object| {
-                            let mut object = object.clone();
-                            let copy = if self.plan.copies > 1 { format!("-{copy}") } else { String::new() };
-                            if object.kind() != Kind::Namespace && object.kind() != Kind::PriorityClass {
-                                let metadata = object.metadata_mut();
-                                metadata.name = Str::from(format!("{}-{number}{copy}", metadata.name));
-                            }
-                            object
-                        })
-                    })
-                    .collect(),
-            ),
-            None => {
-                let one = |copy: u32| {
-                    self.plan.template.replace("${n}", &number).replace("${i}", &copy.to_string())
-                };
-                let copies: Vec<String> = (0..self.plan.copies).map(one).collect();
-                Arrival::Manifest(copies.join("\n---\n"))
+        let Some(objects) = &self.objects else {
+            let expand =
+                |copy: u32| self.plan.template.replace("${n}", &number).replace("${i}", &copy.to_string());
+            return Arrival::Manifest((0..self.plan.copies).map(expand).collect::<Vec<_>>().join("\n---\n"));
+        };
+        let mut copies = Vec::new();
+        for copy in 0..self.plan.copies {
+            let suffix = if self.plan.copies > 1 { format!("{number}-{copy}") } else { number.clone() };
+            for mut object in objects.iter().cloned() {
+                if !matches!(object.kind(), Kind::Namespace | Kind::PriorityClass) {
+                    let metadata = object.metadata_mut();
+                    metadata.name = Str::from(format!("{}-{suffix}", metadata.name));
+                }
+                copies.push(object);
             }
         }
+        Arrival::Objects(copies)
     }
 
     /// Draws the time of the first arrival after `after`.
     fn draw(&mut self, after: Time) -> Option<Time> {
         match self.plan.process.clone() {
-            Process::Every(distance) => Some(after + distance),
+            Process::Every(interval) => Some(after + interval),
             Process::Poisson(mean) => Some(after + self.exponential(mean)),
             Process::Bursts { every, is_random, size, within } => {
                 if self.burst.is_empty() {
-                    let distance = if is_random { self.exponential(every) } else { every };
-                    self.fill_burst(self.burst_at + distance, size, within);
+                    let interval = if is_random { self.exponential(every) } else { every };
+                    self.fill_burst(self.burst_at + interval, size, within);
                 }
                 self.burst.pop_front().map(|at| at.max(after))
             }
@@ -220,8 +209,8 @@ impl Arrivals {
                     if end.is_some_and(|end| at > end) {
                         return None;
                     }
-                    let of_day = (begins + (at - self.start)).as_nanos();
-                    let share = share_at(&hours, u64::try_from(of_day).unwrap_or(u64::MAX));
+                    let time_of_day = (begins + (at - self.start)).as_nanos();
+                    let share = share_at(&hours, u64::try_from(time_of_day).unwrap_or(u64::MAX));
                     if self.rng.below(PEAK as usize) < share as usize {
                         return Some(at);
                     }
@@ -234,15 +223,15 @@ impl Arrivals {
         }
     }
 
-    fn fill_burst(&mut self, at: Time, (fewest, most): (u32, u32), within: Duration) {
+    fn fill_burst(&mut self, at: Time, (min, max): (u32, u32), within: Duration) {
         self.burst_at = at;
-        let spread = usize::try_from(most.saturating_sub(fewest)).unwrap_or(0) + 1;
-        let size = fewest as usize + self.rng.below(spread);
-        let room = usize::try_from(within.as_micros()).unwrap_or(usize::MAX);
-        let mut moments: Vec<u64> =
-            (0..size.max(1)).map(|_| self.rng.below(room.saturating_add(1)) as u64).collect();
-        moments.sort_unstable();
-        self.burst = moments.into_iter().map(|micros| at + Duration::from_micros(micros)).collect();
+        let spread = usize::try_from(max.saturating_sub(min)).unwrap_or(0) + 1;
+        let size = min as usize + self.rng.below(spread);
+        let range = usize::try_from(within.as_micros()).unwrap_or(usize::MAX);
+        let mut offsets: Vec<u64> =
+            (0..size.max(1)).map(|_| self.rng.below(range.saturating_add(1)) as u64).collect();
+        offsets.sort_unstable();
+        self.burst = offsets.into_iter().map(|micros| at + Duration::from_micros(micros)).collect();
     }
 
     fn exponential(&mut self, mean: Duration) -> Duration {
@@ -253,9 +242,9 @@ impl Arrivals {
     pub fn lifetime(&mut self) -> Option<Duration> {
         Some(match self.plan.lifetime? {
             Lifetime::Fixed(duration) => duration,
-            Lifetime::Between(least, most) => {
-                let room = usize::try_from((most.saturating_sub(least)).as_millis()).unwrap_or(usize::MAX);
-                least + Duration::from_millis(self.rng.below(room.saturating_add(1)) as u64)
+            Lifetime::Between(min, max) => {
+                let range = usize::try_from((max.saturating_sub(min)).as_millis()).unwrap_or(usize::MAX);
+                min + Duration::from_millis(self.rng.below(range.saturating_add(1)) as u64)
             }
             Lifetime::Mean(mean) => self.exponential(mean),
         })
@@ -298,14 +287,14 @@ fn exponential(rng: &mut Rng, mean: Duration) -> Duration {
 }
 
 /// Returns the rate at a time of day given in nanoseconds, in thousandths of the peak.
-fn share_at(hours: &[u32; HOURS], of_day: u64) -> u32 {
-    let hour = usize::try_from(of_day / HOUR_NANOS).unwrap_or(0) % HOURS;
-    let into = of_day % HOUR_NANOS;
+fn share_at(hours: &[u32; HOURS], time_of_day: u64) -> u32 {
+    let hour = usize::try_from(time_of_day / HOUR_NANOS).unwrap_or(0) % HOURS;
+    let into = time_of_day % HOUR_NANOS;
     let at = |hour: usize| u64::from(hours.get(hour % HOURS).copied().unwrap_or(PEAK));
-    let (here, there) = (at(hour), at(hour + 1));
+    let (current, next) = (at(hour), at(hour + 1));
     // Use seconds to avoid overflow.
     let (into, whole) = (into / 1_000_000_000, 3_600);
-    u32::try_from((here * (whole - into) + there * into) / whole).unwrap_or(PEAK)
+    u32::try_from((current * (whole - into) + next * into) / whole).unwrap_or(PEAK)
 }
 
 #[cfg(test)]
@@ -330,7 +319,7 @@ mod tests {
         }
     }
 
-    fn moments(plan: ArrivalPlan, seed: u64) -> Vec<Duration> {
+    fn offsets(plan: ArrivalPlan, seed: u64) -> Vec<Duration> {
         let mut arrivals = Arrivals::new(Arc::new(plan), seed, START);
         std::iter::from_fn(|| {
             let at = arrivals.next()?;
@@ -343,7 +332,7 @@ mod tests {
     #[test]
     fn a_poisson_process_has_its_rate_over_many_seeds() {
         let process = Process::Poisson(Duration::from_secs(10));
-        let counts: Vec<usize> = (0..200).map(|seed| moments(plan(process.clone()), seed).len()).collect();
+        let counts: Vec<usize> = (0..200).map(|seed| offsets(plan(process.clone()), seed).len()).collect();
         // The expected count per hour is 360, and a Poisson distribution's variance equals its mean.
         let mean = counts.iter().sum::<usize>() as f64 / 200.0;
         let variance = counts.iter().map(|count| (*count as f64 - mean).powi(2)).sum::<f64>() / 199.0;
@@ -367,8 +356,8 @@ mod tests {
     #[test]
     fn arrival_times_are_deterministic_and_depend_on_the_seed() {
         let process = Process::Poisson(Duration::from_secs(7));
-        assert_eq!(moments(plan(process.clone()), 5), moments(plan(process.clone()), 5));
-        assert_ne!(moments(plan(process.clone()), 5), moments(plan(process), 6));
+        assert_eq!(offsets(plan(process.clone()), 5), offsets(plan(process.clone()), 5));
+        assert_ne!(offsets(plan(process.clone()), 5), offsets(plan(process), 6));
     }
 
     #[test]
@@ -378,8 +367,8 @@ mod tests {
             until: Some(Duration::from_secs(120)),
             ..plan(Process::Every(Duration::from_secs(30)))
         };
-        assert_eq!(moments(early.clone(), 1), [60, 90, 120].map(Duration::from_secs));
-        assert_eq!(moments(ArrivalPlan { count: Some(2), ..early }, 1).len(), 2);
+        assert_eq!(offsets(early.clone(), 1), [60, 90, 120].map(Duration::from_secs));
+        assert_eq!(offsets(ArrivalPlan { count: Some(2), ..early }, 1).len(), 2);
     }
 
     #[test]
@@ -390,14 +379,14 @@ mod tests {
             size: (5, 8),
             within: Duration::from_secs(10),
         };
-        let moments = moments(plan(process), 9);
+        let offsets = offsets(plan(process), 9);
         for burst in 0..6_u64 {
             let begin = Duration::from_secs(600 * burst);
             let n =
-                moments.iter().filter(|at| **at >= begin && **at <= begin + Duration::from_secs(10)).count();
+                offsets.iter().filter(|at| **at >= begin && **at <= begin + Duration::from_secs(10)).count();
             assert!((5..=8).contains(&n), "burst {burst}: {n}");
         }
-        assert!(moments.is_sorted());
+        assert!(offsets.is_sorted());
     }
 
     #[test]
@@ -408,8 +397,8 @@ mod tests {
         let process =
             Process::Diurnal { at_peak: Duration::from_secs(10), hours, begins: Duration::from_secs(0) };
         let day = ArrivalPlan { until: Some(Duration::from_secs(86_400)), ..plan(process) };
-        let moments = moments(day, 4);
-        let hour = |n: u64| moments.iter().filter(|at| at.as_secs() / 3_600 == n).count();
+        let offsets = offsets(day, 4);
+        let hour = |n: u64| offsets.iter().filter(|at| at.as_secs() / 3_600 == n).count();
         assert_eq!((hour(7), hour(12)), (0, 0));
         // Expect 360 in the peak hour, with a standard deviation of 19, and half as many in the adjacent
         // hours.

@@ -56,7 +56,7 @@ pub enum StepAction {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expectation {
     /// The condition to check.
-    pub what: Expect,
+    pub condition: Expect,
     /// Line number in the scenario file, starting at 1.
     pub line: usize,
 }
@@ -69,12 +69,12 @@ pub enum Expect {
         /// The pod, as `namespace/name`. The namespace defaults to `default`.
         pod: Str,
         /// The expected state.
-        is: ExpectedPodState,
+        state: ExpectedPodState,
     },
     /// A condition on pod counts.
     Pods {
         /// The pods to count.
-        of: Of,
+        filter: PodFilter,
         /// Expected number of bound pods.
         placed: Option<Count>,
         /// Expected number of pending pods.
@@ -107,12 +107,12 @@ pub enum ExpectedPodState {
     /// Pending, with a latest scheduling message that contains this text.
     Pending(Str),
     /// Nonexistent.
-    Gone,
+    Absent,
 }
 
 /// A filter for the pods to count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Of {
+pub struct PodFilter {
     /// A `namespace/name` pattern in which `*` matches any characters.
     pub pattern: Option<Str>,
     /// Required labels.
@@ -127,9 +127,9 @@ pub struct Of {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Count {
     /// The minimum.
-    pub least: u64,
+    pub min: u64,
     /// The maximum.
-    pub most: u64,
+    pub max: u64,
 }
 
 impl Count {
@@ -138,38 +138,38 @@ impl Count {
         let text = text.trim();
         let number = |text: &str| text.trim().parse::<u64>().ok();
         if let Some(rest) = text.strip_prefix(">=") {
-            return Some(Self { least: number(rest)?, most: u64::MAX });
+            return Some(Self { min: number(rest)?, max: u64::MAX });
         }
         if let Some(rest) = text.strip_prefix("<=") {
-            return Some(Self { least: 0, most: number(rest)? });
+            return Some(Self { min: 0, max: number(rest)? });
         }
         if let Some(rest) = text.strip_prefix('>') {
-            return Some(Self { least: number(rest)?.checked_add(1)?, most: u64::MAX });
+            return Some(Self { min: number(rest)?.checked_add(1)?, max: u64::MAX });
         }
         if let Some(rest) = text.strip_prefix('<') {
-            return Some(Self { least: 0, most: number(rest)?.checked_sub(1)? });
+            return Some(Self { min: 0, max: number(rest)?.checked_sub(1)? });
         }
-        if let Some((least, most)) = text.split_once('-') {
-            let (least, most) = (number(least)?, number(most)?);
-            return (least <= most).then_some(Self { least, most });
+        if let Some((min, max)) = text.split_once('-') {
+            let (min, max) = (number(min)?, number(max)?);
+            return (min <= max).then_some(Self { min, max });
         }
         let number = number(text)?;
-        Some(Self { least: number, most: number })
+        Some(Self { min: number, max: number })
     }
 
     /// Whether `n` is in the range.
-    pub const fn has(self, n: u64) -> bool {
-        self.least <= n && n <= self.most
+    pub const fn contains(self, n: u64) -> bool {
+        self.min <= n && n <= self.max
     }
 }
 
 impl std::fmt::Display for Count {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match (self.least, self.most) {
-            (least, most) if least == most => write!(f, "{least}"),
-            (least, u64::MAX) => write!(f, "at least {least}"),
-            (0, most) => write!(f, "at most {most}"),
-            (least, most) => write!(f, "{least} to {most}"),
+        match (self.min, self.max) {
+            (min, max) if min == max => write!(f, "{min}"),
+            (min, u64::MAX) => write!(f, "at least {min}"),
+            (0, max) => write!(f, "at most {max}"),
+            (min, max) => write!(f, "{min} to {max}"),
         }
     }
 }

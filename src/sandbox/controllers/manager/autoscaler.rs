@@ -8,7 +8,7 @@
 //! removed. Only one node is removed at a time. Not implemented: the price and priority expanders, balancing
 //! of similar groups, and device utilization.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, Pod};
@@ -18,43 +18,47 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleOutcome;
 
-use super::ControllerContext;
-use super::disruption::evict;
+use super::disruption;
 use super::pods::is_active;
-use super::timers::Timer;
-use crate::controllers::EventMessage;
-use crate::store::SandboxApi;
+use super::settings::ControllerKind;
+use super::workloads::templates::generated_name;
+use crate::controllers::context::{Controller, ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::pod_replacement::is_controlled_by;
+use crate::controllers::timers::{Timer, next_multiple};
+use crate::edit::kubectl;
+use crate::store::eviction::evict;
+use crate::store::{Applied, SandboxApi};
 
 const NAME: &str = "cluster-autoscaler";
 
 /// The label that names a node's group.
-pub(super) const GROUP_LABEL: &str = "sandbox.schedscope.dev/node-group";
+const GROUP_LABEL: &str = "sandbox.schedscope.dev/node-group";
 /// Minimum interval between scans, in seconds (`--scan-interval`).
 const SCAN_INTERVAL: u64 = 10;
 /// Maximum number of pods considered per scan.
-const PODS_MAX: usize = 100;
+const MAX_PODS_PER_SCAN: usize = 100;
 /// Utilization, in percent, below which a node may be removed (`--scale-down-utilization-threshold`).
-const USED_MAX: i64 = 50;
+const UTILIZATION_THRESHOLD: i64 = 50;
 
 /// The autoscaler's node groups and state.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Autoscaler {
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Autoscaler {
     groups: BTreeMap<Str, Arc<NodeGroup>>,
     /// Nodes that were requested but have not joined yet, with their group.
     booting: BTreeMap<Str, Str>,
     /// Time since which each node has been unneeded.
-    idle: BTreeMap<Str, Time>,
+    unneeded_since: BTreeMap<Str, Time>,
     /// Nodes that are removed as soon as they are empty.
-    leaving: BTreeMap<Str, Str>,
+    draining: BTreeSet<Str>,
     /// Whether a scan is due.
-    pub(super) is_scan_due: bool,
+    is_scan_due: bool,
 }
 
 /// The result of a scan.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Plan {
+struct Plan {
     /// The group to scale up, the number of nodes to add, and the number of pods that they fit.
-    grow: Option<(Str, u32, usize)>,
+    scale_up: Option<(Str, u32, usize)>,
     /// Nodes that are currently unneeded.
     unneeded: Vec<Str>,
 }
@@ -73,7 +77,7 @@ pub struct GroupRow {
 }
 
 /// Whether the pod is marked Unschedulable and has no nominated node.
-fn is_rejected(pod: &Pod) -> bool {
+fn is_unschedulable(pod: &Pod) -> bool {
     !pod.is_assigned()
         && is_active(pod)
         && pod.status.nominated_node_name.is_empty()
@@ -82,16 +86,52 @@ fn is_rejected(pod: &Pod) -> bool {
             .is_some_and(|condition| condition.status == "False" && condition.reason == "Unschedulable")
 }
 
+impl Controller for Autoscaler {
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        if matches!(item, Item::Node(_) | Item::Owner(_)) {
+            self.schedule_scan(cx);
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        match timer {
+            Timer::Boot(node) => self.register_node(cx, node),
+            Timer::Scan => self.is_scan_due = cx.settings.is_enabled(ControllerKind::Autoscaler),
+            _ => {}
+        }
+    }
+}
+
 impl Autoscaler {
-    pub(super) fn is_idle(&self) -> bool {
-        self.booting.is_empty() && self.leaving.is_empty()
+    pub(super) fn has_pending_work(&self) -> bool {
+        !self.booting.is_empty() || !self.draining.is_empty()
+    }
+
+    /// Runs a scan against the scheduler if one is due, and returns whether it was.
+    pub(crate) fn scan(&mut self, cx: &mut ControllerContext<'_>, scheduler: &Scheduler) -> bool {
+        let is_due = std::mem::take(&mut self.is_scan_due);
+        if is_due {
+            let plan = self.plan(scheduler, cx.api);
+            disruption::sync_all(cx);
+            self.execute_plan(cx, plan);
+        }
+        is_due
+    }
+
+    fn n_booting(&self, group: &Str) -> usize {
+        self.booting.values().filter(|name| *name == group).count()
+    }
+
+    /// Returns the number of nodes of a group, including those that are booting.
+    fn target_size(&self, api: &SandboxApi, group: &Str) -> u32 {
+        u32::try_from(self.nodes_of(api, group).count() + self.n_booting(group)).unwrap_or(u32::MAX)
     }
 
     pub(super) fn rows(&self, api: &SandboxApi) -> Vec<GroupRow> {
         let row = |group: &Arc<NodeGroup>| GroupRow {
             name: group.name().clone(),
             size: self.nodes_of(api, group.name()).count(),
-            booting: self.booting.values().filter(|of| *of == group.name()).count(),
+            booting: self.n_booting(group.name()),
             bounds: (group.spec.min, group.spec.max),
         };
         self.groups.values().map(row).collect()
@@ -102,44 +142,40 @@ impl Autoscaler {
     }
 
     /// Creates or updates a node group.
-    pub(super) fn apply(&mut self, cx: &mut ControllerContext<'_>, group: NodeGroup) -> &'static str {
+    pub(super) fn apply(&mut self, cx: &mut ControllerContext<'_>, group: NodeGroup) -> Applied {
         let name = group.name().clone();
         let group = Arc::new(group);
-        let said = match self.groups.get(&name) {
-            None => "created",
-            Some(known) if *known == group => return "unchanged",
-            Some(_) => "configured",
+        let result = match self.groups.get(&name) {
+            None => Applied::Created,
+            Some(old) if *old == group => return Applied::Unchanged,
+            Some(_) => Applied::Configured,
         };
         self.groups.insert(name, group);
         self.schedule_scan(cx);
-        said
+        result
     }
 
     /// Schedules a scan after a change that may require or free a node.
     pub(super) fn schedule_scan(&self, cx: &mut ControllerContext<'_>) {
         if !self.groups.is_empty() {
-            let seconds = cx.now.as_nanos() / 1_000_000_000;
-            let turn = Time::from_secs((seconds / SCAN_INTERVAL + 1) * SCAN_INTERVAL);
-            cx.timer_queue.set_by(Timer::Scan, turn);
+            cx.timers.set_at_latest(Timer::Scan, next_multiple(cx.now, SCAN_INTERVAL));
         }
     }
 
     /// Plans scale-up and scale-down by simulating the scheduler with nodes added or removed.
-    pub(super) fn plan(&self, scheduler: &Scheduler, api: &SandboxApi) -> Plan {
+    fn plan(&self, scheduler: &Scheduler, api: &SandboxApi) -> Plan {
         let mut base = PlacementSimulator::new(scheduler);
         for (name, group) in &self.booting {
             if let Some(group) = self.groups.get(group) {
                 base.add_node(node_of(group, name));
             }
         }
-        let pods = api.objects().pods.values().filter(|pod| is_rejected(pod)).take(PODS_MAX);
+        let pods = api.objects().pods.values().filter(|pod| is_unschedulable(pod)).take(MAX_PODS_PER_SCAN);
         let waiting: Vec<Arc<Pod>> = pods.filter(|pod| base.place(pod).is_none()).cloned().collect();
         let mut best: Option<(usize, u32, Str)> = None;
         for group in self.groups.values() {
-            let there = self.nodes_of(api, group.name()).count();
-            let there = there + self.booting.values().filter(|of| *of == group.name()).count();
-            let room = group.spec.max.saturating_sub(u32::try_from(there).unwrap_or(u32::MAX));
-            let (n_pods, n_nodes) = estimate_scale_up(&base, group, &waiting, room);
+            let max_nodes = group.spec.max.saturating_sub(self.target_size(api, group.name()));
+            let (n_pods, n_nodes) = estimate_scale_up(&base, group, &waiting, max_nodes);
             let is_better = best
                 .as_ref()
                 .is_none_or(|(pods, nodes, _)| n_pods > *pods || (n_pods == *pods && n_nodes < *nodes));
@@ -147,13 +183,13 @@ impl Autoscaler {
                 best = Some((n_pods, n_nodes, group.name().clone()));
             }
         }
-        let grow = best.map(|(pods, nodes, name)| (name, nodes, pods));
-        let unneeded = if grow.is_some() || !self.booting.is_empty() || !waiting.is_empty() {
+        let scale_up = best.map(|(pods, nodes, name)| (name, nodes, pods));
+        let unneeded = if scale_up.is_some() || !self.booting.is_empty() || !waiting.is_empty() {
             Vec::new()
         } else {
             self.unneeded(scheduler, api)
         };
-        Plan { grow, unneeded }
+        Plan { scale_up, unneeded }
     }
 
     /// Returns the underutilized nodes whose pods fit elsewhere, in groups above their minimum size.
@@ -161,7 +197,7 @@ impl Autoscaler {
         let mut unneeded = Vec::new();
         let mut by_node: BTreeMap<&Str, Vec<&Arc<Pod>>> = BTreeMap::new();
         for pod in api.objects().pods.values().filter(|pod| pod.is_assigned() && is_active(pod)) {
-            if pod.metadata.controller().is_none_or(|owner| owner.kind != "DaemonSet") {
+            if !is_controlled_by(pod, "DaemonSet") {
                 by_node.entry(&pod.spec.node_name).or_default().push(pod);
             }
         }
@@ -173,18 +209,18 @@ impl Autoscaler {
             for node in nodes {
                 let pods = by_node.get(node.name()).map_or(&[][..], Vec::as_slice);
                 let is_movable = |pod: &&Arc<Pod>| pod.metadata.controller().is_some();
-                if !pods.iter().all(is_movable) || used(node, pods) >= USED_MAX {
+                if !pods.iter().all(is_movable) || utilization(node, pods) >= UTILIZATION_THRESHOLD {
                     continue;
                 }
-                let mut trial = PlacementSimulator::new(scheduler);
+                let mut simulation = PlacementSimulator::new(scheduler);
                 for pod in pods {
-                    trial.handle(Input::Deleted(Object::Pod(Arc::clone(pod))));
+                    simulation.handle(Input::Deleted(Object::Pod(Arc::clone(pod))));
                 }
-                trial.handle(Input::Deleted(Object::Node(Arc::clone(node))));
+                simulation.handle(Input::Deleted(Object::Node(Arc::clone(node))));
                 let fits = pods.iter().all(|pod| {
-                    let mut free = Pod::clone(pod);
-                    free.spec.node_name = Str::from("");
-                    trial.place(&Arc::new(free)).is_some()
+                    let mut unbound = Pod::clone(pod);
+                    unbound.spec.node_name = Str::from("");
+                    simulation.place(&Arc::new(unbound)).is_some()
                 });
                 if fits {
                     unneeded.push(node.name().clone());
@@ -195,25 +231,19 @@ impl Autoscaler {
     }
 
     /// Executes a plan.
-    pub(super) fn execute_plan(&mut self, cx: &mut ControllerContext<'_>, plan: Plan) {
+    fn execute_plan(&mut self, cx: &mut ControllerContext<'_>, plan: Plan) {
         for group in self.groups.values().cloned().collect::<Vec<_>>() {
             let checked = cx.api.quota.limit.check_node_group(&group);
             if let Err(error) = cx.api.quota.record(checked) {
                 let key = NamespacedName::cluster(group.name().clone());
-                cx.log_event(
-                    NAME,
-                    "NodeGroup",
-                    &key,
-                    EventMessage::failed("FailedScaleUp", error.to_string()),
-                );
+                let event = EventMessage::warning("FailedScaleUp", error.to_string());
+                cx.log_event(NAME, "NodeGroup", &key, event);
                 continue;
             }
-            let there = self.nodes_of(cx.api, group.name()).count();
-            let there = there + self.booting.values().filter(|of| *of == group.name()).count();
-            let missing = group.spec.min.saturating_sub(u32::try_from(there).unwrap_or(u32::MAX));
+            let missing = group.spec.min.saturating_sub(self.target_size(cx.api, group.name()));
             self.boot(cx, &group, missing, "its group is below its minimum size");
         }
-        if let Some((name, nodes, pods)) = plan.grow
+        if let Some((name, nodes, pods)) = plan.scale_up
             && let Some(group) = self.groups.get(&name).cloned()
         {
             let for_pods =
@@ -221,51 +251,45 @@ impl Autoscaler {
             self.boot(cx, &group, nodes, &for_pods);
             self.schedule_scan(cx);
         }
-        self.idle.retain(|node, _| plan.unneeded.contains(node));
+        self.unneeded_since.retain(|node, _| plan.unneeded.contains(node));
         for node in &plan.unneeded {
             let now = cx.now;
-            let since = *self.idle.entry(node.clone()).or_insert(now);
+            let since = *self.unneeded_since.entry(node.clone()).or_insert(now);
             let Some(group) = self.group_of(cx.api, node) else { continue };
             let due = since + Duration::from_secs(group.spec.idle_seconds.unwrap_or(600));
             if due > now {
-                cx.timer_queue.set_by(Timer::Scan, due);
-            } else if self.leaving.is_empty() && cx.api.cordon(node).is_ok() {
-                self.leaving.insert(node.clone(), group.name().clone());
-                self.idle.remove(node);
-                let said = EventMessage::done("ScaleDown", "is unneeded: draining it for removal");
-                cx.log_event(NAME, "Node", &NamespacedName::cluster(node.clone()), said);
+                cx.timers.set_at_latest(Timer::Scan, due);
+            } else if self.draining.is_empty() && kubectl::cordon(cx.api, node).is_ok() {
+                self.draining.insert(node.clone());
+                self.unneeded_since.remove(node);
+                let event = EventMessage::progress("ScaleDown", "is unneeded: draining it for removal");
+                cx.log_node_event(NAME, node, event);
             }
         }
-        self.empty(cx);
+        self.remove_drained_nodes(cx);
     }
 
     /// Evicts the pods of nodes that are being removed, and deletes those nodes once they are empty.
-    pub(super) fn empty(&mut self, cx: &mut ControllerContext<'_>) {
-        for node in self.leaving.keys().cloned().collect::<Vec<_>>() {
+    fn remove_drained_nodes(&mut self, cx: &mut ControllerContext<'_>) {
+        for node in self.draining.clone() {
             if !cx.api.objects().node(&node).is_some_and(|node| node.spec.unschedulable) {
                 // The node was deleted or uncordoned.
-                self.leaving.remove(&node);
+                self.draining.remove(&node);
                 continue;
             }
             let pods = cx.pods_on(&node);
-            let is_of_daemon_set =
-                |pod: &Pod| pod.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet");
-            let left: Vec<&Arc<Pod>> = pods.iter().filter(|pod| !is_of_daemon_set(pod)).collect();
-            for pod in left.iter().filter(|pod| !pod.is_terminating()) {
+            let remaining: Vec<&Arc<Pod>> =
+                pods.iter().filter(|pod| !is_controlled_by(pod, "DaemonSet")).collect();
+            for pod in remaining.iter().filter(|pod| !pod.is_terminating()) {
                 if let Err(error) = evict(cx.api, &pod.key(), None, cx.now) {
-                    cx.log_event(
-                        NAME,
-                        "Pod",
-                        &pod.key(),
-                        EventMessage::failed("EvictionRefused", error.to_string()),
-                    );
+                    let event = EventMessage::warning("EvictionRefused", error.to_string());
+                    cx.log_event(NAME, "Pod", &pod.key(), event);
                 }
             }
-            if left.is_empty() {
-                self.leaving.remove(&node);
-                let _ = cx.api.delete_node(&node);
-                let said = EventMessage::done("ScaledDown", "was removed: it was unneeded");
-                cx.log_event(NAME, "Node", &NamespacedName::cluster(node.clone()), said);
+            if remaining.is_empty() && kubectl::delete_node(cx.api, &node).is_ok() {
+                self.draining.remove(&node);
+                let event = EventMessage::progress("ScaledDown", "was removed: it was unneeded");
+                cx.log_node_event(NAME, &node, event);
             }
             self.schedule_scan(cx);
         }
@@ -276,31 +300,34 @@ impl Autoscaler {
         self.groups.get(label.as_str()).cloned()
     }
 
-    fn boot(&mut self, cx: &mut ControllerContext<'_>, group: &NodeGroup, count: u32, why: &str) {
+    fn boot(&mut self, cx: &mut ControllerContext<'_>, group: &NodeGroup, count: u32, cause: &str) {
         for _ in 0..count {
             let name = loop {
-                let name = super::workloads::templates::generated_name(cx.rng, &format!("{}-", group.name()));
+                let name = generated_name(cx.rng, &format!("{}-", group.name()));
                 if cx.api.objects().node(&name).is_none() && !self.booting.contains_key(&name) {
                     break name;
                 }
             };
             let seconds = group.spec.boot_seconds.unwrap_or(60);
-            cx.timer_queue.set(Timer::Boot(name.clone()), cx.now + Duration::from_secs(seconds));
+            cx.timers.set(Timer::Boot(name.clone()), cx.now + Duration::from_secs(seconds));
             self.booting.insert(name.clone(), group.name().clone());
-            let said =
-                EventMessage::done("ScaleUp", format!("is requested: {why}; provisioning takes {seconds} s"));
-            cx.log_event(NAME, "Node", &NamespacedName::cluster(name), said);
+            let event = EventMessage::progress(
+                "ScaleUp",
+                format!("is requested: {cause}; provisioning takes {seconds} s"),
+            );
+            cx.log_node_event(NAME, &name, event);
         }
     }
 
     /// Adds a node that has finished booting to the cluster.
-    pub(super) fn joins(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
+    fn register_node(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
         let group = self.booting.remove(name).and_then(|group| self.groups.get(&group));
         let Some(group) = group else { return };
         // The name was unused when it was generated.
         let _ = cx.api.create(node_of(group, name).into(), cx.now);
-        let said = EventMessage::done("NodeJoined", format!("joined the cluster in group {}", group.name()));
-        cx.log_event(NAME, "Node", &NamespacedName::cluster(name.clone()), said);
+        let event =
+            EventMessage::progress("NodeJoined", format!("joined the cluster in group {}", group.name()));
+        cx.log_node_event(NAME, name, event);
     }
 }
 
@@ -309,22 +336,22 @@ fn estimate_scale_up(
     base: &PlacementSimulator,
     group: &NodeGroup,
     pods: &[Arc<Pod>],
-    room: u32,
+    max_nodes: u32,
 ) -> (usize, u32) {
-    let mut trial = base.clone();
+    let mut simulation = base.clone();
     let (mut n_pods, mut n_nodes) = (0, 0);
     for pod in pods {
-        if trial.place(pod).is_some() {
+        if simulation.place(pod).is_some() {
             n_pods += 1;
             continue;
         }
-        if n_nodes >= room {
+        if n_nodes >= max_nodes {
             continue;
         }
-        let mut larger = trial.clone();
+        let mut larger = simulation.clone();
         larger.add_node(node_of(group, &Str::from(format!("{}-new-{n_nodes}", group.name()))));
         if larger.place(pod).is_some() {
-            trial = larger;
+            simulation = larger;
             n_pods += 1;
             n_nodes += 1;
         }
@@ -348,15 +375,15 @@ fn node_of(group: &NodeGroup, name: &Str) -> Node {
 }
 
 /// Returns the higher of a node's CPU and memory request utilization, in percent.
-fn used(node: &Node, pods: &[&Arc<Pod>]) -> i64 {
-    let part = |resource: &str| {
-        let all = node.status.allocatable.get(resource).map_or(0, |amount| amount.milli_value());
+fn utilization(node: &Node, pods: &[&Arc<Pod>]) -> i64 {
+    let percent = |resource: &str| {
+        let allocatable = node.status.allocatable.get(resource).map_or(0, |amount| amount.milli_value());
         let requests = pods.iter().flat_map(|pod| &pod.spec.containers);
         let amounts = requests.filter_map(|container| container.resources.requests.get(resource));
         let sum: i64 = amounts.map(|amount| amount.milli_value()).fold(0, i64::saturating_add);
-        if all > 0 { sum.saturating_mul(100) / all } else { 0 }
+        if allocatable > 0 { sum.saturating_mul(100) / allocatable } else { 0 }
     };
-    part("cpu").max(part("memory"))
+    percent("cpu").max(percent("memory"))
 }
 
 /// A clone of the scheduler for simulating placements.
@@ -368,9 +395,9 @@ struct PlacementSimulator {
 
 impl PlacementSimulator {
     fn new(scheduler: &Scheduler) -> Self {
-        let mut trial = Self { scheduler: scheduler.clone(), now: scheduler.now() };
-        trial.scheduler.set_tracing(false);
-        trial
+        let mut simulation = Self { scheduler: scheduler.clone(), now: scheduler.now() };
+        simulation.scheduler.set_tracing(false);
+        simulation
     }
 
     fn handle(&mut self, input: Input) {
@@ -386,14 +413,14 @@ impl PlacementSimulator {
     fn place(&mut self, pod: &Arc<Pod>) -> Option<Str> {
         let trace = self.scheduler.evaluate(pod)?;
         let CycleOutcome::Tried { node } = trace.outcome else { return None };
-        let mut there = Pod::clone(pod);
-        there.spec.node_name = node.clone();
-        let is_known = self.scheduler.objects().pods.contains_key(&pod.key());
-        let there = Object::from(there);
-        if is_known {
-            self.handle(Input::Updated { old: Object::Pod(Arc::clone(pod)), new: there });
+        let mut bound = Pod::clone(pod);
+        bound.spec.node_name = node.clone();
+        let exists = self.scheduler.objects().pods.contains_key(&pod.key());
+        let bound = Object::from(bound);
+        if exists {
+            self.handle(Input::Updated { old: Object::Pod(Arc::clone(pod)), new: bound });
         } else {
-            self.handle(Input::Added(there));
+            self.handle(Input::Added(bound));
         }
         Some(node)
     }

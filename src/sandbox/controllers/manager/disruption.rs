@@ -1,79 +1,70 @@
-//! The disruption controller, which maintains PodDisruptionBudget status, and the eviction subresource.
+//! The disruption controller, which maintains PodDisruptionBudget status.
 //!
-//! Follows `pkg/controller/disruption/disruption.go` and `pkg/registry/core/pod/storage/eviction.go`. An
-//! allowed eviction is executed immediately, so `disruptedPods` is kept only until the next sync. Expected
-//! scales come from the sandbox's workloads. As upstream, a budget that needs the scale of a missing owner
-//! allows no disruptions.
+//! Follows `pkg/controller/disruption/disruption.go`. An allowed eviction is executed immediately, so
+//! `disruptedPods` is kept only until the next sync. Expected scales come from the sandbox's workloads. As
+//! upstream, a budget that needs the scale of a missing owner allows no disruptions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodDisruptionBudgetStatus};
-use schedscope_api::{Duration, Kind, NamespacedName, Selector, Str, Time, Uid};
+use schedscope_api::objects::{
+    IntOrString, Pod, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,
+};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{NamespacedName, Object, Str, Uid};
 
-use super::ControllerContext;
-use super::pods::counts_as_ready;
-use super::workloads::Workloads;
-use crate::controllers::EventMessage;
+use super::pods::changed_pod;
+use super::settings::ControllerKind;
+use crate::controllers::context::{Controller, ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
 use crate::store::SandboxApi;
+use crate::store::eviction::{counts_as_ready, covering, covers};
 
 const NAME: &str = "disruption-controller";
 
-/// The reason why an eviction was rejected.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EvictionError {
-    /// The pod does not exist.
-    #[error("pods {0:?} not found")]
-    NotFound(Str),
-    /// A budget currently allows no disruptions (`429 TooManyRequests`).
-    #[error(
-        "Cannot evict pod as it would violate the pod's disruption budget. The disruption budget {budget} needs \
-         {desired} healthy pods and has {healthy} currently"
-    )]
-    Budget {
-        /// Name of the budget.
-        budget: Str,
-        /// Required number of healthy pods.
-        desired: i32,
-        /// Current number of healthy pods.
-        healthy: i32,
-    },
-    /// More than one budget covers the pod.
-    #[error(
-        "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
-    )]
-    Several,
+/// The reason why a budget's expected number of pods is unknown.
+#[derive(Debug, thiserror::Error)]
+enum ExpectedPodsError {
+    #[error("{0} is neither a number nor a percentage")]
+    InvalidField(&'static str),
+    #[error("found no controllers for pod {0:?}")]
+    NoController(Str),
 }
 
-/// Returns a predicate for the pods that a budget covers. A missing selector matches none; an empty one
-/// matches the whole namespace.
-pub fn covers(budget: &PodDisruptionBudget) -> impl Fn(&Pod) -> bool + '_ {
-    let selector = selector(budget);
-    move |pod| {
-        pod.metadata.namespace == budget.metadata.namespace
-            && selector.as_ref().is_some_and(|selector| selector.matches(&pod.metadata.labels))
+#[derive(Clone, Debug, Default)]
+pub(super) struct DisruptionController;
+
+impl Controller for DisruptionController {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        if let Some(pod) = changed_pod(event) {
+            cx.queue.insert(covering_item(pod));
+            if let WatchEvent::Modified { old: Object::Pod(old), .. } = event {
+                cx.queue.insert(covering_item(old));
+            }
+        } else if let Object::PodDisruptionBudget(budget) = event.object() {
+            cx.queue.insert(Item::Budget(budget.metadata.key()));
+        }
     }
-}
 
-fn selector(budget: &PodDisruptionBudget) -> Option<Selector> {
-    let selector = budget.spec.selector.as_ref();
-    selector.and_then(|selector| Selector::from_label_selector(Some(selector)).ok())
-}
-
-impl EvictionError {
-    /// Returns the cause of the rejection as one sentence.
-    pub fn cause(&self) -> String {
-        match self {
-            Self::Budget { budget, desired, healthy } => format!(
-                "The disruption budget {budget} needs {desired} healthy pods and has {healthy} currently"
-            ),
-            Self::NotFound(_) | Self::Several => self.to_string(),
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        match item {
+            Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
+            Item::CoveringBudgets(namespace, labels) => {
+                cx.queue
+                    .extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
+            }
+            Item::Budget(key) => sync(cx, key),
+            _ => {}
         }
     }
 }
 
+fn covering_item(pod: &Pod) -> Item {
+    Item::CoveringBudgets(pod.metadata.namespace.clone(), pod.metadata.labels.clone())
+}
+
 /// Returns the number of healthy pods that a budget covers.
-pub(crate) fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
+fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
     let is_healthy = |pod: &&Arc<Pod>| !pod.is_terminating() && counts_as_ready(api, pod);
     i32::try_from(covered(api, budget).filter(is_healthy).count()).unwrap_or(i32::MAX)
 }
@@ -87,8 +78,10 @@ pub fn counted_status(api: &SandboxApi, budget: &PodDisruptionBudget) -> PodDisr
     let expected = i32::try_from(expected).unwrap_or(i32::MAX);
     let healthy = healthy_pods(api, budget);
     let desired = match (&budget.spec.min_available, &budget.spec.max_unavailable) {
-        (Some(least), _) => least.scaled(expected, true),
-        (None, Some(away)) => away.scaled(expected, true).map(|away| (expected - away).max(0)),
+        (Some(min_available), _) => min_available.scaled(expected, true),
+        (None, Some(max_unavailable)) => {
+            max_unavailable.scaled(expected, true).map(|max_unavailable| (expected - max_unavailable).max(0))
+        }
         (None, None) => Some(expected),
     };
     PodDisruptionBudgetStatus {
@@ -106,31 +99,23 @@ fn covered<'a>(
     api: &'a SandboxApi,
     budget: &'a PodDisruptionBudget,
 ) -> impl Iterator<Item = &'a Arc<Pod>> + 'a {
-    let first = NamespacedName::new(budget.metadata.namespace.clone(), "");
-    let pods = api.objects().pods.range(first..);
-    let pods = pods.take_while(|(key, _)| key.namespace == budget.metadata.namespace);
-    let is_its = covers(budget);
-    pods.map(|(_, pod)| pod).filter(move |pod| is_its(pod))
+    let is_covered = covers(budget);
+    api.objects().pods_in(&budget.metadata.namespace).filter(move |pod| is_covered(pod))
 }
 
-/// Returns the budgets that cover a pod with this namespace and these labels.
-pub(super) fn covering<'a>(
-    api: &'a SandboxApi,
-    namespace: &'a Str,
-    labels: &'a Labels,
-) -> impl Iterator<Item = &'a Arc<PodDisruptionBudget>> + 'a {
-    let first = NamespacedName::new(namespace.clone(), "");
-    let budgets = api.objects().pod_disruption_budgets.range(first..);
-    let budgets = budgets.take_while(move |(key, _)| key.namespace == *namespace).map(|(_, budget)| budget);
-    budgets.filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
+/// Recomputes the status of every budget, if the controller is enabled.
+pub(crate) fn sync_all(cx: &mut ControllerContext<'_>) {
+    let keys: Vec<NamespacedName> = cx.api.objects().pod_disruption_budgets.keys().cloned().collect();
+    keys.iter().for_each(|key| sync(cx, key));
 }
 
 /// Recomputes and writes a budget's status.
-pub(super) fn sync(cx: &mut ControllerContext<'_>, workloads: &Workloads, key: &NamespacedName) {
-    let Some(old) = cx.api.objects().pod_disruption_budgets.get(key).cloned() else { return };
+fn sync(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    let old = cx.api.objects().pod_disruption_budgets.get(key).cloned();
+    let Some(old) = old.filter(|_| cx.settings.is_enabled(ControllerKind::Budgets)) else { return };
     let pods: Vec<Arc<Pod>> = covered(cx.api, &old).filter(|pod| !pod.is_terminal()).cloned().collect();
     let mut budget = PodDisruptionBudget::clone(&old);
-    match expected(cx.api, workloads, &old, &pods) {
+    match expected(cx, &old, &pods) {
         Ok((expected, desired)) => {
             let healthy = healthy_pods(cx.api, &old);
             let allowed = if expected > 0 { (healthy - desired).max(0) } else { 0 };
@@ -145,12 +130,8 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, workloads: &Workloads, key: &
         Err(error) => {
             budget.status.disruptions_allowed = 0;
             let note = format!("Failed to calculate the number of expected pods: {error}");
-            cx.log_event(
-                NAME,
-                Kind::PodDisruptionBudget.as_str(),
-                key,
-                EventMessage::failed("CalculateExpectedPodCountFailed", note),
-            );
+            let event = EventMessage::warning("CalculateExpectedPodCountFailed", note);
+            cx.log_event(NAME, "PodDisruptionBudget", key, event);
         }
     }
     if budget.status != old.status {
@@ -160,106 +141,107 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, workloads: &Workloads, key: &
 
 /// Returns the expected number of pods and the desired number of healthy pods.
 fn expected(
-    api: &SandboxApi,
-    workloads: &Workloads,
+    cx: &ControllerContext<'_>,
     budget: &PodDisruptionBudget,
     pods: &[Arc<Pod>],
-) -> Result<(i32, i32), String> {
-    let scale = || expected_scale(api, workloads, pods);
-    let wrong = |what: &str| format!("{what} is neither a number nor a percentage");
-    if let Some(most) = &budget.spec.max_unavailable {
+) -> Result<(i32, i32), ExpectedPodsError> {
+    let scale = || expected_scale(cx, pods);
+    if let Some(max_unavailable) = &budget.spec.max_unavailable {
         let expected = scale()?;
-        let most = most.scaled(expected, true).ok_or_else(|| wrong("maxUnavailable"))?;
-        return Ok((expected, (expected - most).max(0)));
+        let max_unavailable = max_unavailable
+            .scaled(expected, true)
+            .ok_or(ExpectedPodsError::InvalidField("maxUnavailable"))?;
+        return Ok((expected, (expected - max_unavailable).max(0)));
     }
     match &budget.spec.min_available {
         None => Ok((0, 0)),
-        Some(schedscope_api::objects::IntOrString::Int(least)) => {
+        Some(IntOrString::Int(min_available)) => {
             let expected = i32::try_from(pods.len()).unwrap_or(i32::MAX);
-            Ok((expected, i32::try_from(*least).unwrap_or(i32::MAX)))
+            Ok((expected, i32::try_from(*min_available).unwrap_or(i32::MAX)))
         }
-        Some(least) => {
+        Some(min_available) => {
             let expected = scale()?;
-            Ok((expected, least.scaled(expected, true).ok_or_else(|| wrong("minAvailable"))?))
+            Ok((
+                expected,
+                min_available
+                    .scaled(expected, true)
+                    .ok_or(ExpectedPodsError::InvalidField("minAvailable"))?,
+            ))
         }
     }
 }
 
 /// Returns the total scale of the pods' controllers. Pods without a controller are ignored.
-fn expected_scale(api: &SandboxApi, workloads: &Workloads, pods: &[Arc<Pod>]) -> Result<i32, String> {
+fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, ExpectedPodsError> {
     let mut scales: BTreeMap<Uid, i32> = BTreeMap::new();
     for pod in pods {
         let Some(owner) = pod.metadata.controller() else { continue };
-        let (uid, scale) = workloads
-            .scale_of(api, &pod.metadata.namespace, owner)
-            .ok_or_else(|| format!("found no controllers for pod {:?}", &*pod.metadata.name))?;
+        let scale = cx.workloads.scale_of(cx.api, &pod.metadata.namespace, owner);
+        let (uid, scale) = scale.ok_or_else(|| ExpectedPodsError::NoController(pod.metadata.name.clone()))?;
         scales.insert(uid, scale);
     }
     Ok(scales.values().sum())
 }
 
-/// Evicts a pod like the eviction subresource, with an optional grace period in seconds.
+/// Stands in for the disruption controller during a drain in a sandbox without the optional controllers.
 ///
-/// # Errors
-/// Returns an error if the pod does not exist or its budgets do not allow the eviction.
-pub fn evict(
-    api: &mut SandboxApi,
-    key: &NamespacedName,
-    grace_seconds: Option<u64>,
-    now: Time,
-) -> Result<(), EvictionError> {
-    let lost = || EvictionError::NotFound(key.name.clone());
-    let pod = api.objects().pods.get(key).cloned().ok_or_else(lost)?;
-    let budget = if is_free(api, &pod) { None } else { budget_for_eviction(api, &pod)? };
-    if let Some(budget) = budget {
-        let mut budget = PodDisruptionBudget::clone(&budget);
-        budget.status.disruptions_allowed -= 1;
-        let at = serde_json::Value::from(now.truncate_to_second().to_rfc3339());
-        budget.status.disrupted_pods.insert(pod.metadata.name.to_string(), at);
-        api.write(budget.into());
-    }
-    let deleted = match grace_seconds {
-        Some(seconds) => api.delete_pod_within(key, Duration::from_secs(seconds), now),
-        None => api.delete_pod(key, now),
-    };
-    deleted.map_err(|_| lost())
+/// A budget starts from [`counted_status`], and its allowed disruptions then follow the number of healthy pods.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BudgetEstimator {
+    baselines: BTreeMap<NamespacedName, Baseline>,
 }
 
-/// Returns the error with which evicting the pod would currently fail, if any.
-pub fn refusal(api: &SandboxApi, pod: &Pod) -> Option<EvictionError> {
-    if is_free(api, pod) { None } else { budget_for_eviction(api, pod).err() }
+/// The state of a budget when it was first observed.
+#[derive(Clone, Debug)]
+struct Baseline {
+    spec: PodDisruptionBudgetSpec,
+    /// Number of healthy pods at that time.
+    healthy: i32,
+    status: PodDisruptionBudgetStatus,
 }
 
-/// Whether the pod can be evicted without checking budgets.
-fn is_free(api: &SandboxApi, pod: &Pod) -> bool {
-    // Without kubelets a bound pod stays Pending, so it must still count against the budget.
-    let is_pending = pod.status.phase == "Pending" && (api.has_kubelets() || !pod.is_assigned());
-    is_pending || pod.is_terminal() || pod.is_terminating()
+impl BudgetEstimator {
+    /// Recomputes the status of every budget.
+    pub(crate) fn update(&mut self, api: &mut SandboxApi) {
+        let budgets: Vec<Arc<PodDisruptionBudget>> =
+            api.objects().pod_disruption_budgets.values().cloned().collect();
+        self.baselines.retain(|key, _| api.objects().pod_disruption_budgets.contains_key(key));
+        for budget in budgets {
+            let healthy = healthy_pods(api, &budget);
+            let baseline = self.baselines.get(&budget.metadata.key()).filter(|it| it.spec == budget.spec);
+            let status = match baseline {
+                Some(baseline) => baseline.status_with(healthy),
+                None => {
+                    let status = counted_status(api, &budget);
+                    let spec = budget.spec.clone();
+                    let baseline = Baseline { spec, healthy, status: status.clone() };
+                    self.baselines.insert(budget.metadata.key(), baseline);
+                    status
+                }
+            };
+            if status != budget.status {
+                let mut budget = PodDisruptionBudget::clone(&budget);
+                budget.status = status;
+                api.write(budget.into());
+            }
+        }
+    }
 }
 
-/// Returns the budget that an eviction decrements, if any (`checkAndDecrement`).
-fn budget_for_eviction(
-    api: &SandboxApi,
-    pod: &Pod,
-) -> Result<Option<Arc<PodDisruptionBudget>>, EvictionError> {
-    let budgets: Vec<_> = covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect();
-    let budget = match budgets.as_slice() {
-        [] => return Ok(None),
-        [budget] => budget,
-        _ => return Err(EvictionError::Several),
-    };
-    let status = &budget.status;
-    let is_healthy = status.current_healthy >= status.desired_healthy && status.desired_healthy > 0;
-    let always = budget.spec.unhealthy_pod_eviction_policy.as_deref() == Some("AlwaysAllow");
-    if !counts_as_ready(api, pod) && (always || is_healthy) {
-        return Ok(None);
+impl Baseline {
+    /// Returns the status for `healthy` healthy pods.
+    fn status_with(&self, healthy: i32) -> PodDisruptionBudgetStatus {
+        let change = healthy - self.healthy;
+        let allowed = match self.status.disruptions_allowed {
+            // The budget may already be below its desired number of healthy pods.
+            0 => (self.status.current_healthy - self.status.desired_healthy).min(0),
+            allowed => allowed,
+        };
+        PodDisruptionBudgetStatus {
+            disruptions_allowed: (allowed + change).max(0),
+            current_healthy: self.status.current_healthy + change,
+            disrupted_pods: BTreeMap::new(),
+            ..self.status.clone()
+        }
     }
-    if status.disruptions_allowed <= 0 {
-        return Err(EvictionError::Budget {
-            budget: budget.metadata.name.clone(),
-            desired: status.desired_healthy,
-            healthy: status.current_healthy,
-        });
-    }
-    Ok(Some(Arc::clone(budget)))
 }

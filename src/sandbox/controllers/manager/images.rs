@@ -12,17 +12,18 @@ use std::sync::Arc;
 use schedscope_api::objects::{ContainerImage, Node, Pod};
 use schedscope_api::{Duration, Quantity, Str, Time};
 
-use super::ControllerContext;
 use super::pods::annotation;
-use super::timers::Timer;
+use crate::controllers::context::ControllerContext;
+use crate::controllers::pod_replacement::fnv1a;
+use crate::controllers::timers::{Timer, next_multiple};
 
 /// Maximum number of images that a kubelet reports (`nodeStatusMaxImages`).
-const REPORTED: usize = 50;
+const MAX_REPORTED_IMAGES: usize = 50;
 /// Interval between reports, in seconds (`nodeStatusUpdateFrequency`).
 const REPORT_INTERVAL: u64 = 10;
 
 /// An image that a node has pulled or is pulling.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 struct Pulled {
     at: Time,
     /// The image name from the pod spec, with a tag.
@@ -31,7 +32,7 @@ struct Pulled {
     is_reported: bool,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 struct NodeImages {
     /// Time at which the last queued pull finishes.
     free_at: Time,
@@ -42,7 +43,7 @@ struct NodeImages {
 }
 
 /// The images of all nodes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Images {
     nodes: BTreeMap<Str, NodeImages>,
     /// Image sizes in bytes as reported by nodes, by full name.
@@ -83,14 +84,14 @@ impl Images {
             if node.preexisting.contains(&full) {
                 continue;
             }
-            if let Some(known) = node.pulled.get(&full) {
-                ready = ready.max(known.at);
+            if let Some(pulled) = node.pulled.get(&full) {
+                ready = ready.max(pulled.at);
                 continue;
             }
-            let said = annotation(pod, "image-size").and_then(|text| text.parse::<Quantity>().ok());
-            let said = said.and_then(|size| u64::try_from(size.value()).ok());
+            let annotated = annotation(pod, "image-size").and_then(|text| text.parse::<Quantity>().ok());
+            let annotated = annotated.and_then(|size| u64::try_from(size.value()).ok());
             let bytes =
-                said.or_else(|| self.sizes.get(&full).copied()).unwrap_or_else(|| synthetic_size(&full));
+                annotated.or_else(|| self.sizes.get(&full).copied()).unwrap_or_else(|| synthetic_size(&full));
             let nanos =
                 u128::from(bytes) * 1_000_000_000 / u128::from(cx.settings.pull_bytes_per_second.max(1));
             let time = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
@@ -102,19 +103,18 @@ impl Images {
             has_pulled = true;
         }
         if has_pulled {
-            self.report_soon(cx, &pod.spec.node_name);
+            self.schedule_report(cx, &pod.spec.node_name);
         }
         ready
     }
 
     /// Schedules the node's first status report after an unreported pull finishes.
-    pub(super) fn report_soon(&self, cx: &mut ControllerContext<'_>, node: &Str) {
+    pub(super) fn schedule_report(&self, cx: &mut ControllerContext<'_>, node: &Str) {
         let unreported = self.nodes.get(node).into_iter().flat_map(|images| images.pulled.values());
         let first = unreported.filter(|image| !image.is_reported).map(|image| image.at).min();
         if let Some(at) = first {
-            let seconds = at.max(cx.now).as_nanos() / 1_000_000_000;
-            let turn = Time::from_secs((seconds / REPORT_INTERVAL + 1) * REPORT_INTERVAL);
-            cx.timer_queue.set_by(Timer::Report(node.clone()), turn);
+            cx.timers
+                .set_at_latest(Timer::Report(node.clone()), next_multiple(at.max(cx.now), REPORT_INTERVAL));
         }
     }
 
@@ -136,11 +136,11 @@ impl Images {
             node.status.images.push(ContainerImage { names, size_bytes });
         }
         node.status.images.sort_by_key(|image| std::cmp::Reverse(image.size_bytes));
-        node.status.images.truncate(REPORTED);
+        node.status.images.truncate(MAX_REPORTED_IMAGES);
         if node != *old {
             cx.api.write(node.into());
         }
-        self.report_soon(cx, name);
+        self.schedule_report(cx, name);
     }
 }
 
@@ -164,12 +164,9 @@ fn full_name(image: &str) -> Str {
     }
 }
 
-/// Derives a size of 20 to 300 MB from the name (FNV-1a).
+/// Derives a size of 20 to 300 MB from the name.
 fn synthetic_size(name: &str) -> u64 {
-    let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    });
-    20_000_000 + hash % 280_000_000
+    20_000_000 + fnv1a(name) % 280_000_000
 }
 
 #[cfg(test)]

@@ -1,30 +1,34 @@
 //! Simulated kubelets, which start pods once their images are pulled, and run, restart and terminate them.
 //!
 //! This is a stand-in for `pkg/kubelet`, not a port: a state machine whose durations are set by pod
-//! annotations (`docs/world.md`). The visible state matches real kubelets: phase, conditions and the node's
+//! annotations (`docs/controllers.md`). The visible state matches real kubelets: phase, conditions and the node's
 //! images. A container that exits is restarted according to the pod's `restartPolicy`, with CrashLoopBackOff
 //! delays (10 s, doubling up to 5 min, reset after 10 min of running). A terminal pod is removed from the
 //! store because the scheduler's watch excludes it; its owner is notified and API clients still see it. A
 //! node that is down does no work and reports no status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::json;
 
 use schedscope_api::objects::{Container, Pod};
 use schedscope_api::time::parse_human_duration;
-use schedscope_api::{Duration, Kind, NamespacedName, Str, Time, Uid};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
 
 use super::images::Images;
-use super::pods::{annotation, is_ready, set_condition};
+use super::pods::{annotation, changed_pod, set_condition};
 use super::settings::ControllerKind;
-use super::timers::Timer;
-use super::{ControllerContext, Item};
-use crate::controllers::EventMessage;
+use crate::controllers::context::{Controller, ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::pod_replacement::is_controlled_by;
+use crate::controllers::timers::Timer;
+use crate::edit::{EditError, EditOutcome, kubectl};
+use crate::store::eviction::is_ready;
 use crate::store::grace_period;
 
-pub(super) const NAME: &str = "kubelet";
+const NAME: &str = "kubelet";
 
 const BACKOFF_FIRST: Duration = Duration::from_secs(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(300);
@@ -33,7 +37,7 @@ const BACKOFF_RESET_AFTER: Duration = Duration::from_secs(600);
 
 /// The lifecycle state of a pod on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum RunState {
     /// Images are being pulled and containers created.
     Starting,
     Running,
@@ -43,72 +47,94 @@ enum Stage {
 }
 
 /// The kubelet's state for one pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 struct PodRun {
     uid: Uid,
-    stage: Stage,
+    state: RunState,
     /// Time of the latest container start.
     started: Time,
     ready_at: Option<Time>,
     ends_at: Option<Time>,
-    restarts: u32,
     /// Restarts since the backoff was last reset.
     consecutive_restarts: u32,
 }
 
-/// A pod that reached a terminal phase.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct Ended {
-    /// The pod's final state.
-    pub pod: Arc<Pod>,
-    pub has_succeeded: bool,
+/// The kubelets of all nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Kubelets {
+    runs: BTreeMap<NamespacedName, PodRun>,
+    images: Images,
+    /// The nodes that are down.
+    down: BTreeSet<Str>,
 }
 
-/// The kubelets of all nodes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Kubelets {
-    runs: BTreeMap<NamespacedName, PodRun>,
-    pub(super) images: Images,
-    /// The nodes that are down.
-    down: BTreeMap<Str, Time>,
+impl Controller for Kubelets {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        match event.object() {
+            Object::Node(node) => _ = cx.queue.insert(Item::Node(node.name().clone())),
+            Object::Pod(pod) if pod.is_assigned() => {
+                cx.pods_by_node.update(
+                    &pod.spec.node_name,
+                    pod.key(),
+                    matches!(event, WatchEvent::Deleted(_)),
+                );
+            }
+            _ => {}
+        }
+        cx.queue.extend(changed_pod(event).map(|pod| Item::Pod(pod.key())));
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        let is_enabled = cx.settings.is_enabled(ControllerKind::Kubelets);
+        match item {
+            Item::Node(name) => {
+                let Some(node) = cx.api.objects().node(name) else { return self.forget_node(cx, name) };
+                self.images.sync_node(node);
+                // The node was recreated during its quarantine, which pod garbage collection cancels next.
+                if is_enabled && cx.timers.is_set(&Timer::Orphans(name.clone())) {
+                    self.resume(cx);
+                }
+            }
+            Item::Pod(key) if is_enabled => self.sync_pod(cx, key),
+            _ => {}
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        match timer {
+            _ if !cx.settings.is_enabled(ControllerKind::Kubelets) => {}
+            Timer::Pod(key) => self.step_pod(cx, key),
+            Timer::Report(node) if !self.down.contains(node) => self.images.report(cx, node),
+            _ => {}
+        }
+    }
 }
 
 impl Kubelets {
-    /// Whether a node is down.
-    pub(super) fn is_down(&self, node: &str) -> bool {
-        self.down.contains_key(node)
-    }
-
     /// Whether any pod has a state transition ahead. Pods in a restart loop do not count.
     pub(super) fn has_pending_work(&self) -> bool {
-        self.runs.values().any(|run| match run.stage {
-            Stage::Starting | Stage::Stopping => true,
-            Stage::Running => run.restarts == 0 && run.next().is_some(),
-            Stage::BackOff => false,
+        self.runs.values().any(|run| match run.state {
+            RunState::Starting | RunState::Stopping => true,
+            RunState::Running => run.consecutive_restarts == 0 && run.next_transition().is_some(),
+            RunState::BackOff => false,
         })
     }
 
-    /// Returns a pod's container restart count.
-    pub(super) fn restarts(&self, pod: &NamespacedName) -> u32 {
-        self.runs.get(pod).map_or(0, |run| run.restarts)
-    }
-
     /// Reconciles a pod after a change.
-    pub(super) fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let pod = cx.pod(key).filter(|pod| pod.is_assigned());
-        let known = self.runs.get(key);
-        if known.is_some_and(|run| pod.as_ref().is_none_or(|pod| *pod.uid() != run.uid)) {
+        if self.runs.get(key).is_some_and(|run| pod.as_ref().is_none_or(|pod| *pod.uid() != run.uid)) {
             self.forget_pod(cx, key);
         }
         let Some(pod) = pod else { return };
-        if self.is_down(&pod.spec.node_name) {
-            cx.timer_queue.cancel(&Timer::Pod(key.clone()));
+        if self.down.contains(&pod.spec.node_name) {
+            cx.timers.cancel(&Timer::Pod(key.clone()));
             return;
         }
-        let stage = self.runs.get(key).map(|run| run.stage);
-        let is_planned = cx.timer_queue.at(&Timer::Pod(key.clone())).is_some();
-        match stage {
-            Some(Stage::Stopping) if is_planned => {}
+        let state = self.runs.get(key).map(|run| run.state);
+        let has_timer = cx.timers.is_set(&Timer::Pod(key.clone()));
+        match state {
+            Some(RunState::Stopping) if has_timer => {}
             _ if pod.is_terminating() => self.stop(cx, key, &pod),
             None if pod.status.phase == "Running" => self.adopt_existing(cx, key, &pod),
             None => self.start(cx, key, &pod),
@@ -118,29 +144,22 @@ impl Kubelets {
 
     fn forget_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         self.runs.remove(key);
-        cx.timer_queue.cancel(&Timer::Pod(key.clone()));
+        cx.restarts.remove(key);
+        cx.timers.cancel(&Timer::Pod(key.clone()));
     }
 
     /// Adopts a pod that is already running.
     fn adopt_existing(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let ends_at = run_time(cx, pod).map(|time| cx.now + time);
-        let run = PodRun {
-            uid: pod.uid().clone(),
-            stage: Stage::Running,
-            started: cx.now,
-            ready_at: None,
-            ends_at,
-            restarts: 0,
-            consecutive_restarts: 0,
-        };
+        let run = PodRun { ends_at, ..PodRun::new(pod, RunState::Running, cx.now) };
         if let Some(at) = ends_at {
-            cx.timer_queue.set(Timer::Pod(key.clone()), at);
+            cx.timers.set(Timer::Pod(key.clone()), at);
         }
         self.runs.insert(key.clone(), run);
         if pod.condition("Ready").is_none() {
             let mut ready = Pod::clone(pod);
             set_condition(&mut ready, "Ready", true, "", cx.now);
-            cx.update(pod, ready);
+            cx.update_pod(pod, ready);
         }
     }
 
@@ -149,131 +168,88 @@ impl Kubelets {
         let base = duration(pod, "start-time").unwrap_or(cx.settings.start_time);
         let starts_at = pulled + base + cx.random_duration(base);
         if pulled > cx.now {
-            let said =
-                EventMessage::begun("Pulling", format!("pulls its images onto {}", pod.spec.node_name));
-            cx.log_event(NAME, Kind::Pod.as_str(), key, said);
+            let event =
+                EventMessage::normal("Pulling", format!("pulls its images onto {}", pod.spec.node_name));
+            cx.log_event(NAME, "Pod", key, event);
         }
-        let run = PodRun {
-            uid: pod.uid().clone(),
-            stage: Stage::Starting,
-            started: starts_at,
-            ready_at: None,
-            ends_at: None,
-            restarts: 0,
-            consecutive_restarts: 0,
-        };
-        self.runs.insert(key.clone(), run);
-        cx.timer_queue.set(Timer::Pod(key.clone()), starts_at);
+        self.runs.insert(key.clone(), PodRun::new(pod, RunState::Starting, starts_at));
+        cx.timers.set(Timer::Pod(key.clone()), starts_at);
     }
 
     fn stop(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let latest = pod.metadata.deletion_timestamp.unwrap_or(cx.now).max(cx.now);
         let time = duration(pod, "stop-time").unwrap_or(cx.settings.stop_time).min(grace_period(pod));
-        let gone_at = latest.min(cx.now + time);
-        let run = self.runs.entry(key.clone()).or_insert_with(|| PodRun {
-            uid: pod.uid().clone(),
-            stage: Stage::Stopping,
-            started: cx.now,
-            ready_at: None,
-            ends_at: None,
-            restarts: 0,
-            consecutive_restarts: 0,
-        });
-        run.stage = Stage::Stopping;
-        cx.timer_queue.set(Timer::Pod(key.clone()), gone_at);
+        let removed_at = latest.min(cx.now + time);
+        let run =
+            self.runs.entry(key.clone()).or_insert_with(|| PodRun::new(pod, RunState::Stopping, cx.now));
+        run.state = RunState::Stopping;
+        cx.timers.set(Timer::Pod(key.clone()), removed_at);
     }
 
-    /// Advances a pod whose timer has fired. Returns the pod if it reached a terminal phase.
-    pub(super) fn step_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) -> Option<Ended> {
-        let pod = cx.pod(key).filter(|pod| !self.is_down(&pod.spec.node_name))?;
-        // A deleted node has no kubelet.
-        cx.api.objects().node(&pod.spec.node_name)?;
-        let run = self.runs.get_mut(key)?;
-        match run.stage {
-            Stage::Stopping => {
-                self.runs.remove(key);
+    /// Advances a pod whose timer has fired.
+    fn step_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+        let has_kubelet = |node: &Str| !self.down.contains(node) && cx.api.objects().node(node).is_some();
+        let Some(pod) = cx.pod(key).filter(|pod| has_kubelet(&pod.spec.node_name)) else { return };
+        let Some(run) = self.runs.get_mut(key) else { return };
+        match run.state {
+            RunState::Stopping => {
+                self.forget_pod(cx, key);
                 cx.api.remove(Kind::Pod, key);
-                None
             }
-            Stage::Starting | Stage::BackOff => {
-                let is_restart = run.stage == Stage::BackOff;
-                run.stage = Stage::Running;
+            RunState::Starting | RunState::BackOff => {
+                let is_restart = run.state == RunState::BackOff;
+                run.state = RunState::Running;
                 run.started = cx.now;
                 let wait = duration(&pod, "ready-time").filter(|wait| !wait.is_zero());
                 run.ready_at = wait.map(|wait| cx.now + wait);
                 run.ends_at = run_time(cx, &pod).map(|time| cx.now + time);
                 let is_ready = run.ready_at.is_none();
-                if let Some(next) = run.next() {
-                    cx.timer_queue.set(Timer::Pod(key.clone()), next);
+                if let Some(at) = run.next_transition() {
+                    cx.timers.set(Timer::Pod(key.clone()), at);
                 }
-                self.set_running_status(cx, key, &pod, is_ready);
+                set_running_status(cx, &pod, is_ready);
                 let (reason, note) = if is_restart {
                     ("Restarted", "its container is restarted".to_owned())
                 } else {
                     ("Started", format!("runs on {}", pod.spec.node_name))
                 };
-                cx.log_event(NAME, Kind::Pod.as_str(), key, EventMessage::done(reason, note));
-                None
+                cx.log_event(NAME, "Pod", key, EventMessage::progress(reason, note));
             }
-            Stage::Running => {
-                if run.ready_at.is_some_and(|at| at <= cx.now) {
-                    run.ready_at = None;
-                    if let Some(next) = run.next() {
-                        cx.timer_queue.set(Timer::Pod(key.clone()), next);
-                    }
-                    self.set_running_status(cx, key, &pod, true);
-                    return None;
+            RunState::Running if run.ready_at.is_some_and(|at| at <= cx.now) => {
+                run.ready_at = None;
+                if let Some(at) = run.next_transition() {
+                    cx.timers.set(Timer::Pod(key.clone()), at);
                 }
-                if run.ends_at.is_some_and(|at| at <= cx.now) { self.end(cx, key, &pod) } else { None }
+                set_running_status(cx, &pod, true);
             }
+            RunState::Running if run.ends_at.is_some_and(|at| at <= cx.now) => self.on_exit(cx, key, &pod),
+            RunState::Running => {}
         }
-    }
-
-    /// Writes the status of a running pod.
-    fn set_running_status(
-        &mut self,
-        cx: &mut ControllerContext<'_>,
-        key: &NamespacedName,
-        old: &Arc<Pod>,
-        is_ready: bool,
-    ) {
-        let mut pod = Pod::clone(old);
-        "Running".clone_into(&mut pod.status.phase);
-        pod.status.start_time.get_or_insert(cx.now);
-        let reason = if is_ready { "" } else { "ContainersNotReady" };
-        set_condition(&mut pod, "Initialized", true, "", cx.now);
-        set_condition(&mut pod, "ContainersReady", is_ready, reason, cx.now);
-        set_condition(&mut pod, "Ready", is_ready, reason, cx.now);
-        cx.update(old, pod);
-        cx.due.insert(Item::Owner(key.clone()));
     }
 
     /// Handles the exit of a pod's containers: restarts them or ends the pod.
-    fn end(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) -> Option<Ended> {
+    fn on_exit(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
+        let Some(run) = self.runs.get_mut(key) else { return };
         let has_succeeded = succeeds(cx, pod);
         let policy = pod.spec.restart_policy();
         let is_restarted = policy == "Always" || (policy == "OnFailure" && !has_succeeded);
-        let kind = Kind::Pod.as_str();
         if !is_restarted {
-            let run = self.runs.get(key).cloned();
+            let containers = run.terminated_statuses(pod, has_succeeded, cx.restart_count(key), cx.now);
             self.forget_pod(cx, key);
-            let said = if has_succeeded {
-                EventMessage::done("Completed", "has succeeded")
+            let event = if has_succeeded {
+                EventMessage::progress("Completed", "has succeeded")
             } else {
-                EventMessage::failed("Failed", "has failed").again()
+                EventMessage::warning("Failed", "has failed").repeatable()
             };
-            cx.log_event(NAME, kind, key, said);
-            let mut last = Pod::clone(pod);
+            cx.log_event(NAME, "Pod", key, event);
+            let mut terminal = Pod::clone(pod);
             let phase = if has_succeeded { "Succeeded" } else { "Failed" };
-            phase.clone_into(&mut last.status.phase);
+            phase.clone_into(&mut terminal.status.phase);
             let reason = if has_succeeded { "PodCompleted" } else { "PodFailed" };
-            set_condition(&mut last, "ContainersReady", false, reason, cx.now);
-            set_condition(&mut last, "Ready", false, reason, cx.now);
-            let containers = run.map(|run| run.ended(pod, has_succeeded, cx.now));
-            cx.api.end_pod(last.clone(), containers);
-            return Some(Ended { pod: Arc::new(last), has_succeeded });
+            set_readiness(&mut terminal, false, reason, cx.now);
+            cx.api.end_pod(terminal.clone(), Some(containers));
+            return cx.on_pod_finished(&terminal);
         }
-        let run = self.runs.get_mut(key)?;
         if cx.now.saturating_since(run.started) >= BACKOFF_RESET_AFTER {
             run.consecutive_restarts = 0;
         }
@@ -281,109 +257,140 @@ impl Kubelets {
             0 => Duration::ZERO,
             n => BACKOFF_FIRST.saturating_mul(2_u32.saturating_pow(n - 1)).min(BACKOFF_MAX),
         };
-        run.restarts += 1;
+        *cx.restarts.entry(key.clone()).or_default() += 1;
         run.consecutive_restarts += 1;
-        run.stage = Stage::BackOff;
+        run.state = RunState::BackOff;
         run.ends_at = None;
         let at = cx.now + wait + cx.settings.start_time;
-        cx.timer_queue.set(Timer::Pod(key.clone()), at);
+        cx.timers.set(Timer::Pod(key.clone()), at);
         if !wait.is_zero() {
-            let said = EventMessage::failed("BackOff", "back-off restarting its failed container").again();
-            cx.log_event(NAME, kind, key, said);
+            let event =
+                EventMessage::warning("BackOff", "back-off restarting its failed container").repeatable();
+            cx.log_event(NAME, "Pod", key, event);
         }
         let mut waiting = Pod::clone(pod);
-        set_condition(&mut waiting, "ContainersReady", false, "ContainersNotReady", cx.now);
-        set_condition(&mut waiting, "Ready", false, "ContainersNotReady", cx.now);
-        cx.update(pod, waiting);
-        cx.due.insert(Item::Owner(key.clone()));
-        None
+        set_readiness(&mut waiting, false, "ContainersNotReady", cx.now);
+        cx.update_pod(pod, waiting);
+        cx.queue.insert(Item::Owner(key.clone()));
     }
 
     /// Takes a node down: its pods no longer start, end or report status.
-    ///
-    /// # Errors
-    /// Returns an error if the node does not exist or is already down.
-    pub(super) fn node_down(&mut self, cx: &mut ControllerContext<'_>, node: &Str) -> Result<String, String> {
-        if cx.api.objects().node(node).is_none() {
-            return Err(format!("nodes {:?} not found", &**node));
-        }
-        if self.down.insert(node.clone(), cx.now).is_some() {
-            return Err(format!("node {node} is already down; `:node-up {node}` brings it back"));
+    pub(crate) fn node_down(
+        &mut self,
+        cx: &mut ControllerContext<'_>,
+        node: &Str,
+    ) -> Result<EditOutcome, EditError> {
+        kubectl::get_node(cx.api, node)?;
+        if !self.down.insert(node.clone()) {
+            return Err(EditError::NodeAlreadyDown(node.clone()));
         }
         for pod in cx.pods_on(node) {
-            cx.timer_queue.cancel(&Timer::Pod(pod.key()));
+            cx.timers.cancel(&Timer::Pod(pod.key()));
         }
-        cx.timer_queue.set(Timer::NodeMonitorGrace(node.clone()), cx.now + cx.settings.node_monitor_grace);
-        let grace = schedscope_api::time::go_duration(cx.settings.node_monitor_grace);
-        Ok(if cx.settings.has(ControllerKind::Nodes) {
-            format!("node {node} is down; the cluster will notice in {grace}")
-        } else {
-            format!("node {node} is down; this has no effect, because the nodes controller is disabled")
-        })
+        let grace = cx.settings.node_monitor_grace;
+        cx.timers.set(Timer::NodeMonitorGrace(node.clone()), cx.now + grace);
+        Ok(EditOutcome::NodeDown(
+            node.clone(),
+            cx.settings.is_enabled(ControllerKind::Nodes).then_some(grace),
+        ))
     }
 
     /// Brings a node back up and resumes its pods.
-    ///
-    /// # Errors
-    /// Returns an error if the node is not down.
-    pub(super) fn node_up(&mut self, cx: &mut ControllerContext<'_>, node: &Str) -> Result<String, String> {
-        if self.down.remove(node).is_none() {
-            return Err(format!("node {node} is not down"));
+    pub(crate) fn node_up(
+        &mut self,
+        cx: &mut ControllerContext<'_>,
+        node: &Str,
+    ) -> Result<EditOutcome, EditError> {
+        if !self.down.remove(node) {
+            return Err(EditError::NodeNotDown(node.clone()));
         }
-        cx.timer_queue.cancel(&Timer::NodeMonitorGrace(node.clone()));
+        cx.timers.cancel(&Timer::NodeMonitorGrace(node.clone()));
         super::node_lifecycle::mark_ready(cx, node);
         for pod in cx.pods_on(node) {
             let key = pod.key();
-            if pod.is_terminating() || !self.runs.contains_key(&key) {
+            let Some(run) = self.runs.get(&key).filter(|_| !pod.is_terminating()) else {
                 self.sync_pod(cx, &key);
                 continue;
+            };
+            let was_ready = run.state == RunState::Running && run.ready_at.is_none();
+            if let Some(at) = run.next_transition() {
+                cx.timers.set(Timer::Pod(key.clone()), at.max(cx.now));
             }
-            let Some(run) = self.runs.get(&key) else { continue };
-            let is_up = run.stage == Stage::Running && run.ready_at.is_none();
-            let next = if run.stage == Stage::Running { run.next() } else { Some(run.started.max(cx.now)) };
-            if let Some(at) = next {
-                cx.timer_queue.set(Timer::Pod(key.clone()), at.max(cx.now));
-            }
-            if is_up && !is_ready(&pod) {
-                self.set_running_status(cx, &key, &pod, true);
+            if was_ready && !is_ready(&pod) {
+                set_running_status(cx, &pod, true);
             }
         }
-        self.images.report_soon(cx, node);
-        Ok(format!("node {node} is back"))
+        self.images.schedule_report(cx, node);
+        Ok(EditOutcome::NodeUp(node.clone()))
     }
 
     /// Resumes the kubelets. Missed transitions become due immediately.
     pub(super) fn resume(&mut self, cx: &mut ControllerContext<'_>) {
         for (key, run) in &self.runs {
-            let alarm = Timer::Pod(key.clone());
-            let next = if run.stage == Stage::Running { run.next() } else { Some(run.started) };
-            if let Some(at) = next.filter(|_| cx.timer_queue.at(&alarm).is_none()) {
-                cx.timer_queue.set(alarm, at.max(cx.now));
+            let timer = Timer::Pod(key.clone());
+            if let Some(at) = run.next_transition().filter(|_| !cx.timers.is_set(&timer)) {
+                cx.timers.set(timer, at.max(cx.now));
             }
         }
     }
 
     /// Drops the state and timers of a deleted node.
-    pub(super) fn forget_node(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
+    fn forget_node(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
         self.down.remove(node);
         self.images.forget_node(node);
-        cx.timer_queue.cancel(&Timer::NodeMonitorGrace(node.clone()));
-        cx.timer_queue.cancel(&Timer::Report(node.clone()));
+        cx.timers.cancel(&Timer::NodeMonitorGrace(node.clone()));
+        cx.timers.cancel(&Timer::Report(node.clone()));
     }
 }
 
+/// Writes the status of a running pod.
+fn set_running_status(cx: &mut ControllerContext<'_>, old: &Pod, is_ready: bool) {
+    let mut pod = old.clone();
+    "Running".clone_into(&mut pod.status.phase);
+    pod.status.start_time.get_or_insert(cx.now);
+    set_condition(&mut pod, "Initialized", true, "", cx.now);
+    set_readiness(&mut pod, is_ready, if is_ready { "" } else { "ContainersNotReady" }, cx.now);
+    cx.update_pod(old, pod);
+    cx.queue.insert(Item::Owner(old.key()));
+}
+
+fn set_readiness(pod: &mut Pod, is_ready: bool, reason: &str, now: Time) {
+    set_condition(pod, "ContainersReady", is_ready, reason, now);
+    set_condition(pod, "Ready", is_ready, reason, now);
+}
+
 impl PodRun {
-    /// Returns the time of a running pod's next transition.
-    fn next(&self) -> Option<Time> {
-        [self.ready_at, self.ends_at].into_iter().flatten().min()
+    fn new(pod: &Pod, state: RunState, started: Time) -> Self {
+        Self {
+            uid: pod.uid().clone(),
+            state,
+            started,
+            ready_at: None,
+            ends_at: None,
+            consecutive_restarts: 0,
+        }
+    }
+
+    /// Returns the earliest time of the pod's next transition.
+    fn next_transition(&self) -> Option<Time> {
+        match self.state {
+            RunState::Running => [self.ready_at, self.ends_at].into_iter().flatten().min(),
+            _ => Some(self.started),
+        }
     }
 
     /// Builds `status.containerStatuses` for a pod whose containers have terminated permanently.
-    fn ended(&self, pod: &Pod, has_succeeded: bool, now: Time) -> serde_json::Value {
+    fn terminated_statuses(
+        &self,
+        pod: &Pod,
+        has_succeeded: bool,
+        restarts: u32,
+        now: Time,
+    ) -> serde_json::Value {
         let status = |container: &Container| {
             json!({
                 "name": &*container.name, "image": &*container.image, "ready": false, "started": false,
-                "restartCount": self.restarts,
+                "restartCount": restarts,
                 "state": {"terminated": {
                     "exitCode": i32::from(!has_succeeded),
                     "reason": if has_succeeded { "Completed" } else { "Error" },
@@ -409,9 +416,8 @@ fn run_time(cx: &mut ControllerContext<'_>, pod: &Pod) -> Option<Duration> {
         let (from, to) = (parse_human_duration(from.trim())?, parse_human_duration(to.trim())?);
         return Some(from + cx.random_duration(to.saturating_sub(from)));
     }
-    let is_of_job = pod.metadata.controller().is_some_and(|owner| owner.kind == "Job");
     let half = cx.settings.job_time / 2;
-    is_of_job.then(|| half + cx.random_duration(cx.settings.job_time))
+    is_controlled_by(pod, "Job").then(|| half + cx.random_duration(cx.settings.job_time))
 }
 
 /// Whether the pod succeeds, according to its `outcome` annotation: `Succeeded`, `Failed`, or a failure rate

@@ -9,28 +9,26 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_api::objects::{Node, NodeCondition, Pod, PodCondition, Taint, TaintEffect, Toleration};
-use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_api::objects::{Node, NodeCondition, Pod, Taint, TaintEffect};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, NamespacedName, Str, Time};
 use schedscope_scheduler::plugins::helper::taints::tolerates;
 
-use super::pods::{is_active, set_condition};
+use super::pods::{changed_pod, is_active, set_condition, set_disruption_target};
 use super::settings::ControllerKind;
-use super::timers::Timer;
-use super::{ControllerContext, Item};
-use crate::controllers::EventMessage;
-use crate::store::set_condition as set_pod_condition;
+use crate::controllers::context::{Controller, ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::timers::Timer;
+use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
+use crate::store::admission::{NOT_READY_TAINT, UNREACHABLE_TAINT};
 
-pub(super) const NAME: &str = "node-lifecycle-controller";
+const NAME: &str = "node-lifecycle-controller";
 const EVICTION: &str = "taint-eviction-controller";
-
-pub(super) const NOT_READY: &str = "node.kubernetes.io/not-ready";
-pub(super) const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
-pub(super) const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
 /// Condition type, condition status and the resulting taint key.
 const BY_CONDITION: &[(&str, &str, &str)] = &[
-    ("Ready", "False", NOT_READY),
-    ("Ready", "Unknown", UNREACHABLE),
+    ("Ready", "False", NOT_READY_TAINT),
+    ("Ready", "Unknown", UNREACHABLE_TAINT),
     ("MemoryPressure", "True", "node.kubernetes.io/memory-pressure"),
     ("DiskPressure", "True", "node.kubernetes.io/disk-pressure"),
     ("NetworkUnavailable", "True", "node.kubernetes.io/network-unavailable"),
@@ -40,14 +38,38 @@ const BY_CONDITION: &[(&str, &str, &str)] = &[
 /// Conditions that become Unknown when a node's kubelet stops posting status.
 const REPORTED_BY_KUBELET: &[&str] = &["Ready", "MemoryPressure", "DiskPressure", "PIDPressure"];
 
-/// Default `tolerationSeconds` for the not-ready and unreachable taints.
-const DEFAULT_TOLERATION: i64 = 300;
-
-/// Scheduled taint-based evictions.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Evictions {
+#[derive(Clone, Debug, Default)]
+pub(super) struct NodeLifecycleController {
     /// Time at which each pod's `tolerationSeconds` started to count.
     since: BTreeMap<NamespacedName, Time>,
+}
+
+impl Controller for NodeLifecycleController {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        cx.queue.extend(changed_pod(event).map(|pod| Item::Eviction(pod.key())));
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        match item {
+            _ if !cx.settings.is_enabled(ControllerKind::Nodes) => {}
+            Item::Node(name) => {
+                sync_taints(cx, name);
+                let pods = cx.pods_on(name);
+                cx.queue.extend(pods.iter().map(|pod| Item::Eviction(pod.key())));
+            }
+            Item::Eviction(key) => self.sync_pod(cx, key),
+            _ => {}
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        match timer {
+            _ if !cx.settings.is_enabled(ControllerKind::Nodes) => {}
+            Timer::NodeMonitorGrace(node) => mark_unreachable(cx, node),
+            Timer::Evict(key) => self.evict_expired(cx, key),
+            _ => {}
+        }
+    }
 }
 
 fn status_of<'a>(node: &'a Node, type_: &str) -> Option<&'a str> {
@@ -56,43 +78,38 @@ fn status_of<'a>(node: &'a Node, type_: &str) -> Option<&'a str> {
 }
 
 /// Updates a node's taints to match its conditions.
-pub(super) fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
+fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
-    let mut wanted: Vec<(&str, TaintEffect)> = Vec::new();
+    let mut desired: Vec<(&str, TaintEffect)> = Vec::new();
     for (type_, status, key) in BY_CONDITION {
         if status_of(&old, type_) == Some(status) {
-            wanted.push((key, TaintEffect::NoSchedule));
+            desired.push((key, TaintEffect::NoSchedule));
             if *type_ == "Ready" {
-                wanted.push((key, TaintEffect::NoExecute));
+                desired.push((key, TaintEffect::NoExecute));
             }
         }
     }
     if old.spec.unschedulable {
-        wanted.push((UNSCHEDULABLE, TaintEffect::NoSchedule));
+        desired.push((UNSCHEDULABLE_TAINT, TaintEffect::NoSchedule));
     }
-    let is_ours = |taint: &Taint| match taint.effect {
+    let is_managed = |taint: &Taint| match taint.effect {
         TaintEffect::NoSchedule => {
-            &*taint.key == UNSCHEDULABLE || BY_CONDITION.iter().any(|(_, _, key)| **key == *taint.key)
+            &*taint.key == UNSCHEDULABLE_TAINT || BY_CONDITION.iter().any(|(_, _, key)| **key == *taint.key)
         }
-        TaintEffect::NoExecute => matches!(&*taint.key, NOT_READY | UNREACHABLE),
+        TaintEffect::NoExecute => matches!(&*taint.key, NOT_READY_TAINT | UNREACHABLE_TAINT),
         _ => false,
     };
-    let is_wanted =
-        |taint: &Taint| wanted.iter().any(|(key, effect)| **key == *taint.key && *effect == taint.effect);
+    let is_desired =
+        |taint: &Taint| desired.iter().any(|(key, effect)| **key == *taint.key && *effect == taint.effect);
     let mut node = Node::clone(&old);
-    let taken: Vec<String> = node
-        .spec
-        .taints
-        .iter()
-        .filter(|taint| is_ours(taint) && !is_wanted(taint))
-        .map(ToString::to_string)
-        .collect();
-    node.spec.taints.retain(|taint| !is_ours(taint) || is_wanted(taint));
-    let mut given = Vec::new();
-    for (key, effect) in wanted {
+    let removed = old.spec.taints.iter().filter(|taint| is_managed(taint) && !is_desired(taint));
+    let removed: Vec<String> = removed.map(ToString::to_string).collect();
+    node.spec.taints.retain(|taint| !is_managed(taint) || is_desired(taint));
+    let mut added = Vec::new();
+    for (key, effect) in desired {
         if !node.spec.taints.iter().any(|taint| *taint.key == *key && taint.effect == effect) {
             let taint = Taint { key: Str::from(key), value: Str::from(""), effect };
-            given.push(taint.to_string());
+            added.push(taint.to_string());
             node.spec.taints.push(taint);
         }
     }
@@ -100,28 +117,22 @@ pub(super) fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
         return;
     }
     cx.api.write(node.into());
-    let key = NamespacedName::cluster(name.clone());
-    for (texts, reason, verb) in
-        [(given, "Tainted", "is tainted"), (taken, "Untainted", "has lost the taint")]
+    for (taints, reason, verb) in
+        [(added, "Tainted", "is tainted"), (removed, "Untainted", "has lost the taint")]
     {
-        if !texts.is_empty() {
-            cx.log_event(
-                NAME,
-                "Node",
-                &key,
-                EventMessage::done(reason, format!("{verb} {}", texts.join(", "))),
-            );
+        if !taints.is_empty() {
+            let event = EventMessage::progress(reason, format!("{verb} {}", taints.join(", ")));
+            cx.log_node_event(NAME, name, event);
         }
     }
 }
 
 /// Marks a node as unreachable after its grace period expired without a heartbeat.
-pub(super) fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
+fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
     let mut node = Node::clone(&old);
     for type_ in REPORTED_BY_KUBELET {
-        let known = node.status.conditions.iter_mut().find(|condition| condition.type_ == *type_);
-        match known {
+        match node.status.conditions.iter_mut().find(|condition| condition.type_ == *type_) {
             Some(condition) => set_status(condition, "Unknown", cx.now),
             None if *type_ == "Ready" => {
                 let mut condition = NodeCondition { type_: (*type_).to_owned(), ..NodeCondition::default() };
@@ -132,17 +143,13 @@ pub(super) fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
         }
     }
     cx.api.write(node.into());
-    let key = NamespacedName::cluster(name.clone());
-    cx.log_event(
-        NAME,
-        "Node",
-        &key,
-        EventMessage::failed("NodeNotReady", "its kubelet has stopped posting node status").again(),
-    );
+    let event =
+        EventMessage::warning("NodeNotReady", "its kubelet has stopped posting node status").repeatable();
+    cx.log_node_event(NAME, name, event);
     for pod in cx.pods_on(name) {
-        let mut lost = Pod::clone(&pod);
-        set_condition(&mut lost, "Ready", false, "NodeNotReady", cx.now);
-        cx.update(&pod, lost);
+        let mut not_ready = Pod::clone(&pod);
+        set_condition(&mut not_ready, "Ready", false, "NodeNotReady", cx.now);
+        cx.update_pod(&pod, not_ready);
     }
 }
 
@@ -158,8 +165,7 @@ pub(super) fn mark_ready(cx: &mut ControllerContext<'_>, name: &Str) {
     }
     if node != *old {
         cx.api.write(node.into());
-        let key = NamespacedName::cluster(name.clone());
-        cx.log_event(NAME, "Node", &key, EventMessage::done("NodeReady", "is ready again"));
+        cx.log_node_event(NAME, name, EventMessage::progress("NodeReady", "is ready again"));
     }
 }
 
@@ -175,24 +181,25 @@ fn set_status(condition: &mut NodeCondition, status: &str, now: Time) {
     condition.last_transition_time = Some(now);
 }
 
-impl Evictions {
+impl NodeLifecycleController {
     /// Evicts a pod, or schedules or cancels its eviction, based on its node's NoExecute taints.
-    pub(super) fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let pod = cx.pod(key).filter(|pod| pod.is_assigned() && is_active(pod));
         let node = pod.as_ref().and_then(|pod| cx.api.objects().node(&pod.spec.node_name).cloned());
         let (Some(pod), Some(node)) = (pod, node) else { return self.cancel(cx, key) };
-        let mut least: Option<i64> = None;
+        let mut min_seconds: Option<i64> = None;
         for taint in node.spec.taints.iter().filter(|taint| taint.effect == TaintEffect::NoExecute) {
             // The first matching toleration applies.
-            let mut own = pod.spec.tolerations.iter();
-            let Some(own) = own.find(|own| tolerates(own, &taint.key, &taint.value, &taint.effect, false))
+            let mut tolerations = pod.spec.tolerations.iter();
+            let Some(toleration) =
+                tolerations.find(|it| tolerates(it, &taint.key, &taint.value, &taint.effect, false))
             else {
                 self.cancel(cx, key);
                 return evict(cx, &pod, &node, 0);
             };
-            least = [least, own.toleration_seconds].into_iter().flatten().min();
+            min_seconds = [min_seconds, toleration.toleration_seconds].into_iter().flatten().min();
         }
-        let Some(seconds) = least else { return self.cancel(cx, key) };
+        let Some(seconds) = min_seconds else { return self.cancel(cx, key) };
         if seconds <= 0 {
             self.cancel(cx, key);
             return evict(cx, &pod, &node, 0);
@@ -202,17 +209,17 @@ impl Evictions {
         }
         self.since.insert(key.clone(), cx.now);
         let at = cx.now + Duration::from_secs(seconds.unsigned_abs());
-        cx.timer_queue.set(Timer::Evict(key.clone()), at);
+        cx.timers.set(Timer::Evict(key.clone()), at);
     }
 
     fn cancel(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         if self.since.remove(key).is_some() {
-            cx.timer_queue.cancel(&Timer::Evict(key.clone()));
+            cx.timers.cancel(&Timer::Evict(key.clone()));
         }
     }
 
     /// Evicts a pod whose `tolerationSeconds` have expired.
-    pub(super) fn time_out(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    fn evict_expired(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let since = self.since.remove(key);
         let Some(pod) = cx.pod(key).filter(|pod| is_active(pod)) else { return };
         let Some(node) = cx.api.objects().node(&pod.spec.node_name).cloned() else { return };
@@ -224,47 +231,12 @@ impl Evictions {
 fn evict(cx: &mut ControllerContext<'_>, pod: &Pod, node: &Node, waited: u64) {
     let key = pod.key();
     let mut marked = Pod::clone(pod);
-    let condition = PodCondition {
-        type_: "DisruptionTarget".to_owned(),
-        status: "True".to_owned(),
-        reason: "DeletionByTaintManager".to_owned(),
-        message: "Taint manager: deleting due to NoExecute taint".to_owned(),
-        ..PodCondition::default()
-    };
-    set_pod_condition(&mut marked.status, condition, cx.now);
-    cx.update(pod, marked);
+    let message = "Taint manager: deleting due to NoExecute taint";
+    set_disruption_target(&mut marked, "DeletionByTaintManager", message, cx.now);
+    cx.update_pod(pod, marked);
     if cx.api.delete_pod(&key, cx.now).is_ok() {
         let after = if waited == 0 { String::new() } else { format!(" after {waited} s") };
         let note = format!("is deleted{after}: it does not tolerate a taint of {}", node.name());
-        cx.log_event(EVICTION, Kind::Pod.as_str(), &key, EventMessage::done("TaintManagerEviction", note));
+        cx.log_event(EVICTION, "Pod", &key, EventMessage::progress("TaintManagerEviction", note));
     }
-}
-
-/// Adds the five-minute not-ready and unreachable tolerations, like the DefaultTolerationSeconds admission
-/// plugin.
-pub fn default_tolerations(pod: &mut Pod) {
-    for key in [NOT_READY, UNREACHABLE] {
-        let is_said = |own: &Toleration| {
-            (own.key.is_empty() || &*own.key == key) && (own.effect.is_empty() || own.effect == "NoExecute")
-        };
-        if !pod.spec.tolerations.iter().any(is_said) {
-            pod.spec.tolerations.push(Toleration {
-                key: Str::from(key),
-                operator: "Exists".to_owned(),
-                effect: "NoExecute".to_owned(),
-                toleration_seconds: Some(DEFAULT_TOLERATION),
-                ..Toleration::default()
-            });
-        }
-    }
-}
-
-/// Syncs a changed node's taints and queues its pods for an eviction check.
-pub(super) fn sync_node(cx: &mut ControllerContext<'_>, name: &Str) {
-    if !cx.settings.has(ControllerKind::Nodes) {
-        return;
-    }
-    sync_taints(cx, name);
-    let pods: Vec<NamespacedName> = cx.pods_on(name).iter().map(|pod| pod.key()).collect();
-    cx.due.extend(pods.into_iter().map(Item::Eviction));
 }

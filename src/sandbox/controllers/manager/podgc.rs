@@ -6,61 +6,72 @@
 //! implemented here: the terminated pod threshold, and terminating pods that are unscheduled or on an
 //! out-of-service node.
 
-use schedscope_api::objects::{Pod, PodCondition};
-use schedscope_api::{Duration, Kind, Str};
+use schedscope_api::Str;
+use schedscope_api::objects::Pod;
 
-use super::ControllerContext;
-use super::kubelets::Ended;
+use super::pods::set_disruption_target;
 use super::settings::ControllerKind;
-use super::timers::Timer;
-use super::workloads::Workloads;
-use crate::controllers::EventMessage;
-use crate::store::set_condition;
+use crate::controllers::context::{Controller, ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::timers::Timer;
+use crate::edit::kubectl::QUARANTINE;
 
 const NAME: &str = "pod-garbage-collector";
 
-/// How long a node must be missing before its pods are deleted.
-pub(crate) const QUARANTINE: Duration = Duration::from_secs(40);
+#[derive(Clone, Debug, Default)]
+pub(super) struct PodGcController;
 
-/// Starts or cancels a node's quarantine after the node or its pods changed. Returns true if the node came
-/// back during its quarantine.
-pub(super) fn sync_quarantine(cx: &mut ControllerContext<'_>, node: &Str) -> bool {
-    let alarm = Timer::Orphans(node.clone());
-    if cx.api.objects().node(node).is_some() {
-        let was_missing = cx.timer_queue.at(&alarm).is_some();
-        cx.timer_queue.cancel(&alarm);
-        return was_missing;
+impl Controller for PodGcController {
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        match item {
+            Item::Node(node) if cx.api.objects().node(node).is_some() => {
+                cx.timers.cancel(&Timer::Orphans(node.clone()))
+            }
+            Item::Node(node) => quarantine(cx, node),
+            Item::Pod(key) => {
+                let node = cx.pod(key).filter(|pod| pod.is_assigned()).map(|pod| pod.spec.node_name.clone());
+                if let Some(node) = node.filter(|node| cx.api.objects().node(node).is_none()) {
+                    quarantine(cx, &node);
+                }
+            }
+            _ => {}
+        }
     }
-    let has_pods =
-        !cx.pods_on(node).is_empty() || cx.api.ended_pods().any(|(_, pod)| pod["spec"]["nodeName"] == **node);
-    if cx.settings.has(ControllerKind::Nodes) && has_pods && cx.timer_queue.at(&alarm).is_none() {
-        cx.timer_queue.set(alarm, cx.now + QUARANTINE);
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        if let Timer::Orphans(node) = timer {
+            collect(cx, node);
+        }
     }
-    false
+}
+
+/// Starts the quarantine of a missing node that has pods, unless it is already running.
+fn quarantine(cx: &mut ControllerContext<'_>, node: &Str) {
+    let timer = Timer::Orphans(node.clone());
+    let has_pods = !cx.pods_on(node).is_empty()
+        || cx.api.terminal_pods().any(|(_, pod)| pod["spec"]["nodeName"] == **node);
+    if cx.settings.is_enabled(ControllerKind::Nodes) && has_pods && !cx.timers.is_set(&timer) {
+        cx.timers.set(timer, cx.now + QUARANTINE);
+    }
 }
 
 /// Deletes the pods of a node whose quarantine has ended.
-pub(super) fn collect(cx: &mut ControllerContext<'_>, workloads: &mut Workloads, node: &Str) {
-    if cx.api.objects().node(node).is_some() || !cx.settings.has(ControllerKind::Nodes) {
+fn collect(cx: &mut ControllerContext<'_>, node: &Str) {
+    if cx.api.objects().node(node).is_some() || !cx.settings.is_enabled(ControllerKind::Nodes) {
         return;
     }
     for pod in cx.pods_on(node) {
         let key = pod.key();
-        let mut last = Pod::clone(&pod);
-        "Failed".clone_into(&mut last.status.phase);
-        let condition = PodCondition {
-            type_: "DisruptionTarget".to_owned(),
-            status: "True".to_owned(),
-            reason: "DeletionByPodGC".to_owned(),
-            message: "PodGC: node no longer exists".to_owned(),
-            ..PodCondition::default()
-        };
-        set_condition(&mut last.status, condition, cx.now);
-        cx.api.end_pod(last.clone(), None);
-        workloads.ended(cx, &Ended { pod: last.into(), has_succeeded: false });
-        let said =
-            EventMessage::done("DeletionByPodGC", format!("is deleted: its node {node} no longer exists"));
-        cx.log_event(NAME, Kind::Pod.as_str(), &key, said);
+        let mut failed = Pod::clone(&pod);
+        "Failed".clone_into(&mut failed.status.phase);
+        set_disruption_target(&mut failed, "DeletionByPodGC", "PodGC: node no longer exists", cx.now);
+        cx.api.end_pod(failed.clone(), None);
+        cx.on_pod_finished(&failed);
+        let event = EventMessage::progress(
+            "DeletionByPodGC",
+            format!("is deleted: its node {node} no longer exists"),
+        );
+        cx.log_event(NAME, "Pod", &key, event);
     }
-    cx.api.drop_ended(|pod| pod["spec"]["nodeName"] == **node);
+    cx.api.remove_terminal_pods(|pod| pod["spec"]["nodeName"] == **node);
 }

@@ -1,12 +1,8 @@
 //! Pod predicates and condition helpers for the simulated controllers.
 
-use std::sync::Arc;
-
 use schedscope_api::objects::{Pod, PodCondition};
-use schedscope_api::{Duration, NamespacedName, Time};
-
-use super::ControllerContext;
-use crate::store::SandboxApi;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Object, Time};
 
 /// Prefix of the annotations that configure a pod's simulated behavior.
 const PREFIX: &str = "sandbox.schedscope.dev/";
@@ -21,58 +17,38 @@ pub(super) fn is_active(pod: &Pod) -> bool {
     !pod.is_terminal() && !pod.is_terminating()
 }
 
-/// Whether the pod's Ready condition is true. A running pod without one, from a manifest that omits it,
-/// counts as ready.
-pub(super) fn is_ready(pod: &Pod) -> bool {
-    match pod.condition("Ready") {
-        Some(condition) => condition.status == "True",
-        None => pod.status.phase == "Running",
-    }
-}
-
-/// Whether the pod counts as ready. Without kubelets, a bound pod does unless it has a Ready condition that
-/// is not true.
-pub(super) fn counts_as_ready(api: &SandboxApi, pod: &Pod) -> bool {
-    if api.has_kubelets() {
-        is_ready(pod)
-    } else {
-        pod.is_assigned() && pod.condition("Ready").is_none_or(|condition| condition.status == "True")
-    }
-}
-
 /// Returns the last transition time of the Ready condition, or `None` if it is unknown.
 pub(super) fn ready_since(pod: &Pod) -> Option<Time> {
     pod.condition("Ready").and_then(|condition| condition.last_transition_time)
 }
 
-impl ControllerContext<'_> {
-    /// Whether a pod counts as ready.
-    pub(super) fn is_ready(&self, pod: &Pod) -> bool {
-        counts_as_ready(self.api, pod)
-    }
+/// Returns the pod of a watch event, unless it is an update that concerns no controller, such as the scheduler's
+/// update for a repeated attempt.
+pub(super) fn changed_pod(event: &WatchEvent) -> Option<&Pod> {
+    let Object::Pod(new) = event.object() else { return None };
+    let WatchEvent::Modified { old: Object::Pod(old), .. } = event else { return Some(new) };
+    let is_relevant = old.spec.node_name != new.spec.node_name
+        || old.status.phase != new.status.phase
+        || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
+        || old.metadata.labels != new.metadata.labels
+        || old.metadata.owner_references != new.metadata.owner_references
+        || old.spec.tolerations != new.spec.tolerations
+        || old.condition("Ready") != new.condition("Ready")
+        || old.condition("PodScheduled").map(|condition| &condition.reason)
+            != new.condition("PodScheduled").map(|condition| &condition.reason);
+    is_relevant.then_some(&**new)
+}
 
-    /// Checks that a pod has been ready for `seconds`. The error holds the time at which it will have been,
-    /// or `None` if it is not ready.
-    pub(super) fn is_available(&self, pod: &Pod, seconds: u64) -> Result<(), Option<Time>> {
-        if !self.is_ready(pod) {
-            return Err(None);
-        }
-        let Some(since) = ready_since(pod).filter(|_| seconds > 0) else { return Ok(()) };
-        let at = since + Duration::from_secs(seconds);
-        if at <= self.now { Ok(()) } else { Err(Some(at)) }
-    }
-
-    /// Returns the pod, if it exists.
-    pub(super) fn pod(&self, key: &NamespacedName) -> Option<Arc<Pod>> {
-        self.api.objects().pods.get(key).cloned()
-    }
-
-    /// Writes a pod if it has changed.
-    pub(super) fn update(&mut self, old: &Pod, new: Pod) {
-        if *old != new {
-            self.api.write(new.into());
-        }
-    }
+/// Sets the DisruptionTarget condition of a pod that a controller is about to delete.
+pub(super) fn set_disruption_target(pod: &mut Pod, reason: &str, message: &str, now: Time) {
+    let condition = PodCondition {
+        type_: "DisruptionTarget".to_owned(),
+        status: "True".to_owned(),
+        reason: reason.to_owned(),
+        message: message.to_owned(),
+        ..PodCondition::default()
+    };
+    crate::store::set_condition(&mut pod.status, condition, now);
 }
 
 /// Sets a condition as a kubelet does.

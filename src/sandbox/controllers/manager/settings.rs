@@ -35,9 +35,13 @@ impl ControllerKind {
         }
     }
 
+    fn names() -> String {
+        Self::ALL.iter().map(|kind| kind.as_str()).collect::<Vec<_>>().join(", ")
+    }
+
     /// Looks up a controller by name.
-    pub fn from_name(word: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|part| part.as_str() == word)
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.as_str() == name)
     }
 }
 
@@ -47,10 +51,15 @@ impl fmt::Display for ControllerKind {
     }
 }
 
+/// A name that is neither a [`ControllerKind`] nor `all` or `none`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?} is not one of all, none, {names}", names = ControllerKind::names())]
+pub struct UnknownController(String);
+
 /// Settings of the simulated controllers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllerSettings {
-    parts: [bool; ControllerKind::ALL.len()],
+    enabled: [bool; ControllerKind::ALL.len()],
     /// Image pull rate per node, in bytes per second. Pulls are serialized.
     pub pull_bytes_per_second: u64,
     /// Minimum time for a pod to start once its images are pulled. The actual time is up to twice as long.
@@ -66,7 +75,7 @@ pub struct ControllerSettings {
 impl Default for ControllerSettings {
     fn default() -> Self {
         Self {
-            parts: [true; ControllerKind::ALL.len()],
+            enabled: [true; ControllerKind::ALL.len()],
             pull_bytes_per_second: 50_000_000,
             start_time: Duration::from_secs(1),
             stop_time: Duration::from_secs(2),
@@ -78,14 +87,14 @@ impl Default for ControllerSettings {
 
 impl ControllerSettings {
     /// Whether a controller is enabled.
-    pub fn has(&self, part: ControllerKind) -> bool {
-        self.parts.get(part as usize).is_some_and(|is_on| *is_on)
+    pub fn is_enabled(&self, kind: ControllerKind) -> bool {
+        self.enabled.get(kind as usize).is_some_and(|is_enabled| *is_enabled)
     }
 
     /// Enables or disables a controller.
-    pub fn switch(&mut self, part: ControllerKind, is_on: bool) {
-        if let Some(known) = self.parts.get_mut(part as usize) {
-            *known = is_on;
+    pub fn set_enabled(&mut self, kind: ControllerKind, is_enabled: bool) {
+        if let Some(slot) = self.enabled.get_mut(kind as usize) {
+            *slot = is_enabled;
         }
     }
 
@@ -94,21 +103,20 @@ impl ControllerSettings {
     ///
     /// # Errors
     /// Returns an error if a name is unknown.
-    pub fn with_parts(mut self, text: &str) -> Result<Self, String> {
-        let words: Vec<&str> = text.split(',').map(str::trim).filter(|word| !word.is_empty()).collect();
-        let begins_with_all = words.first().is_none_or(|word| word.starts_with('-') || *word == "all");
-        self.parts = [begins_with_all; ControllerKind::ALL.len()];
-        for word in words {
-            match word {
-                "all" => self.parts = [true; ControllerKind::ALL.len()],
-                "none" => self.parts = [false; ControllerKind::ALL.len()],
+    pub fn with_enabled(mut self, text: &str) -> Result<Self, UnknownController> {
+        let entries: Vec<&str> = text.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
+        let begins_with_all = entries.first().is_none_or(|entry| entry.starts_with('-') || *entry == "all");
+        self.enabled = [begins_with_all; ControllerKind::ALL.len()];
+        for entry in entries {
+            match entry {
+                "all" => self.enabled = [true; ControllerKind::ALL.len()],
+                "none" => self.enabled = [false; ControllerKind::ALL.len()],
                 _ => {
-                    let (name, is_on) = word.strip_prefix('-').map_or((word, true), |name| (name, false));
-                    let part = ControllerKind::from_name(name).ok_or_else(|| {
-                        let names: Vec<&str> = ControllerKind::ALL.iter().map(|part| part.as_str()).collect();
-                        format!("{name:?} is not one of all, none, {}", names.join(", "))
-                    })?;
-                    self.switch(part, is_on);
+                    let (name, is_enabled) =
+                        entry.strip_prefix('-').map_or((entry, true), |name| (name, false));
+                    let kind =
+                        ControllerKind::from_name(name).ok_or_else(|| UnknownController(name.to_owned()))?;
+                    self.set_enabled(kind, is_enabled);
                 }
             }
         }
@@ -123,20 +131,20 @@ mod tests {
 
     #[test]
     fn controllers_can_be_selected_or_excluded() {
-        let parts = |text: &str| {
-            let settings = ControllerSettings::default().with_parts(text).unwrap();
+        let enabled = |text: &str| {
+            let settings = ControllerSettings::default().with_enabled(text).unwrap();
             ControllerKind::ALL
                 .iter()
-                .filter(|part| settings.has(**part))
-                .map(|part| part.as_str())
+                .filter(|kind| settings.is_enabled(**kind))
+                .map(|kind| kind.as_str())
                 .collect::<Vec<_>>()
         };
-        assert_eq!(parts("all"), ["kubelets", "nodes", "workloads", "budgets", "autoscaler"]);
-        assert_eq!(parts("none"), Vec::<&str>::new());
-        assert_eq!(parts("nodes,kubelets"), ["kubelets", "nodes"]);
-        assert_eq!(parts("-autoscaler,-nodes"), ["kubelets", "workloads", "budgets"]);
+        assert_eq!(enabled("all"), ["kubelets", "nodes", "workloads", "budgets", "autoscaler"]);
+        assert_eq!(enabled("none"), Vec::<&str>::new());
+        assert_eq!(enabled("nodes,kubelets"), ["kubelets", "nodes"]);
+        assert_eq!(enabled("-autoscaler,-nodes"), ["kubelets", "workloads", "budgets"]);
         assert_eq!(
-            ControllerSettings::default().with_parts("kubelet").unwrap_err(),
+            ControllerSettings::default().with_enabled("kubelet").unwrap_err().to_string(),
             "\"kubelet\" is not one of all, none, kubelets, nodes, workloads, budgets, autoscaler"
         );
     }

@@ -16,16 +16,16 @@ use schedscope_api::manifest::Source;
 
 use super::plan::Plan;
 use crate::controllers::manager::ControllerSettings;
-use crate::edit::parse::ReadFile;
+use crate::edit::parse::{ReadError, ReadFile};
 use crate::generate::GenerateOptions;
 use crate::store::object_limit::ObjectLimit;
 use crate::{generate, sample};
-use tree::{Field, Text};
+use tree::{Field, SourceText};
 
 pub use tree::{ScenarioError, ScenarioErrors};
 
 /// A callback that returns the pod arrivals of a recording, with their offsets from its start.
-pub type ReadArrivals<'a> = &'a dyn Fn(&str) -> Result<Vec<(Duration, schedscope_api::Object)>, String>;
+pub type ReadArrivals<'a> = &'a dyn Fn(&str) -> Result<Vec<(Duration, schedscope_api::Object)>, ReadError>;
 
 /// Callbacks and limits for a scenario's external inputs.
 #[derive(Clone, Copy)]
@@ -40,7 +40,7 @@ pub struct ExternalSources<'a> {
 
 impl std::fmt::Debug for ExternalSources<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Elsewhere").finish_non_exhaustive()
+        f.debug_struct("ExternalSources").finish_non_exhaustive()
     }
 }
 
@@ -56,13 +56,13 @@ pub struct ScenarioFile {
     /// The scheduler's random seed.
     pub seed: u64,
     /// Settings of the simulated controllers, if they are enabled.
-    pub world: Option<ControllerSettings>,
+    pub controllers: Option<ControllerSettings>,
     /// Steps, arrivals and expectations.
     pub plan: Arc<Plan>,
 }
 
 /// Default simulated duration of a scheduling cycle.
-const ATTEMPT: Duration = Duration::from_millis(10);
+const DEFAULT_CYCLE_TIME: Duration = Duration::from_millis(10);
 
 /// Default time that a scenario continues after its last step, to let pods be scheduled.
 const DEFAULT_SETTLE_TIME: Duration = Duration::from_secs(60);
@@ -71,14 +71,14 @@ const DEFAULT_SETTLE_TIME: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// Returns all errors found in the file.
-pub fn read(name: &str, text: &str, elsewhere: ExternalSources<'_>) -> Result<ScenarioFile, ScenarioErrors> {
-    let of = Text { file: name, text, errors: std::cell::RefCell::default() };
-    let tree = of.tree();
+pub fn read(name: &str, text: &str, sources: ExternalSources<'_>) -> Result<ScenarioFile, ScenarioErrors> {
+    let source = SourceText { file: name, text, errors: std::cell::RefCell::default() };
+    let tree = source.tree();
     let file = tree.as_ref().map(|root| {
-        let root = Field { of: &of, node: root, offset: root.offset, path: String::new() };
-        read_root(&root, name, elsewhere)
+        let root = Field { source: &source, node: root, offset: root.offset, path: String::new() };
+        read_root(&root, name, sources)
     });
-    let mut errors = of.errors.into_inner();
+    let mut errors = source.errors.into_inner();
     match file.flatten() {
         Some(file) if errors.is_empty() => Ok(file),
         _ => {
@@ -88,7 +88,7 @@ pub fn read(name: &str, text: &str, elsewhere: ExternalSources<'_>) -> Result<Sc
     }
 }
 
-fn read_root(root: &Field<'_>, name: &str, elsewhere: ExternalSources<'_>) -> Option<ScenarioFile> {
+fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Option<ScenarioFile> {
     let table = root.table()?;
     let stem = name.rsplit(['/', '\\']).next().unwrap_or(name);
     let stem = stem.rsplit_once('.').map_or(stem, |(stem, _)| stem);
@@ -97,21 +97,16 @@ fn read_root(root: &Field<'_>, name: &str, elsewhere: ExternalSources<'_>) -> Op
     let about = text("about").unwrap_or_default();
     let seed = table.get("seed").and_then(|field| field.number()).unwrap_or(1);
     let lasts = table.get("lasts").and_then(|field| field.duration());
-    let attempt = table.get("attempt").and_then(|field| field.duration()).unwrap_or(ATTEMPT);
+    let attempt = table.get("attempt").and_then(|field| field.duration()).unwrap_or(DEFAULT_CYCLE_TIME);
     let feature_gates = text("featureGates").unwrap_or_default();
-    let config = table.get("config").and_then(|field| config(&field, elsewhere));
-    let manifests = match table.get("cluster") {
-        Some(field) => cluster(&field, seed, elsewhere),
-        None => {
-            table.wrong("cluster is missing: files, objects, generate or sample");
-            Vec::new()
-        }
-    };
-    let world = table.get("world").and_then(|field| world(&field));
-    let steps = table.get("steps").map(|field| steps::read(&field, elsewhere)).unwrap_or_default();
+    let config = table.get("config").and_then(|field| config(&field, sources));
+    let manifests = table.require("cluster", "files, objects, generate or sample");
+    let manifests = manifests.map(|field| cluster(&field, seed, sources)).unwrap_or_default();
+    let controllers = table.get("controllers").and_then(|field| controllers(&field));
+    let steps = table.get("steps").map(|field| steps::read(&field, sources)).unwrap_or_default();
     let end_of_steps = steps.last().map_or(Duration::ZERO, |step| step.at);
     let arrivals =
-        table.get("arrivals").map(|field| arrivals::read(&field, lasts, elsewhere)).unwrap_or_default();
+        table.get("arrivals").map(|field| arrivals::read(&field, lasts, sources)).unwrap_or_default();
     let end_of_arrivals = arrivals.iter().filter_map(|plan| plan.until).max().unwrap_or_default();
     let finally =
         table.get("finally").map(|field| field.one_or_more().iter().filter_map(expect::read).collect());
@@ -126,51 +121,51 @@ fn read_root(root: &Field<'_>, name: &str, elsewhere: ExternalSources<'_>) -> Op
         lasts: lasts.unwrap_or(end_of_steps.max(end_of_arrivals) + DEFAULT_SETTLE_TIME),
         seed,
     };
-    Some(ScenarioFile { manifests, config, feature_gates, seed, world, plan: Arc::new(plan) })
+    Some(ScenarioFile { manifests, config, feature_gates, seed, controllers, plan: Arc::new(plan) })
 }
 
 /// Reads the scheduler configuration, given as a file name or inline.
-fn config(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Option<Source> {
+fn config(field: &Field<'_>, sources: ExternalSources<'_>) -> Option<Source> {
     if !field.is_text() {
         field.table()?;
-        return Some(Source { name: format!("{}:{}", field.of.file, field.line()), text: field.json() });
+        return Some(Source { name: format!("{}:{}", field.source.file, field.line()), text: field.json() });
     }
     let name = field.text()?;
-    let text = read_file(field, &name, elsewhere)?;
+    let text = read_file(field, &name, sources)?;
     Some(Source { name, text })
 }
 
-fn read_file(field: &Field<'_>, name: &str, elsewhere: ExternalSources<'_>) -> Option<String> {
-    (elsewhere.file)(name).map_err(|error| field.wrong(error)).ok()
+fn read_file(field: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Option<String> {
+    (sources.file)(name).map_err(|error| field.report(error)).ok()
 }
 
-fn cluster(field: &Field<'_>, seed: u64, elsewhere: ExternalSources<'_>) -> Vec<Source> {
+fn cluster(field: &Field<'_>, seed: u64, sources: ExternalSources<'_>) -> Vec<Source> {
     let Some(table) = field.table() else { return Vec::new() };
-    let mut sources = Vec::new();
+    let mut manifests = Vec::new();
     if table.get("sample").and_then(|field| field.flag()).unwrap_or(false) {
-        sources.push(sample::source());
+        manifests.push(sample::source());
     }
     for file in table.get("files").map(|field| field.one_or_more()).unwrap_or_default() {
         if let Some(name) = file.text()
-            && let Some(text) = read_file(&file, &name, elsewhere)
+            && let Some(text) = read_file(&file, &name, sources)
         {
-            sources.push(Source { name, text });
+            manifests.push(Source { name, text });
         }
     }
     if let Some(options) =
-        table.get("generate").and_then(|field| generate_options(&field, seed, elsewhere.object_limit))
+        table.get("generate").and_then(|field| generate_options(&field, seed, sources.object_limit))
     {
         let text = generate::manifests(&options).concat();
-        sources.push(Source { name: "generated".to_owned(), text });
+        manifests.push(Source { name: "generated".to_owned(), text });
     }
     if let Some(objects) = table.get("objects") {
-        sources.extend(manifest(&objects));
+        manifests.extend(manifest(&objects));
     }
-    if sources.is_empty() && field.of.errors.borrow().is_empty() {
-        table.wrong("no objects: specify files, objects, generate or sample");
+    if manifests.is_empty() && field.source.errors.borrow().is_empty() {
+        table.report("no objects: specify files, objects, generate or sample");
     }
     table.finish();
-    sources
+    manifests
 }
 
 /// Parses a manifest given as text, an object, or a list of either.
@@ -184,26 +179,26 @@ fn manifest(field: &Field<'_>) -> Option<Source> {
             parts.push(part.json());
         }
     }
-    let name = format!("{}:{}", field.of.file, field.line());
+    let name = format!("{}:{}", field.source.file, field.line());
     Some(Source { name, text: parts.join("\n---\n") })
 }
 
-/// Parses the controller settings: `all`, controller names as on the command line, or a mapping with `parts`
+/// Parses the controller settings: `all`, controller names as on the command line, or a mapping with `enabled`
 /// and durations.
-fn world(field: &Field<'_>) -> Option<ControllerSettings> {
-    let parts = |field: &Field<'_>, settings: ControllerSettings| {
+fn controllers(field: &Field<'_>) -> Option<ControllerSettings> {
+    let enabled = |field: &Field<'_>, settings: ControllerSettings| {
         let text = field.text()?;
-        settings.with_parts(&text).map_err(|error| field.wrong(error)).ok()
+        settings.with_enabled(&text).map_err(|error| field.report(error)).ok()
     };
     if field.is_text() {
-        return parts(field, ControllerSettings::default());
+        return enabled(field, ControllerSettings::default());
     }
     let table = field.table()?;
     let mut settings = ControllerSettings::default();
-    if let Some(field) = table.get("parts") {
-        settings = parts(&field, settings)?;
+    if let Some(field) = table.get("enabled") {
+        settings = enabled(&field, settings)?;
     }
-    let duration = |key, known: Duration| table.get(key).and_then(|it| it.duration()).unwrap_or(known);
+    let duration = |key, default: Duration| table.get(key).and_then(|it| it.duration()).unwrap_or(default);
     settings.start_time = duration("startTime", settings.start_time);
     settings.stop_time = duration("stopTime", settings.stop_time);
     settings.job_time = duration("jobTime", settings.job_time);
@@ -219,25 +214,25 @@ fn generate_options(field: &Field<'_>, seed: u64, limit: ObjectLimit) -> Option<
     let table = field.table()?;
     let mut options = GenerateOptions { seed, ..GenerateOptions::default() };
     let number = |key| table.get(key).and_then(|field| field.number());
-    let small = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
-    options.nodes = number("nodes").map_or(options.nodes, small);
-    options.pods = number("pods").map_or(options.pods, small);
-    options.zones = number("zones").map_or(options.zones, small);
+    let to_usize = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
+    options.nodes = number("nodes").map_or(options.nodes, to_usize);
+    options.pods = number("pods").map_or(options.pods, to_usize);
+    options.zones = number("zones").map_or(options.zones, to_usize);
     options.seed = number("seed").unwrap_or(options.seed);
     if let Some(share) = table.get("utilization").and_then(|field| field.share()) {
         options.utilization = share;
     }
     if let Some(n) = number("pending") {
-        options.pending = small(n);
+        options.pending = to_usize(n);
     }
     if let Some(field) = table.get("mix") {
         let words: Vec<String> = field.one_or_more().iter().filter_map(|word| word.text()).collect();
         match generate::parse_mix(&words.join(",")) {
             Ok(mix) => options.mix = mix,
-            Err(error) => field.wrong(error),
+            Err(error) => field.report(error),
         }
     }
-    let checked = options.check(limit).map_err(|error| table.wrong(error));
+    let checked = options.check(limit).map_err(|error| table.report(error));
     table.finish();
     checked.ok().map(|()| options)
 }

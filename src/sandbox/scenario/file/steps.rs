@@ -11,21 +11,15 @@ use crate::scenario::plan::{Step, StepAction};
 const ACTIONS: &str = "do, apply, mark, note or expect";
 
 /// Parses the steps and sorts them by time, keeping file order for equal times.
-pub(super) fn read(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Vec<Step> {
-    let mut steps: Vec<Step> = field.list().iter().flat_map(|step| one(step, elsewhere)).collect();
+pub(super) fn read(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
+    let mut steps: Vec<Step> = field.list().iter().flat_map(|step| read_step(step, sources)).collect();
     steps.sort_by_key(|step| step.at);
     steps
 }
 
-fn one(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Vec<Step> {
+fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
     let Some(table) = field.table() else { return Vec::new() };
-    let at = match table.get("at") {
-        Some(at) => at.duration(),
-        None => {
-            table.wrong("at is missing: the time since the start, such as 5m");
-            None
-        }
-    };
+    let at = table.require("at", "the time since the start, such as 5m").and_then(|at| at.duration());
     let mut actions: Vec<(StepAction, usize)> = Vec::new();
     let mut n_kinds = 0;
     if let Some(field) = table.get("do") {
@@ -33,12 +27,12 @@ fn one(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Vec<Step> {
         for line in field.one_or_more() {
             let Some(text) = line.text() else { continue };
             let split: Vec<&str> = text.split_whitespace().collect();
-            match parse::parse(&split, elsewhere.file) {
-                Ok(edits) if edits.is_empty() => line.wrong("no command specified"),
+            match parse::parse(&split, sources.file) {
+                Ok(edits) if edits.is_empty() => line.report("no command specified"),
                 Ok(edits) => {
                     actions.extend(edits.into_iter().map(|edit| (StepAction::Edit(edit), line.line())))
                 }
-                Err(error) => line.wrong(error),
+                Err(error) => line.report(error),
             }
         }
     }
@@ -46,7 +40,7 @@ fn one(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Vec<Step> {
         n_kinds += 1;
         if let Some(source) = manifest(&field) {
             if let Err(errors) = load(std::slice::from_ref(&source)) {
-                field.wrong(errors.errors.first().map_or_else(String::new, ToString::to_string));
+                field.report(errors.errors.first().map_or_else(String::new, ToString::to_string));
             }
             actions.push((
                 StepAction::Edit(Edit::Apply { source: source.name, text: source.text }),
@@ -70,9 +64,9 @@ fn one(field: &Field<'_>, elsewhere: ExternalSources<'_>) -> Vec<Step> {
         }));
     }
     match n_kinds {
-        0 => table.wrong(format!("the step has no action: specify {ACTIONS}")),
+        0 => table.report(format!("the step has no action: specify {ACTIONS}")),
         1 => {}
-        _ => table.wrong(format!("a step must have only one of {ACTIONS}: split it into several steps")),
+        _ => table.report(format!("a step must have only one of {ACTIONS}: split it into several steps")),
     }
     table.finish();
     let Some(at) = at else { return Vec::new() };

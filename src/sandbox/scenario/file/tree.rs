@@ -4,7 +4,7 @@
 //! collected, each with file, line and field.
 
 use std::cell::RefCell;
-use std::fmt;
+use std::fmt::{self, Display};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -28,7 +28,7 @@ pub struct ScenarioError {
     pub reason: String,
 }
 
-impl fmt::Display for ScenarioError {
+impl Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}: ", printable_text(&self.file), self.line)?;
         if !self.field.is_empty() {
@@ -44,7 +44,7 @@ pub struct ScenarioErrors(pub Vec<ScenarioError>);
 
 impl std::error::Error for ScenarioErrors {}
 
-impl fmt::Display for ScenarioErrors {
+impl Display for ScenarioErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (position, error) in self.0.iter().enumerate() {
             write!(f, "{}{error}", if position > 0 { "\n" } else { "" })?;
@@ -54,25 +54,25 @@ impl fmt::Display for ScenarioErrors {
 }
 
 /// The source text and the errors collected so far.
-pub(super) struct Text<'a> {
+pub(super) struct SourceText<'a> {
     pub file: &'a str,
     pub text: &'a str,
     pub errors: RefCell<Vec<ScenarioError>>,
 }
 
-impl Text<'_> {
+impl SourceText<'_> {
     /// Returns the 1-based line number of a byte offset.
     pub fn line(&self, offset: usize) -> usize {
         let before = self.text.as_bytes().iter().take(offset);
         1 + before.filter(|byte| **byte == b'\n').count()
     }
 
-    pub fn wrong(&self, offset: usize, field: &str, reason: impl Into<String>) {
+    pub fn report(&self, offset: usize, field: &str, reason: impl Display) {
         self.errors.borrow_mut().push(ScenarioError {
             file: self.file.to_owned(),
             line: self.line(offset),
             field: field.to_owned(),
-            reason: reason.into(),
+            reason: reason.to_string(),
         });
     }
 
@@ -81,7 +81,7 @@ impl Text<'_> {
         if self.file.ends_with(".toml") {
             let (table, errors) = DeTable::parse_recoverable(self.text);
             if let Some(error) = errors.first() {
-                self.wrong(error.span().map_or(0, |span| span.start), "", error.message().to_owned());
+                self.report(error.span().map_or(0, |span| span.start), "", error.message());
                 return None;
             }
             return Some(Node { value: table_value(table.get_ref()), offset: table.span().start });
@@ -89,10 +89,10 @@ impl Text<'_> {
         match Document::read(self.text) {
             Ok(document) => {
                 for problem in &document.problems {
-                    self.wrong(problem.offset, "", problem.reason.clone());
+                    self.report(problem.offset, "", &problem.reason);
                 }
                 if let Some(second) = document.second {
-                    self.wrong(
+                    self.report(
                         second,
                         "",
                         "a scenario must be a single document, but a second one begins here",
@@ -101,7 +101,7 @@ impl Text<'_> {
                 Some(document.root)
             }
             Err(error) => {
-                self.wrong(error.offset, "", error.reason);
+                self.report(error.offset, "", error.reason);
                 None
             }
         }
@@ -122,7 +122,7 @@ fn table_value(table: &DeTable<'_>) -> Value {
 }
 
 fn toml_node(value: &Spanned<DeValue<'_>>) -> Node {
-    let of = match value.get_ref() {
+    let parsed = match value.get_ref() {
         DeValue::String(text) => Value::Text(text.to_string()),
         DeValue::Integer(number) => match i64::from_str_radix(number.as_str(), number.radix()) {
             Ok(number) => Value::Number(number.to_string()),
@@ -134,13 +134,13 @@ fn toml_node(value: &Spanned<DeValue<'_>>) -> Node {
         DeValue::Array(items) => Value::List(items.iter().map(toml_node).collect()),
         DeValue::Table(table) => table_value(table),
     };
-    Node { value: of, offset: value.span().start }
+    Node { value: parsed, offset: value.span().start }
 }
 
 /// A value with its source offset and field path.
 #[derive(Clone)]
 pub(super) struct Field<'a> {
-    pub of: &'a Text<'a>,
+    pub source: &'a SourceText<'a>,
     pub node: &'a Node,
     /// Byte offset used in errors. For a mapping entry, this is the offset of the key.
     pub offset: usize,
@@ -148,58 +148,52 @@ pub(super) struct Field<'a> {
 }
 
 impl<'a> Field<'a> {
-    pub fn wrong(&self, reason: impl Into<String>) {
-        self.of.wrong(self.offset, &self.path, reason);
+    pub fn report(&self, reason: impl Display) {
+        self.source.report(self.offset, &self.path, reason);
     }
 
-    fn expected(&self, what: &str) {
-        self.wrong(format!("{what} is expected, not {}", self.node.describe()));
+    fn expected<T>(&self, expected: &str) -> Option<T> {
+        self.invalid(format!("{expected} is expected, not {}", self.node.describe()))
+    }
+
+    /// Reports an error and returns `None`.
+    pub fn invalid<T>(&self, reason: impl Display) -> Option<T> {
+        self.report(reason);
+        None
     }
 
     pub fn line(&self) -> usize {
-        self.of.line(self.offset)
+        self.source.line(self.offset)
     }
 
     /// Returns the value as a string. A number is returned as written.
     pub fn text(&self) -> Option<String> {
         match &self.node.value {
             Value::Text(text) | Value::Number(text) => Some(text.clone()),
-            _ => {
-                self.expected("a string");
-                None
-            }
+            _ => self.expected("a string"),
         }
     }
 
     pub fn number(&self) -> Option<u64> {
         match &self.node.value {
             Value::Number(text) if text.parse::<u64>().is_ok() => text.parse().ok(),
-            _ => {
-                self.expected("a whole number");
-                None
-            }
+            _ => self.expected("a whole number"),
         }
     }
 
     /// Parses a ratio between 0 and 1, or a percentage such as `70%`, into thousandths.
     pub fn share(&self) -> Option<u32> {
-        let read = match &self.node.value {
+        let share = match &self.node.value {
             Value::Number(text) | Value::Text(text) => parse_share(text),
             _ => None,
         };
-        if read.is_none() {
-            self.expected("a share such as 0.7 or 70%");
-        }
-        read
+        share.or_else(|| self.expected("a share such as 0.7 or 70%"))
     }
 
     pub fn flag(&self) -> Option<bool> {
         match self.node.value {
             Value::Bool(value) => Some(value),
-            _ => {
-                self.expected("true or false");
-                None
-            }
+            _ => self.expected("true or false"),
         }
     }
 
@@ -211,10 +205,7 @@ impl<'a> Field<'a> {
         };
         match GoDuration::parse(text).filter(|duration| duration.0 >= 0) {
             Some(duration) => Some(duration.to_std()),
-            None => {
-                self.expected("a duration such as 90s, 5m or 1h30m");
-                None
-            }
+            None => self.expected("a duration such as 90s, 5m or 1h30m"),
         }
     }
 
@@ -224,17 +215,14 @@ impl<'a> Field<'a> {
                 .iter()
                 .enumerate()
                 .map(|(index, node)| Field {
-                    of: self.of,
+                    source: self.source,
                     node,
                     offset: node.offset,
                     path: format!("{}[{index}]", self.path),
                 })
                 .collect(),
             Value::Null => Vec::new(),
-            _ => {
-                self.expected("a list");
-                Vec::new()
-            }
+            _ => self.expected("a list").unwrap_or_default(),
         }
     }
 
@@ -256,15 +244,12 @@ impl<'a> Field<'a> {
             Value::Map(entries) => {
                 for (index, entry) in entries.iter().enumerate() {
                     if entries.iter().take(index).any(|before| before.key == entry.key) {
-                        self.of.wrong(entry.offset, &child(&self.path, &entry.key), "duplicate field");
+                        self.source.report(entry.offset, &child(&self.path, &entry.key), "duplicate field");
                     }
                 }
-                Some(Table { field: self.clone(), entries, asked: RefCell::new(Vec::new()) })
+                Some(Table { field: self.clone(), entries, looked_up: RefCell::new(Vec::new()) })
             }
-            _ => {
-                self.expected("a mapping");
-                None
-            }
+            _ => self.expected("a mapping"),
         }
     }
 
@@ -282,31 +267,36 @@ fn child(path: &str, key: &str) -> String {
 pub(super) struct Table<'a> {
     pub field: Field<'a>,
     entries: &'a [Entry],
-    asked: RefCell<Vec<&'static str>>,
+    looked_up: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Table<'a> {
     /// Returns a field, or `None` if it is missing or null.
     pub fn get(&self, key: &'static str) -> Option<Field<'a>> {
-        self.asked.borrow_mut().push(key);
+        self.looked_up.borrow_mut().push(key);
         let entry = self.entries.iter().find(|entry| entry.key == key)?;
         if entry.value.value == Value::Null {
             return None;
         }
-        let of = self.field.of;
-        Some(Field { of, node: &entry.value, offset: entry.offset, path: child(&self.field.path, key) })
+        let source = self.field.source;
+        Some(Field { source, node: &entry.value, offset: entry.offset, path: child(&self.field.path, key) })
     }
 
-    pub fn wrong(&self, reason: impl Into<String>) {
-        self.field.wrong(reason);
+    pub fn report(&self, reason: impl Display) {
+        self.field.report(reason);
+    }
+
+    /// Returns a field, or reports it as missing with a description of the expected value.
+    pub fn require(&self, key: &'static str, expected: &str) -> Option<Field<'a>> {
+        self.get(key).or_else(|| self.field.invalid(format!("{key} is missing: {expected}")))
     }
 
     /// Reports every field that was not looked up as unknown.
     pub fn finish(self) {
-        let asked = self.asked.into_inner();
-        for entry in self.entries.iter().filter(|entry| !asked.contains(&entry.key.as_str())) {
-            let reason = format!("unknown field; valid fields are {}", asked.join(", "));
-            self.field.of.wrong(entry.offset, &child(&self.field.path, &entry.key), reason);
+        let looked_up = self.looked_up.into_inner();
+        for entry in self.entries.iter().filter(|entry| !looked_up.contains(&entry.key.as_str())) {
+            let reason = format!("unknown field; valid fields are {}", looked_up.join(", "));
+            self.field.source.report(entry.offset, &child(&self.field.path, &entry.key), reason);
         }
     }
 }

@@ -18,7 +18,24 @@ use schedscope_api::{Duration, Time};
 const MONTHS: &[&str] = &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const DAYS: &[&str] = &["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 /// Number of days to search. Bounds the search for a schedule that never fires, such as February 30.
-const DAYS_MAX: usize = 366 * 5;
+const MAX_SEARCH_DAYS: usize = 366 * 5;
+
+/// A syntax error in a schedule. The last field of each variant is the schedule or its invalid field.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScheduleError {
+    #[error("unrecognized descriptor: {0:?}")]
+    UnknownDescriptor(String),
+    #[error("expected exactly 5 fields, found {0}: {1:?}")]
+    FieldCount(usize, String),
+    #[error("invalid step {0:?} in {1:?}")]
+    InvalidStep(String, String),
+    #[error("step of range should be a positive number: {0:?}")]
+    ZeroStep(String),
+    #[error("invalid value {0:?} in {1:?}")]
+    InvalidValue(String, String),
+    #[error("{0:?} is not within {1} to {2} in {3:?}")]
+    OutOfRange(String, u32, u32, String),
+}
 
 /// A parsed CronJob schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,10 +64,7 @@ struct Field {
 
 impl Schedule {
     /// Parses a schedule.
-    ///
-    /// # Errors
-    /// Returns a message that describes the syntax error.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, ScheduleError> {
         let text = text.trim();
         if let Some(word) = text.strip_prefix('@') {
             let fields = match word {
@@ -62,7 +76,7 @@ impl Schedule {
                 _ => {
                     let every =
                         word.strip_prefix("every ").and_then(|text| parse_human_duration(text.trim()));
-                    let every = every.ok_or_else(|| format!("unrecognized descriptor: {text:?}"))?;
+                    let every = every.ok_or_else(|| ScheduleError::UnknownDescriptor(text.into()))?;
                     // The interval is truncated to whole seconds and is at least one second.
                     return Ok(Self::Every(Duration::from_secs(every.as_secs().max(1))));
                 }
@@ -71,7 +85,7 @@ impl Schedule {
         }
         let parts: Vec<&str> = text.split_whitespace().collect();
         let [minute, hour, day, month, weekday] = parts.as_slice() else {
-            return Err(format!("expected exactly 5 fields, found {}: {text:?}", parts.len()));
+            return Err(ScheduleError::FieldCount(parts.len(), text.into()));
         };
         Ok(Self::Fields(Box::new(Fields {
             minutes: field(minute, 0, 59, &[])?.values,
@@ -90,7 +104,7 @@ impl Schedule {
             Self::Fields(fields) => {
                 let next_minute = i64::try_from((seconds / 60 + 1) * 60).ok()?;
                 let start = TimeZone::UTC.to_datetime(Timestamp::from_second(next_minute).ok()?);
-                let dates = start.date().series(1.day()).take(DAYS_MAX);
+                let dates = start.date().series(1.day()).take(MAX_SEARCH_DAYS);
                 let next = dates.filter(|date| fields.matches(*date)).find_map(|date| {
                     fields.times().map(|time| date.to_datetime(time)).find(|at| *at >= start)
                 })?;
@@ -138,16 +152,17 @@ impl Fields {
     }
 }
 
-fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, String> {
+fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, ScheduleError> {
     let mut values = BTreeSet::new();
     let mut is_wildcard = false;
     for part in text.split(',') {
         let (range, step) = match part.split_once('/') {
             None => (part, None),
             Some((range, step)) => {
-                let step: u32 = step.parse().map_err(|_| format!("invalid step {step:?} in {text:?}"))?;
+                let step: u32 =
+                    step.parse().map_err(|_| ScheduleError::InvalidStep(step.into(), text.into()))?;
                 if step == 0 {
-                    return Err(format!("step of range should be a positive number: {text:?}"));
+                    return Err(ScheduleError::ZeroStep(text.into()));
                 }
                 (range, Some(step))
             }
@@ -159,7 +174,7 @@ fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, String
                 Some(at) => u32::try_from(at).ok().map(|at| at + min),
                 None => word.parse().ok(),
             };
-            number.ok_or_else(|| format!("invalid value {word:?} in {text:?}"))
+            number.ok_or_else(|| ScheduleError::InvalidValue(word.into(), text.into()))
         };
         let (from, to) = if range == "*" || range == "?" {
             // A step other than 1 restricts the field.
@@ -172,7 +187,7 @@ fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, String
             (only, if step.is_some() { max } else { only })
         };
         if from < min || to > max || from > to {
-            return Err(format!("{range:?} is not within {min} to {max} in {text:?}"));
+            return Err(ScheduleError::OutOfRange(range.into(), min, max, text.into()));
         }
         values.extend((from..=to).step_by(usize::try_from(step.unwrap_or(1)).unwrap_or(1)));
     }
@@ -222,7 +237,7 @@ mod tests {
 
     #[test]
     fn invalid_schedules_are_rejected() {
-        for wrong in [
+        for schedule in [
             "",
             "* * * *",
             "60 * * * *",
@@ -233,7 +248,7 @@ mod tests {
             "@often",
             "* * * * 7",
         ] {
-            assert!(Schedule::parse(wrong).is_err(), "{wrong}");
+            assert!(Schedule::parse(schedule).is_err(), "{schedule}");
         }
         assert_eq!(Schedule::parse("0 0 30 2 *").unwrap().next(Time::from_secs(1_767_225_600)), None);
     }

@@ -16,9 +16,10 @@ use schedscope_api::objects::{
 use schedscope_api::workloads::DaemonSetSpec;
 use schedscope_scheduler::plugins::helper::taints::any_tolerates;
 
-use super::super::timers::Timer;
-use super::{Managed, REVISION_HASH, Workloads, is_of_revision, replica_sets, templates};
-use crate::controllers::manager::ControllerContext;
+use super::operations::{create_pod, delete_pod, free_name, is_available};
+use super::store::{Managed, REVISION_HASH};
+use super::templates;
+use crate::controllers::context::ControllerContext;
 use crate::store::SandboxApi;
 
 /// Taints that every DaemonSet pod tolerates (`AddOrUpdateDaemonPodTolerations`).
@@ -32,21 +33,25 @@ const TOLERATED: &[(&str, &str)] = &[
 ];
 
 /// Builds the DaemonSet's pod for a node.
-fn pod_for(item: &Managed, node: &Str, name: Str) -> Pod {
-    let mut pod = templates::pod(item, name);
-    templates::set_label(&mut pod, REVISION_HASH, item.revision.clone());
-    templates::set_label(&mut pod, "pod-template-generation", item.workload.metadata.generation.to_string());
+fn pod_for(managed: &Managed, node: &Str, name: Str) -> Pod {
+    let mut pod = templates::pod(managed, name);
+    templates::set_label(&mut pod, REVISION_HASH, managed.revision.clone());
+    templates::set_label(
+        &mut pod,
+        "pod-template-generation",
+        managed.workload.metadata.generation.to_string(),
+    );
     let network = pod.spec.host_network.then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
     for (key, effect) in TOLERATED.iter().copied().chain(network) {
-        let known = pod.spec.tolerations.iter_mut().find(|own| *own.key == *key && own.effect == effect);
+        let existing = pod.spec.tolerations.iter_mut().find(|it| *it.key == *key && it.effect == effect);
         let toleration = Toleration {
             key: Str::from(key),
             operator: "Exists".to_owned(),
             effect: effect.to_owned(),
             ..Toleration::default()
         };
-        match known {
-            Some(known) => *known = toleration,
+        match existing {
+            Some(existing) => *existing = toleration,
             None => pod.spec.tolerations.push(toleration),
         }
     }
@@ -82,36 +87,29 @@ fn target(pod: &Pod) -> Option<Str> {
 
 /// Returns whether a pod should run on a node, and whether an existing one may keep running
 /// (`NodeShouldRunDaemonPod`).
-fn should_run(item: &Managed, node: &Node) -> (bool, bool) {
-    let template = templates::pod(item, Str::from(""));
+fn should_run(managed: &Managed, node: &Node) -> (bool, bool) {
+    let template = templates::pod(managed, Str::from(""));
     if !RequiredNodeAffinity::of(&template).matches(node) {
         return (false, false);
     }
-    let pod = pod_for(item, node.name(), Str::from(""));
-    let repels = |effect: &TaintEffect| {
-        node.spec
-            .taints
-            .iter()
-            .any(|taint| taint.effect == *effect && !any_tolerates(&pod.spec.tolerations, taint, false))
+    let pod = pod_for(managed, node.name(), Str::from(""));
+    let has_untolerated = |effect: &TaintEffect| {
+        let mut taints = node.spec.taints.iter();
+        taints.any(|taint| taint.effect == *effect && !any_tolerates(&pod.spec.tolerations, taint, false))
     };
-    let stays = !repels(&TaintEffect::NoExecute);
-    (stays && !repels(&TaintEffect::NoSchedule), stays)
+    let may_keep_running = !has_untolerated(&TaintEffect::NoExecute);
+    (may_keep_running && !has_untolerated(&TaintEffect::NoSchedule), may_keep_running)
 }
 
 /// Returns the number of nodes that should run a pod.
-pub(super) fn desired(api: &SandboxApi, item: &Managed) -> i32 {
-    let wanted = api.objects().nodes.values().filter(|node| should_run(item, node).0).count();
-    i32::try_from(wanted).unwrap_or(i32::MAX)
+pub(super) fn desired(api: &SandboxApi, managed: &Managed) -> i32 {
+    let count = api.objects().nodes.values().filter(|node| should_run(managed, node).0).count();
+    i32::try_from(count).unwrap_or(i32::MAX)
 }
 
-pub(super) fn sync(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DaemonSetSpec,
-) {
+pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DaemonSetSpec) {
     let mut by_node: BTreeMap<Str, Vec<Arc<Pod>>> = BTreeMap::new();
-    for pod in all.pods_of(cx.api, item.uid()).into_iter().filter(|pod| !pod.is_terminal()) {
+    for pod in cx.workloads.pods_of(cx.api, managed.uid()).into_iter().filter(|pod| !pod.is_terminal()) {
         if let Some(node) = target(&pod) {
             by_node.entry(node).or_default().push(pod);
         }
@@ -119,67 +117,53 @@ pub(super) fn sync(
     let nodes: Vec<Arc<Node>> = cx.api.objects().nodes.values().cloned().collect();
     let mut n_desired = 0;
     for node in &nodes {
-        let there = by_node.remove(node.name()).unwrap_or_default();
-        let (runs, stays) = should_run(item, node);
+        let pods = by_node.remove(node.name()).unwrap_or_default();
+        let (runs, may_keep_running) = should_run(managed, node);
         n_desired += i32::from(runs);
-        if runs && there.is_empty() {
-            let name = replica_sets::free_name(cx, item);
-            if !all.create_pod(cx, item, pod_for(item, node.name(), name)) {
+        if runs && pods.is_empty() {
+            let name = free_name(cx, managed, "");
+            if !create_pod(cx, managed, pod_for(managed, node.name(), name)) {
                 return;
             }
         }
-        let mut active: Vec<&Arc<Pod>> = there.iter().filter(|pod| !pod.is_terminating()).collect();
+        let mut active: Vec<&Arc<Pod>> = pods.iter().filter(|pod| !pod.is_terminating()).collect();
         // If there are duplicates, keep the oldest.
         active.sort_by_key(|pod| (pod.metadata.creation_timestamp, pod.metadata.name.clone()));
-        let keeps = usize::from(stays);
-        for pod in active.into_iter().skip(keeps) {
-            all.delete_pod(cx, item, pod);
+        let n_kept = usize::from(may_keep_running);
+        for pod in active.into_iter().skip(n_kept) {
+            delete_pod(cx, managed, pod);
         }
     }
     // Delete unbound pods that target deleted nodes.
     for pod in by_node.values().flatten().filter(|pod| !pod.is_assigned()) {
-        all.delete_pod(cx, item, pod);
+        delete_pod(cx, managed, pod);
     }
-    if item.desired != Some(n_desired) {
-        let key = (item.kind(), item.workload.key());
-        all.edit(&key, |item| item.desired = Some(n_desired));
+    if managed.desired != Some(n_desired) {
+        let key = managed.key();
+        cx.workloads.edit(&key, |managed| managed.desired = Some(n_desired));
     }
     if spec.update_strategy.type_ != "OnDelete" {
-        update(all, cx, item, spec, n_desired);
+        update(cx, managed, spec, n_desired);
     }
 }
 
 /// Deletes pods of old revisions, within `maxUnavailable`.
-fn update(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DaemonSetSpec,
-    n_desired: i32,
-) {
+fn update(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DaemonSetSpec, n_desired: i32) {
     let one = IntOrString::Int(1);
-    let most = spec.update_strategy.rolling_update.max_unavailable.as_ref().unwrap_or(&one);
-    let most = most.scaled(n_desired, true).unwrap_or(1).max(1);
-    let pods = all.active_pods_of(cx.api, item.uid());
+    let max_unavailable = spec.update_strategy.rolling_update.max_unavailable.as_ref().unwrap_or(&one);
+    let max_unavailable = max_unavailable.scaled(n_desired, true).unwrap_or(1).max(1);
+    let pods = cx.workloads.active_pods_of(cx.api, managed.uid());
     let mut n_available = 0;
     let mut old = Vec::new();
     for pod in &pods {
-        let is_available = match cx.is_available(pod, item.workload.min_ready_seconds()) {
-            Ok(()) => true,
-            Err(at) => {
-                if let Some(at) = at {
-                    cx.timer_queue.set_by(Timer::Workload(item.kind(), item.workload.key()), at);
-                }
-                false
-            }
-        };
+        let is_available = is_available(cx, managed, pod);
         n_available += i32::from(is_available);
-        if !is_of_revision(item, pod) {
+        if !managed.is_updated(pod) {
             old.push((is_available, Arc::clone(pod)));
         }
     }
     // Deleting an unavailable pod does not count against `maxUnavailable`.
-    let mut spare = (n_available - (n_desired - most)).max(0);
+    let mut spare = (n_available - (n_desired - max_unavailable)).max(0);
     for (is_available, pod) in old {
         if is_available {
             if spare == 0 {
@@ -187,6 +171,6 @@ fn update(
             }
             spare -= 1;
         }
-        all.delete_pod(cx, item, &pod);
+        delete_pod(cx, managed, &pod);
     }
 }

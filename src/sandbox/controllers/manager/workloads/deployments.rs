@@ -8,14 +8,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::{IntOrString, ObjectMeta, OwnerReference, Pod};
-use schedscope_api::workloads::{DeploymentSpec, Workload, WorkloadKind, WorkloadSpec, WorkloadStatus};
+use schedscope_api::workloads::{
+    DeploymentSpec, ReplicaSetSpec, Workload, WorkloadKind, WorkloadSpec, WorkloadStatus,
+};
 use schedscope_api::{Str, Uid};
 
-use super::super::timers::Timer;
-use super::{Managed, REVISION, TEMPLATE_HASH, Workloads, controller_name, replica_set_spec};
-use crate::controllers::EventMessage;
-use crate::controllers::manager::ControllerContext;
+use super::operations::{add, add_owned, is_available, log_event, remove, update};
+use super::store::{Managed, TEMPLATE_HASH, WorkloadStore};
+use crate::controllers::context::{ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::manager::pods::is_active;
+use crate::store::SandboxApi;
 
+/// Annotation with the rollout revision, on a Deployment and its ReplicaSets.
+const REVISION: &str = "deployment.kubernetes.io/revision";
 const HISTORY_LIMIT: i32 = 10;
 
 /// Returns `maxSurge` and `maxUnavailable` as numbers of pods.
@@ -41,19 +47,19 @@ fn revision_of(set: &Managed) -> i64 {
 }
 
 /// The ReplicaSets of a Deployment.
-struct Sets {
+struct ReplicaSets {
     new: Option<Arc<Managed>>,
     /// Ordered oldest first.
     old: Vec<Arc<Managed>>,
 }
 
-impl Sets {
-    fn of(all: &Workloads, item: &Managed) -> Self {
-        let mut sets = all.owned_by(WorkloadKind::ReplicaSet, item);
+impl ReplicaSets {
+    fn from_store(store: &WorkloadStore, managed: &Managed) -> Self {
+        let mut sets = store.owned_by(WorkloadKind::ReplicaSet, managed);
         sets.sort_by(|a, b| {
             (a.created(), &a.workload.metadata.name).cmp(&(b.created(), &b.workload.metadata.name))
         });
-        let at = sets.iter().position(|set| hash_of(set) == &*item.revision);
+        let at = sets.iter().position(|set| hash_of(set) == &*managed.revision);
         let new = at.map(|at| sets.remove(at));
         Self { new, old: sets }
     }
@@ -68,30 +74,17 @@ fn total(sets: &[Arc<Managed>]) -> i32 {
 }
 
 /// Counts the available pods of a ReplicaSet, and schedules a sync for when the next one becomes available.
-fn available(all: &Workloads, cx: &mut ControllerContext<'_>, item: &Managed, set: &Managed) -> i32 {
-    let mut count = 0;
-    for pod in all.active_pods_of(cx.api, set.uid()) {
-        match cx.is_available(&pod, item.workload.min_ready_seconds()) {
-            Ok(()) => count += 1,
-            Err(Some(at)) => cx.timer_queue.set_by(Timer::Workload(item.kind(), item.workload.key()), at),
-            Err(None) => {}
-        }
-    }
-    count
+fn available(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed) -> i32 {
+    let pods = cx.workloads.active_pods_of(cx.api, set.uid());
+    pods.iter().map(|pod| i32::from(is_available(cx, managed, pod))).sum()
 }
 
 /// Scales a ReplicaSet and returns whether its size changed.
-fn scale(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    set: &Managed,
-    to: i32,
-) -> bool {
-    let key = (WorkloadKind::ReplicaSet, set.workload.key());
-    let wanted = item.replicas();
+fn scale(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed, to: i32) -> bool {
+    let key = set.key();
+    let desired = managed.replicas();
     let from = set.replicas();
-    all.edit(&key, |set| set.desired = Some(wanted));
+    cx.workloads.edit(&key, |set| set.desired = Some(desired));
     if from == to {
         return false;
     }
@@ -99,101 +92,86 @@ fn scale(
     if let WorkloadSpec::ReplicaSet(spec) = &mut workload.spec {
         spec.replicas = Some(to);
     }
-    all.change(cx, &key, workload);
-    let way = if to > from { "up" } else { "down" };
-    let note = format!("scaled {way} replica set {} from {from} to {to}", set.workload.metadata.name);
-    let said = EventMessage::done("ScalingReplicaSet", note);
-    cx.log_event(controller_name(WorkloadKind::Deployment), "Deployment", &item.workload.key(), said);
+    update(cx, &key, workload);
+    let direction = if to > from { "up" } else { "down" };
+    let note = format!("scaled {direction} replica set {} from {from} to {to}", set.workload.metadata.name);
+    let event = EventMessage::progress("ScalingReplicaSet", note);
+    log_event(cx, managed, event);
     true
 }
 
-pub(super) fn sync(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DeploymentSpec,
-) {
-    let sets = Sets::of(all, item);
-    let is_scaled =
-        sets.all().any(|set| set.replicas() > 0 && set.desired.is_some_and(|was| was != item.replicas()));
+pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec) {
+    let sets = ReplicaSets::from_store(cx.workloads, managed);
+    let is_scaled = sets
+        .all()
+        .any(|set| set.replicas() > 0 && set.desired.is_some_and(|desired| desired != managed.replicas()));
     if spec.paused || is_scaled {
-        return resize(all, cx, item, spec, &sets);
+        return resize(cx, managed, spec, &sets);
     }
     let is_recreate = spec.strategy.type_ == "Recreate";
     if is_recreate {
-        recreate(all, cx, item, spec, &sets);
+        recreate(cx, managed, spec, &sets);
     } else {
-        roll(all, cx, item, spec, &sets);
+        roll(cx, managed, spec, &sets);
     }
-    clean_up(all, cx, item, spec);
+    clean_up(cx, managed, spec);
 }
 
 /// Returns the ReplicaSet of the current template, creating it if necessary.
 fn new_set(
-    all: &mut Workloads,
     cx: &mut ControllerContext<'_>,
-    item: &Managed,
+    managed: &Managed,
     spec: &DeploymentSpec,
-    sets: &Sets,
+    sets: &ReplicaSets,
 ) -> Option<Arc<Managed>> {
     let latest = sets.old.iter().map(|set| revision_of(set)).max().unwrap_or(0);
-    let hash = item.revision.clone();
+    let hash = managed.revision.clone();
     if let Some(new) = &sets.new {
         let is_current = revision_of(new) > latest || (latest == 0 && revision_of(new) == 0);
         if !is_current {
             // This is a rollback to an earlier template.
-            let key = (WorkloadKind::ReplicaSet, new.workload.key());
+            let key = new.key();
             let mut workload = Workload::clone(&new.workload);
             set_revision(&mut workload.metadata, latest + 1);
-            all.change(cx, &key, workload);
-            record_revision(all, item, latest + 1);
-            return all.get(&key).cloned();
+            update(cx, &key, workload);
+            record_revision(cx, managed, latest + 1);
+            return cx.workloads.get(&key).cloned();
         }
         return Some(Arc::clone(new));
     }
-    let name = Str::from(format!("{}-{hash}", item.workload.metadata.name));
+    let name = Str::from(format!("{}-{hash}", managed.workload.metadata.name));
     let replicas = if spec.strategy.type_ == "Recreate" {
-        item.replicas()
+        managed.replicas()
     } else {
         new_replicas(spec, total(&sets.old), 0)
     };
-    let own = replica_set_spec(spec, &hash, replicas);
-    let mut metadata = ObjectMeta {
-        name: name.clone(),
-        namespace: item.workload.metadata.namespace.clone(),
-        labels: own.template.metadata.labels.clone(),
-        ..ObjectMeta::default()
-    };
-    set_revision(&mut metadata, latest + 1);
-    let workload = Workload {
-        metadata,
-        spec: WorkloadSpec::ReplicaSet(Box::new(own)),
-        status: WorkloadStatus::default(),
-    };
+    let workload =
+        replica_set(spec, &managed.workload.metadata.namespace, name.clone(), &hash, replicas, latest + 1);
     let key = (WorkloadKind::ReplicaSet, workload.key());
-    if all.get(&key).is_some() {
+    if cx.workloads.get(&key).is_some() {
         // The name belongs to a ReplicaSet of another owner. The next template will have a different hash.
-        let said = EventMessage::failed(
+        let event = EventMessage::warning(
             "ReplicaSetCreateError",
             format!("replica set {name} already exists with another owner"),
         );
-        cx.log_event(controller_name(WorkloadKind::Deployment), "Deployment", &item.workload.key(), said);
+        log_event(cx, managed, event);
         return None;
     }
-    all.add_owned(cx, item, workload, Some(hash));
-    let wanted = item.replicas();
-    all.edit(&key, |set| set.desired = Some(wanted));
-    record_revision(all, item, latest + 1);
-    all.get(&key).cloned()
+    add_owned(cx, managed, workload, Some(hash));
+    let desired = managed.replicas();
+    cx.workloads.edit(&key, |set| set.desired = Some(desired));
+    record_revision(cx, managed, latest + 1);
+    cx.workloads.get(&key).cloned()
 }
 
 fn set_revision(metadata: &mut ObjectMeta, revision: i64) {
     metadata.annotations.insert(Str::from(REVISION), Str::from(revision.to_string()));
 }
 
-fn record_revision(all: &mut Workloads, item: &Managed, revision: i64) {
-    let key = (WorkloadKind::Deployment, item.workload.key());
-    all.edit(&key, |item| set_revision(&mut Arc::make_mut(&mut item.workload).metadata, revision));
+fn record_revision(cx: &mut ControllerContext<'_>, managed: &Managed, revision: i64) {
+    let key = managed.key();
+    cx.workloads
+        .edit(&key, |managed| set_revision(&mut Arc::make_mut(&mut managed.workload).metadata, revision));
 }
 
 /// Returns the size to which `maxSurge` allows the new ReplicaSet to grow, given the `old` and `new` replica counts.
@@ -204,36 +182,24 @@ fn new_replicas(spec: &DeploymentSpec, old: i32, new: i32) -> i32 {
 
 /// One step of a rolling update: grows the new ReplicaSet within `maxSurge`, or else shrinks the old ones within
 /// `maxUnavailable`.
-fn roll(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DeploymentSpec,
-    sets: &Sets,
-) {
-    let Some(new) = new_set(all, cx, item, spec, sets) else { return };
+fn roll(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec, sets: &ReplicaSets) {
+    let Some(new) = new_set(cx, managed, spec, sets) else { return };
     let old_total = total(&sets.old);
-    if scale(all, cx, item, &new, new_replicas(spec, old_total, new.replicas())) {
+    if scale(cx, managed, &new, new_replicas(spec, old_total, new.replicas())) {
         // The next sync scales down the old ReplicaSets.
-        cx.due.insert(crate::controllers::manager::Item::Workload(item.kind(), item.workload.key()));
+        cx.queue.insert(Item::Workload(managed.key()));
     } else if old_total > 0 {
         // Old replicas are needed only to make up for new ones that are not available yet.
-        let needed = item.replicas() - rollout_limits(spec).1 - available(all, cx, item, &new);
+        let needed = managed.replicas() - rollout_limits(spec).1 - available(cx, managed, &new);
         if old_total > needed {
-            remove_replicas(all, cx, item, &sets.old, old_total - needed);
+            remove_replicas(cx, managed, &sets.old, old_total - needed);
         }
     }
 }
 
 /// Removes up to `count` replicas from `sets`: unavailable ones before available ones, each from the first set on.
-fn remove_replicas(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    sets: &[Arc<Managed>],
-    mut count: i32,
-) {
-    let floors: Vec<i32> = sets.iter().map(|set| available(all, cx, item, set)).collect();
+fn remove_replicas(cx: &mut ControllerContext<'_>, managed: &Managed, sets: &[Arc<Managed>], mut count: i32) {
+    let floors: Vec<i32> = sets.iter().map(|set| available(cx, managed, set)).collect();
     let mut sizes: Vec<i32> = sets.iter().map(|set| set.replicas()).collect();
     for floors in [floors, vec![0; sets.len()]] {
         for (size, floor) in sizes.iter_mut().zip(floors) {
@@ -243,39 +209,27 @@ fn remove_replicas(
         }
     }
     for (set, size) in sets.iter().zip(sizes) {
-        scale(all, cx, item, set, size);
+        scale(cx, managed, set, size);
     }
 }
 
-fn recreate(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DeploymentSpec,
-    sets: &Sets,
-) {
+fn recreate(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec, sets: &ReplicaSets) {
     let mut has_scaled = false;
     for set in sets.old.iter().filter(|set| set.replicas() > 0) {
-        has_scaled |= scale(all, cx, item, set, 0);
+        has_scaled |= scale(cx, managed, set, 0);
     }
-    let is_any_left = sets.old.iter().any(|set| !all.pods_of(cx.api, set.uid()).is_empty());
-    if has_scaled || is_any_left {
+    let has_old_pods = sets.old.iter().any(|set| !cx.workloads.pods_of(cx.api, set.uid()).is_empty());
+    if has_scaled || has_old_pods {
         return;
     }
-    if let Some(new) = new_set(all, cx, item, spec, sets) {
-        scale(all, cx, item, &new, item.replicas());
+    if let Some(new) = new_set(cx, managed, spec, sets) {
+        scale(cx, managed, &new, managed.replicas());
     }
 }
 
 /// Applies `spec.replicas` to the existing ReplicaSets without advancing the rollout.
-fn resize(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &DeploymentSpec,
-    sets: &Sets,
-) {
-    let replicas = item.replicas();
+fn resize(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec, sets: &ReplicaSets) {
+    let replicas = managed.replicas();
     // ReplicaSets with zero replicas are not scaled up, except for the newest one if all are at zero.
     let mut targets: Vec<&Arc<Managed>> = sets.all().filter(|set| set.replicas() > 0).collect();
     if targets.is_empty() {
@@ -284,7 +238,7 @@ fn resize(
     let current: Vec<i32> = targets.iter().map(|set| set.replicas()).collect();
     let sizes = if targets.len() <= 1 {
         vec![replicas]
-    } else if let Some(new) = sets.new.as_ref().filter(|new| is_fully_available(all, cx, item, new)) {
+    } else if let Some(new) = sets.new.as_ref().filter(|new| is_fully_available(cx, managed, new)) {
         targets.iter().map(|set| if Arc::ptr_eq(set, new) { replicas } else { 0 }).collect()
     } else if spec.strategy.type_ == "Recreate" {
         // Proportional scaling applies to rolling updates only.
@@ -294,23 +248,18 @@ fn resize(
         scale_proportionally(&current, replicas.saturating_add(surge))
     };
     for (set, size) in targets.iter().zip(&sizes) {
-        scale(all, cx, item, set, *size);
+        scale(cx, managed, set, *size);
     }
     if sizes == current && !spec.paused {
         // No pod event will trigger the sync that continues the rollout.
-        cx.due.insert(crate::controllers::manager::Item::Workload(item.kind(), item.workload.key()));
+        cx.queue.insert(Item::Workload(managed.key()));
     }
 }
 
 /// Returns whether a ReplicaSet was already scaled to the Deployment's size and all of its replicas are available.
-fn is_fully_available(
-    all: &Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    set: &Managed,
-) -> bool {
-    let replicas = item.replicas();
-    set.desired == Some(replicas) && set.replicas() == replicas && available(all, cx, item, set) >= replicas
+fn is_fully_available(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed) -> bool {
+    let replicas = managed.replicas();
+    set.desired == Some(replicas) && set.replicas() == replicas && available(cx, managed, set) >= replicas
 }
 
 /// Divides `total` replicas among ReplicaSets in proportion to their `current` sizes, which are ordered oldest first.
@@ -339,28 +288,27 @@ fn scale_proportionally(current: &[i32], total: i32) -> Vec<i32> {
 }
 
 /// Deletes the old ReplicaSets that exceed `revisionHistoryLimit`.
-fn clean_up(all: &mut Workloads, cx: &mut ControllerContext<'_>, item: &Managed, spec: &DeploymentSpec) {
-    let mut old = Sets::of(all, item).old;
-    old.retain(|set| set.replicas() == 0 && all.pods_of(cx.api, set.uid()).is_empty());
+fn clean_up(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec) {
+    let mut old = ReplicaSets::from_store(cx.workloads, managed).old;
+    old.retain(|set| set.replicas() == 0 && cx.workloads.pods_of(cx.api, set.uid()).is_empty());
     old.sort_by_key(|set| revision_of(set));
     let limit = usize::try_from(spec.revision_history_limit.unwrap_or(HISTORY_LIMIT)).unwrap_or(0);
     let surplus = old.len().saturating_sub(limit);
     for set in old.iter().take(surplus) {
-        let _ = all.delete(cx, &(WorkloadKind::ReplicaSet, set.workload.key()));
+        remove(cx, &set.key());
     }
 }
 
 /// Returns the template hash of the current ReplicaSet of a Deployment that was loaded from a dump. ReplicaSets that
 /// are missing from the dump are reconstructed from the owner references of the pods.
 pub(super) fn adopt_existing(
-    all: &mut Workloads,
     cx: &mut ControllerContext<'_>,
     deployment: &mut Workload,
     pods: &[Arc<Pod>],
 ) -> Option<Str> {
     let WorkloadSpec::Deployment(spec) = &deployment.spec else { return None };
     if deployment.metadata.uid.is_empty() {
-        deployment.metadata.uid = all.next_uid(&(WorkloadKind::Deployment, deployment.key()));
+        deployment.metadata.uid = cx.workloads.next_uid(&(WorkloadKind::Deployment, deployment.key()));
     }
     let selector = deployment.selector();
     let mut sets: BTreeMap<Uid, (OwnerReference, Str, i32)> = BTreeMap::new();
@@ -369,10 +317,10 @@ pub(super) fn adopt_existing(
             continue;
         };
         let hash = pod.metadata.labels.get(TEMPLATE_HASH);
-        let is_own = all.owner_of(owner).is_none()
+        let is_owned = cx.workloads.owner_of(owner).is_none()
             && selector.matches(&pod.metadata.labels)
-            && crate::controllers::manager::pods::is_active(pod);
-        if let (Some(hash), true) = (hash, is_own) {
+            && is_active(pod);
+        if let (Some(hash), true) = (hash, is_owned) {
             let entry = (owner.clone(), hash.clone(), 0);
             sets.entry(Uid::from(owner.uid.as_str())).or_insert(entry).2 += 1;
         }
@@ -380,67 +328,72 @@ pub(super) fn adopt_existing(
     let newest = sets.values().max_by_key(|(owner, _, count)| (*count, owner.name.clone()));
     let newest = newest.map(|(_, hash, _)| hash.clone());
     for (number, (uid, (owner, hash, count))) in (1_i64..).zip(&sets) {
-        let own = replica_set_spec(spec, hash, *count);
-        let mut metadata = ObjectMeta {
-            name: Str::from(owner.name.as_str()),
-            namespace: deployment.metadata.namespace.clone(),
-            uid: uid.clone(),
-            labels: own.template.metadata.labels.clone(),
-            owner_references: vec![super::templates::owner_reference(deployment)],
-            ..ObjectMeta::default()
-        };
         let is_newest = newest.as_ref() == Some(hash);
-        set_revision(
-            &mut metadata,
-            if is_newest { i64::try_from(sets.len()).unwrap_or(1) + 1 } else { number },
-        );
-        let workload = Workload {
-            metadata,
-            spec: WorkloadSpec::ReplicaSet(Box::new(own)),
-            status: WorkloadStatus::default(),
-        };
-        if all.get(&(WorkloadKind::ReplicaSet, workload.key())).is_none() {
-            all.add(cx, workload, Some(hash.clone()));
+        let revision = if is_newest { i64::try_from(sets.len()).unwrap_or(1) + 1 } else { number };
+        let name = Str::from(owner.name.as_str());
+        let mut workload = replica_set(spec, &deployment.metadata.namespace, name, hash, *count, revision);
+        workload.metadata.uid = uid.clone();
+        workload.metadata.owner_references = vec![super::templates::owner_reference(deployment)];
+        if cx.workloads.get(&(WorkloadKind::ReplicaSet, workload.key())).is_none() {
+            add(cx, workload, Some(hash.clone()));
         }
     }
     if newest.is_some() {
         return newest;
     }
-    // The dump contains the ReplicaSets. The current one has the Deployment's revision or template.
-    let revision = deployment.metadata.annotations.get(REVISION);
-    let own: Vec<&Arc<Managed>> = all
-        .iter()
-        .map(|(_, item)| item)
-        .filter(|item| item.kind() == WorkloadKind::ReplicaSet)
-        .filter(|item| {
-            item.workload.metadata.controller().is_some_and(|own| *own.uid == *deployment.metadata.uid)
-        })
-        .collect();
-    let by_revision = own
-        .iter()
-        .find(|set| revision.is_some() && set.workload.metadata.annotations.get(REVISION) == revision);
-    by_revision.map(|set| Str::from(hash_of(set))).filter(|hash| !hash.is_empty())
+    // The dump contains the ReplicaSets. The current one has the Deployment's revision.
+    let revision = deployment.metadata.annotations.get(REVISION)?;
+    let current = cx.workloads.iter().find(|set| {
+        let metadata = &set.workload.metadata;
+        set.kind() == WorkloadKind::ReplicaSet
+            && metadata.controller().is_some_and(|owner| *owner.uid == *deployment.metadata.uid)
+            && metadata.annotations.get(REVISION) == Some(revision)
+    });
+    current.map(|set| Str::from(hash_of(set))).filter(|hash| !hash.is_empty())
+}
+
+/// Builds a ReplicaSet from a Deployment's template and its hash.
+fn replica_set(
+    spec: &DeploymentSpec,
+    namespace: &Str,
+    name: Str,
+    hash: &Str,
+    replicas: i32,
+    revision: i64,
+) -> Workload {
+    let mut selector = spec.selector.clone().unwrap_or_default();
+    selector.match_labels.insert(Str::from(TEMPLATE_HASH), hash.clone());
+    let mut template = spec.template.clone();
+    template.metadata.labels.insert(Str::from(TEMPLATE_HASH), hash.clone());
+    let labels = template.metadata.labels.clone();
+    let mut metadata = ObjectMeta { name, namespace: namespace.clone(), labels, ..ObjectMeta::default() };
+    set_revision(&mut metadata, revision);
+    let min_ready_seconds = spec.min_ready_seconds;
+    let spec =
+        ReplicaSetSpec { replicas: Some(replicas), selector: Some(selector), template, min_ready_seconds };
+    Workload { metadata, spec: WorkloadSpec::ReplicaSet(Box::new(spec)), status: WorkloadStatus::default() }
 }
 
 /// Counts the pods that use the current template.
-pub(super) fn updated(all: &Workloads, api: &crate::store::SandboxApi, item: &Managed) -> i32 {
-    let new = Sets::of(all, item).new;
-    super::count(new.map_or(0, |set| all.active_pods_of(api, set.uid()).len()))
+pub(super) fn updated(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> usize {
+    ReplicaSets::from_store(store, managed).new.map_or(0, |set| store.active_pods_of(api, set.uid()).len())
 }
 
 /// Describes the progress of a rollout.
 pub(super) fn note(
-    all: &Workloads,
-    api: &crate::store::SandboxApi,
-    item: &Managed,
+    store: &WorkloadStore,
+    api: &SandboxApi,
+    managed: &Managed,
     spec: &DeploymentSpec,
 ) -> String {
-    let sets = Sets::of(all, item);
-    let n_old: usize = sets.old.iter().map(|set| all.active_pods_of(api, set.uid()).len()).sum();
     if spec.paused {
         "paused".to_owned()
-    } else if n_old > 0 {
-        format!("rolling out: {} of {} updated", updated(all, api, item), item.replicas())
+    } else if ReplicaSets::from_store(store, managed)
+        .old
+        .iter()
+        .any(|set| !store.active_pods_of(api, set.uid()).is_empty())
+    {
+        format!("rolling out: {} of {} updated", updated(store, api, managed), managed.replicas())
     } else {
         String::new()
     }

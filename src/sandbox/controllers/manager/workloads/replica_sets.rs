@@ -11,69 +11,48 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{ReplicaSetSpec, WorkloadKind};
 use schedscope_api::{Str, Time};
 
-use super::super::kubelets::Kubelets;
-use super::super::pods::{annotation, ready_since};
-use super::{Managed, Workloads, templates};
-use crate::controllers::manager::ControllerContext;
+use super::operations::{create_pod, delete_pod, free_name};
+use super::store::Managed;
+use super::templates;
+use crate::controllers::context::ControllerContext;
+use crate::controllers::manager::pods::{annotation, ready_since};
+use crate::store::eviction::counts_as_ready;
 
 /// Maximum number of pods created or deleted in one sync (`burstReplicas`).
 const BURST: usize = 500;
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
-pub(super) fn sync(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    kubelets: &Kubelets,
-    item: &Managed,
-    spec: &ReplicaSetSpec,
-) {
-    let mut active = all.active_pods_of(cx.api, item.uid());
-    let wanted = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);
-    if active.len() < wanted {
-        for _ in 0..(wanted - active.len()).min(BURST) {
-            let name = free_name(cx, item);
-            if !all.create_pod(cx, item, templates::pod(item, name)) {
+pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &ReplicaSetSpec) {
+    let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
+    let desired = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);
+    if active.len() < desired {
+        for _ in 0..(desired - active.len()).min(BURST) {
+            let name = free_name(cx, managed, "");
+            if !create_pod(cx, managed, templates::pod(managed, name)) {
                 break;
             }
         }
-    } else if active.len() > wanted {
-        let related = related_pods(all, cx, item);
-        sort_for_deletion(cx, kubelets, &mut active, &related);
-        let surplus = active.len() - wanted;
+    } else if active.len() > desired {
+        let related = related_pods(cx, managed);
+        sort_for_deletion(cx, &mut active, &related);
+        let surplus = active.len() - desired;
         for pod in active.iter().take(surplus.min(BURST)) {
-            all.delete_pod(cx, item, pod);
-        }
-    }
-}
-
-/// Generates an unused pod name.
-pub(super) fn free_name(cx: &mut ControllerContext<'_>, item: &Managed) -> Str {
-    let prefix = format!("{}-", item.workload.metadata.name);
-    loop {
-        let name = templates::generated_name(cx.rng, &prefix);
-        let key = schedscope_api::NamespacedName::new(item.workload.metadata.namespace.clone(), name.clone());
-        if !cx.api.objects().pods.contains_key(&key) {
-            return name;
+            delete_pod(cx, managed, pod);
         }
     }
 }
 
 /// Returns the active pods of all ReplicaSets of the same Deployment, or only this one's if it has no owner.
-fn related_pods(all: &Workloads, cx: &ControllerContext<'_>, item: &Managed) -> Vec<Arc<Pod>> {
-    let owner = item.workload.metadata.controller().and_then(|owner| all.owner_of(owner));
-    let owner = owner.and_then(|key| all.get(key)).cloned();
-    let Some(owner) = owner else { return all.active_pods_of(cx.api, item.uid()) };
-    let sets = all.owned_by(WorkloadKind::ReplicaSet, &owner);
-    sets.iter().flat_map(|set| all.active_pods_of(cx.api, set.uid())).collect()
+fn related_pods(cx: &ControllerContext<'_>, managed: &Managed) -> Vec<Arc<Pod>> {
+    let Some(owner) = cx.workloads.parent(managed) else {
+        return cx.workloads.active_pods_of(cx.api, managed.uid());
+    };
+    let sets = cx.workloads.owned_by(WorkloadKind::ReplicaSet, owner);
+    sets.iter().flat_map(|set| cx.workloads.active_pods_of(cx.api, set.uid())).collect()
 }
 
 /// Sorts pods into deletion order.
-pub(super) fn sort_for_deletion(
-    cx: &ControllerContext<'_>,
-    kubelets: &Kubelets,
-    pods: &mut [Arc<Pod>],
-    related: &[Arc<Pod>],
-) {
+pub(super) fn sort_for_deletion(cx: &ControllerContext<'_>, pods: &mut [Arc<Pod>], related: &[Arc<Pod>]) {
     let mut per_node: BTreeMap<&Str, usize> = BTreeMap::new();
     for pod in related.iter().filter(|pod| pod.is_assigned()) {
         *per_node.entry(&pod.spec.node_name).or_default() += 1;
@@ -91,14 +70,14 @@ pub(super) fn sort_for_deletion(
     };
     let rank = |pod: &Pod| per_node.get(&pod.spec.node_name).copied().unwrap_or(0);
     pods.sort_by_cached_key(|pod| {
-        let is_ready = cx.is_ready(pod);
+        let is_ready = counts_as_ready(cx.api, pod);
         let since = if is_ready { ready_since(pod).unwrap_or(Time::ZERO) } else { Time::ZERO };
         let created = pod.metadata.creation_timestamp.unwrap_or(Time::MAX);
         (
             (pod.is_assigned(), phase(pod), is_ready, cost(pod)),
             Reverse(rank(pod)),
             Reverse(since),
-            Reverse(kubelets.restarts(&pod.key())),
+            Reverse(cx.restart_count(&pod.key())),
             Reverse(created),
             pod.uid().clone(),
         )

@@ -12,50 +12,35 @@ use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::workloads::{StatefulSetSpec, WorkloadSpec};
 use schedscope_api::{Kind, NamespacedName, Str};
 
-use super::super::timers::Timer;
-use super::{Managed, REVISION_HASH, Workloads, is_of_revision, templates};
-use crate::controllers::manager::ControllerContext;
+use super::operations::{create_pod, delete_pod, is_available};
+use super::store::{Managed, REVISION_HASH};
+use super::templates;
+use crate::controllers::context::ControllerContext;
 
 /// Parses the ordinal at the end of a pod's name.
 pub(super) fn ordinal(set: &str, pod: &str) -> Option<i32> {
     pod.strip_prefix(set)?.strip_prefix('-')?.parse().ok()
 }
 
-pub(super) fn sync(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &StatefulSetSpec,
-) {
-    let set = item.workload.metadata.name.clone();
-    let pods: BTreeMap<i32, Arc<Pod>> = all
-        .pods_of(cx.api, item.uid())
+pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec) {
+    let set = managed.workload.metadata.name.clone();
+    let pods: BTreeMap<i32, Arc<Pod>> = cx
+        .workloads
+        .pods_of(cx.api, managed.uid())
         .into_iter()
         .filter(|pod| !pod.is_terminal())
         .filter_map(|pod| Some((ordinal(&set, &pod.metadata.name)?, pod)))
         .collect();
     let start = spec.ordinals.start;
-    let wanted = start..start.saturating_add(spec.replicas.unwrap_or(1));
+    let ordinals_in_use = start..start.saturating_add(spec.replicas.unwrap_or(1));
     let is_ordered = spec.pod_management_policy != "Parallel";
-    let is_healthy = |cx: &mut ControllerContext<'_>, pod: &Pod| {
-        if pod.is_terminating() {
-            return false;
-        }
-        match cx.is_available(pod, item.workload.min_ready_seconds()) {
-            Ok(()) => true,
-            Err(at) => {
-                if let Some(at) = at {
-                    cx.timer_queue.set_by(Timer::Workload(item.kind(), item.workload.key()), at);
-                }
-                false
-            }
-        }
-    };
-    for number in wanted.clone() {
+    let is_healthy =
+        |cx: &mut ControllerContext<'_>, pod: &Pod| !pod.is_terminating() && is_available(cx, managed, pod);
+    for number in ordinals_in_use.clone() {
         match pods.get(&number) {
             None => {
-                let is_made = create(all, cx, item, spec, number);
-                if is_ordered || !is_made {
+                let is_created = create(cx, managed, spec, number);
+                if is_ordered || !is_created {
                     return;
                 }
             }
@@ -64,8 +49,12 @@ pub(super) fn sync(
         }
     }
     // Delete surplus pods, highest ordinal first.
-    let condemned: Vec<&Arc<Pod>> =
-        pods.iter().rev().filter(|(number, _)| !wanted.contains(number)).map(|(_, pod)| pod).collect();
+    let condemned: Vec<&Arc<Pod>> = pods
+        .iter()
+        .rev()
+        .filter(|(number, _)| !ordinals_in_use.contains(number))
+        .map(|(_, pod)| pod)
+        .collect();
     for pod in &condemned {
         if pod.is_terminating() {
             if is_ordered {
@@ -73,9 +62,9 @@ pub(super) fn sync(
             }
             continue;
         }
-        all.delete_pod(cx, item, pod);
+        delete_pod(cx, managed, pod);
         if spec.persistent_volume_claim_retention_policy.when_scaled == "Delete" {
-            delete_claims(cx, item, spec, &pod.metadata.name);
+            delete_claims(cx, managed, spec, &pod.metadata.name);
         }
         if is_ordered {
             return;
@@ -85,12 +74,12 @@ pub(super) fn sync(
         return;
     }
     let partition = start.saturating_add(spec.update_strategy.rolling_update.partition);
-    for (number, pod) in pods.iter().rev().filter(|(number, _)| wanted.contains(number)) {
+    for (number, pod) in pods.iter().rev().filter(|(number, _)| ordinals_in_use.contains(number)) {
         if *number < partition {
             break;
         }
-        if !is_of_revision(item, pod) && !pod.is_terminating() {
-            all.delete_pod(cx, item, pod);
+        if !managed.is_updated(pod) && !pod.is_terminating() {
+            delete_pod(cx, managed, pod);
             return;
         }
         if !is_healthy(cx, pod) {
@@ -99,30 +88,24 @@ pub(super) fn sync(
     }
 }
 
-fn create(
-    all: &mut Workloads,
-    cx: &mut ControllerContext<'_>,
-    item: &Managed,
-    spec: &StatefulSetSpec,
-    number: i32,
-) -> bool {
-    let name = Str::from(format!("{}-{number}", item.workload.metadata.name));
-    let mut pod = templates::pod(item, name.clone());
+fn create(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec, number: i32) -> bool {
+    let name = Str::from(format!("{}-{number}", managed.workload.metadata.name));
+    let mut pod = templates::pod(managed, name.clone());
     templates::set_label(&mut pod, "statefulset.kubernetes.io/pod-name", name.clone());
     templates::set_label(&mut pod, "apps.kubernetes.io/pod-index", number.to_string());
-    templates::set_label(&mut pod, REVISION_HASH, item.revision.clone());
+    templates::set_label(&mut pod, REVISION_HASH, managed.revision.clone());
     for template in &spec.volume_claim_templates {
         let claim_name = claim_name(template, &name);
-        create_claim(cx, item, template, &claim_name);
+        create_claim(cx, managed, template, &claim_name);
         let volume = template.metadata.name.to_string();
-        pod.spec.volumes.retain(|known| known.get("name").and_then(|name| name.as_str()) != Some(&volume));
+        pod.spec.volumes.retain(|it| it.get("name").and_then(|name| name.as_str()) != Some(&volume));
         let volume =
             serde_json::json!({"name": volume, "persistentVolumeClaim": {"claimName": &*claim_name}});
         if let serde_json::Value::Object(fields) = volume {
             pod.spec.volumes.push(fields.into_iter().collect());
         }
     }
-    all.create_pod(cx, item, pod)
+    create_pod(cx, managed, pod)
 }
 
 /// Returns the claim name `<template>-<set>-<ordinal>`.
@@ -133,11 +116,11 @@ fn claim_name(template: &PersistentVolumeClaim, pod: &str) -> Str {
 /// Creates a claim from a template, unless it already exists.
 fn create_claim(
     cx: &mut ControllerContext<'_>,
-    item: &Managed,
+    managed: &Managed,
     template: &PersistentVolumeClaim,
     name: &Str,
 ) {
-    let namespace = item.workload.metadata.namespace.clone();
+    let namespace = managed.workload.metadata.namespace.clone();
     let key = NamespacedName::new(namespace.clone(), name.clone());
     if cx.api.objects().persistent_volume_claims.contains_key(&key) {
         return;
@@ -145,31 +128,32 @@ fn create_claim(
     let mut claim = PersistentVolumeClaim::clone(template);
     claim.metadata.name = name.clone();
     claim.metadata.namespace = namespace;
-    if let Some(selector) = item.workload.label_selector() {
+    if let Some(selector) = managed.workload.label_selector() {
         claim.metadata.labels.extend(selector.match_labels.clone());
     }
-    // No claim with this name exists.
+    // If admission rejects the claim, the scheduler reports it as missing.
     let _ = cx.api.create(claim.into(), cx.now);
 }
 
-fn delete_claims(cx: &mut ControllerContext<'_>, item: &Managed, spec: &StatefulSetSpec, pod: &str) {
+fn delete_claims(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec, pod: &str) {
     for template in &spec.volume_claim_templates {
         let name = claim_name(template, pod);
-        let key = NamespacedName::new(item.workload.metadata.namespace.clone(), name);
+        let key = NamespacedName::new(managed.workload.metadata.namespace.clone(), name);
+        // The claim may not exist.
         let _ = cx.api.delete_object(Kind::PersistentVolumeClaim, &key, cx.now);
     }
 }
 
 /// Deletes the claims of a deleted StatefulSet if its retention policy requires it.
-pub(super) fn release_claims(cx: &mut ControllerContext<'_>, item: &Managed) {
-    let WorkloadSpec::StatefulSet(spec) = &item.workload.spec else { return };
+pub(super) fn release_claims(cx: &mut ControllerContext<'_>, managed: &Managed) {
+    let WorkloadSpec::StatefulSet(spec) = &managed.workload.spec else { return };
     if spec.persistent_volume_claim_retention_policy.when_deleted != "Delete" {
         return;
     }
     let start = spec.ordinals.start;
     // A set that exceeds the object limit is not reconciled, so its higher ordinals have no claims.
     for number in (start..start.saturating_add(spec.replicas.unwrap_or(1))).take(cx.api.quota.limit.get()) {
-        let pod = format!("{}-{number}", item.workload.metadata.name);
-        delete_claims(cx, item, spec, &pod);
+        let pod = format!("{}-{number}", managed.workload.metadata.name);
+        delete_claims(cx, managed, spec, &pod);
     }
 }

@@ -7,16 +7,16 @@ use schedscope_api::objects::{ObjectMeta, OwnerReference, Pod};
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind};
 use schedscope_api::{Rng, Str};
 
-use super::Managed;
+use super::store::Managed;
 use crate::store::admission::default_pod;
 use crate::store::names::{ALPHABET, random_suffix};
 
 /// The longest prefix of a generated name (`maxGeneratedNameLength`).
-const PREFIX_MAX: usize = 58;
+const MAX_PREFIX_LEN: usize = 58;
 
 /// Generates a name from a prefix and five random characters.
 pub(crate) fn generated_name(rng: &mut Rng, prefix: &str) -> Str {
-    let prefix = prefix.get(..PREFIX_MAX.min(prefix.len())).unwrap_or(prefix);
+    let prefix = prefix.get(..MAX_PREFIX_LEN.min(prefix.len())).unwrap_or(prefix);
     Str::from(format!("{prefix}{}", random_suffix(rng)))
 }
 
@@ -44,7 +44,7 @@ fn hash(template: &PodTemplate) -> String {
 }
 
 /// Applies pod defaults to a template, so that equivalent templates compare equal.
-pub(super) fn default_template(template: &mut PodTemplate) {
+pub(crate) fn default_template(template: &mut PodTemplate) {
     let spec = std::mem::take(&mut template.spec);
     let mut pod = Pod { spec, ..Pod::default() };
     default_pod(&mut pod);
@@ -63,16 +63,16 @@ pub(super) fn owner_reference(workload: &Workload) -> OwnerReference {
 }
 
 /// Builds a pod from a workload's template.
-pub(super) fn pod(item: &Managed, name: Str) -> Pod {
-    let template = item.workload.template();
+pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
+    let template = managed.workload.template();
     Pod {
         metadata: ObjectMeta {
             name,
-            namespace: item.workload.metadata.namespace.clone(),
+            namespace: managed.workload.metadata.namespace.clone(),
             labels: template.metadata.labels.clone(),
             annotations: template.metadata.annotations.clone(),
             finalizers: template.metadata.finalizers.clone(),
-            owner_references: vec![owner_reference(&item.workload)],
+            owner_references: vec![owner_reference(&managed.workload)],
             ..ObjectMeta::default()
         },
         spec: template.spec.clone(),

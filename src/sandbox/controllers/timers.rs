@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{NamespacedName, Str, Time};
+use schedscope_api::{NamespacedName, Str, Time, Uid};
 
 /// The key of a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Timer {
+pub(crate) enum Timer {
+    /// An attempt to provision a volume for the claim with this UID and key completes.
+    Provision(Uid, NamespacedName),
     /// A node of a node group finishes booting.
     Boot(Str),
     /// The kubelet advances a pod to its next state.
@@ -26,7 +28,7 @@ pub(super) enum Timer {
     /// A drain retries its evictions.
     Drain(Str),
     /// A workload is requeued.
-    Workload(WorkloadKind, NamespacedName),
+    Workload((WorkloadKind, NamespacedName)),
     /// The autoscaler runs a scan.
     Scan,
 }
@@ -35,6 +37,7 @@ impl Timer {
     /// Returns the description that is shown for the next timer.
     pub(super) fn describe(&self) -> String {
         match self {
+            Self::Provision(_, claim) => format!("a volume for claim {claim} is provisioned"),
             Self::Boot(node) => format!("node {node} joins"),
             Self::Pod(pod) => format!("kubelet: pod {pod}"),
             Self::Report(node) => format!("kubelet: images of {node}"),
@@ -42,7 +45,7 @@ impl Timer {
             Self::Orphans(node) => format!("pods of the lost node {node}"),
             Self::Evict(pod) => format!("taint eviction of {pod}"),
             Self::Drain(node) => format!("drain of {node}"),
-            Self::Workload(kind, key) => format!("{kind} {key}"),
+            Self::Workload((kind, key)) => format!("{kind} {key}"),
             Self::Scan => "autoscaler scan".to_owned(),
         }
     }
@@ -50,34 +53,33 @@ impl Timer {
 
 /// The set of pending timers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Timers {
+pub(crate) struct Timers {
     by_time: BTreeSet<(Time, Timer)>,
     times: BTreeMap<Timer, Time>,
 }
 
 impl Timers {
     /// Sets a timer, replacing any with the same key.
-    pub(super) fn set(&mut self, alarm: Timer, at: Time) {
-        self.cancel(&alarm);
-        self.times.insert(alarm.clone(), at);
-        self.by_time.insert((at, alarm));
+    pub(super) fn set(&mut self, timer: Timer, at: Time) {
+        self.cancel(&timer);
+        self.times.insert(timer.clone(), at);
+        self.by_time.insert((at, timer));
     }
 
     /// Sets a timer unless it is already set to an earlier time.
-    pub(super) fn set_by(&mut self, alarm: Timer, at: Time) {
-        if self.times.get(&alarm).is_none_or(|known| *known > at) {
-            self.set(alarm, at);
+    pub(super) fn set_at_latest(&mut self, timer: Timer, at: Time) {
+        if self.times.get(&timer).is_none_or(|deadline| *deadline > at) {
+            self.set(timer, at);
         }
     }
 
-    /// Returns a timer's deadline, if it is set.
-    pub(super) fn at(&self, alarm: &Timer) -> Option<Time> {
-        self.times.get(alarm).copied()
+    pub(super) fn is_set(&self, timer: &Timer) -> bool {
+        self.times.contains_key(timer)
     }
 
-    pub(super) fn cancel(&mut self, alarm: &Timer) {
-        if let Some(at) = self.times.remove(alarm) {
-            self.by_time.remove(&(at, alarm.clone()));
+    pub(super) fn cancel(&mut self, timer: &Timer) {
+        if let Some(at) = self.times.remove(timer) {
+            self.by_time.remove(&(at, timer.clone()));
         }
     }
 
@@ -86,18 +88,27 @@ impl Timers {
         self.by_time.first()
     }
 
-    /// Pops the earliest timer if it is due.
+    /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<Timer> {
-        if self.by_time.first().is_none_or(|(at, _)| *at > now) {
-            return None;
-        }
-        let (_, alarm) = self.by_time.pop_first()?;
-        self.times.remove(&alarm);
-        Some(alarm)
+        let provisioning = self.times.iter().take_while(|(timer, _)| matches!(timer, Timer::Provision(..)));
+        let provisioning = provisioning.map(|(timer, at)| (*at, timer)).min();
+        let earliest = self.first().map(|(at, timer)| (*at, timer));
+        let timer = provisioning.into_iter().chain(earliest).find(|(at, _)| *at <= now)?.1.clone();
+        self.cancel(&timer);
+        Some(timer)
     }
 
-    /// Returns all timers, earliest first.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Timer> {
-        self.by_time.iter().map(|(_, alarm)| alarm)
+    /// Whether a node or workload timer is set that completes finite work, unlike a CronJob's schedule.
+    pub(super) fn has_pending_work(&self) -> bool {
+        self.times.keys().any(|timer| match timer {
+            Timer::Boot(_) | Timer::NodeMonitorGrace(_) | Timer::Orphans(_) | Timer::Evict(_) => true,
+            Timer::Workload((kind, _)) => *kind != WorkloadKind::CronJob,
+            _ => false,
+        })
     }
+}
+
+/// Returns the first multiple of `interval` seconds after `time`.
+pub(super) fn next_multiple(time: Time, interval: u64) -> Time {
+    Time::from_secs((time.as_nanos() / 1_000_000_000 / interval + 1) * interval)
 }

@@ -1,0 +1,187 @@
+//! Simulates `kubectl drain`: cordons a node and evicts its pods as their PodDisruptionBudgets allow.
+//!
+//! As with `--ignore-daemonsets --delete-emptydir-data`, DaemonSet pods and mirror pods stay. As in kubectl,
+//! pods that arrive during the drain are not evicted. Uncordoning the node ends the drain.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, NamespacedName, Object, Str, Uid};
+
+use super::context::{Controller, ControllerContext, Item};
+use super::event_log::EventMessage;
+use super::manager::disruption::{self, BudgetEstimator};
+use super::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
+use super::timers::Timer;
+use crate::edit::{EditError, EditOutcome, kubectl};
+use crate::store::eviction::evict;
+
+const NAME: &str = "drain";
+
+/// Delay before a rejected eviction is retried.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// When a drain retries rejected evictions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Retry {
+    /// Every 5 s, like kubectl. The drain logs events and lasts until the evicted pods are gone.
+    Timer,
+    /// As soon as a pod, node or budget changes. For a sandbox without the optional controllers, where the
+    /// drain also stands in for them: it estimates the status of budgets and has evicted pods replaced.
+    WatchEvent,
+}
+
+impl Retry {
+    /// Whether a drain must evict the pod or wait for its termination.
+    fn waits_for(self, pod: &Pod) -> bool {
+        match self {
+            Self::Timer => {
+                let is_mirror_pod = pod.metadata.annotations.contains_key("kubernetes.io/config.mirror");
+                !is_mirror_pod && !is_controlled_by(pod, "DaemonSet") && !pod.is_terminal()
+            }
+            Self::WatchEvent => !pod.is_terminating() && eviction_outcome(pod) != EvictionOutcome::NodeBound,
+        }
+    }
+}
+
+/// The drains in progress.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Drainer {
+    drains: BTreeMap<Str, Drain>,
+    budgets: BudgetEstimator,
+}
+
+#[derive(Clone, Debug)]
+struct Drain {
+    /// The pods to evict, as of the start of the drain.
+    pods: BTreeMap<NamespacedName, Uid>,
+    retry: Retry,
+    /// Whether budgets blocked all remaining evictions and no pod or budget has changed since.
+    is_blocked: bool,
+}
+
+impl Controller for Drainer {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        let may_unblock = matches!(event.object(), Object::Pod(_) | Object::PodDisruptionBudget(_));
+        for drain in self.drains.values_mut() {
+            drain.is_blocked &= !may_unblock;
+            if drain.retry == Retry::WatchEvent && (may_unblock || matches!(event.object(), Object::Node(_)))
+            {
+                cx.queue.insert(Item::Drains);
+            }
+        }
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        if !matches!(item, Item::Drains) {
+            return;
+        }
+        self.budgets.update(cx.api);
+        let is_untimed = |drain: &Drain| drain.retry == Retry::WatchEvent;
+        self.drains.retain(|node, drain| !is_untimed(drain) || drain.evict_remaining(cx, node));
+        if !self.drains.values().any(is_untimed) {
+            self.budgets = BudgetEstimator::default();
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        if let Timer::Drain(node) = timer {
+            // Sync the budgets first, so that changes at this same instant count.
+            disruption::sync_all(cx);
+            self.advance(cx, node);
+        }
+    }
+}
+
+impl Drainer {
+    /// Whether a drain with a retry timer can still make progress.
+    pub(super) fn has_pending_work(&self) -> bool {
+        self.drains.values().any(|drain| drain.retry == Retry::Timer && !drain.is_blocked)
+    }
+
+    /// Cordons a node and evicts the pods that can be evicted immediately.
+    pub(super) fn start(
+        &mut self,
+        cx: &mut ControllerContext<'_>,
+        node: &Str,
+        is_forced: bool,
+        retry: Retry,
+    ) -> Result<EditOutcome, EditError> {
+        kubectl::get_node(cx.api, node)?;
+        let pods =
+            cx.api.objects().pods.values().filter(|pod| pod.spec.node_name == *node && retry.waits_for(pod));
+        let pods: Vec<Arc<Pod>> = pods.cloned().collect();
+        let unmanaged = pods.iter().filter(|pod| pod.metadata.controller().is_none());
+        let unmanaged: Vec<NamespacedName> = unmanaged.map(|pod| pod.key()).collect();
+        if !is_forced && !unmanaged.is_empty() {
+            return Err(EditError::UnmanagedPods(node.clone(), unmanaged));
+        }
+        kubectl::cordon(cx.api, node)?;
+        let uids = pods.iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
+        self.drains.insert(node.clone(), Drain { pods: uids, retry, is_blocked: false });
+        if retry == Retry::Timer {
+            self.advance(cx, node);
+            return Ok(EditOutcome::DrainStarted(node.clone(), pods.len()));
+        }
+        self.reconcile(cx, &Item::Drains);
+        let blocked = self.drains.get(node).map(|drain| drain.remaining(cx, node)).unwrap_or_default();
+        let lost = unmanaged.len() - blocked.iter().filter(|pod| pod.metadata.controller().is_none()).count();
+        let blocked = blocked.len();
+        Ok(EditOutcome::Drained { node: node.clone(), recreated: pods.len() - blocked - lost, lost, blocked })
+    }
+
+    fn advance(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
+        if self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node)) {
+            self.drains.remove(node);
+        }
+    }
+}
+
+impl Drain {
+    fn remaining(&self, cx: &ControllerContext<'_>, node: &Str) -> Vec<Arc<Pod>> {
+        let pods = self.pods.iter().filter_map(|(key, uid)| cx.pod(key).filter(|pod| pod.uid() == uid));
+        pods.filter(|pod| pod.spec.node_name == *node && self.retry.waits_for(pod)).collect()
+    }
+
+    /// Tries to evict the remaining pods. Returns whether the drain continues.
+    fn evict_remaining(&mut self, cx: &mut ControllerContext<'_>, node: &Str) -> bool {
+        let is_cordoned = cx.api.objects().node(node).is_some_and(|node| node.spec.unschedulable);
+        let pods = self.remaining(cx, node);
+        if !is_cordoned || pods.is_empty() {
+            if self.retry == Retry::Timer {
+                let (reason, note) = if is_cordoned {
+                    ("Drained", "is drained")
+                } else {
+                    ("DrainEnded", "drain stopped: the node is not cordoned")
+                };
+                cx.log_node_event(NAME, node, EventMessage::progress(reason, note));
+            }
+            return false;
+        }
+        self.is_blocked = pods.iter().all(|pod| !pod.is_terminating());
+        for pod in pods.iter().filter(|pod| !pod.is_terminating()) {
+            let result = evict(cx.api, &pod.key(), None, cx.now);
+            self.is_blocked &= result.is_err();
+            let event = match (self.retry, result) {
+                (Retry::Timer, Ok(())) => {
+                    EventMessage::progress("Evicted", format!("is evicted from {node}"))
+                }
+                (Retry::Timer, Err(error)) => EventMessage::warning("EvictionRefused", error.to_string()),
+                (Retry::WatchEvent, Ok(())) => {
+                    cx.replace_on_deletion(pod);
+                    self.pods.remove(&pod.key());
+                    continue;
+                }
+                (Retry::WatchEvent, Err(_)) => continue,
+            };
+            cx.log_event(NAME, "Pod", &pod.key(), event);
+            cx.queue.insert(Item::Owner(pod.key()));
+        }
+        if self.retry == Retry::Timer {
+            cx.timers.set(Timer::Drain(node.clone()), cx.now + RETRY_INTERVAL);
+        }
+        self.retry == Retry::Timer || !self.remaining(cx, node).is_empty()
+    }
+}

@@ -1,0 +1,334 @@
+//! Creates, updates and deletes workloads and their pods, for all kinds.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use schedscope_api::objects::{LabelSelectorSpec, Pod, ReplicaSet, StatefulSet};
+use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, Str};
+
+use super::job_state::JobState;
+use super::store::{Managed, REVISION_HASH, WorkloadKey};
+use super::{stateful_sets, templates};
+use crate::controllers::context::{ControllerContext, Item};
+use crate::controllers::event_log::EventMessage;
+use crate::controllers::manager::pods::{is_active, ready_since};
+use crate::controllers::timers::Timer;
+use crate::edit::{EditError, EditOutcome};
+use crate::store::eviction::counts_as_ready;
+use crate::store::resources::ResourceId;
+use crate::store::{ApiError, Applied, SandboxApi, unstructured};
+
+/// Delay before a rejected pod creation is retried.
+const CREATE_RETRY_DELAY: Duration = Duration::from_secs(15);
+
+/// Creates or updates a workload.
+pub(crate) fn apply(cx: &mut ControllerContext<'_>, mut workload: Workload) -> Applied {
+    let key = (workload.kind(), workload.key());
+    templates::default_template(workload.template_mut());
+    let Some(old) = cx.workloads.get(&key).cloned() else {
+        add(cx, workload, None);
+        return Applied::Created;
+    };
+    let metadata = &mut workload.metadata;
+    metadata.uid = old.uid().clone();
+    metadata.creation_timestamp = old.workload.metadata.creation_timestamp;
+    metadata.generation = old.workload.metadata.generation;
+    metadata.owner_references.clone_from(&old.workload.metadata.owner_references);
+    for (name, value) in &old.workload.metadata.annotations {
+        metadata.annotations.entry(name.clone()).or_insert_with(|| value.clone());
+    }
+    workload.status.clone_from(&old.workload.status);
+    if workload == *old.workload {
+        return Applied::Unchanged;
+    }
+    update(cx, &key, workload);
+    Applied::Configured
+}
+
+/// Stores an updated workload. A changed template creates a new revision.
+pub(super) fn update(cx: &mut ControllerContext<'_>, key: &WorkloadKey, mut workload: Workload) {
+    let Some(old) = cx.workloads.get(key) else { return };
+    workload.metadata.generation += 1;
+    let has_new_template = old.workload.template() != workload.template();
+    let revision = has_new_template.then(|| templates::revision(&workload));
+    cx.workloads.edit(key, |managed| {
+        managed.workload = Arc::new(workload);
+        if let Some(revision) = revision {
+            managed.revision = revision;
+        }
+    });
+    cx.queue.insert(Item::Workload(key.clone()));
+}
+
+/// Adds a new workload.
+pub(super) fn add(cx: &mut ControllerContext<'_>, mut workload: Workload, revision: Option<Str>) {
+    let key = (workload.kind(), workload.key());
+    let now = cx.now;
+    let created = workload.metadata.creation_timestamp.filter(|created| *created <= now);
+    workload.metadata.creation_timestamp = Some(created.unwrap_or_else(|| now.truncate_to_second()));
+    workload.metadata.generation = workload.metadata.generation.max(1);
+    if workload.metadata.uid.is_empty() {
+        workload.metadata.uid = cx.workloads.next_uid(&key);
+    }
+    create_projection(cx, &mut workload);
+    let revision = revision.unwrap_or_else(|| templates::revision(&workload));
+    let job = JobState::from_status(&workload, now);
+    let last_schedule = workload.status.last_schedule_time.map(|at| at.min(now));
+    let managed = Managed { workload: Arc::new(workload), revision, desired: None, job, last_schedule };
+    cx.workloads.insert(managed);
+    adopt_orphans(cx, &key);
+    adopt_revision(cx, &key);
+    cx.queue.insert(Item::Workload(key));
+}
+
+/// Creates the projection that the scheduler reads for a ReplicaSet or StatefulSet, or adopts the UID of
+/// an existing one.
+fn create_projection(cx: &mut ControllerContext<'_>, workload: &mut Workload) {
+    let spec = LabelSelectorSpec { selector: workload.label_selector().cloned() };
+    let metadata = workload.metadata.clone();
+    let object: Object = match workload.kind() {
+        WorkloadKind::ReplicaSet => ReplicaSet { metadata, spec }.into(),
+        WorkloadKind::StatefulSet => StatefulSet { metadata, spec }.into(),
+        _ => return,
+    };
+    if let Some(existing) = cx.api.objects().get(object.kind(), &object.key()) {
+        workload.metadata.uid = existing.metadata().uid.clone();
+        return;
+    }
+    // Only the object quota can reject this, and it records the violation.
+    let _ = cx.api.create(object, cx.now);
+}
+
+/// Adopts the pods that match the selector and have no controller (`ControllerRefManager`).
+fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
+    let Some(managed) = cx.workloads.get(key).cloned() else { return };
+    let adopts_pods =
+        matches!(key.0, WorkloadKind::ReplicaSet | WorkloadKind::StatefulSet | WorkloadKind::DaemonSet);
+    if !adopts_pods {
+        return;
+    }
+    let selector = managed.workload.selector();
+    let is_orphan = |pod: &&Arc<Pod>| {
+        pod.metadata.controller().is_none()
+            && is_active(pod)
+            && selector.matches(&pod.metadata.labels)
+            && (key.0 != WorkloadKind::StatefulSet
+                || stateful_sets::ordinal(&key.1.name, &pod.metadata.name).is_some())
+    };
+    let orphans: Vec<Arc<Pod>> =
+        cx.api.objects().pods_in(&key.1.namespace).filter(is_orphan).cloned().collect();
+    for pod in orphans {
+        let mut adopted = Pod::clone(&pod);
+        adopted.metadata.owner_references.push(templates::owner_reference(&managed.workload));
+        cx.workloads.pods.update(managed.uid(), pod.key(), false);
+        cx.update_pod(&pod, adopted);
+    }
+}
+
+/// Takes the current revision from the labels of existing pods, so that loading a workload does not
+/// trigger a rollout.
+fn adopt_revision(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
+    let Some(managed) = cx.workloads.get(key).cloned() else { return };
+    if !matches!(key.0, WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
+        return;
+    }
+    let mut counts: BTreeMap<Option<Str>, usize> = BTreeMap::new();
+    for pod in cx.workloads.active_pods_of(cx.api, managed.uid()) {
+        *counts.entry(pod.metadata.labels.get(REVISION_HASH).cloned()).or_default() += 1;
+    }
+    let most_common = counts.into_iter().max_by_key(|(_, count)| *count);
+    if let Some((label, _)) = most_common {
+        // The empty revision matches pods without the label, so they all count as current.
+        cx.workloads.edit(key, |managed| managed.revision = label.unwrap_or_else(|| Str::from("")));
+    }
+}
+
+/// Stops managing a workload.
+fn forget(cx: &mut ControllerContext<'_>, key: &WorkloadKey) -> Option<Arc<Managed>> {
+    let managed = cx.workloads.remove(key)?;
+    cx.timers.cancel(&Timer::Workload(key.clone()));
+    if cx.api.is_served() {
+        cx.workloads.touch(key.clone());
+    }
+    Some(managed)
+}
+
+/// Deletes a workload with orphan propagation: removes the owner reference from its dependent workloads. The
+/// pods lost theirs when the unstructured object was deleted.
+pub(crate) fn orphan(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
+    let Some(managed) = forget(cx, key) else { return };
+    for child in cx.workloads.children(&managed) {
+        cx.workloads.edit(&child.key(), |child| {
+            Arc::make_mut(&mut child.workload)
+                .metadata
+                .owner_references
+                .retain(|it| *it.uid != **managed.uid());
+        });
+    }
+}
+
+/// Deletes a workload, if it exists, with background deletion of its dependents.
+pub(crate) fn remove(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
+    let Some(managed) = forget(cx, key) else { return };
+    for child in cx.workloads.children(&managed) {
+        remove(cx, &child.key());
+    }
+    for pod in cx.workloads.active_pods_of(cx.api, managed.uid()) {
+        // The pod was just listed, so it exists.
+        let _ = cx.api.delete_pod(&pod.key(), cx.now);
+    }
+    cx.api.remove_terminal_pods(|pod| unstructured::is_owned_by(pod, managed.uid()));
+    stateful_sets::release_claims(cx, &managed);
+    if let Some(kind) = projection_kind(key.0) {
+        cx.api.remove(kind, &key.1);
+    }
+}
+
+/// Returns the kind of a workload's projection, if the scheduler reads one.
+pub(super) const fn projection_kind(kind: WorkloadKind) -> Option<Kind> {
+    match kind {
+        WorkloadKind::ReplicaSet => Some(Kind::ReplicaSet),
+        WorkloadKind::StatefulSet => Some(Kind::StatefulSet),
+        _ => None,
+    }
+}
+
+/// Returns a copy of a workload, or `NotFound`.
+fn get(cx: &ControllerContext<'_>, key: &WorkloadKey) -> Result<Workload, ApiError> {
+    cx.workloads.get(key).map(|managed| Workload::clone(&managed.workload)).ok_or_else(|| {
+        ApiError::NotFound {
+            resource: format!("{}s", key.0.as_str().to_lowercase()),
+            name: key.1.name.clone(),
+        }
+    })
+}
+
+/// Deletes a workload, like `kubectl delete`.
+pub(crate) fn delete(cx: &mut ControllerContext<'_>, key: &WorkloadKey) -> Result<EditOutcome, EditError> {
+    get(cx, key)?;
+    remove(cx, key);
+    Ok(EditOutcome::Deleted(key.0.as_str(), key.1.name.clone()))
+}
+
+/// Scales a workload, like `kubectl scale`.
+pub(crate) fn scale(
+    cx: &mut ControllerContext<'_>,
+    key: &WorkloadKey,
+    replicas: i32,
+) -> Result<EditOutcome, EditError> {
+    let mut workload = get(cx, key)?;
+    let is_changed = workload.replicas() != Some(replicas);
+    match &mut workload.spec {
+        WorkloadSpec::Deployment(spec) => spec.replicas = Some(replicas),
+        WorkloadSpec::ReplicaSet(spec) => spec.replicas = Some(replicas),
+        WorkloadSpec::StatefulSet(spec) => spec.replicas = Some(replicas),
+        WorkloadSpec::Job(spec) => spec.parallelism = Some(replicas),
+        WorkloadSpec::CronJob(_) | WorkloadSpec::DaemonSet(_) => return Err(EditError::NotScalable(key.0)),
+    }
+    if is_changed {
+        update(cx, key, workload);
+    }
+    Ok(EditOutcome::Updated(key.0.as_str(), key.1.name.clone(), "scaled"))
+}
+
+/// Restarts a workload, like `kubectl rollout restart`.
+pub(crate) fn restart(cx: &mut ControllerContext<'_>, key: &WorkloadKey) -> Result<EditOutcome, EditError> {
+    let mut workload = get(cx, key)?;
+    if !matches!(key.0, WorkloadKind::Deployment | WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
+        return Err(EditError::NoRollouts(key.0));
+    }
+    let annotations = &mut workload.template_mut().metadata.annotations;
+    annotations.insert("kubectl.kubernetes.io/restartedAt".into(), cx.now.to_rfc3339_nanos().into());
+    update(cx, key, workload);
+    Ok(EditOutcome::Updated(key.0.as_str(), key.1.name.clone(), "restarted"))
+}
+
+/// Adds a ReplicaSet or Job that `owner` controls.
+pub(super) fn add_owned(
+    cx: &mut ControllerContext<'_>,
+    owner: &Managed,
+    mut workload: Workload,
+    revision: Option<Str>,
+) {
+    workload.metadata.owner_references = vec![templates::owner_reference(&owner.workload)];
+    let note = format!("created {} {}", workload.kind().as_str().to_lowercase(), workload.metadata.name);
+    add(cx, workload, revision);
+    log_event(cx, owner, EventMessage::progress("SuccessfulCreate", note));
+}
+
+/// Generates an unused pod name from the workload's name, `infix` and five random characters.
+pub(super) fn free_name(cx: &mut ControllerContext<'_>, managed: &Managed, infix: &str) -> Str {
+    let metadata = &managed.workload.metadata;
+    loop {
+        let name = templates::generated_name(cx.rng, &format!("{}-{infix}", metadata.name));
+        if cx.pod(&NamespacedName::new(metadata.namespace.clone(), name.clone())).is_none() {
+            return name;
+        }
+    }
+}
+
+/// Creates a pod for a workload. If the API rejects it, schedules a retry and returns false.
+pub(super) fn create_pod(cx: &mut ControllerContext<'_>, managed: &Managed, pod: Pod) -> bool {
+    let key = pod.key();
+    if let Err(error) = cx.api.create(pod.into(), cx.now) {
+        log_event(cx, managed, EventMessage::warning("FailedCreate", format!("Error creating: {error}")));
+        cx.timers.set_at_latest(Timer::Workload(managed.key()), cx.now + CREATE_RETRY_DELAY);
+        return false;
+    }
+    if cx.api.is_served()
+        && let Some(template) = unstructured_template(cx.api, &managed.key())
+            .or_else(|| unstructured_template(cx.api, &cx.workloads.parent(managed)?.key()))
+    {
+        unstructured::store_pod_from_template(cx.api, &key, &template);
+    }
+    log_event(cx, managed, EventMessage::progress("SuccessfulCreate", format!("created pod {}", key.name)));
+    cx.workloads.pods.update(managed.uid(), key, false);
+    true
+}
+
+pub(super) fn delete_pod(cx: &mut ControllerContext<'_>, managed: &Managed, pod: &Pod) {
+    if cx.api.delete_pod(&pod.key(), cx.now).is_ok() {
+        let note = format!("deleted pod {}", pod.metadata.name);
+        log_event(cx, managed, EventMessage::progress("SuccessfulDelete", note));
+    }
+}
+
+/// Whether a pod has been ready for the workload's `minReadySeconds`. If it is ready but not for long enough,
+/// schedules a sync of the workload for when it will be.
+pub(super) fn is_available(cx: &mut ControllerContext<'_>, managed: &Managed, pod: &Pod) -> bool {
+    if !counts_as_ready(cx.api, pod) {
+        return false;
+    }
+    let delay = Duration::from_secs(managed.workload.min_ready_seconds());
+    let available_at = ready_since(pod).filter(|_| !delay.is_zero()).map(|since| since + delay);
+    let Some(at) = available_at.filter(|at| *at > cx.now) else { return true };
+    cx.timers.set_at_latest(Timer::Workload(managed.key()), at);
+    false
+}
+
+/// Logs an event about a workload, under the name of its kind's controller.
+pub(super) fn log_event(cx: &mut ControllerContext<'_>, managed: &Managed, event: EventMessage) {
+    let controller = match managed.kind() {
+        WorkloadKind::CronJob => "cronjob-controller",
+        WorkloadKind::Job => "job-controller",
+        WorkloadKind::Deployment => "deployment-controller",
+        WorkloadKind::ReplicaSet => "replicaset-controller",
+        WorkloadKind::StatefulSet => "statefulset-controller",
+        WorkloadKind::DaemonSet => "daemonset-controller",
+    };
+    cx.log_event(controller, managed.kind().as_str(), &managed.workload.key(), event);
+}
+
+pub(crate) fn resource_of(kind: WorkloadKind) -> Option<ResourceId> {
+    ResourceId::of_kind(kind.api_version(), kind.as_str())
+}
+
+/// Returns the pod template from a workload's unstructured object.
+pub(crate) fn unstructured_template(api: &SandboxApi, (kind, key): &WorkloadKey) -> Option<Value> {
+    let pointer =
+        if *kind == WorkloadKind::CronJob { "/spec/jobTemplate/spec/template" } else { "/spec/template" };
+    unstructured::last_written(api, resource_of(*kind)?, key)?.pointer(pointer).cloned()
+}

@@ -1,0 +1,117 @@
+//! Summarizes the observed status of workloads.
+
+use std::sync::Arc;
+
+use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
+use schedscope_api::{NamespacedName, Str, Time};
+
+use super::job_state::JobState;
+use super::store::{Managed, WorkloadKey, WorkloadStore};
+use super::{cron_jobs, daemon_sets, deployments, jobs};
+use crate::store::SandboxApi;
+use crate::store::eviction::counts_as_ready;
+
+/// A summary of a workload for display.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WorkloadRow {
+    /// The workload's kind.
+    pub kind: WorkloadKind,
+    /// Namespace and name.
+    pub key: NamespacedName,
+    /// Kind and name of the workload's owner, if any.
+    pub owner: Option<(String, Str)>,
+    /// Desired number of pods.
+    pub desired: i32,
+    /// Number of active pods.
+    pub current: i32,
+    /// Number of active pods that are ready.
+    pub ready: i32,
+    /// Number of active pods that are not bound.
+    pub pending: i32,
+    /// Additional status text, such as `rolling out: 2 of 4 updated`.
+    pub note: String,
+    /// The active pods, sorted by name.
+    pub pods: Vec<NamespacedName>,
+}
+
+/// A workload with its observed status.
+pub(crate) struct WorkloadState {
+    pub workload: Arc<Workload>,
+    pub row: WorkloadRow,
+    /// Number of pods with the latest template.
+    pub updated: i32,
+    pub job: JobState,
+    /// A CronJob's last schedule time.
+    pub last_schedule: Option<Time>,
+}
+
+/// Returns a workload with its observed status, or `None` if it does not exist.
+pub(crate) fn state(store: &WorkloadStore, api: &SandboxApi, key: &WorkloadKey) -> Option<WorkloadState> {
+    let managed = store.get(key)?;
+    let row = row(store, api, managed);
+    Some(WorkloadState {
+        workload: Arc::clone(&managed.workload),
+        updated: updated(store, api, managed).unwrap_or(row.current),
+        row,
+        job: managed.job.clone(),
+        last_schedule: managed.last_schedule,
+    })
+}
+
+/// Returns the summaries of the workloads, without the old, empty ReplicaSets of Deployments.
+pub(crate) fn rows(store: &WorkloadStore, api: &SandboxApi) -> Vec<WorkloadRow> {
+    let is_shown = |row: &WorkloadRow| {
+        row.kind != WorkloadKind::ReplicaSet || row.desired > 0 || row.current > 0 || row.owner.is_none()
+    };
+    store.iter().map(|managed| row(store, api, managed)).filter(is_shown).collect()
+}
+
+fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRow {
+    let mut pods = store.active_pods_of(api, managed.uid());
+    if matches!(managed.kind(), WorkloadKind::Deployment | WorkloadKind::CronJob) {
+        pods.extend(store.children(managed).iter().flat_map(|child| store.active_pods_of(api, child.uid())));
+    }
+    pods.sort_by(|a, b| a.metadata.name.cmp(&b.metadata.name));
+    let current = count(pods.len());
+    let rollout = || match updated(store, api, managed) {
+        Some(updated) if updated < current => format!("rolling out: {updated} of {current} updated"),
+        _ => String::new(),
+    };
+    let (desired, note) = match &managed.workload.spec {
+        WorkloadSpec::Deployment(spec) => (managed.replicas(), deployments::note(store, api, managed, spec)),
+        WorkloadSpec::ReplicaSet(_) | WorkloadSpec::StatefulSet(_) => (managed.replicas(), rollout()),
+        WorkloadSpec::DaemonSet(_) => {
+            (managed.desired.unwrap_or_else(|| daemon_sets::desired(api, managed)), rollout())
+        }
+        WorkloadSpec::Job(spec) => (jobs::desired(managed, spec), jobs::note(managed, spec)),
+        WorkloadSpec::CronJob(spec) => (0, cron_jobs::note(managed, spec)),
+    };
+    let owner = managed.workload.metadata.controller();
+    WorkloadRow {
+        kind: managed.kind(),
+        key: managed.workload.key(),
+        owner: owner.map(|owner| (owner.kind.clone(), owner.name.as_str().into())),
+        desired,
+        current,
+        ready: count(pods.iter().filter(|pod| counts_as_ready(api, pod)).count()),
+        pending: count(pods.iter().filter(|pod| !pod.is_assigned()).count()),
+        note,
+        pods: pods.iter().map(|pod| pod.key()).collect(),
+    }
+}
+
+/// Returns the number of pods with the latest template, for kinds that support rollouts.
+fn updated(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> Option<i32> {
+    match managed.kind() {
+        WorkloadKind::Deployment => Some(count(deployments::updated(store, api, managed))),
+        WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => {
+            let pods = store.active_pods_of(api, managed.uid());
+            Some(count(pods.iter().filter(|pod| managed.is_updated(pod)).count()))
+        }
+        WorkloadKind::ReplicaSet | WorkloadKind::Job | WorkloadKind::CronJob => None,
+    }
+}
+
+fn count(n: usize) -> i32 {
+    i32::try_from(n).unwrap_or(i32::MAX)
+}

@@ -1,0 +1,37 @@
+//! An index of pods, like an informer's indexer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{NamespacedName, Str};
+
+use crate::store::SandboxApi;
+
+/// Pod keys by an attribute such as the node name. It is updated by watch events, so it can lag the API.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PodIndex(BTreeMap<Str, BTreeSet<NamespacedName>>);
+
+impl PodIndex {
+    /// Adds a pod under `value`, or removes it if it is deleted.
+    pub fn update(&mut self, value: &Str, pod: NamespacedName, is_deleted: bool) {
+        let pods = self.0.entry(value.clone()).or_default();
+        if !is_deleted {
+            pods.insert(pod);
+            return;
+        }
+        pods.remove(&pod);
+        if pods.is_empty() {
+            self.0.remove(value);
+        }
+    }
+
+    /// Returns the existing pods that are indexed under `value`, sorted by key.
+    pub fn pods<'a>(
+        &'a self,
+        api: &'a SandboxApi,
+        value: &str,
+    ) -> impl Iterator<Item = &'a Arc<Pod>> + use<'a> {
+        self.0.get(value).into_iter().flatten().filter_map(|key| api.objects().pods.get(key))
+    }
+}

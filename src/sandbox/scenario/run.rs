@@ -1,0 +1,105 @@
+//! Executes the actions of a scenario on its sandbox.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, Kind, Str, Uid};
+
+use super::arrivals::Arrival;
+use super::plan::{Expectation, StepAction};
+use super::{Due, check};
+use crate::edit::{Edit, EditError};
+use crate::simulator::Simulator;
+
+/// Runs the actions that are due, then the final expectations if the scenario's duration has elapsed.
+pub(crate) fn run_due(sandbox: &mut Simulator) {
+    while let Some(due) = sandbox.scenario.as_mut().and_then(|scenario| scenario.next_due(sandbox.now)) {
+        match due {
+            Due::Step(action, line) => run_step(sandbox, action, line),
+            Due::Arrival { name, arrival, lifetimes } => apply_arrival(sandbox, &name, arrival, &lifetimes),
+            Due::LifetimeEnds(pod, uid) => {
+                if sandbox.api.objects().pods.get(&pod).is_some_and(|pod| pod.metadata.uid == uid) {
+                    // Remove the pod as if it had succeeded.
+                    sandbox.change(|api, _| api.remove(Kind::Pod, &pod));
+                }
+            }
+        }
+    }
+    let Some(scenario) = &mut sandbox.scenario else { return };
+    if !scenario.is_evaluated && sandbox.now >= scenario.start + scenario.plan.lasts {
+        scenario.is_evaluated = true;
+        let plan = Arc::clone(&scenario.plan);
+        plan.finally.iter().for_each(|expectation| evaluate(sandbox, expectation));
+    }
+}
+
+fn run_step(sandbox: &mut Simulator, action: StepAction, line: usize) {
+    let at = sandbox.elapsed();
+    // Copies and re-executions do not record markers or notes.
+    match &action {
+        StepAction::Mark(name) if sandbox.is_recording() => sandbox.mark(name),
+        StepAction::Note(text) if sandbox.is_recording() => sandbox.note(text),
+        _ => {}
+    }
+    match action {
+        StepAction::Edit(edit) => match sandbox.edit(&edit) {
+            Ok(outcome) => log(sandbox, at, outcome.to_string(), false),
+            Err(error) => log(sandbox, at, format!("line {line}: {error}"), true),
+        },
+        StepAction::Mark(text) | StepAction::Note(text) => log(sandbox, at, text, false),
+        StepAction::Expect(expectation) => evaluate(sandbox, &expectation),
+    }
+}
+
+fn apply_arrival(sandbox: &mut Simulator, name: &Str, arrival: Arrival, lifetimes: &[Duration]) {
+    let at = sandbox.elapsed();
+    let existing: BTreeSet<Uid> = match (&arrival, lifetimes) {
+        (Arrival::Manifest(_), [_, ..]) => {
+            sandbox.api.objects().pods.values().map(|pod| pod.uid().clone()).collect()
+        }
+        _ => BTreeSet::new(),
+    };
+    let mut keys = Vec::new();
+    let mut last_error = None;
+    match arrival {
+        Arrival::Manifest(text) => {
+            last_error = sandbox.edit(&Edit::Apply { source: name.to_string(), text }).err()
+        }
+        Arrival::Objects(objects) => {
+            for object in objects {
+                keys.push(object.key());
+                let result = sandbox.change(|api, now| api.apply(object, now));
+                last_error = result.err().map(EditError::from).or(last_error);
+            }
+        }
+    }
+    if let Some(error) = last_error {
+        log(sandbox, at, format!("{name}: {error}"), true);
+    }
+    let Some(scenario) = sandbox.scenario.as_mut().filter(|_| !lifetimes.is_empty()) else { return };
+    let pods = &sandbox.api.objects().pods;
+    let created: Vec<&Arc<Pod>> = if keys.is_empty() {
+        pods.values().filter(|pod| !existing.contains(pod.uid())).collect()
+    } else {
+        keys.iter().filter_map(|key| pods.get(key)).collect()
+    };
+    for (pod, lifetime) in created.into_iter().zip(lifetimes.iter().cycle()) {
+        scenario.waiting.insert(pod.uid().clone(), *lifetime);
+        scenario.start_lifetime(pod, sandbox.now);
+    }
+}
+
+fn evaluate(sandbox: &mut Simulator, expectation: &Expectation) {
+    let at = sandbox.elapsed();
+    let mismatch = check::check(&sandbox.api, sandbox.scheduler(), &expectation.condition).err();
+    if let Some(scenario) = &mut sandbox.scenario {
+        scenario.record_result(at, expectation.line, mismatch);
+    }
+}
+
+fn log(sandbox: &mut Simulator, at: Duration, text: impl Into<Str>, is_error: bool) {
+    if let Some(scenario) = &mut sandbox.scenario {
+        scenario.append_log(at, text, is_error);
+    }
+}
