@@ -209,7 +209,7 @@ fn scenario_workloads_are_run_by_controllers() {
     stage.write(
         "living.yaml",
         "cluster: {files: cluster.yaml}
-world: {parts: 'kubelets,workloads', jobTime: 30s}
+controllers: {enabled: 'kubelets,workloads', jobTime: 30s}
 lasts: 10m
 arrivals:
 - name: report
