@@ -12,7 +12,7 @@ use schedscope::api::{Duration, Object, Str};
 use schedscope::cli::Main;
 use schedscope::framework::{
     About, ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions,
-    EventResource, ExplainPlugin, Handle, HandleRequest, PermitPlugin, Plugin, PodInfo, QueueingHint,
+    EventResource, ExplainPlugin, Handle, HandleRequest, PermitPlugin, Plugin, PluginError, PodInfo, QueueingHint,
     ReservePlugin, Status,
 };
 
@@ -28,7 +28,7 @@ struct LabelGang {
 }
 
 impl LabelGang {
-    fn from_args(args: Option<&serde_json::Value>) -> Result<Self, String> {
+    fn from_args(args: Option<&serde_json::Value>) -> Result<Self, PluginError> {
         let seconds = match args.and_then(|args| args.get("patienceSeconds")) {
             None => 60,
             Some(value) => {

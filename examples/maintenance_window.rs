@@ -15,7 +15,7 @@ use schedscope::cli::Main;
 use schedscope::framework::runtime::PluginDefinition;
 use schedscope::framework::{
     About, ActionType, Asked, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions,
-    EventResource, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginWords,
+    EventResource, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginError, PluginWords,
     PodInfo, QueueingHint, ScorePlugin, Status,
 };
 
@@ -34,7 +34,7 @@ struct MaintenanceWindow {
 
 impl MaintenanceWindow {
     /// Creates the plugin from its `args` in the configuration.
-    fn from_args(args: Option<&serde_json::Value>) -> Result<Self, String> {
+    fn from_args(args: Option<&serde_json::Value>) -> Result<Self, PluginError> {
         let margin = args.and_then(|args| args.get("marginSeconds"));
         let margin_secs = match margin {
             None => 300,
@@ -103,7 +103,7 @@ impl EnqueueExtensions for MaintenanceWindow {
         let changes = ActionType::ADD | ActionType::UPDATE_NODE_ANNOTATION;
         let event = ClusterEvent::new(EventResource::Node, changes);
         vec![ClusterEventWithHint::hinted(event, move |handle, pod, _, new| {
-            let Some(Object::Node(node)) = new else { return Err("expected a Node".to_owned()) };
+            let Some(Object::Node(node)) = new else { return Err("expected a Node".into()) };
             let has_time = plugin.spare_secs(handle.now, pod, node).is_none_or(|spare| spare >= 0);
             Ok(if has_time { QueueingHint::Queue } else { QueueingHint::QueueSkip })
         })]

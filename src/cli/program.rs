@@ -69,7 +69,7 @@ impl Main {
         factory: impl Fn(
             Option<&serde_json::Value>,
             &crate::framework::runtime::FactoryContext<'_>,
-        ) -> Result<P, String>
+        ) -> Result<P, crate::framework::PluginError>
         + Send
         + Sync
         + 'static,

@@ -34,7 +34,7 @@ pub(super) fn pending_pre_bind_operations(state: &CycleState) -> Vec<BindingWait
 
 fn describe_volume_wait(wait: &VolumeWait) -> Vec<String> {
     let bound = wait.bound.iter().map(|(claim, volume)| format!("claim {claim} to be bound to {volume}"));
-    let made = wait.made.iter().map(|claim| format!("a volume to be made for claim {claim}"));
+    let made = wait.provisioned.iter().map(|claim| format!("a volume to be made for claim {claim}"));
     let written = |(index, text): (usize, String)| {
         let is_written = index < wait.n_written;
         if is_written { text } else { format!("{text} (not written yet)") }

@@ -45,7 +45,7 @@ fn volume_binding_cell_lists_candidates_and_why_each_was_not_chosen() {
         [
             "default/data gets disk-3.",
             "  disk-3 (6Gi) is selected",
-            "  disk-2 (8Gi) would do, but a smaller one does too",
+            "  disk-2 (8Gi) matches, but is not the smallest match",
             "  disk-1 (4Gi) has 4Gi, the claim requests 5Gi",
             "  disk-4 (1Gi) has 1Gi, the claim requests 5Gi",
         ]
@@ -60,8 +60,8 @@ fn volume_binding_cell_lists_candidates_and_why_each_was_not_chosen() {
     assert_eq!(
         refused.arithmetic[..2],
         [
-            "default/data gets no volume: none of its class will do, and the class has no provisioner.",
-            "  disk-2 (8Gi) cannot be reached from this node",
+            "default/data gets no volume: no volume of its class matches, and the class has no provisioner.",
+            "  disk-2 (8Gi) is not accessible from this node",
         ]
     );
 }
@@ -263,7 +263,7 @@ fn unbound_immediate_claims_are_listed() {
     assert_eq!(
         explain::no_filter(trace),
         "Filter did not run: VolumeBinding ended the attempt at PreFilter: pod has unbound immediate \
-         PersistentVolumeClaims. Claim default/data has no volume, and its class fast binds at once (Immediate). \
+         PersistentVolumeClaims. Claim default/data has no volume, and its class fast uses Immediate binding. \
          Claim default/logs has no volume, and its class gone does not exist. Claim default/none has no class and no \
          volume. Claim default/named names volume pv-9, and the binding is not complete."
     );

@@ -10,6 +10,7 @@ use schedscope_api::Object;
 use schedscope_api::objects::Pod;
 
 use super::handle::Handle;
+use super::plugin_error::PluginError;
 
 /// The kind of object that an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -249,7 +250,7 @@ pub enum QueueingHint {
 /// Computes the queueing hint for a pod that the plugin rejected, from the old object (`None` on add) and the
 /// new object (`None` on delete). An error is treated as [`QueueingHint::Queue`].
 pub type QueueingHintFn = Arc<
-    dyn Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, String>
+    dyn Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, PluginError>
         + Send
         + Sync,
 >;
@@ -272,7 +273,12 @@ impl ClusterEventWithHint {
     /// Registers an event that requeues the pod depending on `hint`.
     pub fn hinted(
         event: ClusterEvent,
-        hint: impl Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, String>
+        hint: impl Fn(
+            &Handle<'_>,
+            &Arc<Pod>,
+            Option<&Object>,
+            Option<&Object>,
+        ) -> Result<QueueingHint, PluginError>
         + Send
         + Sync
         + 'static,

@@ -16,6 +16,7 @@ mod label_bits;
 pub mod meter;
 mod node_info;
 mod plugin;
+mod plugin_error;
 pub mod plugin_state;
 pub mod pod_group;
 mod pod_index;
@@ -49,6 +50,7 @@ pub use plugin::{
     PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin, PreFilterResult, PreScorePlugin,
     QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
 };
+pub use plugin_error::PluginError;
 pub use plugin_state::{ObjectChange, PluginState, PluginStates, QueueUpdate};
 pub use pod_index::{PodClass, PodIndex};
 pub use pod_info::{PodInfo, QueuedPodInfo};

@@ -71,6 +71,11 @@ pub struct PodGroupStates {
     n_arrived: u64,
 }
 
+/// The error for a pod group of which the scheduler has no pods.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("pod group state not found for pod group {0}")]
+pub struct PodGroupNotFound(pub NamespacedName);
+
 fn group_of(pod: &Pod) -> Option<NamespacedName> {
     let name = pod.pod_group_name()?.clone();
     Some(NamespacedName { namespace: pod.metadata.namespace.clone(), name })
@@ -80,10 +85,10 @@ impl PodGroupStates {
     /// Returns the state of a group.
     ///
     /// # Errors
-    /// Returns upstream's error message if the group has no pods.
-    pub fn get(&self, namespace: &Str, name: &Str) -> Result<&PodGroupState, String> {
+    /// Returns an error if the group has no pods.
+    pub fn get(&self, namespace: &Str, name: &Str) -> Result<&PodGroupState, PodGroupNotFound> {
         let key = NamespacedName { namespace: namespace.clone(), name: name.clone() };
-        self.groups.get(&key).ok_or_else(|| format!("pod group state not found for pod group {key}"))
+        self.groups.get(&key).ok_or(PodGroupNotFound(key))
     }
 
     /// Returns a snapshot of only this group, for its scheduling cycle to read and modify.
@@ -249,7 +254,7 @@ mod tests {
         states.remove(&pod("a", ""));
         states.assume_known(&pod("a", "n"));
         assert_eq!(
-            states.get(&"default".into(), &"g".into()).unwrap_err(),
+            states.get(&"default".into(), &"g".into()).unwrap_err().to_string(),
             "pod group state not found for pod group default/g"
         );
     }

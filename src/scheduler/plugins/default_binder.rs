@@ -14,9 +14,7 @@ impl Plugin for DefaultBinder {
     fn name(&self) -> &'static str {
         names::DEFAULT_BINDER
     }
-    fn as_bind(&self) -> Option<&dyn BindPlugin> {
-        Some(self)
-    }
+    implements! { as_bind: BindPlugin }
 }
 
 impl BindPlugin for DefaultBinder {

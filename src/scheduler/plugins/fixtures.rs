@@ -95,7 +95,10 @@ pub fn world_of(manifest: &str) -> TestWorld {
 
 /// Runs PreFilter and then Filter on each node. Returns the PreFilter status as `Err` if it is not Success.
 pub fn filter(plugin: &dyn Plugin, pod: &str, nodes: &[&str], pods: &[&str]) -> Result<Vec<Status>, Status> {
-    let world = world(nodes, pods);
+    run_filters(plugin, &world(nodes, pods), pod)
+}
+
+fn run_filters(plugin: &dyn Plugin, world: &TestWorld, pod: &str) -> Result<Vec<Status>, Status> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     if let Some(pre_filter) = plugin.as_pre_filter() {
         let (_, status) = pre_filter.pre_filter(&world.handle(), &mut state, &pod, world.snapshot.list());
@@ -115,15 +118,7 @@ pub fn filter_in(plugin: &dyn Plugin, manifest: &str, pod: &str) -> Result<Vec<S
     for object in world.objects.iter() {
         world.states.object_changed(&world.objects, None, Some(&object));
     }
-    let (pod, mut state) = (pod_info(pod), CycleState::new());
-    let pre_filter = plugin.as_pre_filter().unwrap();
-    let (_, status) = pre_filter.pre_filter(&world.handle(), &mut state, &pod, world.snapshot.list());
-    if !status.is_success() {
-        return Err(status);
-    }
-    let filter = plugin.as_filter().unwrap();
-    let nodes = world.snapshot.list().iter();
-    Ok(nodes.map(|node| filter.filter(&world.handle(), &state, &pod, node)).collect())
+    run_filters(plugin, &world, pod)
 }
 
 /// Parses the first object of a manifest.
@@ -164,7 +159,7 @@ pub fn scores(
     Ok(raw.into_iter().zip(normalized.into_iter().map(|score| score.score)).collect())
 }
 
-/// Calls the queueing hint function of the plugin's registered event at `index`.
+/// Calls the queueing hint function of the plugin's registered event at `index`. Returns an error as its message.
 pub fn hint(
     plugin: &dyn Plugin,
     index: usize,
@@ -174,5 +169,5 @@ pub fn hint(
 ) -> Result<QueueingHint, String> {
     let events = plugin.as_enqueue_extensions().unwrap().events_to_register();
     let hint = events[index].queueing_hint_fn.clone().unwrap();
-    hint(&TestWorld::default().handle(), pod, old, new)
+    hint(&TestWorld::default().handle(), pod, old, new).map_err(|error| error.to_string())
 }

@@ -8,15 +8,16 @@
 
 use std::sync::Arc;
 
-use super::helper::objects::{changed_pod, changed_pod_group};
+use super::helper::listers::pod_group;
 use super::names;
 use crate::framework::pod_group::PodGroupStage;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource,
-    Handle, HandleRequest, PermitPlugin, Plugin, PodInfo, PreEnqueuePlugin, QueueingHint, Status,
+    ActionType, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource, Handle,
+    HandleRequest, PermitPlugin, Plugin, PodInfo, PreEnqueuePlugin, Status,
 };
+use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::objects::{Pod, PodGroup};
-use schedscope_api::{Duration, NamespacedName, Object, Str};
+use schedscope_api::{Duration, Str};
 
 /// How long a pod waits at Permit for the rest of its group.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(5 * 60);
@@ -29,20 +30,11 @@ impl Plugin for GangScheduling {
     fn name(&self) -> &'static str {
         names::GANG_SCHEDULING
     }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
+    implements! {
+        as_pre_enqueue: PreEnqueuePlugin,
+        as_permit: PermitPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
     }
-    fn as_permit(&self) -> Option<&dyn PermitPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-}
-
-fn pod_group<'a>(handle: &Handle<'a>, pod: &Pod, name: &Str) -> Option<&'a Arc<PodGroup>> {
-    let key = NamespacedName { namespace: pod.metadata.namespace.clone(), name: name.clone() };
-    handle.objects.pod_groups.get(&key)
 }
 
 fn reaches(count: usize, min_count: i32) -> bool {
@@ -52,7 +44,7 @@ fn reaches(count: usize, min_count: i32) -> bool {
 impl PreEnqueuePlugin for GangScheduling {
     fn pre_enqueue(&self, handle: &Handle<'_>, pod: &Arc<Pod>) -> Status {
         let Some(name) = pod.pod_group_name() else { return Status::SUCCESS };
-        let Some(group) = pod_group(handle, pod, name) else {
+        let Some(group) = pod_group(handle.objects, pod) else {
             return Status::unresolvable(format!(
                 "waiting for pods's pod group {name:?} to appear in scheduling queue"
             ));
@@ -76,18 +68,18 @@ impl PermitPlugin for GangScheduling {
         pod: &PodInfo,
         _: &Str,
     ) -> (Status, Duration) {
-        let at_once = |status| (status, Duration::ZERO);
-        let Some(name) = pod.pod.pod_group_name() else { return at_once(Status::SUCCESS) };
+        let no_wait = |status| (status, Duration::ZERO);
+        let Some(name) = pod.pod.pod_group_name() else { return no_wait(Status::SUCCESS) };
         let namespace = &pod.pod.metadata.namespace;
-        let Some(group) = pod_group(handle, &pod.pod, name) else {
-            return at_once(Status::error(format!(
+        let Some(group) = pod_group(handle.objects, &pod.pod) else {
+            return no_wait(Status::error(format!(
                 "failed to get podGroup {namespace}/{name}: podgroup.scheduling.k8s.io {name:?} not found"
             )));
         };
-        let Some(min_count) = group.gang_min_count() else { return at_once(Status::SUCCESS) };
+        let Some(min_count) = group.gang_min_count() else { return no_wait(Status::SUCCESS) };
         let state = match handle.pod_groups_in(cycle_state).get(namespace, name) {
             Ok(state) => state,
-            Err(error) => return at_once(Status::error(error)),
+            Err(error) => return no_wait(Status::error(error)),
         };
         if !reaches(state.scheduled_pods_count(), min_count) {
             // Activate the unscheduled members, which may have been waiting for this pod.
@@ -102,46 +94,28 @@ impl PermitPlugin for GangScheduling {
                 handle.request(HandleRequest::AllowWaitingPod { uid: assumed.uid().clone(), plugin });
             }
         }
-        at_once(Status::SUCCESS)
+        no_wait(Status::SUCCESS)
     }
 }
 
 impl EnqueueExtensions for GangScheduling {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let pod = ClusterEvent::new(EventResource::Pod, ActionType::ADD);
-        let group = ClusterEvent::new(EventResource::PodGroup, ActionType::ADD);
         vec![
-            ClusterEventWithHint::hinted(pod, |_, pod, old, new| {
-                is_schedulable_after_pod_added(pod, old, new)
-            }),
-            ClusterEventWithHint::hinted(group, |_, pod, old, new| {
-                is_schedulable_after_pod_group_added(pod, old, new)
-            }),
+            hinted(EventResource::Pod, ActionType::ADD, after_pod_added),
+            hinted(EventResource::PodGroup, ActionType::ADD, after_pod_group_added),
         ]
     }
 }
 
-fn is_schedulable_after_pod_added(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let added = changed_pod(old, new)?;
-    let is_member = pod.metadata.namespace == added.metadata.namespace
-        && pod.pod_group_name().is_some()
-        && pod.pod_group_name() == added.pod_group_name();
-    Ok(if is_member { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+fn after_pod_added(pod: &Pod, event: Event<'_>) -> Hint {
+    let (_, added) = event.changed::<Pod>()?;
+    let is_member = pod.pod_group_name().is_some() && pod.pod_group_name() == added.pod_group_name();
+    queue_if(is_member && pod.metadata.namespace == added.metadata.namespace)
 }
 
-fn is_schedulable_after_pod_group_added(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let added = changed_pod_group(old, new)?;
-    let is_its_own = pod.metadata.namespace == added.metadata.namespace
-        && pod.pod_group_name() == Some(&added.metadata.name);
-    Ok(if is_its_own { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+fn after_pod_group_added(pod: &Pod, event: Event<'_>) -> Hint {
+    let added = &event.changed::<PodGroup>()?.1.metadata;
+    queue_if(pod.metadata.namespace == added.namespace && pod.pod_group_name() == Some(&added.name))
 }
 
 #[cfg(test)]
@@ -149,9 +123,11 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
+    use crate::framework::QueueingHint;
     use crate::framework::runtime::waiting_pods::WaitingPod;
     use crate::framework::testing::TestWorld;
     use crate::plugins::fixtures::{hint, pod};
+    use schedscope_api::Object;
 
     fn member(name: &str, group: &str, node: &str) -> Arc<Pod> {
         pod(&format!(
@@ -180,7 +156,7 @@ mod tests {
         world
     }
 
-    fn answer(status: &Status) -> (Code, String) {
+    fn result(status: &Status) -> (Code, String) {
         (status.code(), status.message())
     }
 
@@ -195,20 +171,20 @@ mod tests {
             member("f", "absent", ""),
         ];
         let world = world(&pods.iter().collect::<Vec<_>>());
-        let ask = |pod: &Arc<Pod>| answer(&GangScheduling.pre_enqueue(&world.handle(), pod));
+        let run = |pod: &Arc<Pod>| result(&GangScheduling.pre_enqueue(&world.handle(), pod));
         let passes = (Code::Success, String::new());
-        assert_eq!(ask(&pods[0]), passes, "pods on nodes count");
+        assert_eq!(run(&pods[0]), passes, "pods on nodes count");
         let too_few = "waiting for minCount pods from a gang to appear in scheduling queue";
-        assert_eq!(ask(&pods[2]), (Code::UnschedulableAndUnresolvable, too_few.to_owned()));
-        assert_eq!(ask(&pods[4]), passes, "only gangs are counted");
+        assert_eq!(run(&pods[2]), (Code::UnschedulableAndUnresolvable, too_few.to_owned()));
+        assert_eq!(run(&pods[4]), passes, "only gangs are counted");
         assert_eq!(
-            ask(&pods[5]),
+            run(&pods[5]),
             (
                 Code::UnschedulableAndUnresolvable,
                 "waiting for pods's pod group \"absent\" to appear in scheduling queue".to_owned()
             )
         );
-        assert_eq!(ask(&pod("{metadata: {name: single}}")), passes);
+        assert_eq!(run(&pod("{metadata: {name: single}}")), passes);
     }
 
     #[test]
@@ -223,7 +199,7 @@ mod tests {
         world.pod_groups.assume(&on_node);
         let (status, timeout) = permit(&world, &on_node);
         assert_eq!(
-            answer(&status),
+            result(&status),
             (Code::Wait, "waiting for minCount pods from a gang to be scheduled".to_owned())
         );
         assert_eq!(timeout, Duration::from_secs(300));
@@ -251,7 +227,7 @@ mod tests {
         let info = PodInfo::new(gone);
         let (status, _) = GangScheduling.permit(&world.handle(), &mut CycleState::new(), &info, &"n".into());
         assert_eq!(
-            answer(&status),
+            result(&status),
             (
                 Code::Error,
                 "failed to get podGroup default/absent: podgroup.scheduling.k8s.io \"absent\" not found"

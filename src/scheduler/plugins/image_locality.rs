@@ -28,12 +28,7 @@ impl Plugin for ImageLocality {
     fn name(&self) -> &'static str {
         names::IMAGE_LOCALITY
     }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
-    }
+    implements! { as_score: ScorePlugin, as_sign: SignPlugin }
 }
 
 impl ScorePlugin for ImageLocality {

@@ -3,6 +3,15 @@
 //! Each file or directory holds one plugin and starts with a description of its behavior. Plugins do not
 //! import each other; shared code is in [`helper`]. [`registry`] lists the available plugins.
 
+/// Implements the `as_*` methods of [`Plugin`](crate::framework::Plugin) for the listed extension points.
+macro_rules! implements {
+    ($($method:ident: $point:ident),+ $(,)?) => {
+        $(fn $method(&self) -> Option<&dyn $point> {
+            Some(self)
+        })+
+    };
+}
+
 pub mod default_binder;
 pub mod default_preemption;
 pub mod dynamic_resources;

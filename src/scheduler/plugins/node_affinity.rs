@@ -7,17 +7,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::helper::normalize_score::default_normalize_score;
-use super::helper::objects::changed_node;
 use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::NodeAffinityArgs;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, NodeScore, Plugin, PodInfo, PreFilterPlugin, PreFilterResult,
-    PreScorePlugin, QueueingHint, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, NodeScore, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, PreScorePlugin, QueueingHint,
+    ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
+use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::node_selector::{METADATA_NAME, PreferredSchedulingTerms, RequiredNodeAffinity};
-use schedscope_api::objects::{self, NodeSelectorTerm, Pod};
+use schedscope_api::objects::{self, Node, NodeSelectorTerm, Pod};
 use schedscope_api::{Object, Str};
 
 const REASON_POD: &str = "node(s) didn't match Pod's node affinity/selector";
@@ -79,25 +79,13 @@ impl NodeAffinity {
         Self { added: Arc::new(args), mismatch: named(REASON_POD), enforced_mismatch: named(REASON_ENFORCED) }
     }
 
-    fn is_schedulable_after_node_change(
-        &self,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Result<QueueingHint, String> {
-        let (original, modified) = changed_node(old, new)?;
-        if self.added.added_required.as_ref().is_some_and(|added| !added.matches(modified)) {
+    fn after_node_change(&self, pod: &Pod, event: Event<'_>) -> Hint {
+        let (old, new) = event.changed::<Node>()?;
+        if self.added.added_required.as_ref().is_some_and(|added| !added.matches(new)) {
             return Ok(QueueingHint::QueueSkip);
         }
         let required = RequiredNodeAffinity::of(pod);
-        let matches = |node| required.try_matches(node).map_err(|errors| errors.to_string());
-        if !matches(modified)? {
-            return Ok(QueueingHint::QueueSkip);
-        }
-        match original {
-            Some(original) if matches(original)? => Ok(QueueingHint::QueueSkip),
-            _ => Ok(QueueingHint::Queue),
-        }
+        queue_if(required.try_matches(new)? && !old.map_or(Ok(false), |old| required.try_matches(old))?)
     }
 }
 
@@ -105,23 +93,13 @@ impl Plugin for NodeAffinity {
     fn name(&self) -> &'static str {
         names::NODE_AFFINITY
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -229,10 +207,8 @@ impl ScoreExtensions for NodeAffinity {
 impl EnqueueExtensions for NodeAffinity {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let plugin = self.clone();
-        let event = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL);
-        vec![ClusterEventWithHint::hinted(event, move |_, pod, old, new| {
-            plugin.is_schedulable_after_node_change(pod, old, new)
-        })]
+        let actions = ActionType::ADD | ActionType::UPDATE_NODE_LABEL;
+        vec![hinted(EventResource::Node, actions, move |pod, event| plugin.after_node_change(pod, event))]
     }
 }
 
@@ -275,32 +251,32 @@ mod tests {
 
     #[test]
     fn selector_and_required_terms_must_both_match() {
-        let refused = Status::unresolvable("node(s) didn't match Pod's node affinity/selector")
+        let rejected = Status::unresolvable("node(s) didn't match Pod's node affinity/selector")
             .with_plugin("NodeAffinity");
-        let ask = |pod: &str| filter(&NodeAffinity::default(), pod, &[SSD, HDD], &[]);
-        assert_eq!(ask("{}"), Err(Status::skip()));
-        assert_eq!(ask("{spec: {nodeSelector: {disk: ssd}}}"), Ok(vec![Status::SUCCESS, refused.clone()]));
+        let run = |pod: &str| filter(&NodeAffinity::default(), pod, &[SSD, HDD], &[]);
+        assert_eq!(run("{}"), Err(Status::skip()));
+        assert_eq!(run("{spec: {nodeSelector: {disk: ssd}}}"), Ok(vec![Status::SUCCESS, rejected.clone()]));
         let any_disk = requires("{matchExpressions: [{key: disk, operator: Exists}]}");
-        assert_eq!(ask(&any_disk), Ok(vec![Status::SUCCESS; 2]));
+        assert_eq!(run(&any_disk), Ok(vec![Status::SUCCESS; 2]));
         let newer = requires("{matchExpressions: [{key: gen, operator: Gt, values: ['5']}]}");
-        assert_eq!(ask(&newer), Ok(vec![Status::SUCCESS, refused.clone()]));
+        assert_eq!(run(&newer), Ok(vec![Status::SUCCESS, rejected.clone()]));
         let both = newer.replace("spec: {", "spec: {nodeSelector: {disk: hdd}, ");
-        assert_eq!(ask(&both), Ok(vec![refused.clone(); 2]));
+        assert_eq!(run(&both), Ok(vec![rejected.clone(); 2]));
         // An empty term list matches no node, and neither does an invalid term.
-        assert_eq!(ask(&requires("")), Ok(vec![refused.clone(); 2]));
+        assert_eq!(run(&requires("")), Ok(vec![rejected.clone(); 2]));
         let negative = requires("{matchExpressions: [{key: gen, operator: Gt, values: ['-5']}]}");
-        assert_eq!(ask(&negative), Ok(vec![refused; 2]));
+        assert_eq!(run(&negative), Ok(vec![rejected; 2]));
     }
 
     #[test]
     fn node_name_fields_narrow_the_search() {
         let world = world(&[SSD, HDD], &[]);
-        let ask = |terms: &str| {
+        let run = |terms: &str| {
             let pod = pod_info(&requires(terms));
             NodeAffinity::default().pre_filter(&world.handle(), &mut CycleState::new(), &pod, &[])
         };
         let named = |names: &[&str]| Some(names.iter().map(|name| Str::from(*name)).collect::<BTreeSet<_>>());
-        let names = |terms: &str| ask(terms).0.map(|result| result.node_names);
+        let names = |terms: &str| run(terms).0.map(|result| result.node_names);
         let on = |name: &str| format!("{{key: metadata.name, operator: In, values: [{name}]}}");
         let (a, b) = (on("ssd"), on("gone"));
         assert_eq!(names(&format!("{{matchFields: [{a}]}}")), named(&["ssd"]));
@@ -313,7 +289,7 @@ mod tests {
         assert_eq!(names(&format!("{{matchFields: [{a}]}}, {other}")), None);
         // Within a term all fields must match.
         assert_eq!(
-            ask(&format!("{{matchFields: [{a}, {b}]}}")),
+            run(&format!("{{matchFields: [{a}, {b}]}}")),
             (None, Status::unresolvable("pod affinity terms conflict"))
         );
     }
@@ -326,15 +302,15 @@ mod tests {
                  [{disk}]}}]}}}}"
             )
         };
-        let ask = |pod: &str| scores(&NodeAffinity::default(), pod, &[SSD, HDD], &[]);
-        assert_eq!(ask("{}"), Err(Status::skip()));
+        let run = |pod: &str| scores(&NodeAffinity::default(), pod, &[SSD, HDD], &[]);
+        assert_eq!(run("{}"), Err(Status::skip()));
         let pod = prefers(&format!("{}, {}", term(2, "ssd"), term(8, "hdd")));
-        assert_eq!(ask(&pod), Ok(vec![(2, 25), (8, 100)]));
-        assert_eq!(ask(&prefers(&term(2, "none"))), Ok(vec![(0, 0), (0, 0)]));
+        assert_eq!(run(&pod), Ok(vec![(2, 25), (8, 100)]));
+        assert_eq!(run(&prefers(&term(2, "none"))), Ok(vec![(0, 0), (0, 0)]));
         // An invalid preferred term is an error.
         let negative =
             "{weight: 1, preference: {matchExpressions: [{key: gen, operator: Lt, values: ['-5']}]}}";
-        let error = ask(&prefers(negative)).unwrap_err();
+        let error = run(&prefers(negative)).unwrap_err();
         assert!(
             error.is_error()
                 && error.message().starts_with("[0].matchExpressions[0].values[0][gen]: Invalid")
@@ -361,12 +337,12 @@ mod tests {
         let waiting = pod(&requires("{matchExpressions: [{key: disk, operator: In, values: [ssd]}]}"));
         let (ssd, hdd) = (node_object(SSD), node_object(HDD));
         let plugin = NodeAffinity::default();
-        let ask = |old: Option<&Object>, new| hint(&plugin, 0, &waiting, old, Some(new));
-        assert_eq!(ask(None, &ssd), Ok(Queue));
-        assert_eq!(ask(None, &hdd), Ok(QueueSkip));
-        assert_eq!(ask(Some(&hdd), &ssd), Ok(Queue));
-        assert_eq!(ask(Some(&ssd), &ssd), Ok(QueueSkip));
-        assert_eq!(ask(Some(&ssd), &hdd), Ok(QueueSkip));
+        let run = |old: Option<&Object>, new| hint(&plugin, 0, &waiting, old, Some(new));
+        assert_eq!(run(None, &ssd), Ok(Queue));
+        assert_eq!(run(None, &hdd), Ok(QueueSkip));
+        assert_eq!(run(Some(&hdd), &ssd), Ok(Queue));
+        assert_eq!(run(Some(&ssd), &ssd), Ok(QueueSkip));
+        assert_eq!(run(Some(&ssd), &hdd), Ok(QueueSkip));
         let term = json!({"matchExpressions": [{"key": "disk", "operator": "In", "values": ["hdd"]}]});
         let strict = with_added(&json!({"addedAffinity": {
             "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}}));

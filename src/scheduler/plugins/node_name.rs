@@ -5,9 +5,10 @@
 use super::helper::signers;
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PodInfo, SignFragment, SignPlugin, Status,
 };
+use crate::plugins::helper::hints::always;
 use schedscope_api::objects::Pod;
 
 const REASON: &str = "node(s) didn't match the requested node name";
@@ -20,21 +21,13 @@ impl Plugin for NodeName {
     fn name(&self) -> &'static str {
         names::NODE_NAME
     }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
-    }
+    implements! { as_filter: FilterPlugin, as_enqueue_extensions: EnqueueExtensions, as_sign: SignPlugin }
 }
 
 impl FilterPlugin for NodeName {
     fn filter(&self, _: &Handle<'_>, _: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status {
-        let wanted = &pod.pod.spec.node_name;
-        if wanted.is_empty() || wanted == node.name() {
+        let requested = &pod.pod.spec.node_name;
+        if requested.is_empty() || requested == node.name() {
             Status::SUCCESS
         } else {
             Status::unresolvable(REASON)
@@ -44,7 +37,7 @@ impl FilterPlugin for NodeName {
 
 impl EnqueueExtensions for NodeName {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![ClusterEventWithHint::always(ClusterEvent::new(EventResource::Node, ActionType::ADD))]
+        vec![always(EventResource::Node, ActionType::ADD)]
     }
 }
 
@@ -64,11 +57,11 @@ mod tests {
     fn pod_with_a_node_name_fits_only_that_node() {
         let world = TestWorld::default();
         let node = node_info("{metadata: {name: foo}}", &[]);
-        let ask = |pod: &str| NodeName.filter(&world.handle(), &CycleState::new(), &pod_info(pod), &node);
-        assert_eq!(ask("{}"), Status::SUCCESS);
-        assert_eq!(ask("{spec: {nodeName: foo}}"), Status::SUCCESS);
+        let run = |pod: &str| NodeName.filter(&world.handle(), &CycleState::new(), &pod_info(pod), &node);
+        assert_eq!(run("{}"), Status::SUCCESS);
+        assert_eq!(run("{spec: {nodeName: foo}}"), Status::SUCCESS);
         assert_eq!(
-            ask("{spec: {nodeName: bar}}"),
+            run("{spec: {nodeName: bar}}"),
             Status::unresolvable("node(s) didn't match the requested node name")
         );
     }

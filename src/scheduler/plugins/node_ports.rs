@@ -4,15 +4,14 @@
 
 use std::sync::Arc;
 
-use super::helper::objects::as_pods;
 use super::helper::signers;
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, HostPort, HostPortInfo, NodeInfo, Plugin, PodInfo, PreFilterPlugin,
-    PreFilterResult, QueueingHint, SignFragment, SignPlugin, Status, host_ports,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    HostPort, HostPortInfo, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, QueueingHint,
+    SignFragment, SignPlugin, Status, host_ports,
 };
-use schedscope_api::Object;
+use crate::plugins::helper::hints::{Event, Hint, always, has_node, hinted, queue_if};
 use schedscope_api::objects::Pod;
 
 const REASON: &str = "node(s) didn't have free ports for the requested pod ports";
@@ -24,46 +23,34 @@ pub struct NodePorts;
 /// The host ports that the pod requests.
 #[derive(Debug)]
 struct PreFilterState {
-    wanted: Vec<HostPort>,
+    ports: Vec<HostPort>,
 }
 
-fn are_free(wanted: &[HostPort], used: &HostPortInfo) -> bool {
-    !wanted.iter().any(|port| used.conflicts_with(port))
+fn are_free(ports: &[HostPort], used: &HostPortInfo) -> bool {
+    !ports.iter().any(|port| used.conflicts_with(port))
 }
 
-fn is_schedulable_after_pod_deleted(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (deleted, _) = as_pods(old, new)?;
-    let deleted = deleted.ok_or_else(|| "expected a Pod, but got nothing".to_owned())?;
-    if !deleted.is_assigned() && deleted.status.nominated_node_name.is_empty() {
+fn after_pod_deleted(pod: &Pod, event: Event<'_>) -> Hint {
+    let deleted = event.old::<Pod>()?;
+    if !has_node(deleted) {
         return Ok(QueueingHint::QueueSkip);
     }
     let mut freed = HostPortInfo::default();
     for port in host_ports(deleted) {
         freed.add(&port);
     }
-    let helps = !are_free(&host_ports(pod), &freed);
-    Ok(if helps { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+    queue_if(!are_free(&host_ports(pod), &freed))
 }
 
 impl Plugin for NodePorts {
     fn name(&self) -> &'static str {
         names::NODE_PORTS
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -75,11 +62,11 @@ impl PreFilterPlugin for NodePorts {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let wanted = host_ports(&pod.pod);
-        if wanted.is_empty() {
+        let ports = host_ports(&pod.pod);
+        if ports.is_empty() {
             return (None, Status::skip());
         }
-        state.write(self.name(), PreFilterState { wanted });
+        state.write(self.name(), PreFilterState { ports });
         (None, Status::SUCCESS)
     }
 }
@@ -88,7 +75,7 @@ impl FilterPlugin for NodePorts {
     fn filter(&self, _: &Handle<'_>, state: &CycleState, _: &PodInfo, node: &NodeInfo) -> Status {
         match state.read::<PreFilterState>() {
             None => Status::error("reading \"PreFilterNodePorts\" from cycleState: not found"),
-            Some(state) if are_free(&state.wanted, node.used_ports()) => Status::SUCCESS,
+            Some(state) if are_free(&state.ports, node.used_ports()) => Status::SUCCESS,
             Some(_) => Status::unschedulable(REASON),
         }
     }
@@ -96,13 +83,9 @@ impl FilterPlugin for NodePorts {
 
 impl EnqueueExtensions for NodePorts {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let pod = ClusterEvent::new(EventResource::Pod, ActionType::DELETE);
-        let node = ClusterEvent::new(EventResource::Node, ActionType::ADD);
         vec![
-            ClusterEventWithHint::hinted(pod, |_, pod, old, new| {
-                is_schedulable_after_pod_deleted(pod, old, new)
-            }),
-            ClusterEventWithHint::always(node),
+            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted),
+            always(EventResource::Node, ActionType::ADD),
         ]
     }
 }
@@ -168,14 +151,14 @@ mod tests {
     #[test]
     fn deleting_an_assigned_pod_with_a_conflicting_port_requeues_the_pod() {
         let waiting = pod(&with_ports("", "{hostPort: 8080, protocol: TCP}"));
-        let ask = |deleted: &str| hint(&NodePorts, 0, &waiting, Some(&pod_object(deleted)), None);
+        let run = |deleted: &str| hint(&NodePorts, 0, &waiting, Some(&pod_object(deleted)), None);
         let common = "{hostPort: 8080, protocol: TCP}";
-        assert_eq!(ask(&with_ports("n", common)), Ok(QueueingHint::Queue));
-        assert_eq!(ask(&with_ports("n", "{hostPort: 8081, protocol: TCP}")), Ok(QueueingHint::QueueSkip));
-        assert_eq!(ask(&with_ports("n", "")), Ok(QueueingHint::QueueSkip));
+        assert_eq!(run(&with_ports("n", common)), Ok(QueueingHint::Queue));
+        assert_eq!(run(&with_ports("n", "{hostPort: 8081, protocol: TCP}")), Ok(QueueingHint::QueueSkip));
+        assert_eq!(run(&with_ports("n", "")), Ok(QueueingHint::QueueSkip));
         // An unassigned pod frees no port. A nominated pod counts as assigned.
-        assert_eq!(ask(&with_ports("", common)), Ok(QueueingHint::QueueSkip));
+        assert_eq!(run(&with_ports("", common)), Ok(QueueingHint::QueueSkip));
         let nominated = "{spec: {containers: [{ports: [{hostPort: 8080}]}]}, status: {nominatedNodeName: n}}";
-        assert_eq!(ask(nominated), Ok(QueueingHint::Queue));
+        assert_eq!(run(nominated), Ok(QueueingHint::Queue));
     }
 }

@@ -3,15 +3,14 @@
 //!
 //! Follows `plugins/nodeunschedulable/node_unschedulable.go`.
 
-use super::helper::objects::{changed_node, changed_pod};
 use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, QueueingHint, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PodInfo, SignFragment, SignPlugin, Status,
 };
-use schedscope_api::Object;
-use schedscope_api::objects::{Pod, TaintEffect};
+use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
+use schedscope_api::objects::{Node, Pod, TaintEffect};
 
 const REASON: &str = "node(s) were unschedulable";
 const TAINT_KEY: &str = "node.kubernetes.io/unschedulable";
@@ -29,42 +28,18 @@ impl NodeUnschedulable {
         let mut tolerations = pod.spec.tolerations.iter();
         tolerations.any(|own| taints::tolerates(own, TAINT_KEY, "", &effect, self.comparison_operators))
     }
-
-    fn is_schedulable_after_pod_toleration_change(
-        self,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Result<QueueingHint, String> {
-        let changed = changed_pod(old, new)?;
-        let helps = changed.uid() == pod.uid() && self.tolerates(changed);
-        Ok(if helps { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-    }
 }
 
-fn is_schedulable_after_node_change(
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (original, modified) = changed_node(old, new)?;
-    let was_closed = original.is_none_or(|node| node.spec.unschedulable);
-    let is_opened = was_closed && !modified.spec.unschedulable;
-    Ok(if is_opened { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+fn after_node_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<Node>()?;
+    queue_if(old.is_none_or(|node| node.spec.unschedulable) && !new.spec.unschedulable)
 }
 
 impl Plugin for NodeUnschedulable {
     fn name(&self) -> &'static str {
         names::NODE_UNSCHEDULABLE
     }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
-    }
+    implements! { as_filter: FilterPlugin, as_enqueue_extensions: EnqueueExtensions, as_sign: SignPlugin }
 }
 
 impl FilterPlugin for NodeUnschedulable {
@@ -80,12 +55,11 @@ impl FilterPlugin for NodeUnschedulable {
 impl EnqueueExtensions for NodeUnschedulable {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let plugin = *self;
-        let node = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_TAINT);
-        let pod = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION);
         vec![
-            ClusterEventWithHint::hinted(node, |_, _, old, new| is_schedulable_after_node_change(old, new)),
-            ClusterEventWithHint::hinted(pod, move |_, pod, old, new| {
-                plugin.is_schedulable_after_pod_toleration_change(pod, old, new)
+            hinted(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_TAINT, after_node_change),
+            hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, move |pod, event| {
+                let (_, updated) = event.changed::<Pod>()?;
+                queue_if(updated.uid() == pod.uid() && plugin.tolerates(updated))
             }),
         ]
     }
@@ -100,8 +74,10 @@ impl SignPlugin for NodeUnschedulable {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::framework::QueueingHint;
     use crate::framework::testing::TestWorld;
     use crate::plugins::fixtures::{hint, node_info, node_object, pod, pod_info, pod_object};
+    use schedscope_api::Object;
 
     const TOLERANT: &str = "{metadata: {uid: a}, spec: {tolerations: [{key: node.kubernetes.io/unschedulable, \
                             operator: Exists, effect: NoSchedule}]}}";
@@ -109,14 +85,14 @@ mod tests {
     #[test]
     fn cordoned_node_accepts_only_pods_with_the_toleration() {
         let world = TestWorld::default();
-        let ask = |pod: &str, node: &str| {
+        let run = |pod: &str, node: &str| {
             let (pod, node) = (pod_info(pod), node_info(node, &[]));
             NodeUnschedulable::default().filter(&world.handle(), &CycleState::new(), &pod, &node)
         };
         let cordoned = "{spec: {unschedulable: true}}";
-        assert_eq!(ask("{}", cordoned), Status::unresolvable("node(s) were unschedulable"));
-        assert_eq!(ask(TOLERANT, cordoned), Status::SUCCESS);
-        assert_eq!(ask("{}", "{}"), Status::SUCCESS);
+        assert_eq!(run("{}", cordoned), Status::unresolvable("node(s) were unschedulable"));
+        assert_eq!(run(TOLERANT, cordoned), Status::SUCCESS);
+        assert_eq!(run("{}", "{}"), Status::SUCCESS);
     }
 
     #[test]

@@ -17,9 +17,7 @@ impl Plugin for PodGroupPodsCount {
     fn name(&self) -> &'static str {
         names::POD_GROUP_PODS_COUNT
     }
-    fn as_placement_score(&self) -> Option<&dyn PlacementScorePlugin> {
-        Some(self)
-    }
+    implements! { as_placement_score: PlacementScorePlugin }
 }
 
 impl PlacementScorePlugin for PodGroupPodsCount {

@@ -13,9 +13,7 @@ impl Plugin for PrioritySort {
     fn name(&self) -> &'static str {
         names::PRIORITY_SORT
     }
-    fn as_queue_sort(&self) -> Option<&dyn QueueSortPlugin> {
-        Some(self)
-    }
+    implements! { as_queue_sort: QueueSortPlugin }
 }
 
 impl QueueSortPlugin for PrioritySort {

@@ -33,76 +33,69 @@ use crate::config::plugin_args::{
     NodeResourcesFitArgs, VolumeBindingArgs,
 };
 use crate::config::topology_args::{InterPodAffinityArgs, PodTopologySpreadArgs};
-use crate::framework::Plugin;
 use crate::framework::runtime::{FactoryContext, Registry};
+use crate::framework::{Plugin, PluginError};
 
 type Args<'a> = Option<&'a serde_json::Value>;
-type FactoryResult = Result<Arc<dyn Plugin>, String>;
+type FactoryResult = Result<Arc<dyn Plugin>, PluginError>;
 
 /// A plugin factory.
 type Factory = fn(Args<'_>, &FactoryContext<'_>) -> FactoryResult;
 
 /// Every implemented in-tree plugin, with its factory.
 const IN_TREE: &[(&str, Factory)] = &[
-    (names::PRIORITY_SORT, |_, _| made(PrioritySort)),
-    (names::SCHEDULING_GATES, |_, _| made(SchedulingGates)),
+    (names::PRIORITY_SORT, |_, _| shared(PrioritySort)),
+    (names::SCHEDULING_GATES, |_, _| shared(SchedulingGates)),
     (names::NODE_UNSCHEDULABLE, |_, context| {
-        made(NodeUnschedulable { comparison_operators: comparison_operators(context) })
+        shared(NodeUnschedulable { comparison_operators: comparison_operators(context) })
     }),
-    (names::NODE_NAME, |_, _| made(NodeName)),
+    (names::NODE_NAME, |_, _| shared(NodeName)),
     (names::TAINT_TOLERATION, |_, context| {
-        made(TaintToleration { comparison_operators: comparison_operators(context) })
+        shared(TaintToleration { comparison_operators: comparison_operators(context) })
     }),
-    (names::NODE_AFFINITY, |args, _| {
-        made(NodeAffinity::new(NodeAffinityArgs::from_value(args, "").map_err(text)?))
-    }),
-    (names::NODE_PORTS, |_, _| made(NodePorts)),
+    (names::NODE_AFFINITY, |args, _| shared(NodeAffinity::new(NodeAffinityArgs::from_value(args, "")?))),
+    (names::NODE_PORTS, |_, _| shared(NodePorts)),
     (names::NODE_RESOURCES_FIT, |args, context| {
-        made(Fit::new(NodeResourcesFitArgs::from_value(args, "").map_err(text)?, context.gates))
+        shared(Fit::new(NodeResourcesFitArgs::from_value(args, "")?, context.gates))
     }),
     (names::DEFAULT_PREEMPTION, |args, context| {
-        let args = DefaultPreemptionArgs::from_value(args, "").map_err(text)?;
-        made(DefaultPreemption::new(args, context.gates))
+        let args = DefaultPreemptionArgs::from_value(args, "")?;
+        shared(DefaultPreemption::new(args, context.gates))
     }),
-    (names::VOLUME_RESTRICTIONS, |_, _| made(VolumeRestrictions)),
-    (names::NODE_VOLUME_LIMITS, |_, context| made(NodeVolumeLimits::new(context.gates))),
+    (names::VOLUME_RESTRICTIONS, |_, _| shared(VolumeRestrictions)),
+    (names::NODE_VOLUME_LIMITS, |_, context| shared(NodeVolumeLimits::new(context.gates))),
     (names::VOLUME_BINDING, |args, context| {
-        let args = VolumeBindingArgs::from_value(args, "", context.gates).map_err(text)?;
-        made(VolumeBinding::new(&args, context.gates))
+        let args = VolumeBindingArgs::from_value(args, "", context.gates)?;
+        shared(VolumeBinding::new(&args, context.gates))
     }),
-    (names::VOLUME_ZONE, |_, _| made(VolumeZone)),
+    (names::VOLUME_ZONE, |_, _| shared(VolumeZone)),
     (names::DYNAMIC_RESOURCES, |args, context| {
-        let args = DynamicResourcesArgs::from_value(args, "", context.gates).map_err(text)?;
-        made(DynamicResources::new(args, context.gates)?)
+        let args = DynamicResourcesArgs::from_value(args, "", context.gates)?;
+        shared(DynamicResources::new(args, context.gates)?)
     }),
     (names::POD_TOPOLOGY_SPREAD, |args, context| {
-        let args = PodTopologySpreadArgs::from_value(args, "").map_err(text)?;
-        made(PodTopologySpread::new(args, context.gates))
+        let args = PodTopologySpreadArgs::from_value(args, "")?;
+        shared(PodTopologySpread::new(args, context.gates))
     }),
     (names::INTER_POD_AFFINITY, |args, _| {
-        made(InterPodAffinity::new(InterPodAffinityArgs::from_value(args, "").map_err(text)?))
+        shared(InterPodAffinity::new(InterPodAffinityArgs::from_value(args, "")?))
     }),
     (names::NODE_RESOURCES_BALANCED_ALLOCATION, |args, context| {
-        let args = NodeResourcesBalancedAllocationArgs::from_value(args, "").map_err(text)?;
-        made(BalancedAllocation::new(&args, context.gates))
+        let args = NodeResourcesBalancedAllocationArgs::from_value(args, "")?;
+        shared(BalancedAllocation::new(&args, context.gates))
     }),
-    (names::IMAGE_LOCALITY, |_, _| made(ImageLocality)),
+    (names::IMAGE_LOCALITY, |_, _| shared(ImageLocality)),
     (names::NODE_DECLARED_FEATURES, |_, context| {
-        made(NodeDeclaredFeatures { is_enabled: context.gates.is_enabled(Gate::NodeDeclaredFeatures) })
+        shared(NodeDeclaredFeatures { is_enabled: context.gates.is_enabled(Gate::NodeDeclaredFeatures) })
     }),
-    (names::GANG_SCHEDULING, |_, _| made(GangScheduling)),
-    (names::TOPOLOGY_PLACEMENT_GENERATOR, |_, _| made(TopologyPlacement)),
-    (names::POD_GROUP_PODS_COUNT, |_, _| made(PodGroupPodsCount)),
-    (names::DEFAULT_BINDER, |_, _| made(DefaultBinder)),
+    (names::GANG_SCHEDULING, |_, _| shared(GangScheduling)),
+    (names::TOPOLOGY_PLACEMENT_GENERATOR, |_, _| shared(TopologyPlacement)),
+    (names::POD_GROUP_PODS_COUNT, |_, _| shared(PodGroupPodsCount)),
+    (names::DEFAULT_BINDER, |_, _| shared(DefaultBinder)),
 ];
 
-fn made(plugin: impl Plugin + 'static) -> FactoryResult {
+fn shared(plugin: impl Plugin + 'static) -> FactoryResult {
     Ok(Arc::new(plugin))
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "the shape that map_err wants")]
-fn text(error: impl ToString) -> String {
-    error.to_string()
 }
 
 const fn comparison_operators(context: &FactoryContext<'_>) -> bool {

@@ -4,13 +4,12 @@
 
 use std::sync::Arc;
 
-use super::helper::objects::changed_pod;
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, EnqueueExtensions, EventResource, Handle, Plugin,
-    PreEnqueuePlugin, QueueingHint, Status,
+    ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, Handle, Plugin, PreEnqueuePlugin,
+    Status,
 };
-use schedscope_api::Object;
+use crate::plugins::helper::hints::{after_own_update, hinted};
 use schedscope_api::objects::Pod;
 
 /// The SchedulingGates plugin.
@@ -21,12 +20,7 @@ impl Plugin for SchedulingGates {
     fn name(&self) -> &'static str {
         names::SCHEDULING_GATES
     }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
+    implements! { as_pre_enqueue: PreEnqueuePlugin, as_enqueue_extensions: EnqueueExtensions }
 }
 
 impl PreEnqueuePlugin for SchedulingGates {
@@ -41,27 +35,17 @@ impl PreEnqueuePlugin for SchedulingGates {
 
 impl EnqueueExtensions for SchedulingGates {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let event = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED);
-        vec![ClusterEventWithHint::hinted(event, |_, pod, old, new| {
-            is_schedulable_after_gates_eliminated(pod, old, new)
-        })]
+        vec![hinted(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED, after_own_update)]
     }
-}
-
-fn is_schedulable_after_gates_eliminated(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let changed = changed_pod(old, new)?;
-    Ok(if changed.uid() == pod.uid() { QueueingHint::Queue } else { QueueingHint::QueueSkip })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::framework::QueueingHint;
     use crate::framework::testing::TestWorld;
     use crate::plugins::fixtures::{hint, pod};
+    use schedscope_api::Object;
 
     #[test]
     fn gated_pod_is_rejected_with_its_gates_listed_in_order() {
@@ -78,11 +62,11 @@ mod tests {
     fn only_the_ungated_pod_itself_is_requeued() {
         let waiting = pod("{metadata: {name: a, uid: a}}");
         let other = pod("{metadata: {name: b, uid: b}}");
-        let ask = |changed: &Arc<Pod>| {
+        let run = |changed: &Arc<Pod>| {
             let changed = Object::Pod(Arc::clone(changed));
             hint(&SchedulingGates, 0, &waiting, Some(&changed), Some(&changed))
         };
-        assert_eq!(ask(&waiting), Ok(QueueingHint::Queue));
-        assert_eq!(ask(&other), Ok(QueueingHint::QueueSkip));
+        assert_eq!(run(&waiting), Ok(QueueingHint::Queue));
+        assert_eq!(run(&other), Ok(QueueingHint::QueueSkip));
     }
 }

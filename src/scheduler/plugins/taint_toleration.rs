@@ -4,16 +4,15 @@
 //! Follows `plugins/tainttoleration/taint_toleration.go`.
 
 use super::helper::normalize_score::default_normalize_score;
-use super::helper::objects::{changed_node, changed_pod};
 use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, NodeScore, Plugin, PodInfo, PreScorePlugin, QueueingHint,
-    ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, NodeScore, Plugin, PodInfo, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment,
+    SignPlugin, Status,
 };
-use schedscope_api::Object;
-use schedscope_api::objects::{Pod, Taint, TaintEffect, Toleration};
+use crate::plugins::helper::hints::{after_own_update, hinted, queue_if};
+use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
 use std::sync::Arc;
 
 const REASON: &str = "node(s) had untolerated taint(s)";
@@ -31,50 +30,16 @@ struct PreScoreState {
     prefer_no_schedule: Vec<Toleration>,
 }
 
-impl TaintToleration {
-    fn is_schedulable_after_node_change(
-        self,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Result<QueueingHint, String> {
-        let (original, modified) = changed_node(old, new)?;
-        let repels = |taints: &[Taint]| {
-            taints::first_untolerated(taints, &pod.spec.tolerations, self.comparison_operators).is_some()
-        };
-        let did_repel = original.is_none_or(|node| repels(&node.spec.taints));
-        let helps = did_repel && !repels(&modified.spec.taints);
-        Ok(if helps { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-    }
-}
-
-fn is_schedulable_after_pod_toleration_change(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let changed = changed_pod(old, new)?;
-    Ok(if changed.uid() == pod.uid() { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-}
-
 impl Plugin for TaintToleration {
     fn name(&self) -> &'static str {
         names::TAINT_TOLERATION
     }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -138,16 +103,21 @@ impl ScoreExtensions for TaintToleration {
 
 impl EnqueueExtensions for TaintToleration {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let plugin = *self;
-        let node = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_TAINT);
-        let pod = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION);
+        let comparison = self.comparison_operators;
         vec![
-            ClusterEventWithHint::hinted(node, move |_, pod, old, new| {
-                plugin.is_schedulable_after_node_change(pod, old, new)
-            }),
-            ClusterEventWithHint::hinted(pod, |_, pod, old, new| {
-                is_schedulable_after_pod_toleration_change(pod, old, new)
-            }),
+            hinted(
+                EventResource::Node,
+                ActionType::ADD | ActionType::UPDATE_NODE_TAINT,
+                move |pod, event| {
+                    let (old, new) = event.changed::<Node>()?;
+                    let is_rejected = |node: &Arc<Node>| {
+                        taints::first_untolerated(&node.spec.taints, &pod.spec.tolerations, comparison)
+                            .is_some()
+                    };
+                    queue_if(old.is_none_or(is_rejected) && !is_rejected(new))
+                },
+            ),
+            hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, after_own_update),
         ]
     }
 }
@@ -161,7 +131,9 @@ impl SignPlugin for TaintToleration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{hint, node_object, pod, pod_object, scores, world};
+    use schedscope_api::Object;
 
     fn tainted(taints: &str) -> String {
         format!("{{metadata: {{name: n}}, spec: {{taints: [{taints}]}}}}")

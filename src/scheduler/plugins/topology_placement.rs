@@ -20,13 +20,22 @@ impl Plugin for TopologyPlacement {
     fn name(&self) -> &'static str {
         names::TOPOLOGY_PLACEMENT_GENERATOR
     }
-    fn as_placement_generate(&self) -> Option<&dyn PlacementGeneratePlugin> {
-        Some(self)
-    }
+    implements! { as_placement_generate: PlacementGeneratePlugin }
 }
 
 fn domain<'a>(node: &'a NodeInfo, topology_key: &str) -> Option<&'a Str> {
     node.node()?.metadata.labels.get(topology_key)
+}
+
+/// The reason why the scheduled pods of a group have no common domain.
+#[derive(Debug, thiserror::Error)]
+enum DomainError {
+    #[error("getting node for pod {pod}: nodeinfo not found for node name {node:?}")]
+    NodeNotFound { pod: NamespacedName, node: Str },
+    #[error("no topology domain found for pod {0}")]
+    NoDomain(NamespacedName),
+    #[error("more than 1 domain found for pod group: {0}, {1}")]
+    SeveralDomains(Str, Str),
 }
 
 /// Returns the single domain that contains all the pods, or `None` if there are no pods.
@@ -34,17 +43,14 @@ fn domain_of_pods<'a>(
     handle: &Handle<'a>,
     topology_key: &str,
     pods: impl Iterator<Item = &'a Arc<Pod>>,
-) -> Result<Option<&'a Str>, String> {
+) -> Result<Option<&'a Str>, DomainError> {
     let mut found: Option<&Str> = None;
     for pod in pods {
-        let node_name = &pod.spec.node_name;
-        let node = handle.snapshot.get(node_name).ok_or_else(|| {
-            format!("getting node for pod {}: nodeinfo not found for node name {node_name:?}", pod.key())
-        })?;
-        let domain = domain(node, topology_key)
-            .ok_or_else(|| format!("no topology domain found for pod {}", pod.key()))?;
+        let not_found = || DomainError::NodeNotFound { pod: pod.key(), node: pod.spec.node_name.clone() };
+        let node = handle.snapshot.get(&pod.spec.node_name).ok_or_else(not_found)?;
+        let domain = domain(node, topology_key).ok_or_else(|| DomainError::NoDomain(pod.key()))?;
         if let Some(other) = found.filter(|other| *other != domain) {
-            return Err(format!("more than 1 domain found for pod group: {other}, {domain}"));
+            return Err(DomainError::SeveralDomains(other.clone(), domain.clone()));
         }
         found = Some(domain);
     }

@@ -8,17 +8,17 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::helper::objects::{as_pods, changed};
 use super::helper::volumes::{self, Volume};
 use super::helper::{listers, signers};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult,
-    QueueingHint, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult, SignFragment,
+    SignPlugin, Status,
 };
+use crate::plugins::helper::hints::{Event, Hint, after_own_claim_change, always, hinted, queue_if};
+use schedscope_api::NamespacedName;
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
-use schedscope_api::{NamespacedName, Object};
 
 const DISK_REASON: &str = "node(s) had no available disk";
 const CLAIM_REASON: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \
@@ -43,7 +43,7 @@ struct ExclusiveClaims {
 
 impl ExclusiveClaims {
     /// Collects the pod's ReadWriteOncePod claims, counting one use for each claim that an assigned pod uses.
-    fn of(pod: &Pod, handle: &Handle<'_>) -> Result<Self, String> {
+    fn of(pod: &Pod, handle: &Handle<'_>) -> Result<Self, listers::NotFound> {
         let (mut names, mut n_uses) = (BTreeSet::new(), 0);
         for name in pod.claim_names() {
             let claim = listers::claim(handle.objects, &pod.metadata.namespace, name)?;
@@ -90,7 +90,7 @@ pub fn disk_conflicts(pod: &Pod, node: &NodeInfo) -> Vec<DiskConflict> {
             let Some((kind, held)) = conflict else { continue };
             let disk = volumes::source(volume, kind);
             found.push(DiskConflict {
-                volume: volume.get("name").and_then(Value::as_str).unwrap_or_default().to_owned(),
+                volume: volumes::name(volume).to_owned(),
                 disk: disk.map_or_else(String::new, |disk| describe_disk(kind, disk)),
                 holder: other.pod.key(),
                 both_read_only: [volume, held]
@@ -124,11 +124,6 @@ pub fn exclusive_claims(state: &CycleState) -> Vec<String> {
 
 fn is_read_only(disk: &Value) -> bool {
     disk.get("readOnly").and_then(Value::as_bool).unwrap_or(false)
-}
-
-/// Returns whether two volumes refer to the same disk and cannot share it.
-fn conflicts(volume: &Volume, other: &Volume) -> bool {
-    conflict(volume, other).is_some()
 }
 
 /// Returns the disk type if two volumes refer to the same disk and cannot share it.
@@ -167,49 +162,26 @@ fn have_common(one: &Value, other: &Value, field: &str) -> bool {
 
 fn has_volume_conflict<'a>(pod: &Pod, mut others: impl Iterator<Item = &'a Pod>) -> bool {
     let disks: Vec<&Volume> = pod.spec.volumes.iter().filter(|volume| has_disk(volume)).collect();
-    let taken = |existing: &Volume| disks.iter().any(|disk| conflicts(disk, existing));
-    !disks.is_empty() && others.any(|other| other.spec.volumes.iter().any(taken))
+    let is_in_use = |existing: &Volume| disks.iter().any(|disk| conflict(disk, existing).is_some());
+    !disks.is_empty() && others.any(|other| other.spec.volumes.iter().any(is_in_use))
 }
 
-fn is_schedulable_after_pod_deleted(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (deleted, _) = as_pods(old, new)?;
-    let deleted = deleted.ok_or_else(|| "expected a Pod, but got nothing".to_owned())?;
-    let is_there = pod.metadata.namespace == deleted.metadata.namespace;
+fn after_pod_deleted(pod: &Pod, event: Event<'_>) -> Hint {
+    let deleted = event.old::<Pod>()?;
     let had_disk = has_volume_conflict(pod, std::iter::once(deleted.as_ref()));
     let had_claim = deleted.claim_names().any(|claim| pod.claim_names().any(|own| own == claim));
-    Ok(if is_there && (had_disk || had_claim) { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-}
-
-fn is_schedulable_after_claim_added(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (_, claim) = changed::<PersistentVolumeClaim>(old, new)?;
-    let is_own = claim.metadata.namespace == pod.metadata.namespace
-        && pod.claim_names().any(|name| *name == *claim.metadata.name);
-    Ok(if is_own { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+    queue_if(pod.metadata.namespace == deleted.metadata.namespace && (had_disk || had_claim))
 }
 
 impl Plugin for VolumeRestrictions {
     fn name(&self) -> &'static str {
         names::VOLUME_RESTRICTIONS
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -223,8 +195,7 @@ impl PreFilterPlugin for VolumeRestrictions {
     ) -> (Option<PreFilterResult>, Status) {
         let claims = match ExclusiveClaims::of(&pod.pod, handle) {
             Ok(claims) => claims,
-            // The only possible error is a missing claim.
-            Err(reason) => return (None, Status::unresolvable(reason)),
+            Err(error) => return (None, Status::unresolvable(error.to_string())),
         };
         if claims.n_uses == 0 && !pod.pod.spec.volumes.iter().any(has_disk) {
             return (None, Status::skip());
@@ -286,16 +257,10 @@ impl FilterPlugin for VolumeRestrictions {
 
 impl EnqueueExtensions for VolumeRestrictions {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let deleted = ClusterEvent::new(EventResource::Pod, ActionType::DELETE);
         vec![
-            ClusterEventWithHint::hinted(deleted, |_, pod, old, new| {
-                is_schedulable_after_pod_deleted(pod, old, new)
-            }),
-            ClusterEventWithHint::always(ClusterEvent::new(EventResource::Node, ActionType::ADD)),
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::PersistentVolumeClaim, ActionType::ADD),
-                |_, pod, old, new| is_schedulable_after_claim_added(pod, old, new),
-            ),
+            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted),
+            always(EventResource::Node, ActionType::ADD),
+            hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, after_own_claim_change),
         ]
     }
 }
@@ -310,6 +275,7 @@ impl SignPlugin for VolumeRestrictions {
 mod tests {
     use super::*;
     use crate::framework::Code;
+    use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{filter, filter_in, hint, object, pod, pod_info, pod_object, world_of};
 
     const NODE: &str = "{metadata: {name: n}}";
@@ -321,7 +287,7 @@ mod tests {
     }
 
     /// Filters a pod with `volume` against a node that runs a pod with `existing`.
-    fn beside(volume: &str, existing: &str) -> Result<(Code, String), Code> {
+    fn filter_next_to(volume: &str, existing: &str) -> Result<(Code, String), Code> {
         let (pod, existing) = (with_volume("new", volume), with_volume("old", existing));
         match filter(&VolumeRestrictions, &pod, &[NODE], &[&existing]) {
             Ok(statuses) => Ok((statuses[0].code(), statuses[0].message())),
@@ -332,24 +298,28 @@ mod tests {
     #[test]
     fn same_disk_on_a_node_conflicts_unless_shareable_read_only() {
         let free = Ok((Code::Success, String::new()));
-        let taken = Ok((Code::Unschedulable, "node(s) had no available disk".to_owned()));
+        let is_in_use = Ok((Code::Unschedulable, "node(s) had no available disk".to_owned()));
         let rbd = |more: &str| format!("rbd: {{monitors: [m1, m2], image: img{more}}}");
         let read_only = rbd(", readOnly: true");
-        assert_eq!(beside(&read_only, &read_only), free);
-        assert_eq!(beside(&rbd(""), &read_only), taken);
-        assert_eq!(beside(&rbd(", pool: rbd"), &rbd("")), taken, "the pool is rbd unless it is said");
-        assert_eq!(beside(&rbd(", pool: other"), &rbd("")), free);
-        assert_eq!(beside(&rbd(""), "rbd: {monitors: [m3], image: img}"), free, "another cluster");
-        assert_eq!(beside(&rbd(""), "rbd: {monitors: [m3, m2], image: img}"), taken, "a monitor in common");
+        assert_eq!(filter_next_to(&read_only, &read_only), free);
+        assert_eq!(filter_next_to(&rbd(""), &read_only), is_in_use);
+        assert_eq!(filter_next_to(&rbd(", pool: rbd"), &rbd("")), is_in_use, "the pool defaults to rbd");
+        assert_eq!(filter_next_to(&rbd(", pool: other"), &rbd("")), free);
+        assert_eq!(filter_next_to(&rbd(""), "rbd: {monitors: [m3], image: img}"), free, "another cluster");
+        assert_eq!(
+            filter_next_to(&rbd(""), "rbd: {monitors: [m3, m2], image: img}"),
+            is_in_use,
+            "a monitor in common"
+        );
         let iscsi = |iqn: &str, more: &str| format!("iscsi: {{targetPortal: t, iqn: {iqn}, lun: 0{more}}}");
-        assert_eq!(beside(&iscsi("x", ", readOnly: true"), &iscsi("x", "")), taken);
-        assert_eq!(beside(&iscsi("x", ", readOnly: true"), &iscsi("x", ", readOnly: true")), free);
-        assert_eq!(beside(&iscsi("x", ""), &iscsi("y", "")), free);
+        assert_eq!(filter_next_to(&iscsi("x", ", readOnly: true"), &iscsi("x", "")), is_in_use);
+        assert_eq!(filter_next_to(&iscsi("x", ", readOnly: true"), &iscsi("x", ", readOnly: true")), free);
+        assert_eq!(filter_next_to(&iscsi("x", ""), &iscsi("y", "")), free);
         let gce = |more: &str| format!("gcePersistentDisk: {{pdName: d{more}}}");
-        assert_eq!(beside(&gce(", readOnly: true"), &gce(", readOnly: true")), free);
-        assert_eq!(beside(&gce(""), &gce(", readOnly: true")), taken);
+        assert_eq!(filter_next_to(&gce(", readOnly: true"), &gce(", readOnly: true")), free);
+        assert_eq!(filter_next_to(&gce(""), &gce(", readOnly: true")), is_in_use);
         let aws = "awsElasticBlockStore: {volumeID: v, readOnly: true}";
-        assert_eq!(beside(aws, aws), taken, "reading alone does not help");
+        assert_eq!(filter_next_to(aws, aws), is_in_use, "reading alone does not help");
     }
 
     #[test]
@@ -357,7 +327,7 @@ mod tests {
         for volume in
             ["emptyDir: {}", "configMap: {name: c}", "csi: {driver: d}", "nfs: {server: s}", "rbd: null"]
         {
-            assert_eq!(beside(volume, volume), Err(Code::Skip), "{volume}");
+            assert_eq!(filter_next_to(volume, volume), Err(Code::Skip), "{volume}");
         }
     }
 
@@ -365,21 +335,21 @@ mod tests {
     fn deleting_a_pod_with_the_same_disk_or_claim_requeues() {
         let disk = "gcePersistentDisk: {pdName: d}";
         let claim = "persistentVolumeClaim: {claimName: data}";
-        let answer = |own: &str, deleted: &str| {
+        let result = |own: &str, deleted: &str| {
             let deleted = pod_object(&with_volume("old", deleted));
             hint(&VolumeRestrictions, 0, &pod(&with_volume("new", own)), Some(&deleted), None)
         };
-        assert_eq!(answer(disk, disk), Ok(QueueingHint::Queue));
-        assert_eq!(answer(claim, claim), Ok(QueueingHint::Queue));
-        assert_eq!(answer(claim, "persistentVolumeClaim: {claimName: logs}"), Ok(QueueingHint::QueueSkip));
-        assert_eq!(answer(disk, "emptyDir: {}"), Ok(QueueingHint::QueueSkip));
+        assert_eq!(result(disk, disk), Ok(QueueingHint::Queue));
+        assert_eq!(result(claim, claim), Ok(QueueingHint::Queue));
+        assert_eq!(result(claim, "persistentVolumeClaim: {claimName: logs}"), Ok(QueueingHint::QueueSkip));
+        assert_eq!(result(disk, "emptyDir: {}"), Ok(QueueingHint::QueueSkip));
         let elsewhere = with_volume("old", disk).replace("namespace: default", "namespace: other");
         let elsewhere = pod_object(&elsewhere);
         let new = pod(&with_volume("new", disk));
         assert_eq!(hint(&VolumeRestrictions, 0, &new, Some(&elsewhere), None), Ok(QueueingHint::QueueSkip));
     }
 
-    const CLAIM_TAKEN: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod";
+    const CLAIM_IN_USE: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod";
 
     fn with_claim(name: &str, namespace: &str) -> String {
         let mode = "accessModes: [ReadWriteOnce, ReadWriteOncePod]";
@@ -412,7 +382,7 @@ mod tests {
         let skip = Err((Code::Skip, String::new()));
         assert_eq!(
             claims(&[own.clone(), user("old", "default", "data")]),
-            Ok(vec![CLAIM_TAKEN.to_owned(), CLAIM_TAKEN.to_owned()])
+            Ok(vec![CLAIM_IN_USE.to_owned(), CLAIM_IN_USE.to_owned()])
         );
         assert_eq!(claims(std::slice::from_ref(&own)), skip);
         assert_eq!(
@@ -441,7 +411,7 @@ mod tests {
         let mut empty = NodeInfo::clone(node);
         empty.remove_pod(&node.pods()[0].pod);
         let verdict = |state: &CycleState| VolumeRestrictions.filter(&handle, state, &pod, &empty).message();
-        assert_eq!(verdict(&state), CLAIM_TAKEN);
+        assert_eq!(verdict(&state), CLAIM_IN_USE);
         let old = pod_info(&user("old", "default", "data"));
         let namesake = pod_info(&user("namesake", "other", "data"));
         let extensions = VolumeRestrictions.pre_filter_extensions();
@@ -449,7 +419,7 @@ mod tests {
         extensions.remove_pod(&handle, &mut state, &pod, &old, &empty);
         assert_eq!(verdict(&state), "");
         extensions.add_pod(&handle, &mut state, &pod, &namesake, &empty);
-        assert_eq!(verdict(&state), CLAIM_TAKEN);
+        assert_eq!(verdict(&state), CLAIM_IN_USE);
         let unread = extensions.remove_pod(&handle, &mut CycleState::new(), &pod, &old, &empty);
         assert_eq!(unread.message(), "cannot read \"PreFilterVolumeRestrictions\" from cycleState");
     }
@@ -457,9 +427,9 @@ mod tests {
     #[test]
     fn adding_a_claim_of_the_pod_requeues() {
         let new = pod(&user("new", "default", "data"));
-        let answer = |claim: &str| hint(&VolumeRestrictions, 2, &new, None, Some(&object(claim)));
-        assert_eq!(answer(&with_claim("data", "default")), Ok(QueueingHint::Queue));
-        assert_eq!(answer(&with_claim("data", "other")), Ok(QueueingHint::QueueSkip));
-        assert_eq!(answer(&with_claim("logs", "default")), Ok(QueueingHint::QueueSkip));
+        let result = |claim: &str| hint(&VolumeRestrictions, 2, &new, None, Some(&object(claim)));
+        assert_eq!(result(&with_claim("data", "default")), Ok(QueueingHint::Queue));
+        assert_eq!(result(&with_claim("data", "other")), Ok(QueueingHint::QueueSkip));
+        assert_eq!(result(&with_claim("logs", "default")), Ok(QueueingHint::QueueSkip));
     }
 }

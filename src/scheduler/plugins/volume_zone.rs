@@ -6,16 +6,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::helper::objects::changed;
 use super::helper::{listers, signers};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, QueueingHint,
-    SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin, Status,
 };
+use crate::plugins::helper::hints::{Event, Hint, after_own_claim_change, always, hinted, queue_if};
 use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim, Pod, StorageClass};
-use schedscope_api::{NamespacedName, Object, ObjectStore, Str};
+use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 const REASON: &str = "node(s) had no available volume zone";
 
@@ -58,7 +57,7 @@ impl Topology {
 
 /// A topology label of a volume, with the claim that is bound to the volume.
 #[derive(Clone, Debug)]
-struct Place {
+struct VolumeLabel {
     claim: NamespacedName,
     volume: Str,
     topology: Topology,
@@ -66,8 +65,8 @@ struct Place {
 
 /// The PreFilter state.
 #[derive(Clone, Debug)]
-struct Found {
-    places: Arc<[Place]>,
+struct PreFilterState {
+    labels: Arc<[VolumeLabel]>,
 }
 
 /// The result of matching one topology label of a volume against a node.
@@ -92,19 +91,19 @@ pub struct ZoneMatch {
 /// Returns `None` if PreFilter wrote no state. The list is empty if the node has no topology labels, because
 /// such a node accepts any volume.
 pub fn explain_zones(state: &CycleState, node: &Node) -> Option<Vec<ZoneMatch>> {
-    let places = &state.read::<Found>()?.places;
+    let labels = &state.read::<PreFilterState>()?.labels;
     if !has_topology_label(node) {
         return Some(Vec::new());
     }
-    let explain = |place: &Place| ZoneMatch {
-        claim: place.claim.clone(),
-        volume: place.volume.clone(),
-        key: place.topology.key,
-        wanted: place.topology.values.iter().cloned().collect(),
-        found: place.topology.found_on(node).map(|(key, value)| (key, value.to_owned())),
-        is_admitted: place.topology.admits(node),
+    let explain = |label: &VolumeLabel| ZoneMatch {
+        claim: label.claim.clone(),
+        volume: label.volume.clone(),
+        key: label.topology.key,
+        wanted: label.topology.values.iter().cloned().collect(),
+        found: label.topology.found_on(node).map(|(key, value)| (key, value.to_owned())),
+        is_admitted: label.topology.admits(node),
     };
-    Some(places.iter().map(explain).collect())
+    Some(labels.iter().map(explain).collect())
 }
 
 /// Returns whether the node has a zone or region label. A single-zone cluster may have none.
@@ -123,25 +122,27 @@ fn topologies_of(volume: &PersistentVolume) -> Vec<Topology> {
 }
 
 /// Returns the topology labels of the pod's bound volumes.
-fn volume_topologies(pod: &Pod, objects: &ObjectStore) -> Result<Vec<Place>, Status> {
-    let mut places = Vec::new();
+fn volume_topologies(pod: &Pod, objects: &ObjectStore) -> Result<Vec<VolumeLabel>, Status> {
+    let mut labels = Vec::new();
     for name in pod.claim_names() {
         if name.is_empty() {
             return Err(Status::unresolvable("PersistentVolumeClaim had no name"));
         }
-        let claim = listers::claim(objects, &pod.metadata.namespace, name).map_err(Status::unresolvable)?;
+        let claim = listers::claim(objects, &pod.metadata.namespace, name)
+            .map_err(|error| Status::unresolvable(error.to_string()))?;
         if claim.spec.volume_name.is_empty() {
             check_unbound(claim, objects)?;
             continue;
         }
-        let volume = listers::volume(objects, &claim.spec.volume_name).map_err(Status::unresolvable)?;
-        places.extend(topologies_of(volume).into_iter().map(|topology| Place {
+        let volume = listers::volume(objects, &claim.spec.volume_name)
+            .map_err(|error| Status::unresolvable(error.to_string()))?;
+        labels.extend(topologies_of(volume).into_iter().map(|topology| VolumeLabel {
             claim: claim.metadata.key(),
             volume: volume.name().clone(),
             topology,
         }));
     }
-    Ok(places)
+    Ok(labels)
 }
 
 /// Checks that an unbound claim has a WaitForFirstConsumer class. No other claim may be unbound.
@@ -150,7 +151,7 @@ fn check_unbound(claim: &PersistentVolumeClaim, objects: &ObjectStore) -> Result
     if name.is_empty() {
         return Err(Status::unresolvable("PersistentVolumeClaim had no pv name and storageClass name"));
     }
-    let class = listers::class(objects, name).map_err(Status::unresolvable)?;
+    let class = listers::class(objects, name).map_err(|error| Status::unresolvable(error.to_string()))?;
     match class.volume_binding_mode.as_deref() {
         None => Err(Status::unresolvable(format!("VolumeBindingMode not set for StorageClass {name:?}"))),
         Some(WAIT_FOR_FIRST_CONSUMER) => Ok(()),
@@ -158,49 +159,25 @@ fn check_unbound(claim: &PersistentVolumeClaim, objects: &ObjectStore) -> Result
     }
 }
 
-fn queue_if(is_worth: bool) -> QueueingHint {
-    if is_worth { QueueingHint::Queue } else { QueueingHint::QueueSkip }
+fn after_class_added(_: &Pod, event: Event<'_>) -> Hint {
+    let (_, class) = event.changed::<StorageClass>()?;
+    queue_if(class.volume_binding_mode.as_deref() == Some(WAIT_FOR_FIRST_CONSUMER))
 }
 
-fn is_schedulable_after_class_added(new: Option<&Object>) -> Result<QueueingHint, String> {
-    let (_, class) = changed::<StorageClass>(None, new)?;
-    Ok(queue_if(class.volume_binding_mode.as_deref() == Some(WAIT_FOR_FIRST_CONSUMER)))
-}
-
-fn is_schedulable_after_claim_changed(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (_, claim) = changed::<PersistentVolumeClaim>(old, new)?;
-    let is_own = claim.metadata.namespace == pod.metadata.namespace
-        && pod.claim_names().any(|name| *name == *claim.metadata.name);
-    Ok(queue_if(is_own))
-}
-
-fn is_schedulable_after_volume_changed(
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (old, new) = changed::<PersistentVolume>(old, new)?;
-    Ok(queue_if(old.is_none_or(|old| topologies_of(old) != topologies_of(new))))
+fn after_volume_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<PersistentVolume>()?;
+    queue_if(old.is_none_or(|old| topologies_of(old) != topologies_of(new)))
 }
 
 impl Plugin for VolumeZone {
     fn name(&self) -> &'static str {
         names::VOLUME_ZONE
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -214,9 +191,9 @@ impl PreFilterPlugin for VolumeZone {
     ) -> (Option<PreFilterResult>, Status) {
         match volume_topologies(&pod.pod, handle.objects) {
             Err(status) => (None, status),
-            Ok(places) if places.is_empty() => (None, Status::skip()),
-            Ok(places) => {
-                state.write(self.name(), Found { places: places.into() });
+            Ok(labels) if labels.is_empty() => (None, Status::skip()),
+            Ok(labels) => {
+                state.write(self.name(), PreFilterState { labels: labels.into() });
                 (None, Status::SUCCESS)
             }
         }
@@ -228,16 +205,16 @@ impl FilterPlugin for VolumeZone {
         if pod.pod.spec.volumes.is_empty() {
             return Status::SUCCESS;
         }
-        let places = match state.read::<Found>() {
-            Some(found) => Arc::clone(&found.places),
+        let labels = match state.read::<PreFilterState>() {
+            Some(found) => Arc::clone(&found.labels),
             // A profile may enable the plugin at Filter but not at PreFilter.
             None => match volume_topologies(&pod.pod, handle.objects) {
-                Ok(places) => places.into(),
+                Ok(labels) => labels.into(),
                 Err(status) => return status,
             },
         };
         let Some(node) = node.node() else { return Status::SUCCESS };
-        if !has_topology_label(node) || places.iter().all(|place| place.topology.admits(node)) {
+        if !has_topology_label(node) || labels.iter().all(|label| label.topology.admits(node)) {
             Status::SUCCESS
         } else {
             Status::unresolvable(REASON)
@@ -247,25 +224,12 @@ impl FilterPlugin for VolumeZone {
 
 impl EnqueueExtensions for VolumeZone {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let event = ClusterEvent::new;
         let changed = ActionType::ADD | ActionType::UPDATE;
         vec![
-            ClusterEventWithHint::hinted(
-                event(EventResource::StorageClass, ActionType::ADD),
-                |_, _, _, new| is_schedulable_after_class_added(new),
-            ),
-            ClusterEventWithHint::always(event(
-                EventResource::Node,
-                ActionType::ADD | ActionType::UPDATE_NODE_LABEL,
-            )),
-            ClusterEventWithHint::hinted(
-                event(EventResource::PersistentVolumeClaim, changed),
-                |_, pod, old, new| is_schedulable_after_claim_changed(pod, old, new),
-            ),
-            ClusterEventWithHint::hinted(
-                event(EventResource::PersistentVolume, changed),
-                |_, _, old, new| is_schedulable_after_volume_changed(old, new),
-            ),
+            hinted(EventResource::StorageClass, ActionType::ADD, after_class_added),
+            always(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL),
+            hinted(EventResource::PersistentVolumeClaim, changed, after_own_claim_change),
+            hinted(EventResource::PersistentVolume, changed, after_volume_change),
         ]
     }
 }
@@ -280,6 +244,7 @@ impl SignPlugin for VolumeZone {
 mod tests {
     use super::*;
     use crate::framework::Code;
+    use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{filter_in, hint, object, pod};
 
     const POD: &str = "{metadata: {name: p, namespace: shop}, spec: {volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]}}";
@@ -324,8 +289,8 @@ mod tests {
         assert_eq!(on_node(&zone("a"), &zone("a")), fits);
         assert_eq!(on_node(&zone("b"), &zone("a")), elsewhere);
         assert_eq!(on_node(&zone("b"), &zone("a__ b ")), fits, "a list of zones");
-        assert_eq!(on_node(&zone("a"), &old("a")), fits, "an old label of the volume");
-        assert_eq!(on_node(&old("a"), &zone("a")), elsewhere, "an old label of the node alone");
+        assert_eq!(on_node(&zone("a"), &old("a")), fits, "the volume has a deprecated label");
+        assert_eq!(on_node(&old("a"), &zone("a")), elsewhere, "only the node has a deprecated label");
         assert_eq!(on_node("", &zone("a")), fits, "a node without any such label");
         assert_eq!(on_node("topology.kubernetes.io/region: r", &zone("a")), elsewhere);
         let both = format!("{}, {}", zone("a"), old("b"));
@@ -344,26 +309,29 @@ mod tests {
         );
         let pod = POD.replace("persistentVolumeClaim: {claimName: data}", "ephemeral: {}");
         let status = filter_in(&VolumeZone, &claim(""), &pod).err().unwrap_or_default();
-        assert_eq!(status.code(), Code::Skip, "claims that are made for the pod are not looked at");
+        assert_eq!(status.code(), Code::Skip, "ephemeral claims are not checked");
     }
 
     #[test]
     fn unbound_claim_is_rejected_unless_wait_for_first_consumer() {
-        let refused = |objects: &[String]| match answers(objects) {
+        let rejected = |objects: &[String]| match answers(objects) {
             Err((Code::UnschedulableAndUnresolvable, text)) => text,
             other => format!("{other:?}"),
         };
-        assert_eq!(refused(&[class("")]), "persistentvolumeclaim \"data\" not found");
-        assert_eq!(refused(&[claim("volumeName: pv")]), "persistentvolume \"pv\" not found");
-        assert_eq!(refused(&[claim("")]), "PersistentVolumeClaim had no pv name and storageClass name");
+        assert_eq!(rejected(&[class("")]), "persistentvolumeclaim \"data\" not found");
+        assert_eq!(rejected(&[claim("volumeName: pv")]), "persistentvolume \"pv\" not found");
+        assert_eq!(rejected(&[claim("")]), "PersistentVolumeClaim had no pv name and storageClass name");
         let waiting = claim("storageClassName: fast");
-        assert_eq!(refused(std::slice::from_ref(&waiting)), "storageclass.storage.k8s.io \"fast\" not found");
         assert_eq!(
-            refused(&[waiting.clone(), class("")]),
+            rejected(std::slice::from_ref(&waiting)),
+            "storageclass.storage.k8s.io \"fast\" not found"
+        );
+        assert_eq!(
+            rejected(&[waiting.clone(), class("")]),
             "VolumeBindingMode not set for StorageClass \"fast\""
         );
         let immediate = class(", volumeBindingMode: Immediate");
-        assert_eq!(refused(&[waiting, immediate]), "PersistentVolume had no name");
+        assert_eq!(rejected(&[waiting, immediate]), "PersistentVolume had no name");
         let unnamed = POD.replace("claimName: data", "");
         let status = filter_in(&VolumeZone, &claim(""), &unnamed).err().unwrap_or_default();
         assert_eq!(status.message(), "PersistentVolumeClaim had no name");

@@ -152,7 +152,7 @@ impl<'a> HintEvaluator<'a> {
         match hint(&profile.handle, info.pod(), self.old, self.new) {
             Ok(QueueingHint::QueueSkip) => HintResult::Skip,
             Ok(QueueingHint::Queue) => HintResult::Queue,
-            Err(error) => HintResult::Error(error),
+            Err(error) => HintResult::Error(error.to_string()),
         }
     }
 }

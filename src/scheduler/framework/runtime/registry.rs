@@ -12,6 +12,7 @@ use std::sync::Arc;
 use super::profile::extends;
 use crate::config::{ExtensionPoint, FeatureGates, PluginCatalog};
 use crate::framework::plugin::Plugin;
+use crate::framework::plugin_error::PluginError;
 
 /// The context passed to a plugin factory along with the plugin's arguments.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +25,9 @@ pub struct FactoryContext<'a> {
 
 /// A function that creates a plugin from its `args`, which are `None` if the configuration has none.
 pub type PluginFactory = Arc<
-    dyn Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<Arc<dyn Plugin>, String> + Send + Sync,
+    dyn Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<Arc<dyn Plugin>, PluginError>
+        + Send
+        + Sync,
 >;
 
 /// An out-of-tree plugin: its name, its factory, and the metadata needed before it is instantiated.
@@ -40,7 +43,7 @@ impl PluginDefinition {
     /// Creates a definition from a name and a factory.
     pub fn new<P: Plugin + 'static>(
         name: impl Into<String>,
-        factory: impl Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<P, String>
+        factory: impl Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<P, PluginError>
         + Send
         + Sync
         + 'static,
@@ -97,8 +100,8 @@ pub enum RegistryError {
     Factory {
         /// The plugin name.
         name: String,
-        /// The factory's error message.
-        reason: String,
+        /// The factory's error.
+        reason: PluginError,
     },
 }
 
@@ -110,7 +113,7 @@ impl Registry {
     pub fn register(
         &mut self,
         name: &str,
-        factory: impl Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<Arc<dyn Plugin>, String>
+        factory: impl Fn(Option<&serde_json::Value>, &FactoryContext<'_>) -> Result<Arc<dyn Plugin>, PluginError>
         + Send
         + Sync
         + 'static,
@@ -235,7 +238,7 @@ mod tests {
         let mut registry = Registry::default();
         registry.add(PluginDefinition::new("Odd", |_, _| Ok(Odd))).unwrap();
         let needs_args = |args: Option<&serde_json::Value>, _: &FactoryContext<'_>| {
-            args.map(|_| Odd).ok_or_else(|| "args are needed".to_owned())
+            args.map(|_| Odd).ok_or_else(|| PluginError::from("args are needed"))
         };
         registry.add(PluginDefinition::new("Strict", needs_args).at([ExtensionPoint::Filter])).unwrap();
         let catalog = registry.catalog(&gates);

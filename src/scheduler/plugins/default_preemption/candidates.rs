@@ -10,89 +10,86 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 
-use super::DefaultPreemption;
-use super::victims::{DisruptionBudget, start_time};
+use super::victims::{DisruptionBudget, select_victims_on_node, start_time};
+use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::framework::preemption::{Candidate, Criterion, Victims};
 use crate::framework::{Code, CycleState, Handle, NodeToStatus, PodInfo, Status, TieBreak};
 use schedscope_api::{Rng, Str, Time};
 
 /// The result of the preemption dry runs.
-pub(super) struct Found {
+pub(super) struct DryRuns {
     /// The nodes on which the pod fits after preemption; those without PDB violations come first.
     pub candidates: Vec<Candidate>,
     /// The status of each evaluated node that is not a candidate.
     pub statuses: NodeToStatus,
 }
 
-impl DefaultPreemption {
-    /// Dry-runs preemption on the nodes where it may help, from a random offset, until there are enough
-    /// candidates.
-    ///
-    /// # Errors
-    /// Returns an error if there are no nodes, or if there is no candidate and a dry run failed.
-    pub(super) fn find_candidates(
-        &self,
-        handle: &Handle<'_>,
-        state: &CycleState,
-        pod: &PodInfo,
-        node_to_status: &NodeToStatus,
-    ) -> Result<Found, Status> {
-        if handle.snapshot.num_nodes() == 0 {
-            return Err(Status::error("no nodes available"));
-        }
-        let mut statuses = NodeToStatus::new();
-        let nodes = node_to_status.nodes_for_status_code(handle.snapshot.list(), Code::Unschedulable);
-        if nodes.is_empty() {
-            return Ok(Found { candidates: Vec::new(), statuses });
-        }
-        let budgets = DisruptionBudget::all(handle.objects);
-        let offset = match handle.tie_break {
-            TieBreak::Random => handle.rng.borrow_mut().below(nodes.len()),
-            TieBreak::ByName => 0,
-        };
-        let wanted = self.num_candidates(nodes.len());
-        let (mut kind, mut violating) = (Vec::new(), Vec::new());
-        let mut errors: BTreeMap<Str, String> = BTreeMap::new();
-        for node in nodes.iter().cycle().skip(offset).take(nodes.len()) {
-            let mut copy = node.as_ref().clone();
-            let status =
-                match self.select_victims_on_node(handle, &mut state.clone(), pod, &mut copy, &budgets) {
-                    Ok(victims) if victims.pods.is_empty() => {
-                        let name = node.name();
-                        Status::error(format!("expected at least one victim pod on node {name:?}"))
-                    }
-                    Ok(victims) => {
-                        let list = if victims.num_pdb_violations == 0 { &mut kind } else { &mut violating };
-                        if list.len() < wanted {
-                            list.push(Candidate { node_name: node.name().clone(), victims });
-                        }
-                        // Stop only once there are enough candidates and at least one of them violates no
-                        // PDB.
-                        if !kind.is_empty() && kind.len() + violating.len() >= wanted {
-                            break;
-                        }
-                        continue;
-                    }
-                    Err(status) => status,
-                };
-            if status.is_error() {
-                errors.insert(node.name().clone(), status.message());
+/// Dry-runs preemption on the nodes where it may help, from a random offset, until there are enough
+/// candidates.
+///
+/// # Errors
+/// Returns an error if there are no nodes, or if there is no candidate and a dry run failed.
+pub(super) fn find_candidates(
+    args: DefaultPreemptionArgs,
+    handle: &Handle<'_>,
+    state: &CycleState,
+    pod: &PodInfo,
+    node_to_status: &NodeToStatus,
+) -> Result<DryRuns, Status> {
+    if handle.snapshot.num_nodes() == 0 {
+        return Err(Status::error("no nodes available"));
+    }
+    let mut statuses = NodeToStatus::new();
+    let nodes = node_to_status.nodes_for_status_code(handle.snapshot.list(), Code::Unschedulable);
+    if nodes.is_empty() {
+        return Ok(DryRuns { candidates: Vec::new(), statuses });
+    }
+    let budgets = DisruptionBudget::all(handle.objects);
+    let offset = match handle.tie_break {
+        TieBreak::Random => handle.rng.borrow_mut().below(nodes.len()),
+        TieBreak::ByName => 0,
+    };
+    let limit = num_candidates(args, nodes.len());
+    let (mut non_violating, mut violating) = (Vec::new(), Vec::new());
+    let mut errors: BTreeMap<Str, String> = BTreeMap::new();
+    for node in nodes.iter().cycle().skip(offset).take(nodes.len()) {
+        let mut copy = node.as_ref().clone();
+        let status = match select_victims_on_node(handle, &mut state.clone(), pod, &mut copy, &budgets) {
+            Ok(victims) if victims.pods.is_empty() => {
+                let name = node.name();
+                Status::error(format!("expected at least one victim pod on node {name:?}"))
             }
-            statuses.set(node.name().clone(), status);
+            Ok(victims) => {
+                let list = if victims.num_pdb_violations == 0 { &mut non_violating } else { &mut violating };
+                if list.len() < limit {
+                    list.push(Candidate { node_name: node.name().clone(), victims });
+                }
+                // Stop only once there are enough candidates and at least one of them violates no
+                // PDB.
+                if !non_violating.is_empty() && non_violating.len() + violating.len() >= limit {
+                    break;
+                }
+                continue;
+            }
+            Err(status) => status,
+        };
+        if status.is_error() {
+            errors.insert(node.name().clone(), status.message());
         }
-        kind.append(&mut violating);
-        if !kind.is_empty() || errors.is_empty() {
-            return Ok(Found { candidates: kind, statuses });
-        }
-        Err(Status::error(aggregate(errors.into_values())))
+        statuses.set(node.name().clone(), status);
     }
+    non_violating.append(&mut violating);
+    if !non_violating.is_empty() || errors.is_empty() {
+        return Ok(DryRuns { candidates: non_violating, statuses });
+    }
+    Err(Status::error(aggregate(errors.into_values())))
+}
 
-    /// Returns the number of candidates to collect from `n_nodes` potential nodes.
-    fn num_candidates(&self, n_nodes: usize) -> usize {
-        let at_least = |number: i32| usize::try_from(number).unwrap_or(0);
-        let part = n_nodes.saturating_mul(at_least(self.args.min_candidate_nodes_percentage)) / 100;
-        part.max(at_least(self.args.min_candidate_nodes_absolute)).min(n_nodes)
-    }
+/// Returns the number of candidates to collect from `n_nodes` potential nodes.
+fn num_candidates(args: DefaultPreemptionArgs, n_nodes: usize) -> usize {
+    let non_negative = |number: i32| usize::try_from(number).unwrap_or(0);
+    let part = n_nodes.saturating_mul(non_negative(args.min_candidate_nodes_percentage)) / 100;
+    part.max(non_negative(args.min_candidate_nodes_absolute)).min(n_nodes)
 }
 
 /// Joins distinct errors into one message (`utilerrors.Aggregate`). The errors are ordered by node name, so
@@ -125,9 +122,9 @@ pub fn pick_candidate(
 
 /// Returns the indices of the best candidates, which tie on all criteria, and the deciding criterion.
 pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Criterion) {
-    let mut left: Vec<usize> = (0..candidates.len()).collect();
-    if left.len() < 2 {
-        return (left, Criterion::OnlyCandidate);
+    let mut remaining: Vec<usize> = (0..candidates.len()).collect();
+    if remaining.len() < 2 {
+        return (remaining, Criterion::OnlyCandidate);
     }
     // Higher is better. Priorities are shifted to be nonnegative, so that a few victims are preferred to many
     // with negative priority.
@@ -145,14 +142,15 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
         (Criterion::LatestStartTime, &|victims| i128::from(earliest_start(victims, now).as_nanos())),
     ];
     for (criterion, score) in rules {
-        let scores: Vec<i128> = left.iter().map(|index| score(&candidates[*index].victims)).collect();
+        let scores: Vec<i128> = remaining.iter().map(|index| score(&candidates[*index].victims)).collect();
         let highest = scores.iter().max().copied();
-        left = left.into_iter().zip(scores).filter(|(_, s)| Some(*s) == highest).map(|(i, _)| i).collect();
-        if left.len() == 1 {
-            return (left, criterion);
+        remaining =
+            remaining.into_iter().zip(scores).filter(|(_, s)| Some(*s) == highest).map(|(i, _)| i).collect();
+        if remaining.len() == 1 {
+            return (remaining, criterion);
         }
     }
-    (left, Criterion::Random)
+    (remaining, Criterion::Random)
 }
 
 /// Returns the earliest start time among the highest-priority victims.
@@ -167,8 +165,6 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::config::FeatureGates;
-    use crate::config::plugin_args::DefaultPreemptionArgs;
     use crate::plugins::fixtures::pod_info;
     use schedscope_api::Str;
 
@@ -255,7 +251,7 @@ mod tests {
     fn the_number_of_candidates_is_the_larger_minimum_limited_by_the_nodes() {
         let candidates = |n_nodes, min_candidate_nodes_percentage, min_candidate_nodes_absolute| {
             let args = DefaultPreemptionArgs { min_candidate_nodes_percentage, min_candidate_nodes_absolute };
-            DefaultPreemption::new(args, &FeatureGates::default()).num_candidates(n_nodes)
+            num_candidates(args, n_nodes)
         };
         assert_eq!(candidates(37, 30, 4), 11);
         assert_eq!(candidates(37, 30, 15), 15);

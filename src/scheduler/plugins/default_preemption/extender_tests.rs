@@ -19,7 +19,7 @@ fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
     }
 }
 
-fn said(candidates: &Value) -> ExtenderAnswer {
+fn responds(candidates: &Value) -> ExtenderAnswer {
     ExtenderAnswer::Http { status: 200, body: json!({ "NodeNameToMetaVictims": candidates }).to_string() }
 }
 
@@ -28,12 +28,12 @@ fn victims(uids: &[&str]) -> Value {
 }
 
 /// The selected node and its victims.
-type Taken = (String, Vec<String>);
+type Selected = (String, Vec<String>);
 
 /// The result of a preemption attempt.
 struct Outcome {
     status: Status,
-    taken: Option<Taken>,
+    taken: Option<Selected>,
     /// The request bodies sent to the extenders.
     sent: Vec<Value>,
 }
@@ -58,21 +58,21 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
         }
         for question in missing {
             let Question::Extender(call) = &question else { unreachable!("{question:?}") };
-            let answer = answers[sent.len()].clone();
+            let result = answers[sent.len()].clone();
             sent.push(serde_json::from_str(&call.body).unwrap());
-            world.answers.borrow_mut().add([(question, Answer::Extender(answer))]);
+            world.answers.borrow_mut().add([(question, Answer::Extender(result))]);
         }
     }
 }
 
-fn taken(node: &str, victims: &[&str]) -> Option<Taken> {
+fn taken(node: &str, victims: &[&str]) -> Option<Selected> {
     Some((node.to_owned(), victims.iter().map(|victim| (*victim).to_owned()).collect()))
 }
 
 /// Runs PostFilter with one extender and one response. Returns the selected candidate, or the status code and
 /// message.
-fn with(ignorable: bool, answer: ExtenderAnswer) -> Result<Option<Taken>, (Code, String)> {
-    let outcome = attempt(vec![extender("one", false, ignorable)], &[answer]);
+fn with(ignorable: bool, result: ExtenderAnswer) -> Result<Option<Selected>, (Code, String)> {
+    let outcome = attempt(vec![extender("one", false, ignorable)], &[result]);
     if outcome.status.is_success() {
         return Ok(outcome.taken);
     }
@@ -87,7 +87,7 @@ fn message(status: &Status) -> String {
 
 #[test]
 fn each_extender_receives_the_candidates_of_the_previous_one() {
-    let answers = [said(&json!({ "b": victims(&["b1"]) })), said(&json!({ "b": victims(&["b1"]) }))];
+    let answers = [responds(&json!({ "b": victims(&["b1"]) })), responds(&json!({ "b": victims(&["b1"]) }))];
     let outcome = attempt(vec![extender("one", false, false), extender("two", true, false)], &answers);
     assert_eq!(outcome.taken, taken("b", &["b1"]));
     let [first, second] = outcome.sent.as_slice() else { unreachable!("{:?}", outcome.sent) };
@@ -101,14 +101,14 @@ fn each_extender_receives_the_candidates_of_the_previous_one() {
 
 #[test]
 fn victims_from_the_extender_are_used_in_the_returned_order() {
-    let more = said(&json!({ "a": victims(&["a1", "a2"]), "b": victims(&["b1"]) }));
+    let more = responds(&json!({ "a": victims(&["a1", "a2"]), "b": victims(&["b1"]) }));
     assert_eq!(with(false, more), Ok(taken("a", &["a1", "a2"])));
 }
 
 #[test]
 fn later_extenders_are_skipped_if_no_candidate_remains() {
     let outcome =
-        attempt(vec![extender("one", false, false), extender("two", false, false)], &[said(&json!({}))]);
+        attempt(vec![extender("one", false, false), extender("two", false, false)], &[responds(&json!({}))]);
     assert_eq!(outcome.status.code(), Code::Unschedulable);
     assert_eq!(message(&outcome.status), "preemption: no candidate node for preemption");
     assert_eq!(outcome.sent.len(), 1);
@@ -117,49 +117,49 @@ fn later_extenders_are_skipped_if_no_candidate_remains() {
 #[test]
 fn invalid_extender_response_is_an_error() {
     let failed = ExtenderAnswer::Failed("Post \"http://one.example.com/x/preempt\": EOF".to_owned());
-    for (answer, text) in [
+    for (result, text) in [
         (
-            said(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
+            responds(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
             "extender: http://one.example.com/x/ claims to preempt pod (UID: &{a1}) on node: b, but the pod is not \
              found on that node",
         ),
         (
-            said(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
+            responds(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
             "nodeinfo not found for node name \"x\"",
         ),
         (
-            said(&json!({ "a": victims(&[]), "b": victims(&["b1"]) })),
+            responds(&json!({ "a": victims(&[]), "b": victims(&["b1"]) })),
             "expected at least one victim pod on node \"a\"",
         ),
-        (said(&json!({ "c": victims(&[]) })), "expected at least one victim pod on node \"c\""),
-        (said(&json!({ "b": null })), "expected at least one victim pod on node \"b\""),
+        (responds(&json!({ "c": victims(&[]) })), "expected at least one victim pod on node \"c\""),
+        (responds(&json!({ "b": null })), "expected at least one victim pod on node \"b\""),
         (
             ExtenderAnswer::Http { status: 500, body: String::new() },
             "failed preempt with extender at URL http://one.example.com/x/preempt, code 500",
         ),
         (failed, "Post \"http://one.example.com/x/preempt\": EOF"),
     ] {
-        assert_eq!(with(false, answer), Err((Code::Error, format!("preemption: {text}"))));
+        assert_eq!(with(false, result), Err((Code::Error, format!("preemption: {text}"))));
     }
 }
 
 #[test]
 fn failing_ignorable_extender_is_ignored() {
-    for answer in [
-        said(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
-        said(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
+    for result in [
+        responds(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
+        responds(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
         ExtenderAnswer::Http { status: 500, body: String::new() },
     ] {
-        assert_eq!(with(true, answer), Ok(taken("a", &["a2"])));
+        assert_eq!(with(true, result), Ok(taken("a", &["a2"])));
     }
 }
 
 #[test]
 fn nodes_without_victims_from_an_ignorable_extender_are_dropped() {
-    let without_a = said(&json!({ "a": victims(&[]), "b": victims(&["b1"]) }));
+    let without_a = responds(&json!({ "a": victims(&[]), "b": victims(&["b1"]) }));
     assert_eq!(with(true, without_a), Ok(taken("b", &["b1"])));
     let text = "preemption: no candidate node for preemption".to_owned();
-    assert_eq!(with(true, said(&json!({ "c": victims(&[]) }))), Err((Code::Unschedulable, text)));
+    assert_eq!(with(true, responds(&json!({ "c": victims(&[]) }))), Err((Code::Unschedulable, text)));
 }
 
 #[test]

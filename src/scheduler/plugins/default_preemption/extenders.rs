@@ -27,29 +27,29 @@ pub fn call_extenders(
         return Some(Ok(candidates));
     }
     let by_node = candidates.into_iter().map(|candidate| (candidate.node_name, candidate.victims));
-    let mut left: BTreeMap<Str, Victims> = by_node.collect();
+    let mut remaining: BTreeMap<Str, Victims> = by_node.collect();
     for (index, extender) in handle.extenders.iter().enumerate() {
         if !extender.supports_preemption() || !extender.is_interested(pod) {
             continue;
         }
-        let answer = handle.call_extender(extender.preempt_call(index, pod, &left))?;
-        let mut said = match extender.preempt_answer(&answer, handle.snapshot) {
-            Ok(said) => said,
+        let answer = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
+        let mut returned = match extender.preempt_answer(&answer, handle.snapshot) {
+            Ok(returned) => returned,
             Err(_) if extender.ignorable => continue,
-            Err(text) => return Some(Err(Status::error(text))),
+            Err(error) => return Some(Err(Status::error(error))),
         };
         if extender.ignorable {
-            said.retain(|_, victims| !victims.pods.is_empty());
-        } else if let Some((node, _)) = said.iter().find(|(_, victims)| victims.pods.is_empty()) {
+            returned.retain(|_, victims| !victims.pods.is_empty());
+        } else if let Some((node, _)) = returned.iter().find(|(_, victims)| victims.pods.is_empty()) {
             return Some(Err(Status::error(format!(
                 "expected at least one victim pod on node {}",
                 go_quoted(node)
             ))));
         }
-        left = said;
-        if left.is_empty() {
+        remaining = returned;
+        if remaining.is_empty() {
             break;
         }
     }
-    Some(Ok(left.into_iter().map(|(node_name, victims)| Candidate { node_name, victims }).collect()))
+    Some(Ok(remaining.into_iter().map(|(node_name, victims)| Candidate { node_name, victims }).collect()))
 }

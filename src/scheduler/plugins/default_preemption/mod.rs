@@ -16,19 +16,32 @@ use std::sync::Arc;
 
 pub use candidates::{best_candidates, pick_candidate};
 pub use extenders::call_extenders;
-pub use victims::DisruptionBudget;
+pub use victims::{DisruptionBudget, select_victims_on_node};
 
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource,
-    FitError, Handle, HandleRequest, LabelBits, NodeToStatus, NominatingInfo, Plugin, PodInfo,
-    PostFilterPlugin, PostFilterResult, PreEnqueuePlugin, QueueingHint, Status,
+    ActionType, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource, FitError, Handle,
+    HandleRequest, LabelBits, NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterPlugin,
+    PostFilterResult, PreEnqueuePlugin, QueueingHint, Status,
 };
+use crate::plugins::helper::hints::hinted;
+use crate::plugins::helper::listers::pod_group;
 use crate::plugins::names;
 use schedscope_api::NamespacedName;
-use schedscope_api::objects::{Pod, PodGroup};
+use schedscope_api::objects::Pod;
+
+/// The reason why a pod may not preempt others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Ineligible {
+    /// The pod's `preemptionPolicy` is `Never`.
+    #[error("not eligible due to preemptionPolicy=Never.")]
+    PolicyNever,
+    /// A preempted pod is still terminating on the pod's nominated node.
+    #[error("not eligible due to a terminating pod on the nominated node.")]
+    VictimTerminating,
+}
 
 /// The DefaultPreemption plugin.
 #[derive(Clone, Copy, Debug)]
@@ -65,9 +78,9 @@ impl DefaultPreemption {
         handle: &Handle<'_>,
         pod: &Pod,
         nominated_node_status: &Status,
-    ) -> Result<(), &'static str> {
+    ) -> Result<(), Ineligible> {
         if pod.spec.preemption_policy.as_deref() == Some("Never") {
-            return Err("not eligible due to preemptionPolicy=Never.");
+            return Err(Ineligible::PolicyNever);
         }
         let nominated = &pod.status.nominated_node_name;
         // Do not wait for a nominated node that has become unresolvable.
@@ -75,20 +88,20 @@ impl DefaultPreemption {
             return Ok(());
         }
         let pods = handle.snapshot.get(nominated).map_or(&[][..], |node| node.pods());
-        let is_making_room = |other: &Arc<PodInfo>| {
+        let is_terminating_victim = |other: &Arc<PodInfo>| {
             other.pod.priority() < pod.priority() && other.pod.is_terminating() && other.pod.is_preempted()
         };
-        if pods.iter().any(is_making_room) {
-            return Err("not eligible due to a terminating pod on the nominated node.");
+        if pods.iter().any(is_terminating_victim) {
+            return Err(Ineligible::VictimTerminating);
         }
         Ok(())
     }
 
     /// Returns the reason why a pod group member may not preempt individually, if there is one.
-    fn limit_of_group(&self, handle: &Handle<'_>, pod: &Pod) -> Option<&'static str> {
+    fn group_restriction(&self, handle: &Handle<'_>, pod: &Pod) -> Option<&'static str> {
         pod.pod_group_name()?;
         if self.is_topology_aware {
-            let Some(group) = pod_group(handle, pod) else {
+            let Some(group) = pod_group(handle.objects, pod) else {
                 return Some("preemption: pod group for pod not found");
             };
             if group.spec.scheduling_constraints.is_some() {
@@ -113,14 +126,14 @@ impl DefaultPreemption {
         };
         let nominated_node_status = node_to_status.get(&latest.status.nominated_node_name);
         if let Err(reason) = self.check_eligibility(handle, latest, nominated_node_status) {
-            return (None, Status::unschedulable(reason));
+            return (None, Status::unschedulable(reason.to_string()));
         }
         let preemptor = PodInfo {
             pod: Arc::clone(latest),
             label_bits: LabelBits::of(&latest.metadata.labels),
             ..pod.clone()
         };
-        let found = match self.find_candidates(handle, state, &preemptor, node_to_status) {
+        let found = match candidates::find_candidates(self.args, handle, state, &preemptor, node_to_status) {
             Ok(found) => found,
             Err(status) => return (None, status),
         };
@@ -143,9 +156,9 @@ impl DefaultPreemption {
             return (Some(result), Status::unschedulable(fit_error.message()));
         }
         evidence.candidates = match call_extenders(handle, latest, evidence.candidates) {
-            Some(Ok(left)) => left,
+            Some(Ok(remaining)) => remaining,
             Some(Err(status)) => return (None, status),
-            None => return (None, Status::error("an extender has not answered yet")),
+            None => return (None, Status::error("an extender has not responded yet")),
         };
         let picked = pick_candidate(&evidence.candidates, handle.now, handle.tie_break, handle.rng);
         let Some((index, criterion)) = picked else {
@@ -165,23 +178,14 @@ impl DefaultPreemption {
     }
 }
 
-fn pod_group<'a>(handle: &Handle<'a>, pod: &Pod) -> Option<&'a Arc<PodGroup>> {
-    let name = pod.pod_group_name()?.clone();
-    handle.objects.pod_groups.get(&NamespacedName { namespace: pod.metadata.namespace.clone(), name })
-}
-
 impl Plugin for DefaultPreemption {
     fn name(&self) -> &'static str {
         names::DEFAULT_PREEMPTION
     }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
-    }
-    fn as_post_filter(&self) -> Option<&dyn PostFilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
+    implements! {
+        as_pre_enqueue: PreEnqueuePlugin,
+        as_post_filter: PostFilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
     }
 }
 
@@ -193,8 +197,8 @@ impl PostFilterPlugin for DefaultPreemption {
         pod: &PodInfo,
         node_to_status: &NodeToStatus,
     ) -> (Option<PostFilterResult>, Status) {
-        if let Some(limit) = self.limit_of_group(handle, &pod.pod) {
-            return (None, Status::unschedulable(limit));
+        if let Some(reason) = self.group_restriction(handle, &pod.pod) {
+            return (None, Status::unschedulable(reason));
         }
         let (result, status) = self.preempt(handle, state, pod, node_to_status);
         let message = status.message();
@@ -210,10 +214,10 @@ impl PreEnqueuePlugin for DefaultPreemption {
         if !self.is_async {
             return Status::SUCCESS;
         }
-        let is_with_group = self.is_workload_aware && pod.pod_group_name().is_some();
-        let (uid, text) = if is_with_group {
+        let preempts_as_group = self.is_workload_aware && pod.pod_group_name().is_some();
+        let (uid, text) = if preempts_as_group {
             // Other plugins gate pods whose group does not exist.
-            let Some(group) = pod_group(handle, pod) else { return Status::SUCCESS };
+            let Some(group) = pod_group(handle.objects, pod) else { return Status::SUCCESS };
             (&group.metadata.uid, "waiting for the preemption for this pod group to be finished")
         } else {
             (pod.uid(), "waiting for the preemption for this pod to be finished")
@@ -240,7 +244,6 @@ impl EnqueueExtensions for DefaultPreemption {
             return Vec::new();
         }
         // The event ungates the pod. The other plugins that rejected it decide whether it is requeued.
-        let event = ClusterEvent::new(EventResource::Pod, ActionType::DELETE);
-        vec![ClusterEventWithHint::hinted(event, |_, _, _, _| Ok(QueueingHint::QueueSkip))]
+        vec![hinted(EventResource::Pod, ActionType::DELETE, |_, _| Ok(QueueingHint::QueueSkip))]
     }
 }

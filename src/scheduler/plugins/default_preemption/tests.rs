@@ -213,22 +213,22 @@ fn preemptor_is_gated_until_its_last_victim_is_terminating() {
     let plugin = DefaultPreemption::new(DefaultPreemptionArgs::default(), &FeatureGates::default());
     let preemptor = pod("{metadata: {namespace: default, name: new}}");
     let mut world = cluster();
-    let ask = |world: &TestWorld| plugin.pre_enqueue(&world.handle(), &preemptor);
+    let run = |world: &TestWorld| plugin.pre_enqueue(&world.handle(), &preemptor);
     let held = Status::unresolvable("waiting for the preemption for this pod to be finished");
-    assert_eq!(ask(&world), Status::SUCCESS);
+    assert_eq!(run(&world), Status::SUCCESS);
     world.preemption.preempting.insert(Str::from("new"));
-    assert_eq!(ask(&world), held);
+    assert_eq!(run(&world), held);
     world.preemption.last_victims_pending_preemption.insert(
         Str::from("new"),
         PendingVictim { namespace: Str::from("default"), name: Str::from("a1"), uid: Str::from("a1") },
     );
-    assert_eq!(ask(&world), held);
+    assert_eq!(run(&world), held);
     let going = placed("a1", "a", 100, 2, "")
         .replace("name: a1,", "name: a1, deletionTimestamp: '2026-01-01T00:00:00Z',");
     world.objects.insert(pod_object(&going));
-    assert_eq!(ask(&world), Status::SUCCESS);
+    assert_eq!(run(&world), Status::SUCCESS);
     world.objects.pods.remove(&NamespacedName::new("default", "a1"));
-    assert_eq!(ask(&world), Status::SUCCESS);
+    assert_eq!(run(&world), Status::SUCCESS);
 
     // With the feature gate disabled, the preemptor is never gated.
     let gates = FeatureGates::default().with(Gate::SchedulerAsyncPreemption, false).unwrap();

@@ -6,7 +6,6 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use super::DefaultPreemption;
 use crate::framework::preemption::{Reprieve, Victims};
 use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, Status};
 use schedscope_api::objects::Pod;
@@ -92,41 +91,38 @@ fn victims_of(tried: Vec<Reprieve>, now: Time) -> Victims {
     Victims { pods, num_pdb_violations, tried }
 }
 
-impl DefaultPreemption {
-    /// Returns the victims on a node; there are none if the pod fits already. `state` and `node` are modified, so
-    /// pass copies.
-    ///
-    /// # Errors
-    /// Returns the status if the node has no lower-priority pod, the pod does not fit even after evicting all
-    /// of them, or a plugin fails.
-    pub fn select_victims_on_node(
-        &self,
-        handle: &Handle<'_>,
-        state: &mut CycleState,
-        pod: &PodInfo,
-        node: &mut NodeInfo,
-        budgets: &[DisruptionBudget],
-    ) -> Result<Victims, Status> {
-        let priority = pod.pod.priority();
-        let preemptible: Vec<Arc<PodInfo>> =
-            node.pods().iter().filter(|other| other.pod.priority() < priority).cloned().collect();
-        if preemptible.is_empty() {
-            return Err(Status::unresolvable("No preemption victims found for incoming pod"));
-        }
-        let mut simulation = Simulation { handle, state, preemptor: pod, node };
-        // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
-        if let Some(rejection) = simulation.rejection_after(Change::Evict, &preemptible)? {
-            return Err(rejection);
-        }
-        let mut tried = reprieve_order(preemptible, budgets, handle.now);
-        for entry in &mut tried {
-            entry.refusal = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
-            if entry.refusal.is_some() {
-                simulation.apply(Change::Evict, &entry.pod)?;
-            }
-        }
-        Ok(victims_of(tried, handle.now))
+/// Returns the victims on a node; there are none if the pod fits already. `state` and `node` are modified, so
+/// pass copies.
+///
+/// # Errors
+/// Returns the status if the node has no lower-priority pod, the pod does not fit even after evicting all
+/// of them, or a plugin fails.
+pub fn select_victims_on_node(
+    handle: &Handle<'_>,
+    state: &mut CycleState,
+    pod: &PodInfo,
+    node: &mut NodeInfo,
+    budgets: &[DisruptionBudget],
+) -> Result<Victims, Status> {
+    let priority = pod.pod.priority();
+    let preemptible: Vec<Arc<PodInfo>> =
+        node.pods().iter().filter(|other| other.pod.priority() < priority).cloned().collect();
+    if preemptible.is_empty() {
+        return Err(Status::unresolvable("No preemption victims found for incoming pod"));
     }
+    let mut simulation = Simulation { handle, state, preemptor: pod, node };
+    // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
+    if let Some(rejection) = simulation.rejection_after(Change::Evict, &preemptible)? {
+        return Err(rejection);
+    }
+    let mut tried = reprieve_order(preemptible, budgets, handle.now);
+    for entry in &mut tried {
+        entry.refusal = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
+        if entry.refusal.is_some() {
+            simulation.apply(Change::Evict, &entry.pod)?;
+        }
+    }
+    Ok(victims_of(tried, handle.now))
 }
 
 /// A simulated change to the pods of a node.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::binding_conditions;
 use super::extended_resources::generate_name;
-use super::pod_claims::{consumer, is_in_memory, is_reserved_for};
+use super::pod_claims::{ClaimError, consumer, is_in_memory, is_reserved_for};
 use super::reservation::add_finalizer;
 use super::state::{StateData, read, read_mut};
 use super::{DynamicResources, node_allocatable};
@@ -82,7 +82,7 @@ enum Step {
 /// The transition that follows a step.
 enum Next {
     /// Run the next step immediately.
-    Go(Step),
+    Run(Step),
     /// Issue a write and wait for its result.
     Write(Step, ApiWrite),
     /// Wait until the given time or an object change.
@@ -116,7 +116,7 @@ impl PreBindPlugin for DynamicResources {
         cancelled: Option<&str>,
     ) -> PreBindProgress {
         loop {
-            let outcome = state.take_write_result(self.name()).map(|(_, outcome)| outcome);
+            let result = state.take_write_result(self.name()).map(|(_, result)| result);
             let data = match read_mut(state) {
                 Ok(data) => data,
                 Err(status) => return PreBindProgress::Done(status),
@@ -124,18 +124,18 @@ impl PreBindPlugin for DynamicResources {
             if data.claims.is_empty() {
                 return PreBindProgress::Done(Status::SUCCESS);
             }
-            if data.binding.step.is_write() && outcome.is_none() {
+            if data.binding.step.is_write() && result.is_none() {
                 return PreBindProgress::Pending { wake_at: None };
             }
             let step = std::mem::take(&mut data.binding.step);
-            let next = Binder { plugin: self, handle, pod: &pod.pod, node_name, data }.go(step, outcome);
+            let next = Binder { plugin: self, handle, pod: &pod.pod, node_name, data }.run(step, result);
             if let Some(reason) = cancelled
                 && !matches!(next, Next::End(_))
             {
                 return PreBindProgress::Done(Status::error(reason));
             }
             let (step, progress) = match next {
-                Next::Go(step) => (step, None),
+                Next::Run(step) => (step, None),
                 Next::Write(step, write) => {
                     let (pod, plugin) = (pod.uid().clone(), self.name());
                     handle.request(HandleRequest::Write { pod, plugin, write });
@@ -178,33 +178,33 @@ struct Binder<'a> {
 }
 
 impl Binder<'_> {
-    fn go(&mut self, step: Step, outcome: Option<WriteResult>) -> Next {
-        let outcome = outcome.unwrap_or_else(|| {
-            let message = "no outcome".to_owned();
+    fn run(&mut self, step: Step, result: Option<WriteResult>) -> Next {
+        let result = result.unwrap_or_else(|| {
+            let message = "the write has no result".to_owned();
             Err(ApiFailure { reason: ApiFailureReason::Other, message })
         });
         match step {
             Step::Claim => self.begin(),
-            Step::Created => match as_claim(outcome) {
+            Step::Created => match as_claim(result) {
                 Ok(claim) => {
                     self.update_claim(self.data.binding.index, Arc::clone(&claim));
                     self.prepare(&claim, 1)
                 }
                 Err(failure) => {
                     let namespace = &self.pod.metadata.namespace;
-                    self.give_up(format!("create claim for extended resources {namespace}/: {failure}"))
+                    self.fail(format!("create claim for extended resources {namespace}/: {failure}"))
                 }
             },
-            Step::Finalized { attempt } => match as_claim(outcome) {
+            Step::Finalized { attempt } => match as_claim(result) {
                 Ok(claim) => self.reserve(ResourceClaim::clone(&claim), attempt),
-                Err(failure) => self.failed(&failure, "add finalizer to claim", attempt),
+                Err(failure) => self.write_failed(&failure, "add finalizer to claim", attempt),
             },
-            Step::Reserved { attempt } => match as_claim(outcome) {
+            Step::Reserved { attempt } => match as_claim(result) {
                 Ok(claim) => self.reserved(claim),
                 Err(failure) if self.allocation().is_some() => {
-                    self.failed(&failure, "add allocation and reservation to claim", attempt)
+                    self.write_failed(&failure, "add allocation and reservation to claim", attempt)
                 }
-                Err(failure) => self.failed(&failure, "add reservation to claim", attempt),
+                Err(failure) => self.write_failed(&failure, "add reservation to claim", attempt),
             },
             Step::Retry { attempt, at } if self.handle.now < at => {
                 Next::Wait(Step::Retry { attempt, at }, at)
@@ -212,19 +212,19 @@ impl Binder<'_> {
             Step::Retry { attempt, .. } => self.retry(attempt),
             Step::PodPatched { claim } => {
                 let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
-                let error = outcome.err().map(|failure| {
+                let error = result.err().map(|failure| {
                     format!("update pod {namespace}/{name} ExtendedResourceClaimStatus: {failure}")
                 });
-                self.appear(claim, error)
+                self.wait_until_visible(claim, error)
             }
             Step::Visible { claim, until, next, error } => self.poll_for_claim(claim, until, next, error),
             Step::Claims => self.all_written(),
-            Step::NodeAllocatable => match outcome {
+            Step::NodeAllocatable => match result {
                 Ok(_) => self.begin_waiting(),
                 Err(failure) => {
                     let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
-                    let what = "NodeAllocatableResourceClaimStatuses";
-                    Next::End(Status::error(format!("updating pod {namespace}/{name} {what}: {failure}")))
+                    let field = "NodeAllocatableResourceClaimStatuses";
+                    Next::End(Status::error(format!("updating pod {namespace}/{name} {field}: {failure}")))
                 }
             },
             Step::Conditions { until, next } => self.poll_binding_conditions(until, next),
@@ -239,7 +239,7 @@ impl Binder<'_> {
         self.data.claims.get(self.data.binding.index).map(|entry| Arc::clone(&entry.claim))
     }
 
-    fn is_special(&self) -> bool {
+    fn is_extended(&self) -> bool {
         self.data.claims.get(self.data.binding.index).is_some_and(|entry| entry.is_extended)
     }
 
@@ -251,43 +251,43 @@ impl Binder<'_> {
 
     /// Starts processing the current claim, or skips it if it is already reserved for the pod.
     fn begin(&mut self) -> Next {
-        let Some(claim) = self.claim() else { return Next::Go(Step::Claims) };
-        let is_served =
-            self.is_special() && self.allocation().is_none() && claim.spec.devices.requests.is_empty();
-        if is_served || is_reserved_for(self.pod, &claim) {
+        let Some(claim) = self.claim() else { return Next::Run(Step::Claims) };
+        let has_no_requests =
+            self.is_extended() && self.allocation().is_none() && claim.spec.devices.requests.is_empty();
+        if has_no_requests || is_reserved_for(self.pod, &claim) {
             return self.next_claim();
         }
         self.data.binding.uid = claim.metadata.uid.clone();
-        if !self.is_special() || !is_in_memory(&claim) {
+        if !self.is_extended() || !is_in_memory(&claim) {
             return self.prepare(&claim, 1);
         }
         let found = self.data.nodes.get(self.node_name);
-        let Some(special) = found.and_then(|found| found.special.clone()) else {
-            return self.give_up(format!("extended resource claim not found for node {}", self.node_name));
+        let Some(extended_claim) = found.and_then(|found| found.extended_claim.clone()) else {
+            return self.fail(format!("extended resource claim not found for node {}", self.node_name));
         };
-        let mut special = ResourceClaim::clone(&special);
-        special.status.allocation = None;
-        special.metadata.name = generate_name(self.pod);
-        special.metadata.uid = Uid::from("");
-        Next::Write(Step::Created, ApiWrite { verb: WriteVerb::Create, object: special.into() })
+        let mut extended_claim = ResourceClaim::clone(&extended_claim);
+        extended_claim.status.allocation = None;
+        extended_claim.metadata.name = generate_name(self.pod);
+        extended_claim.metadata.uid = Uid::from("");
+        Next::Write(Step::Created, ApiWrite { verb: WriteVerb::Create, object: extended_claim.into() })
     }
 
     fn next_claim(&mut self) -> Next {
         self.data.binding.index += 1;
-        Next::Go(Step::Claim)
+        Next::Run(Step::Claim)
     }
 
     /// Issues the first write to an existing claim.
     fn prepare(&mut self, claim: &Arc<ResourceClaim>, attempt: u32) -> Next {
         let key = claim.metadata.key();
         if claim.metadata.deletion_timestamp.is_some() {
-            return self.give_up(format!("claim {key} got deleted in the meantime"));
+            return self.fail(format!("claim {key} got deleted in the meantime"));
         }
         if self.allocation().is_none() {
             return self.reserve(ResourceClaim::clone(claim), attempt);
         }
         if claim.status.allocation.is_some() {
-            return self.give_up(format!("claim {key} got allocated elsewhere in the meantime"));
+            return self.fail(format!("claim {key} got allocated elsewhere in the meantime"));
         }
         let mut claim = ResourceClaim::clone(claim);
         if !add_finalizer(&mut claim) {
@@ -305,7 +305,7 @@ impl Binder<'_> {
         if self.plugin.features.device_binding_and_status {
             let Some(allocation) = &mut claim.status.allocation else {
                 let key = claim.metadata.key();
-                return self.give_up(format!("claim {key} got deallocated elsewhere in the meantime"));
+                return self.fail(format!("claim {key} got deallocated elsewhere in the meantime"));
             };
             allocation.allocation_timestamp.get_or_insert(self.handle.now);
         }
@@ -315,7 +315,7 @@ impl Binder<'_> {
 
     /// Continues after the claim has been allocated and reserved for the pod.
     fn reserved(&mut self, claim: Arc<ResourceClaim>) -> Next {
-        if !self.is_special() {
+        if !self.is_extended() {
             let is_assumed = self.assume(&claim).is_ok();
             self.finish(claim, is_assumed);
             return self.next_claim();
@@ -328,7 +328,7 @@ impl Binder<'_> {
             let error = format!(
                 "nil or empty request mappings, no update of pod {namespace}/{name} ExtendedResourceClaimStatus"
             );
-            return self.appear(claim, Some(error));
+            return self.wait_until_visible(claim, Some(error));
         }
         let mut pod = latest_pod(self.handle, self.pod);
         pod.status.extended_resource_claim_status = Some(PodExtendedResourceClaimStatus {
@@ -367,9 +367,11 @@ impl Binder<'_> {
 
     /// Fails with `error`. If the claim for extended resources was already created, first waits for it to
     /// appear in the watch.
-    fn give_up(&mut self, error: String) -> Next {
-        match self.claim().filter(|claim| self.is_special() && !is_in_memory(claim)) {
-            Some(claim) if claim.metadata.uid != self.data.binding.uid => self.appear(claim, Some(error)),
+    fn fail(&mut self, error: String) -> Next {
+        match self.claim().filter(|claim| self.is_extended() && !is_in_memory(claim)) {
+            Some(claim) if claim.metadata.uid != self.data.binding.uid => {
+                self.wait_until_visible(claim, Some(error))
+            }
             _ => {
                 self.remove_in_flight(false);
                 Next::End(Status::error(error))
@@ -377,32 +379,32 @@ impl Binder<'_> {
         }
     }
 
-    fn failed(&mut self, failure: &ApiFailure, what: &str, attempt: u32) -> Next {
+    fn write_failed(&mut self, failure: &ApiFailure, action: &str, attempt: u32) -> Next {
         if failure.reason == ApiFailureReason::Conflict && attempt < MAX_ATTEMPTS {
             let at = self.handle.now.saturating_add(RETRY_AFTER);
             return Next::Wait(Step::Retry { attempt: attempt + 1, at }, at);
         }
         let key = self.claim().map(|claim| claim.metadata.key().to_string()).unwrap_or_default();
-        self.give_up(format!("{what} {key}: {failure}"))
+        self.fail(format!("{action} {key}: {failure}"))
     }
 
     fn retry(&mut self, attempt: u32) -> Next {
-        let Some(claim) = self.claim() else { return Next::Go(Step::Claims) };
+        let Some(claim) = self.claim() else { return Next::Run(Step::Claims) };
         let key = claim.metadata.key();
         match self.handle.objects.resource_claims.get(&key) {
             Some(claim) => self.prepare(claim, attempt),
             None => {
                 let name = &key.name;
-                self.give_up(format!(
+                self.fail(format!(
                     "get updated claim {key} after conflict: resourceclaims.resource.k8s.io {name:?} not found"
                 ))
             }
         }
     }
 
-    fn appear(&mut self, claim: Arc<ResourceClaim>, error: Option<String>) -> Next {
+    fn wait_until_visible(&mut self, claim: Arc<ResourceClaim>, error: Option<String>) -> Next {
         let now = self.handle.now;
-        Next::Go(Step::Visible { claim, until: now.saturating_add(VISIBLE_WITHIN), next: now, error })
+        Next::Run(Step::Visible { claim, until: now.saturating_add(VISIBLE_WITHIN), next: now, error })
     }
 
     /// Polls until the watch has reported the new claim, so that it can be assumed.
@@ -457,7 +459,7 @@ impl Binder<'_> {
         });
         let now = self.handle.now;
         let until = now.saturating_add(self.plugin.binding_timeout);
-        Next::Go(Step::Conditions { until, next: now })
+        Next::Run(Step::Conditions { until, next: now })
     }
 
     /// Polls the binding conditions until all devices are ready, one has failed, or the timeout expires.
@@ -476,24 +478,24 @@ impl Binder<'_> {
                 let next = next.saturating_add(CONDITIONS_INTERVAL);
                 Next::Wait(Step::Conditions { until, next }, next.min(until))
             }
-            Err(error) => Next::End(Status::error(error)),
+            Err(status) => Next::End(status),
         }
     }
 
     /// Refreshes the claims and returns whether all of them are ready (`isPodReadyForBinding`).
-    fn are_ready(&mut self) -> Result<bool, String> {
+    fn are_ready(&mut self) -> Result<bool, Status> {
         let keys: Vec<_> = self.data.claims.iter().map(|entry| entry.claim.metadata.key()).collect();
         for (index, key) in keys.into_iter().enumerate() {
-            let known = self
+            let cached = self
                 .handle
                 .state(|devices: &DeviceState| devices.claims.get(self.handle.objects, &key).cloned());
-            let Some(claim) = known.flatten() else {
-                return Err(format!("could not find ResourceClaim \"{}/{}\"", key.namespace, key.name));
+            let Some(claim) = cached.flatten() else {
+                return Err(Status::error(ClaimError::NotFound { claim: key }));
             };
             self.update_claim(index, Arc::clone(&claim));
-            if !binding_conditions::is_ready(&claim)? {
+            if !binding_conditions::is_ready(&claim).map_err(Status::error)? {
                 if binding_conditions::has_timed_out(&claim, self.plugin.binding_timeout, self.handle.now) {
-                    return Err(format!("device binding timeout: claim={}", key.name));
+                    return Err(Status::error(format!("device binding timeout: claim={}", key.name)));
                 }
                 return Ok(false);
             }
@@ -502,8 +504,8 @@ impl Binder<'_> {
     }
 }
 
-fn as_claim(outcome: WriteResult) -> Result<Arc<ResourceClaim>, ApiFailure> {
-    match outcome? {
+fn as_claim(result: WriteResult) -> Result<Arc<ResourceClaim>, ApiFailure> {
+    match result? {
         Object::ResourceClaim(claim) => Ok(claim),
         other => {
             let message = format!("expected a ResourceClaim, but got a {}", other.kind());
@@ -514,6 +516,6 @@ fn as_claim(outcome: WriteResult) -> Result<Arc<ResourceClaim>, ApiFailure> {
 
 /// Returns the latest version of the pod in the informer cache, falling back to `pod`.
 pub(super) fn latest_pod(handle: &Handle<'_>, pod: &Pod) -> Pod {
-    let known = handle.objects.pods.get(&pod.key()).filter(|known| known.uid() == pod.uid());
-    known.map_or_else(|| pod.clone(), |known| Pod::clone(known))
+    let cached = handle.objects.pods.get(&pod.key()).filter(|cached| cached.uid() == pod.uid());
+    cached.map_or_else(|| pod.clone(), |cached| Pod::clone(cached))
 }

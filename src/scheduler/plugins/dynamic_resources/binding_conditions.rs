@@ -30,11 +30,20 @@ pub(super) fn missing_and_failed(
     (missing.cloned().collect(), failed.cloned().collect())
 }
 
+/// A binding failure condition of one of a claim's devices is true.
+#[derive(Debug, thiserror::Error)]
+#[error("device binding failed: claim={claim}, reason={reason}, message={message:?}")]
+pub(super) struct BindingFailed {
+    claim: Str,
+    reason: String,
+    message: String,
+}
+
 /// Whether a claim is allocated and its devices are ready.
 ///
 /// # Errors
 /// Returns an error if a binding failure condition is true.
-pub(super) fn is_ready(claim: &ResourceClaim) -> Result<bool, String> {
+pub(super) fn is_ready(claim: &ResourceClaim) -> Result<bool, BindingFailed> {
     if claim.status.allocation.is_none() {
         return Ok(false);
     }
@@ -43,10 +52,8 @@ pub(super) fn is_ready(claim: &ResourceClaim) -> Result<bool, String> {
         let condition = |type_: &str| status.conditions.iter().find(|condition| condition.type_ == type_);
         let failed = result.binding_failure_conditions.iter().filter_map(|type_| condition(type_));
         if let Some(failed) = failed.into_iter().find(|condition| condition.status == "True") {
-            let (claim, reason, message) = (&claim.metadata.name, &failed.reason, &failed.message);
-            return Err(format!(
-                "device binding failed: claim={claim}, reason={reason}, message={message:?}"
-            ));
+            let (reason, message) = (failed.reason.clone(), failed.message.clone());
+            return Err(BindingFailed { claim: claim.metadata.name.clone(), reason, message });
         }
         let is_true = |type_: &str| condition(type_).is_some_and(|condition| condition.status == "True");
         if !result.binding_conditions.iter().all(|type_| is_true(type_)) {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::DynamicResources;
-use super::filtering::NOT_AVAILABLE;
+use super::filtering::{NOT_AVAILABLE, unavailable_claims};
 use super::pod_claims::is_in_memory;
 use super::reservation::deletion;
 use super::state::{StateData, read};
@@ -25,7 +25,7 @@ impl PostFilterPlugin for DynamicResources {
         node_to_status: &NodeToStatus,
     ) -> (Option<PostFilterResult>, Status) {
         let status = match read(state) {
-            Ok(data) => self.deallocate_claims(handle, data, &pod.pod, node_to_status),
+            Ok(data) => deallocate_claims(self, handle, data, &pod.pod, node_to_status),
             Err(status) => status,
         };
         (None, status)
@@ -36,62 +36,60 @@ impl PostFilterPlugin for DynamicResources {
     }
 }
 
-impl DynamicResources {
-    fn deallocate_claims(
-        &self,
-        handle: &Handle<'_>,
-        data: &StateData,
-        pod: &Pod,
-        node_to_status: &NodeToStatus,
-    ) -> Status {
-        if data.claims.is_empty() {
-            return Status::unschedulable("no new claims to deallocate");
-        }
-        let stale = data.extended_claim().map(|entry| &entry.claim).filter(|claim| !is_in_memory(claim));
-        for index in self.unavailable_anywhere(handle, data, node_to_status) {
-            let named = data.claims.get(index).filter(|entry| !entry.is_extended).map(|entry| &entry.claim);
-            let Some(claim) = named.filter(|claim| can_be_deallocated(claim, pod)) else {
-                continue;
-            };
-            let mut claim = ResourceClaim::clone(claim);
-            claim.status = Default::default();
-            return match handle.write(ApiWrite { verb: WriteVerb::UpdateStatus, object: claim.into() }) {
-                Some(Err(failure)) => Status::error(failure),
-                Some(Ok(_)) | None => Status::unschedulable("deallocation of ResourceClaim completed"),
-            };
-        }
-        let Some(stale) = stale else { return Status::unschedulable("still not schedulable") };
-        for (verb, claim) in deletion(stale) {
-            let key = claim.metadata.key();
-            match handle.write(ApiWrite { verb, object: claim.into() }) {
-                None => break,
-                Some(Ok(_)) => {}
-                Some(Err(failure)) if verb == WriteVerb::Update => {
-                    return Status::error(format!(
-                        "update resourceclaim {}/{}: {failure}",
-                        key.namespace, key.name
-                    ));
-                }
-                Some(Err(failure)) => return Status::error(failure),
-            }
-        }
-        Status::unschedulable("deletion of ResourceClaim completed")
+fn deallocate_claims(
+    plugin: &DynamicResources,
+    handle: &Handle<'_>,
+    data: &StateData,
+    pod: &Pod,
+    node_to_status: &NodeToStatus,
+) -> Status {
+    if data.claims.is_empty() {
+        return Status::unschedulable("no new claims to deallocate");
     }
-
-    /// Returns the indexes of the claims that were unavailable on at least one filtered node.
-    fn unavailable_anywhere(
-        &self,
-        handle: &Handle<'_>,
-        data: &StateData,
-        node_to_status: &NodeToStatus,
-    ) -> BTreeSet<usize> {
-        let is_ours = |status: &Status| {
-            status.plugin() == self.name() && status.reasons().iter().any(|reason| reason == NOT_AVAILABLE)
+    let stale = data.extended_claim().map(|entry| &entry.claim).filter(|claim| !is_in_memory(claim));
+    for index in unavailable_anywhere(plugin, handle, data, node_to_status) {
+        let named = data.claims.get(index).filter(|entry| !entry.is_extended).map(|entry| &entry.claim);
+        let Some(claim) = named.filter(|claim| can_be_deallocated(claim, pod)) else {
+            continue;
         };
-        let nodes = node_to_status.iter().filter(|(_, status)| is_ours(status));
-        let nodes = nodes.filter_map(|(name, _)| handle.snapshot.get(name)?.node());
-        nodes.flat_map(|node| self.unavailable_claims(data, node, handle.now)).collect()
+        let mut claim = ResourceClaim::clone(claim);
+        claim.status = Default::default();
+        return match handle.write(ApiWrite { verb: WriteVerb::UpdateStatus, object: claim.into() }) {
+            Some(Err(failure)) => Status::error(failure),
+            Some(Ok(_)) | None => Status::unschedulable("deallocation of ResourceClaim completed"),
+        };
     }
+    let Some(stale) = stale else { return Status::unschedulable("still not schedulable") };
+    for (verb, claim) in deletion(stale) {
+        let key = claim.metadata.key();
+        match handle.write(ApiWrite { verb, object: claim.into() }) {
+            None => break,
+            Some(Ok(_)) => {}
+            Some(Err(failure)) if verb == WriteVerb::Update => {
+                return Status::error(format!(
+                    "update resourceclaim {}/{}: {failure}",
+                    key.namespace, key.name
+                ));
+            }
+            Some(Err(failure)) => return Status::error(failure),
+        }
+    }
+    Status::unschedulable("deletion of ResourceClaim completed")
+}
+
+/// Returns the indexes of the claims that were unavailable on at least one filtered node.
+fn unavailable_anywhere(
+    plugin: &DynamicResources,
+    handle: &Handle<'_>,
+    data: &StateData,
+    node_to_status: &NodeToStatus,
+) -> BTreeSet<usize> {
+    let is_ours = |status: &Status| {
+        status.plugin() == plugin.name() && status.reasons().iter().any(|reason| reason == NOT_AVAILABLE)
+    };
+    let nodes = node_to_status.iter().filter(|(_, status)| is_ours(status));
+    let nodes = nodes.filter_map(|(name, _)| handle.snapshot.get(name)?.node());
+    nodes.flat_map(|node| unavailable_claims(plugin, data, node, handle.now)).collect()
 }
 
 /// Whether the claim is unreserved or reserved only for this pod.

@@ -14,9 +14,11 @@ use super::binding_conditions;
 use super::extended_resources;
 use super::state::{self, StateData};
 use crate::framework::{CycleState, NodeInfo};
-use crate::plugins::helper::devices::{AllocatedState, DeviceId, IndexedSlice, PoolId, device_matches};
+use crate::plugins::helper::devices::{DeviceId, IndexedSlice, PoolId, device_matches};
 use schedscope_api::objects::{Device, DeviceTaint, Node, Pod, ResourceClaim};
 use schedscope_api::{NamespacedName, Quantity, Str, Time};
+
+pub use super::allocator::{CelError, SliceSelectionError};
 
 /// The evaluation of a pod's claims against the devices of a node.
 #[derive(Clone, Debug, PartialEq)]
@@ -107,7 +109,7 @@ pub struct SelectorEvidence {
     /// Whether the selector belongs to the class rather than the request.
     pub is_of_class: bool,
     /// Whether the device matches, or the compile or runtime error.
-    pub verdict: Result<bool, String>,
+    pub verdict: Result<bool, CelError>,
 }
 
 /// A shared counter that a device consumes.
@@ -134,10 +136,10 @@ pub fn explain(
     pod: &Pod,
     node_info: &NodeInfo,
     holders: impl Fn(&DeviceId) -> Vec<NamespacedName>,
-) -> Option<Result<DevicesEvidence, String>> {
+) -> Option<Result<DevicesEvidence, SliceSelectionError>> {
     let data = state::read(state).ok().filter(|data| !data.claims.is_empty())?;
     let node = node_info.node()?;
-    let explainer = Explainer { data, node, holders };
+    let explainer = Explainer { data, node, holders: &holders };
     Some(explainer.explain(pod, node_info))
 }
 
@@ -187,14 +189,14 @@ struct DeviceLocation<'a> {
     device: &'a Device,
 }
 
-struct Explainer<'a, H> {
+struct Explainer<'a> {
     data: &'a StateData,
     node: &'a Node,
-    holders: H,
+    holders: &'a dyn Fn(&DeviceId) -> Vec<NamespacedName>,
 }
 
-impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
-    fn explain(&self, pod: &Pod, node_info: &NodeInfo) -> Result<DevicesEvidence, String> {
+impl Explainer<'_> {
+    fn explain(&self, pod: &Pod, node_info: &NodeInfo) -> Result<DevicesEvidence, SliceSelectionError> {
         let data = self.data;
         let mut claims: Vec<Arc<ResourceClaim>> = data.named_claims().cloned().collect();
         if let Ok(Some((claim, _))) = extended_resources::claim_on_node(data, pod, node_info) {
@@ -202,7 +204,7 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
         }
         // There is no allocator if all claims are already allocated.
         let pools = match &data.allocator {
-            Some(allocator) => allocator.pools(self.node).map_err(|error| error.to_string())?,
+            Some(allocator) => allocator.pools(self.node)?,
             None => Vec::new(),
         };
         let of_pool = |pool: &Pool<'_>| PoolEvidence { id: pool.id.clone(), problem: problem(pool) };
@@ -241,8 +243,8 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
                     let left = |set: &str, counter: &str| {
                         counters.get(set).and_then(|counters| counters.get(counter)).copied()
                     };
-                    let place = DeviceLocation { pool, slice, index, device };
-                    devices.push(self.device(allocator, request, place, left));
+                    let location = DeviceLocation { pool, slice, index, device };
+                    devices.push(self.device(allocator, request, location, left));
                 }
             }
         }
@@ -272,18 +274,17 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
         let counters: Vec<CounterEvidence> = device
             .consumes_counters
             .iter()
-            .flat_map(|taken| {
-                taken.counters.iter().map(move |(name, counter)| (&taken.counter_set, name, counter))
+            .flat_map(|consumed| {
+                consumed.counters.iter().map(move |(name, counter)| (&consumed.counter_set, name, counter))
             })
-            .map(|(set, counter, taken)| CounterEvidence {
+            .map(|(set, counter, consumed)| CounterEvidence {
                 set: set.clone(),
                 counter: counter.clone(),
-                needed: taken.value,
+                needed: consumed.value,
                 left: left(set, counter).unwrap_or(Quantity::ZERO),
             })
             .collect();
-        let AllocatedState { by_claims, in_flight } = &allocator.allocated;
-        let in_use = [by_claims.pool(&pool.id), in_flight.pool(&pool.id)];
+        let in_use = allocator.allocated.pool(&pool.id);
         let consumed = in_use.map(|of_pool| of_pool?.capacity.get(&device.name));
         let has_capacity =
             !features.consumable_capacity || has_capacity_left(&consumed, request.capacity, &device.capacity);
@@ -325,8 +326,8 @@ fn selectors(
             let expression = selector.cel.as_ref()?.expression.clone();
             let compiled = allocator.selectors.get_or_compile(&expression);
             let verdict = compiled
-                .map_err(|error| error.to_string())
-                .and_then(|selector| slice.matches(index, &selector).map_err(|error| error.to_string()));
+                .map_err(CelError::Compile)
+                .and_then(|selector| slice.matches(index, &selector).map_err(CelError::Runtime));
             Some(SelectorEvidence { expression, is_of_class, verdict })
         })
         .collect()

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::allocator::request::EXACT_COUNT;
-use super::pod_claims::SPECIAL_CLAIM_NAME;
+use super::pod_claims::PLACEHOLDER_CLAIM_NAME;
 use super::state::{PodClaim, StateData};
 use crate::framework::pod_resources::is_sidecar;
 use crate::framework::{NodeInfo, PodResources, RequestOptions, Status};
@@ -39,8 +39,8 @@ pub(super) fn claim_of_pod(
     if !requests.scalar_resources.iter().any(is_device) {
         return None;
     }
-    let known = devices.claims.of_pod(objects, &pod.metadata.name, pod.uid());
-    let claim = known.cloned().unwrap_or_else(|| Arc::new(new_claim(pod)));
+    let existing = devices.claims.of_pod(objects, &pod.metadata.name, pod.uid());
+    let claim = existing.cloned().unwrap_or_else(|| Arc::new(new_claim(pod)));
     Some((claim, requests.scalar_resources))
 }
 
@@ -57,7 +57,7 @@ fn new_claim(pod: &Pod) -> ResourceClaim {
     ResourceClaim {
         metadata: ObjectMeta {
             namespace: pod.metadata.namespace.clone(),
-            name: Str::from(SPECIAL_CLAIM_NAME),
+            name: Str::from(PLACEHOLDER_CLAIM_NAME),
             // Identifies the claim while it is in flight, until the API server assigns a UID.
             uid: Uid::from(format!("extended-resources-of-{}", pod.uid())),
             owner_references: vec![owner],

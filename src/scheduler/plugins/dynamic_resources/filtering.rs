@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::DynamicResources;
-use super::allocator::{AllocateError, Allocator};
+use super::allocator::{AllocateError, Allocator, RequestError};
 use super::pod_claims::pod_claims;
 use super::state::{ClaimState, NodeAllocation, PodClaim, StateData, read};
 use super::{binding_conditions, extended_resources, node_allocatable};
@@ -27,7 +27,7 @@ impl PreFilterPlugin for DynamicResources {
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
         let cycle = state.pod_group_cycle;
-        let found = handle.state(|devices: &DeviceState| self.find_claims(handle, devices, &pod.pod, cycle));
+        let found = handle.state(|devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle));
         let (data, status) = match found.unwrap_or_else(|| Ok(StateData::default())) {
             Ok(data) if data.claims.is_empty() => (data, Status::skip()),
             Ok(data) => (data, Status::SUCCESS),
@@ -39,144 +39,137 @@ impl PreFilterPlugin for DynamicResources {
     }
 }
 
-impl DynamicResources {
-    /// Resolves the pod's claims and captures the device state needed to allocate them in this cycle.
-    fn find_claims(
-        &self,
-        handle: &Handle<'_>,
-        devices: &DeviceState,
-        pod: &Pod,
-        pod_group_cycle: Option<u64>,
-    ) -> Result<StateData, Status> {
-        let named = pod_claims(&devices.claims, handle.objects, pod).map_err(Status::unresolvable)?;
-        let (extended, scalar_resources) =
-            extended_resources::claim_of_pod(devices, handle.objects, pod).unzip();
-        let claims =
-            named.into_iter().map(|(_, claim)| (claim, false)).chain(extended.map(|claim| (claim, true)));
-        let claims = claims.map(|(claim, is_extended)| {
-            let state = claim_state(devices, &claim, pod_group_cycle)?;
-            if matches!(state, ClaimState::Pending) && !is_extended {
-                self.check_requests(devices, &claim)?;
-            }
-            Ok(PodClaim {
-                in_flight_uid: claim.metadata.uid.clone(),
-                claim,
-                is_extended,
-                state,
-                reserved: None,
-            })
-        });
-        let claims: Vec<PodClaim> = claims.collect::<Result<_, Status>>()?;
-        let allocator = claims.iter().any(|claim| !claim.is_allocated()).then(|| Allocator {
-            features: self.features,
-            allocated: devices.claims.allocated_state(),
-            slices: Arc::clone(&devices.slices),
-            classes: Arc::clone(&devices.classes),
-            selectors: self.selectors.clone(),
-            max_steps: self.max_steps,
-        });
-        Ok(StateData {
-            claims,
-            scalar_resources: scalar_resources.unwrap_or_default(),
-            extended_resources: Arc::clone(&devices.extended_resources),
-            allocator: allocator.map(Arc::new),
-            ..StateData::default()
-        })
-    }
+/// Resolves the pod's claims and captures the device state needed to allocate them in this cycle.
+fn find_claims(
+    plugin: &DynamicResources,
+    handle: &Handle<'_>,
+    devices: &DeviceState,
+    pod: &Pod,
+    pod_group_cycle: Option<u64>,
+) -> Result<StateData, Status> {
+    let named = pod_claims(&devices.claims, handle.objects, pod)
+        .map_err(|error| Status::unresolvable(error.to_string()))?;
+    let (extended, scalar_resources) = extended_resources::claim_of_pod(devices, handle.objects, pod).unzip();
+    let claims =
+        named.into_iter().map(|(_, claim)| (claim, false)).chain(extended.map(|claim| (claim, true)));
+    let claims = claims.map(|(claim, is_extended)| {
+        let state = claim_state(devices, &claim, pod_group_cycle)?;
+        if matches!(state, ClaimState::Pending) && !is_extended {
+            check_requests(plugin, devices, &claim)?;
+        }
+        Ok(PodClaim { in_flight_uid: claim.metadata.uid.clone(), claim, is_extended, state, reserved: None })
+    });
+    let claims: Vec<PodClaim> = claims.collect::<Result<_, Status>>()?;
+    let allocator = claims.iter().any(|claim| !claim.is_allocated()).then(|| Allocator {
+        features: plugin.features,
+        allocated: devices.claims.allocated_state(),
+        slices: Arc::clone(&devices.slices),
+        classes: Arc::clone(&devices.classes),
+        selectors: plugin.selectors.clone(),
+        max_steps: plugin.max_steps,
+    });
+    Ok(StateData {
+        claims,
+        scalar_resources: scalar_resources.unwrap_or_default(),
+        extended_resources: Arc::clone(&devices.extended_resources),
+        allocator: allocator.map(Arc::new),
+        ..StateData::default()
+    })
+}
 
-    /// Rejects a request that no node can satisfy.
-    fn check_requests(&self, devices: &DeviceState, claim: &ResourceClaim) -> Result<(), Status> {
-        claim.spec.devices.requests.iter().try_for_each(|request| {
-            let name = &request.name;
-            let invalid = |reason| {
-                Err(Status::unresolvable(format!(
-                    "resource claim {}, request {name}: {reason}",
-                    claim.metadata.key()
-                )))
-            };
-            match (&request.exactly, request.first_available.as_slice()) {
-                (Some(exactly), _) => check_class(devices, &exactly.device_class_name, name),
-                (None, []) => invalid("unknown request type"),
-                (None, _) if !self.features.prioritized_list => {
-                    invalid("has subrequests, but the DRAPrioritizedList feature is disabled")
-                }
-                (None, subrequests) => subrequests.iter().try_for_each(|sub| {
-                    check_class(devices, &sub.device_class_name, &format!("{name}/{}", sub.name))
-                }),
-            }
-        })
-    }
+/// Rejects a request that no node can satisfy.
+fn check_requests(
+    plugin: &DynamicResources,
+    devices: &DeviceState,
+    claim: &ResourceClaim,
+) -> Result<(), Status> {
+    claim.spec.devices.requests.iter().try_for_each(|request| {
+        let name = &request.name;
+        let invalid =
+            |error: RequestError| Err(Status::unresolvable(format!("resource {}", error.at(claim, name))));
+        match (&request.exactly, request.first_available.as_slice()) {
+            (Some(exactly), _) => check_class(devices, &exactly.device_class_name, name),
+            (None, []) => invalid(RequestError::UnknownType),
+            (None, _) if !plugin.features.prioritized_list => invalid(RequestError::PrioritizedListDisabled),
+            (None, subrequests) => subrequests.iter().try_for_each(|sub| {
+                check_class(devices, &sub.device_class_name, &format!("{name}/{}", sub.name))
+            }),
+        }
+    })
+}
 
-    fn filter_node(
-        &self,
-        handle: &Handle<'_>,
-        data: &StateData,
-        pod: &Pod,
-        node_info: &NodeInfo,
-    ) -> Result<(), Status> {
-        let Some(node) = node_info.node() else { return Ok(()) };
-        let (special, mappings) = extended_resources::claim_on_node(data, pod, node_info)?.unzip();
-        if special.is_none() && data.named_claims().next().is_none() {
-            return Ok(());
-        }
-        if self.node_allocatable {
-            let mut usable =
-                data.claims.iter().filter(|entry| entry.is_allocated() && is_reachable(entry, node));
-            usable.try_for_each(|entry| node_allocatable::check_sharing(pod, node_info, &entry.claim))?;
-        }
-        let mut found = None;
-        if let Some(allocator) = &data.allocator {
-            let results = allocate(allocator, &data.claims, special.as_ref(), node)?;
-            let statuses = match self.node_allocatable {
-                true => node_allocatable::check(
-                    handle,
-                    &allocator.slices,
-                    pod,
-                    node_info,
-                    data,
-                    &results,
-                    self.pod_level,
-                )?,
-                false => Vec::new(),
-            };
-            found =
-                Some(NodeAllocation { results, special, mappings: mappings.unwrap_or_default(), statuses });
-        }
-        if self.unavailable_claims(data, node, handle.now).next().is_some() {
-            return Err(Status::unresolvable(NOT_AVAILABLE));
-        }
-        if let Some(found) = found {
-            data.nodes.put(node.name(), found);
-        }
-        Ok(())
+fn filter_node(
+    plugin: &DynamicResources,
+    handle: &Handle<'_>,
+    data: &StateData,
+    pod: &Pod,
+    node_info: &NodeInfo,
+) -> Result<(), Status> {
+    let Some(node) = node_info.node() else { return Ok(()) };
+    let (extended_claim, mappings) = extended_resources::claim_on_node(data, pod, node_info)?.unzip();
+    if extended_claim.is_none() && data.named_claims().next().is_none() {
+        return Ok(());
     }
-
-    /// Returns the indexes of the allocated claims that cannot be used on the node.
-    pub(super) fn unavailable_claims(
-        &self,
-        data: &StateData,
-        node: &Node,
-        now: Time,
-    ) -> impl Iterator<Item = usize> {
-        let binding_failed = move |claim: &ResourceClaim| {
-            self.features.device_binding_and_status
-                && match binding_conditions::is_ready(claim) {
-                    Ok(is_ready) => {
-                        !is_ready && binding_conditions::has_timed_out(claim, self.binding_timeout, now)
-                    }
-                    Err(_) => true,
-                }
+    if plugin.node_allocatable {
+        let mut usable = data.claims.iter().filter(|entry| entry.is_allocated() && is_reachable(entry, node));
+        usable.try_for_each(|entry| node_allocatable::check_sharing(pod, node_info, &entry.claim))?;
+    }
+    let mut found = None;
+    if let Some(allocator) = &data.allocator {
+        let results = allocate(allocator, &data.claims, extended_claim.as_ref(), node)?;
+        let statuses = match plugin.node_allocatable {
+            true => node_allocatable::check(
+                handle,
+                &allocator.slices,
+                pod,
+                node_info,
+                data,
+                &results,
+                plugin.pod_level,
+            )?,
+            false => Vec::new(),
         };
-        let allocated = data.claims.iter().enumerate().filter(|(_, entry)| entry.is_allocated());
-        allocated
-            .filter(move |(_, entry)| !is_reachable(entry, node) || binding_failed(&entry.claim))
-            .map(|(index, _)| index)
+        found = Some(NodeAllocation {
+            results,
+            extended_claim,
+            mappings: mappings.unwrap_or_default(),
+            statuses,
+        });
     }
+    if unavailable_claims(plugin, data, node, handle.now).next().is_some() {
+        return Err(Status::unresolvable(NOT_AVAILABLE));
+    }
+    if let Some(found) = found {
+        data.nodes.put(node.name(), found);
+    }
+    Ok(())
+}
+
+/// Returns the indexes of the allocated claims that cannot be used on the node.
+pub(super) fn unavailable_claims(
+    plugin: &DynamicResources,
+    data: &StateData,
+    node: &Node,
+    now: Time,
+) -> impl Iterator<Item = usize> {
+    let binding_failed = move |claim: &ResourceClaim| {
+        plugin.features.device_binding_and_status
+            && match binding_conditions::is_ready(claim) {
+                Ok(is_ready) => {
+                    !is_ready && binding_conditions::has_timed_out(claim, plugin.binding_timeout, now)
+                }
+                Err(_) => true,
+            }
+    };
+    let allocated = data.claims.iter().enumerate().filter(|(_, entry)| entry.is_allocated());
+    allocated
+        .filter(move |(_, entry)| !is_reachable(entry, node) || binding_failed(&entry.claim))
+        .map(|(index, _)| index)
 }
 
 impl FilterPlugin for DynamicResources {
     fn filter(&self, handle: &Handle<'_>, state: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status {
-        read(state).and_then(|data| self.filter_node(handle, data, &pod.pod, node)).err().unwrap_or_default()
+        read(state).and_then(|data| filter_node(self, handle, data, &pod.pod, node)).err().unwrap_or_default()
     }
 }
 
@@ -233,8 +226,8 @@ fn allocate(
     match allocator.allocate(node, &pending) {
         Ok(Some(results)) => Ok(results.into_iter().chain(shared).collect()),
         Ok(None) => Err(Status::unresolvable("cannot allocate all claims")),
-        Err(AllocateError::OnNode(reason)) => Err(Status::unresolvable(reason)),
+        Err(error @ AllocateError::InvalidPools) => Err(Status::unresolvable(error.to_string())),
         Err(error @ AllocateError::TimedOut) => Err(Status::error(format!("node {}: {error}", node.name()))),
-        Err(AllocateError::Failed(message)) => Err(Status::error(message)),
+        Err(error) => Err(Status::error(error)),
     }
 }

@@ -1,10 +1,10 @@
 //! DynamicResources: schedules a pod on a node where its ResourceClaims can be allocated (KEP-4381).
 //!
-//! Follows `plugins/dynamicresources`. The allocator is in [`allocator`], and the cluster state that it uses
+//! Follows `plugins/dynamicresources`. The allocator is in `allocator`, and the cluster state that it uses
 //! in [`crate::plugins::helper::devices`]. Not implemented, since their feature gates are off by default: pod
 //! group claims (DRAWorkloadResourceClaims) and DeviceTaintRules.
 
-pub mod allocator;
+mod allocator;
 mod binding;
 mod binding_conditions;
 mod deallocation;
@@ -30,7 +30,7 @@ use crate::framework::{
     PreBindPlugin, PreEnqueuePlugin, PreFilterPlugin, ReservePlugin, ScorePlugin, SignFragment, SignPlugin,
     Status,
 };
-use crate::plugins::helper::devices::DeviceState;
+use crate::plugins::helper::devices::{DeviceState, selector_cache};
 pub use node_allocatable::node_allocatable_claim_statuses;
 use schedscope_api::Duration;
 use schedscope_api::objects::Pod;
@@ -62,17 +62,25 @@ pub struct DynamicResources {
 /// is an error.
 const NOT_SUPPORTED: [Gate; 2] = [Gate::DRADeviceTaintRules, Gate::DRAWorkloadResourceClaims];
 
+/// The enabled feature gates that the plugin does not support.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not supported: feature gate {} (turn off with {}=false)", join(.0, " and "), join(.0, "=false,"))]
+pub struct UnsupportedGates(Vec<Gate>);
+
+fn join(gates: &[Gate], separator: &str) -> String {
+    gates.iter().map(ToString::to_string).collect::<Vec<_>>().join(separator)
+}
+
 impl DynamicResources {
     /// Creates the plugin with the given arguments.
     ///
     /// # Errors
     /// Returns an error if an unsupported feature gate is enabled.
-    pub fn new(args: DynamicResourcesArgs, gates: &FeatureGates) -> Result<Self, String> {
-        let refused = NOT_SUPPORTED.iter().filter(|gate| gates.is_enabled(**gate));
-        let refused: Vec<String> = refused.map(ToString::to_string).collect();
-        if !refused.is_empty() {
-            let (names, off) = (refused.join(" and "), refused.join("=false,"));
-            return Err(format!("not supported: feature gate {names} (turn off with {off}=false)"));
+    pub fn new(args: DynamicResourcesArgs, gates: &FeatureGates) -> Result<Self, UnsupportedGates> {
+        let unsupported: Vec<Gate> =
+            NOT_SUPPORTED.into_iter().filter(|gate| gates.is_enabled(*gate)).collect();
+        if !unsupported.is_empty() {
+            return Err(UnsupportedGates(unsupported));
         }
         let has_timeout = gates.is_enabled(Gate::DRASchedulerFilterTimeout);
         Ok(Self {
@@ -82,10 +90,7 @@ impl DynamicResources {
             pod_level: gates.is_enabled(Gate::PodLevelResources),
             max_steps: steps_within(if has_timeout { args.filter_timeout } else { Duration::ZERO }),
             binding_timeout: args.binding_timeout,
-            selectors: SelectorCache::new(schedscope_cel::Features {
-                consumable_capacity: gates.is_enabled(Gate::DRAConsumableCapacity),
-                list_type_attributes: gates.is_enabled(Gate::DRAListTypeAttributes),
-            }),
+            selectors: selector_cache(gates),
         })
     }
 }
@@ -97,40 +102,24 @@ impl Plugin for DynamicResources {
     fn add_states(&self, states: &mut PluginStates) {
         states.add(DeviceState::new(&self.gates));
     }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
-    }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_post_filter(&self) -> Option<&dyn PostFilterPlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_reserve(&self) -> Option<&dyn ReservePlugin> {
-        Some(self)
-    }
-    fn as_pre_bind(&self) -> Option<&dyn PreBindPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_enqueue: PreEnqueuePlugin,
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_post_filter: PostFilterPlugin,
+        as_score: ScorePlugin,
+        as_reserve: ReservePlugin,
+        as_pre_bind: PreBindPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
 impl PreEnqueuePlugin for DynamicResources {
     fn pre_enqueue(&self, handle: &Handle<'_>, pod: &Arc<Pod>) -> Status {
-        match hints::claims_of(handle, pod) {
+        match pod_claims::claims_of(handle, pod) {
             Ok(_) => Status::SUCCESS,
-            Err(reason) => Status::unresolvable(reason),
+            Err(error) => Status::unresolvable(error.to_string()),
         }
     }
 }

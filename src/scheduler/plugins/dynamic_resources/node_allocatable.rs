@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::binding::latest_pod;
-use super::hints::claims_of;
+use super::pod_claims::claims_of;
 use super::state::{StateData, read};
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{Code, CycleState, Handle, NodeInfo, RequestOptions, Resource, Status};
@@ -169,11 +169,11 @@ fn check_demand(pod: &Pod, node: &NodeInfo, pod_level: bool) -> Result<(), Statu
     }
 
     let demand = Resource::from_list(&demand);
-    let amount = |of: &Resource, name: &str| match name {
-        "cpu" => of.milli_cpu,
-        "memory" => of.memory,
-        "ephemeral-storage" => of.ephemeral_storage,
-        _ => of.scalar_resources.get(name).copied().unwrap_or(0),
+    let amount = |amounts: &Resource, name: &str| match name {
+        "cpu" => amounts.milli_cpu,
+        "memory" => amounts.memory,
+        "ephemeral-storage" => amounts.ephemeral_storage,
+        _ => amounts.scalar_resources.get(name).copied().unwrap_or(0),
     };
     let excess = |name: &str| amount(&demand, name).saturating_sub(amount(node.allocatable(), name));
     let native = ["cpu", "memory", "ephemeral-storage"].into_iter().filter(|name| amount(&demand, name) > 0);

@@ -7,11 +7,12 @@ use super::pod_claims::{is_in_memory, is_reserved_for};
 use super::state::{PodClaim, read_mut};
 use super::{DynamicResources, FINALIZER};
 use crate::framework::{
-    ApiWrite, CycleState, Handle, HandleRequest, Plugin, PodInfo, ReservePlugin, Status, WriteVerb,
+    ApiWrite, CycleState, Handle, HandleRequest, PodInfo, ReservePlugin, Status, WriteVerb,
 };
 use crate::plugins::helper::devices::DeviceState;
+use crate::plugins::names;
 use schedscope_api::objects::{Pod, ResourceClaim};
-use schedscope_api::{NamespacedName, Str, Uid};
+use schedscope_api::{NamespacedName, Object, Str, Uid};
 
 impl ReservePlugin for DynamicResources {
     fn reserve(&self, handle: &Handle<'_>, state: &mut CycleState, _: &PodInfo, node_name: &Str) -> Status {
@@ -21,21 +22,16 @@ impl ReservePlugin for DynamicResources {
     fn unreserve(&self, handle: &Handle<'_>, state: &mut CycleState, pod: &PodInfo, node_name: &Str) {
         let Ok(data) = read_mut(state) else { return };
         for claim in data.named_claims() {
-            give_up(handle, &claim.metadata.uid, &claim.metadata.key());
+            release_in_flight(handle, &claim.metadata.uid, &claim.metadata.key());
             if claim.status.allocation.is_some() && is_reserved_for(&pod.pod, claim) {
-                self.write(
-                    handle,
-                    &pod.pod,
-                    WriteVerb::PatchStatus,
-                    without_reservation(handle, claim, &pod.pod),
-                );
+                write(handle, &pod.pod, WriteVerb::PatchStatus, without_reservation(handle, claim, &pod.pod));
             }
         }
-        if let Some(PodClaim { claim: special, in_flight_uid, .. }) = data.extended_claim() {
-            give_up(handle, in_flight_uid, &special.metadata.key());
-            if !is_in_memory(special) {
-                for (verb, claim) in deletion(special) {
-                    self.write(handle, &pod.pod, verb, claim);
+        if let Some(PodClaim { claim: extended_claim, in_flight_uid, .. }) = data.extended_claim() {
+            release_in_flight(handle, in_flight_uid, &extended_claim.metadata.key());
+            if !is_in_memory(extended_claim) {
+                for (verb, claim) in deletion(extended_claim) {
+                    write(handle, &pod.pod, verb, claim);
                 }
             }
         }
@@ -43,17 +39,14 @@ impl ReservePlugin for DynamicResources {
         if self.node_allocatable && has_statuses() {
             let mut cleared = super::binding::latest_pod(handle, &pod.pod);
             cleared.status.node_allocatable_resource_claim_statuses.clear();
-            let write = ApiWrite { verb: WriteVerb::PatchStatus, object: cleared.into() };
-            handle.request(HandleRequest::Write { pod: pod.uid().clone(), plugin: self.name(), write });
+            write(handle, &pod.pod, WriteVerb::PatchStatus, cleared);
         }
     }
 }
 
-impl DynamicResources {
-    fn write(&self, handle: &Handle<'_>, pod: &Pod, verb: WriteVerb, claim: ResourceClaim) {
-        let write = ApiWrite { verb, object: claim.into() };
-        handle.request(HandleRequest::Write { pod: pod.uid().clone(), plugin: self.name(), write });
-    }
+fn write(handle: &Handle<'_>, pod: &Pod, verb: WriteVerb, object: impl Into<Object>) {
+    let write = ApiWrite { verb, object: object.into() };
+    handle.request(HandleRequest::Write { pod: pod.uid().clone(), plugin: names::DYNAMIC_RESOURCES, write });
 }
 
 fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Result<(), Status> {
@@ -69,7 +62,7 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
             None => return Err(Status::error("claim allocation not found for node")),
         };
         let mut claim = ResourceClaim::clone(
-            found.special.as_ref().filter(|_| entry.is_extended).unwrap_or(&entry.claim),
+            found.extended_claim.as_ref().filter(|_| entry.is_extended).unwrap_or(&entry.claim),
         );
         add_finalizer(&mut claim);
         claim.status.allocation = Some(allocation.clone());
@@ -92,7 +85,7 @@ pub(super) fn add_finalizer(claim: &mut ResourceClaim) -> bool {
 
 /// Removes a claim's in-flight allocation, unless other pods share it, and restores the claim in the assume
 /// cache.
-fn give_up(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
+fn release_in_flight(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
     let restored = handle.change_state(|devices: &mut DeviceState| {
         if !devices.claims.remove_in_flight(uid, false) {
             return None;
@@ -106,9 +99,9 @@ fn give_up(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
 
 /// Returns the latest version of the claim with the pod removed from `reservedFor`.
 fn without_reservation(handle: &Handle<'_>, claim: &ResourceClaim, pod: &Pod) -> ResourceClaim {
-    let known = handle
+    let cached = handle
         .state(|devices: &DeviceState| devices.claims.get(handle.objects, &claim.metadata.key()).cloned());
-    let mut claim = known.flatten().map_or_else(|| claim.clone(), Arc::unwrap_or_clone);
+    let mut claim = cached.flatten().map_or_else(|| claim.clone(), Arc::unwrap_or_clone);
     claim.status.reserved_for.retain(|consumer| consumer.uid != *pod.uid());
     claim.metadata.resource_version.clear();
     claim

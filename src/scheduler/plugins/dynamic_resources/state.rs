@@ -86,8 +86,8 @@ pub(super) struct NodeAllocation {
     /// swaps allocations with it. Score and Reserve do the same.
     pub results: Vec<AllocationResult>,
     /// The claim for extended resources, with its requests for this node.
-    pub special: Option<Arc<ResourceClaim>>,
-    /// Which container uses which request of `special`.
+    pub extended_claim: Option<Arc<ResourceClaim>>,
+    /// Which container uses which request of `extended_claim`.
     pub mappings: Vec<ContainerExtendedResourceRequest>,
     /// The node-allocatable resources that the devices consume (KEP-5517).
     pub statuses: Vec<NodeAllocatableResourceClaimStatus>,

@@ -20,15 +20,16 @@ fn plugin(gates: &str) -> DynamicResources {
 
 #[test]
 fn unsupported_feature_gates_are_rejected() {
-    let refused = |gates: &str| {
+    let rejected = |gates: &str| {
         let gates = FeatureGates::parse(gates).unwrap();
         DynamicResources::new(DynamicResourcesArgs::from_value(None, "", &gates).unwrap(), &gates)
             .unwrap_err()
+            .to_string()
     };
     let rules = "not supported: feature gate DRADeviceTaintRules (turn off with DRADeviceTaintRules=false)";
-    assert_eq!(refused("AllBeta=true"), rules);
+    assert_eq!(rejected("AllBeta=true"), rules);
     assert_eq!(
-        refused("AllAlpha=true,AllBeta=true"),
+        rejected("AllAlpha=true,AllBeta=true"),
         "not supported: feature gate DRADeviceTaintRules and DRAWorkloadResourceClaims (turn off with \
          DRADeviceTaintRules=false,DRAWorkloadResourceClaims=false)"
     );
@@ -80,7 +81,7 @@ fn pod(claims: &[&str]) -> PodInfo {
     ))
 }
 
-fn answer(status: &Status) -> (Code, String) {
+fn result(status: &Status) -> (Code, String) {
     (status.code(), status.message())
 }
 
@@ -94,7 +95,7 @@ fn attempt(
     let mut state = CycleState::new();
     let (_, status) = plugin.pre_filter(&world.handle(), &mut state, pod, &[]);
     let nodes = world.snapshot.list().iter();
-    let nodes = nodes.map(|node| answer(&plugin.filter(&world.handle(), &state, pod, node)));
+    let nodes = nodes.map(|node| result(&plugin.filter(&world.handle(), &state, pod, node)));
     let answers = if status.is_success() { nodes.collect() } else { Vec::new() };
     (state, status, answers)
 }
@@ -111,10 +112,10 @@ fn attempt_in_group(
     state.pod_group_cycle = Some(cycle);
     let (_, status) = plugin.pre_filter(&world.handle(), &mut state, pod, &[]);
     if !status.is_success() {
-        return (state, vec![answer(&status)]);
+        return (state, vec![result(&status)]);
     }
     let nodes = world.snapshot.list().iter();
-    let answers = nodes.map(|node| answer(&plugin.filter(&world.handle(), &state, pod, node))).collect();
+    let answers = nodes.map(|node| result(&plugin.filter(&world.handle(), &state, pod, node))).collect();
     (state, answers)
 }
 
@@ -126,7 +127,7 @@ fn group_members_share_an_allocation_reserved_in_the_same_cycle() {
     let (mut first, _) = attempt_in_group(&plugin, &world, &pod, 7);
     assert!(plugin.reserve(&world.handle(), &mut first, &pod, &node).is_success());
     let (mut second, nodes) = attempt_in_group(&plugin, &world, &pod, 7);
-    assert_eq!(nodes, [success(), success()], "upstream does not ask where the shared devices are");
+    assert_eq!(nodes, [success(), success()], "upstream does not check the node of shared devices");
     assert!(plugin.reserve(&world.handle(), &mut second, &pod, &node).is_success());
     let in_progress = unresolvable("resource claim default/a is in the process of being allocated");
     assert_eq!(attempt_in_group(&plugin, &world, &pod, 8).1, std::slice::from_ref(&in_progress));
@@ -153,7 +154,7 @@ fn a_pod_without_claims_has_nothing_to_deallocate_and_scores_0() {
     assert_eq!(status.code(), Code::Skip);
     let handle = world.handle();
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(answer(&status), (Code::Unschedulable, "no new claims to deallocate".to_owned()));
+    assert_eq!(result(&status), (Code::Unschedulable, "no new claims to deallocate".to_owned()));
     assert_eq!(plugin.score(&handle, &state, &pod, &world.snapshot.list()[0]), Ok(0));
     assert!(plugin.reserve(&handle, &mut state, &pod, &"one".into()).is_success());
     let (result, status) = plugin.pre_bind_pre_flight(&handle, &mut state, &pod, &"one".into());
@@ -166,7 +167,7 @@ fn post_filter_fails_if_pre_filter_did_not_run() {
     let world = cluster(&plugin, "");
     let (handle, mut state) = (world.handle(), CycleState::new());
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(answer(&status), (Code::Error, "not found".to_owned()));
+    assert_eq!(result(&status), (Code::Error, "not found".to_owned()));
     assert!(!plugin.may_write(&state));
 }
 
@@ -176,30 +177,30 @@ fn pre_enqueue_gates_pods_with_missing_or_invalid_claims() {
     let going =
         claim("going", "").replace("uid: going", "uid: going, deletionTimestamp: '2026-01-01T00:00:00Z'");
     let world = cluster(&plugin, &(claim("there", "") + &going));
-    let ask = |spec: &str, status: &str| {
+    let run = |spec: &str, status: &str| {
         let pod = format!(
             "{{metadata: {{name: p, uid: p, namespace: default}}, spec: {{resourceClaims: [{spec}]}}, status: {{{status}}}}}"
         );
-        answer(&plugin.pre_enqueue(&world.handle(), &pod_info(&pod).pod))
+        result(&plugin.pre_enqueue(&world.handle(), &pod_info(&pod).pod))
     };
-    assert_eq!(ask("{name: c, resourceClaimName: there}", ""), success());
+    assert_eq!(run("{name: c, resourceClaimName: there}", ""), success());
     assert_eq!(
-        ask("{name: c, resourceClaimName: gone}", ""),
+        run("{name: c, resourceClaimName: gone}", ""),
         unresolvable("could not find ResourceClaim \"default/gone\"")
     );
     assert_eq!(
-        ask("{name: c, resourceClaimName: going}", ""),
+        run("{name: c, resourceClaimName: going}", ""),
         unresolvable("resourceclaim \"going\" is being deleted")
     );
     let template = "{name: c, resourceClaimTemplateName: t}";
-    assert_eq!(ask(template, ""), unresolvable("pod \"default/p\": ResourceClaim not created yet"));
+    assert_eq!(run(template, ""), unresolvable("pod \"default/p\": ResourceClaim not created yet"));
     assert_eq!(
-        ask(template, "resourceClaimStatuses: [{name: c, resourceClaimName: there}]"),
+        run(template, "resourceClaimStatuses: [{name: c, resourceClaimName: there}]"),
         unresolvable("ResourceClaim default/there was not created for Pod default/p (Pod is not owner)")
     );
-    assert_eq!(ask(template, "resourceClaimStatuses: [{name: c}]"), success(), "no claim is needed");
+    assert_eq!(run(template, "resourceClaimStatuses: [{name: c}]"), success(), "no claim is needed");
     assert_eq!(
-        ask("{name: c}", ""),
+        run("{name: c}", ""),
         unresolvable("pod \"default/p\", spec.resourceClaim \"c\": none of the supported fields are set")
     );
 }
@@ -217,7 +218,7 @@ fn reserved_devices_are_unavailable_to_other_pods_until_unreserve() {
     assert_eq!(nodes, [unresolvable("cannot allocate all claims"), success()]);
     let (_, status, _) = attempt(&plugin, &world, &first);
     let in_process = "resource claim default/a is in the process of being allocated";
-    assert_eq!(answer(&status), unresolvable(in_process));
+    assert_eq!(result(&status), unresolvable(in_process));
     plugin.unreserve(&world.handle(), &mut state, &first, &"one".into());
     let (_, _, nodes) = attempt(&plugin, &world, &second);
     assert_eq!(nodes, [success(), success()]);
@@ -243,7 +244,7 @@ fn claim_with_an_unknown_class_is_unresolvable() {
     let plugin = plugin("");
     let world = cluster(&plugin, &claim("a", "").replace("deviceClassName: gpu", "deviceClassName: tpu"));
     let (_, status, _) = attempt(&plugin, &world, &pod(&["a"]));
-    assert_eq!(answer(&status), unresolvable("request r: device class tpu does not exist"));
+    assert_eq!(result(&status), unresolvable("request r: device class tpu does not exist"));
 }
 
 #[test]
@@ -308,7 +309,7 @@ fn claim_update_conflict_is_retried() {
         }
     }
     let in_flight = world.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
-    assert_eq!(in_flight, Some(0), "what failed is not in flight any more");
+    assert_eq!(in_flight, Some(0), "a failed allocation is no longer in flight");
 }
 
 #[test]
@@ -343,7 +344,7 @@ fn pods_with_claims_cannot_be_signed() {
     assert_eq!(sign(&pod(&[])), Ok(Vec::new()));
     let status = sign(&pod(&["c"])).unwrap_err();
     let text = "pods with dra resource claims are not signable";
-    assert_eq!(answer(&status), (Code::Unschedulable, text.to_owned()));
+    assert_eq!(result(&status), (Code::Unschedulable, text.to_owned()));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Helpers shared by plugins: taints, score normalization, event objects for hints, signatures, default
+//! Helpers shared by plugins: taints, score normalization, queueing hints, signatures, default
 //! spreading, devices.
 //!
 //! Follows `pkg/scheduler/framework/plugins/helper` and parts of `pkg/scheduler/util`.
@@ -6,9 +6,10 @@
 pub mod csi_translation;
 pub mod devices;
 pub mod ephemeral;
+pub(super) mod hints;
 pub mod listers;
 pub mod normalize_score;
-pub mod objects;
+
 pub mod shape_score;
 pub mod signers;
 pub mod spread;

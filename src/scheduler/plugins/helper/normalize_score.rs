@@ -10,10 +10,12 @@ pub fn default_normalize_score(reverse: bool, scores: &mut [NodeScore]) {
     let highest = scores.iter().map(|score| score.score).max().unwrap_or(0).max(0);
     for score in scores {
         let scaled = if highest == 0 { 0 } else { MAX_NODE_SCORE.wrapping_mul(score.score) / highest };
-        score.score = match (reverse, highest) {
-            (true, _) => MAX_NODE_SCORE - scaled,
-            (false, 0) => score.score,
-            (false, _) => scaled,
+        score.score = if reverse {
+            MAX_NODE_SCORE - scaled
+        } else if highest == 0 {
+            score.score
+        } else {
+            scaled
         };
     }
 }

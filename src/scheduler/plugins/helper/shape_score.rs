@@ -2,6 +2,9 @@
 //!
 //! Follows `helper/shape_score.go`.
 
+use crate::config::plugin_args::{MAX_CUSTOM_PRIORITY_SCORE, UtilizationShapePoint};
+use crate::framework::MAX_NODE_SCORE;
+
 /// A point of the function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FunctionShapePoint {
@@ -9,6 +12,15 @@ pub struct FunctionShapePoint {
     pub utilization: i64,
     /// The score at that utilization.
     pub score: i64,
+}
+
+/// Converts a configured shape, with scores from 0 to 10, to one with node scores.
+pub fn scale_shape(shape: &[UtilizationShapePoint]) -> Vec<FunctionShapePoint> {
+    let scale = |point: &UtilizationShapePoint| FunctionShapePoint {
+        utilization: i64::from(point.utilization),
+        score: i64::from(point.score) * (MAX_NODE_SCORE / MAX_CUSTOM_PRIORITY_SCORE),
+    };
+    shape.iter().map(scale).collect()
 }
 
 /// Evaluates the function defined by `shape`, whose points are sorted by utilization. Interpolates linearly,

@@ -58,7 +58,7 @@ pub fn tolerations(pod: &Pod) -> Result<SignFragment, Status> {
 /// # Errors
 /// Returns an error if serialization fails.
 pub fn volumes(pod: &Pod) -> Result<SignFragment, Status> {
-    let is_there = |(name, source): &(&String, &Value)| *name != "name" && !source.is_null();
+    let is_source = |(name, source): &(&String, &Value)| *name != "name" && !source.is_null();
     let mut volumes: Vec<String> = pod
         .spec
         .volumes
@@ -66,7 +66,7 @@ pub fn volumes(pod: &Pod) -> Result<SignFragment, Status> {
         .filter(|volume| !["configMap", "secret"].iter().any(|source| helper_volumes::has(volume, source)))
         .map(|volume| {
             let sources: BTreeMap<&String, Value> =
-                volume.iter().filter(is_there).map(|(name, source)| (name, sorted(source))).collect();
+                volume.iter().filter(is_source).map(|(name, source)| (name, sorted(source))).collect();
             serde_json::to_string(&sources).map_err(Status::error)
         })
         .collect::<Result<_, _>>()?;
@@ -134,7 +134,8 @@ pub fn node_affinity(pod: &Pod) -> Result<SignFragment, Status> {
         let required = affinity.required.iter().flat_map(|required| &required.node_selector_terms);
         let mut required: Vec<_> = required.map(term).collect();
         required.sort_unstable();
-        let preferred = affinity.preferred.iter().map(|term_| (term_.weight, term(&term_.preference)));
+        let preferred =
+            affinity.preferred.iter().map(|preferred| (preferred.weight, term(&preferred.preference)));
         let mut preferred: Vec<_> = preferred.collect();
         preferred.sort_unstable();
         (required, preferred)

@@ -21,9 +21,9 @@ pub fn tolerates(
     if !toleration.key.is_empty() && toleration.key.as_ref() != key {
         return false;
     }
-    let compare = |is_right: fn(&i64, &i64) -> bool| {
+    let compare = |holds: fn(&i64, &i64) -> bool| {
         let numbers = canonical_integer(value).zip(canonical_integer(&toleration.value));
-        comparison && numbers.is_some_and(|(taint, own)| is_right(&taint, &own))
+        comparison && numbers.is_some_and(|(taint, tolerated)| holds(&taint, &tolerated))
     };
     match toleration.operator.as_str() {
         "" | "Equal" => toleration.value.as_ref() == value,
@@ -50,7 +50,7 @@ pub fn any_tolerates(tolerations: &[Toleration], taint: &Taint, comparison: bool
 }
 
 /// Whether the taint's effect is `NoSchedule` or `NoExecute`.
-pub const fn repels(taint: &Taint) -> bool {
+pub const fn blocks_scheduling(taint: &Taint) -> bool {
     matches!(taint.effect, TaintEffect::NoSchedule | TaintEffect::NoExecute)
 }
 
@@ -60,7 +60,7 @@ pub fn first_untolerated<'a>(
     tolerations: &[Toleration],
     comparison: bool,
 ) -> Option<&'a Taint> {
-    taints.iter().find(|taint| repels(taint) && !any_tolerates(tolerations, taint, comparison))
+    taints.iter().find(|taint| blocks_scheduling(taint) && !any_tolerates(tolerations, taint, comparison))
 }
 
 #[cfg(test)]
@@ -99,8 +99,8 @@ mod tests {
 
     #[test]
     fn comparisons_need_the_gate_and_canonical_numbers() {
-        let tolerated = |operator, own, taint, comparison| {
-            let toleration = toleration("sla", operator, own, "");
+        let tolerated = |operator, tolerated, taint, comparison| {
+            let toleration = toleration("sla", operator, tolerated, "");
             tolerates(&toleration, "sla", taint, &TaintEffect::NoSchedule, comparison)
         };
         assert!(tolerated("Gt", "900", "950", true), "the taint's value is above that of the toleration");

@@ -11,6 +11,11 @@ pub const PERSISTENT_VOLUME_CLAIM: &str = "persistentVolumeClaim";
 /// The source field of a generic ephemeral volume, whose PVC is created for the pod.
 pub const EPHEMERAL: &str = "ephemeral";
 
+/// Returns the volume's name.
+pub fn name(volume: &Volume) -> &str {
+    volume.get("name").and_then(Value::as_str).unwrap_or_default()
+}
+
 /// Returns the volume's source of this kind. As in Go, `null` counts as unset.
 pub fn source<'a>(volume: &'a Volume, kind: &str) -> Option<&'a Value> {
     volume.get(kind).filter(|source| !source.is_null())

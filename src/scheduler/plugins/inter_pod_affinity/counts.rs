@@ -47,15 +47,12 @@ impl TopologyCounts {
     /// Adds `change` to the count of the node's domain for `key`. Does nothing if the node does not have the
     /// label.
     pub(super) fn add(&mut self, snapshot: &Snapshot, key: &Str, node: &NodeInfo, change: i64) {
-        let index = match self.keys.iter().position(|(domains, _)| domains.key() == key) {
-            Some(index) => index,
-            None => {
-                let domains = snapshot.domains(key);
-                let zeros = DomainCounts::new(vec![0; domains.len()]);
-                self.keys.push((domains, zeros));
-                self.keys.len() - 1
-            }
-        };
+        let index = self.keys.iter().position(|(domains, _)| domains.key() == key).unwrap_or_else(|| {
+            let domains = snapshot.domains(key);
+            let zeros = DomainCounts::new(vec![0; domains.len()]);
+            self.keys.push((domains, zeros));
+            self.keys.len() - 1
+        });
         let Some((domains, counts)) = self.keys.get_mut(index) else { return };
         let Domain::Known(domain) = domains.of(node, snapshot.position_of(node)) else { return };
         let before = counts.get(domain);
@@ -76,7 +73,7 @@ impl fmt::Debug for TopologyCounts {
 }
 
 /// A builder that accumulates counts one pod class at a time.
-pub(super) struct Adder<'a> {
+pub(super) struct CountsBuilder<'a> {
     snapshot: &'a Snapshot,
     keys: Vec<(Arc<Domains>, Vec<i64>)>,
     /// The nodes whose pods are counted, by position. `None` means all nodes.
@@ -84,7 +81,7 @@ pub(super) struct Adder<'a> {
     has_added: bool,
 }
 
-impl<'a> Adder<'a> {
+impl<'a> CountsBuilder<'a> {
     pub(super) fn new(snapshot: &'a Snapshot) -> Self {
         Self::on(snapshot, None)
     }
@@ -95,21 +92,18 @@ impl<'a> Adder<'a> {
     }
 
     /// Registers a key, so that it appears in the result even if nothing is added. Returns its index.
-    pub(super) fn know(&mut self, key: &Str) -> usize {
-        match self.keys.iter().position(|(domains, _)| domains.key() == key) {
-            Some(index) => index,
-            None => {
-                let domains = self.snapshot.domains(key);
-                let zeros = vec![0; domains.len()];
-                self.keys.push((domains, zeros));
-                self.keys.len() - 1
-            }
-        }
+    pub(super) fn register_key(&mut self, key: &Str) -> usize {
+        self.keys.iter().position(|(domains, _)| domains.key() == key).unwrap_or_else(|| {
+            let domains = self.snapshot.domains(key);
+            let zeros = vec![0; domains.len()];
+            self.keys.push((domains, zeros));
+            self.keys.len() - 1
+        })
     }
 
     /// Adds `number` to the domain of each pod of the class.
     pub(super) fn add(&mut self, key: &Str, class: &PodClass, number: i64) {
-        let index = self.know(key);
+        let index = self.register_key(key);
         let Some((domains, numbers)) = self.keys.get_mut(index) else { return };
         for (position, n_pods) in class.nodes() {
             let Some(domain) = domains.at(position) else { continue };

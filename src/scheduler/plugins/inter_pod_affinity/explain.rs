@@ -1,9 +1,8 @@
 //! The counts behind a Filter result or a score. For display only; they do not affect scheduling.
 
 use super::counts::TopologyCounts;
-use super::filtering;
-use super::scoring;
-use crate::framework::{CycleState, NodeInfo, Snapshot};
+
+use crate::framework::CycleState;
 use schedscope_api::Str;
 
 /// The count of matching pods in a node's domain for one topology key.
@@ -60,19 +59,4 @@ pub(super) fn in_domains(
         }
     });
     keys.collect()
-}
-
-/// Returns the inputs of the Filter checks for a node, or `None` if the plugin was skipped.
-pub fn explain_affinity(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<AffinityOnNode> {
-    filtering::explain(state, snapshot.position(node.name()))
-}
-
-/// Returns the sums of weights in the node's domains, which add up to its raw score, or `None` if the plugin
-/// was skipped.
-pub fn explain_affinity_score(
-    state: &CycleState,
-    snapshot: &Snapshot,
-    node: &NodeInfo,
-) -> Option<Vec<PodsInDomain>> {
-    scoring::explain(state, snapshot.position(node.name()))
 }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::counts::{Adder, TopologyCounts};
+use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{AffinityOnNode, in_domains};
 use super::{InterPodAffinity, matches_all_terms, namespace_labels};
 use crate::framework::topology::Domain;
@@ -41,11 +41,11 @@ struct IncomingTerms {
 impl PreFilterState {
     fn new(handle: &Handle<'_>, pod: &PodInfo, terms: IncomingTerms) -> Self {
         let (snapshot, metadata) = (handle.snapshot, &pod.pod.metadata);
-        let mut existing = Adder::on(snapshot, snapshot.list_with_required_anti_affinity());
-        let mut affinity = Adder::new(snapshot);
-        let mut anti_affinity = Adder::new(snapshot);
+        let mut existing = CountsBuilder::on(snapshot, snapshot.list_with_required_anti_affinity());
+        let mut affinity = CountsBuilder::new(snapshot);
+        let mut anti_affinity = CountsBuilder::new(snapshot);
         for term in &terms.affinity {
-            affinity.know(term.topology_key());
+            affinity.register_key(term.topology_key());
         }
         for class in snapshot.pods().classes() {
             for term in class.affinity().map_or(&[][..], |terms| &terms.required_anti_affinity) {
@@ -95,16 +95,16 @@ impl PreFilterState {
     }
 
     fn is_affinity_satisfied(&self, node: &NodeInfo, position: Option<usize>) -> bool {
-        let mut is_everywhere = true;
+        let mut all_terms_match = true;
         for (domains, counts) in self.affinity.keys() {
             match domains.of(node, position) {
                 Domain::Absent => return false,
-                Domain::Known(domain) => is_everywhere &= counts.get(domain) > 0,
-                Domain::Foreign => is_everywhere = false,
+                Domain::Known(domain) => all_terms_match &= counts.get(domain) > 0,
+                Domain::Foreign => all_terms_match = false,
             }
         }
         // The first pod of a group with affinity to itself must be schedulable somewhere.
-        is_everywhere || self.affinity.is_zero() && self.terms.matches_own_terms
+        all_terms_match || self.affinity.is_zero() && self.terms.matches_own_terms
     }
 }
 
@@ -194,8 +194,9 @@ impl FilterPlugin for InterPodAffinity {
     }
 }
 
-/// Returns the inputs of the Filter checks for the node at a snapshot position.
-pub(super) fn explain(state: &CycleState, position: Option<usize>) -> Option<AffinityOnNode> {
+/// Returns the inputs of the Filter checks for a node, or `None` if the plugin was skipped.
+pub fn explain_affinity(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<AffinityOnNode> {
+    let position = snapshot.position(node.name());
     let counted = state.read::<PreFilterState>()?;
     let with_key = |terms: &[AffinityTerm], key: &str| {
         terms.iter().filter(|term| term.topology_key().as_ref() == key).count()

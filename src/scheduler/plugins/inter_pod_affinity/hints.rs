@@ -3,58 +3,39 @@
 //! Follows the queueing hints of `interpodaffinity/plugin.go`. Terms are matched without resolving their
 //! namespace selectors.
 
-use super::super::helper::objects::{as_pods, changed_node};
 use super::{InterPodAffinity, matches_all_terms};
 use crate::framework::{
-    ActionType, AffinityTerm, ClusterEvent, ClusterEventWithHint, EnqueueExtensions, EventResource,
-    PodAffinityTerms, QueueingHint,
+    ActionType, AffinityTerm, ClusterEventWithHint, EnqueueExtensions, EventResource, PodAffinityTerms,
+    QueueingHint,
 };
-use schedscope_api::Object;
+use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod};
-
-type Hint = Result<QueueingHint, String>;
 
 impl EnqueueExtensions for InterPodAffinity {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let pods = ActionType::ADD | ActionType::UPDATE_POD_LABEL | ActionType::DELETE;
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_LABEL;
         vec![
-            ClusterEventWithHint::hinted(ClusterEvent::new(EventResource::Pod, pods), |_, pod, old, new| {
-                is_schedulable_after_pod_change(pod, old, new)
-            }),
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Node, nodes),
-                |_, pod, old, new| is_schedulable_after_node_change(pod, old, new),
-            ),
+            hinted(EventResource::Pod, pods, after_pod_change),
+            hinted(EventResource::Node, nodes, after_node_change),
         ]
     }
-}
-
-const fn queue_if(condition: bool) -> Hint {
-    Ok(if condition { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-}
-
-/// Returns a pod's required affinity and anti-affinity terms.
-fn required_terms(pod: &Pod) -> Result<(Vec<AffinityTerm>, Vec<AffinityTerm>), String> {
-    PodAffinityTerms::required_of(pod).map_err(|error| error.to_string())
 }
 
 fn matches_all(terms: &[AffinityTerm], pod: &Pod) -> bool {
     matches_all_terms(terms, &pod.metadata.namespace, &pod.metadata.labels)
 }
 
-fn is_schedulable_after_pod_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (original, modified) = as_pods(old, new)?;
+fn after_pod_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let (original, modified) = event.objects::<Pod>()?;
     // The pod's own labels changed; its old labels may have matched the anti-affinity of existing pods.
     if original.is_some() && modified.is_some_and(|modified| modified.uid() == pod.uid()) {
         return Ok(QueueingHint::Queue);
     }
-    let has_no_node =
-        |other: &Pod| other.spec.node_name.is_empty() && other.status.nominated_node_name.is_empty();
-    if original.is_some_and(|pod| has_no_node(pod)) || modified.is_some_and(|pod| has_no_node(pod)) {
+    if [original, modified].into_iter().flatten().any(|other| !has_node(other)) {
         return Ok(QueueingHint::QueueSkip);
     }
-    let (affinity, anti_affinity) = required_terms(pod)?;
+    let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
     match (original, modified) {
         (Some(original), Some(modified)) => queue_if(
             !matches_all(&affinity, original) && matches_all(&affinity, modified)
@@ -65,16 +46,16 @@ fn is_schedulable_after_pod_change(pod: &Pod, old: Option<&Object>, new: Option<
             if matches_all(&anti_affinity, deleted) {
                 return Ok(QueueingHint::Queue);
             }
-            let (_, their_anti_affinity) = required_terms(deleted)?;
+            let (_, their_anti_affinity) = PodAffinityTerms::required_of(deleted)?;
             queue_if(matches_all(&their_anti_affinity, pod))
         }
         (None, None) => Ok(QueueingHint::QueueSkip),
     }
 }
 
-fn is_schedulable_after_node_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (original, modified) = changed_node(old, new)?;
-    let (affinity, anti_affinity) = required_terms(pod)?;
+fn after_node_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let (original, modified) = event.changed::<Node>()?;
+    let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
     let Some(original) = original else {
         // For anti-affinity, a node without the key always passes, and a node with it may be in a new domain.
         let has_key = |term: &AffinityTerm| modified.label(term.topology_key()).is_some();

@@ -22,7 +22,9 @@ mod scoring;
 #[cfg(test)]
 mod tests;
 
-pub use explain::{AffinityOnNode, PodsInDomain, explain_affinity, explain_affinity_score};
+pub use explain::{AffinityOnNode, PodsInDomain};
+pub use filtering::explain_affinity;
+pub use scoring::explain_affinity_score;
 
 use super::helper::signers;
 use super::names;
@@ -65,23 +67,13 @@ impl Plugin for InterPodAffinity {
     fn name(&self) -> &'static str {
         names::INTER_POD_AFFINITY
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 

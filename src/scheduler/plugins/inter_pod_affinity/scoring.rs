@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::counts::{Adder, TopologyCounts};
+use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
 use crate::framework::{
@@ -21,7 +21,7 @@ struct PreScoreState {
 
 /// An accumulator for the weights of the terms of the incoming pod and the existing pods.
 struct TermWeights<'a> {
-    adder: Adder<'a>,
+    builder: CountsBuilder<'a>,
     /// The incoming pod's preferred terms, with namespaces resolved. Anti-affinity weights are negated.
     preferred: Vec<WeightedAffinityTerm>,
     hard_weight: i64,
@@ -34,7 +34,7 @@ impl TermWeights<'_> {
     fn add_class(&mut self, class: &PodClass) {
         for WeightedAffinityTerm { term, weight } in &self.preferred {
             if term.matches(class.namespace(), class.labels(), &Labels::new()) {
-                self.adder.add(term.topology_key(), class, i64::from(*weight));
+                self.builder.add(term.topology_key(), class, i64::from(*weight));
             }
         }
         let Some(theirs) = class.affinity() else { return };
@@ -44,7 +44,7 @@ impl TermWeights<'_> {
         let anti = theirs.preferred_anti_affinity.iter().map(|own| (&own.term, -i64::from(own.weight)));
         for (term, weight) in required.chain(affinity).chain(anti) {
             if term.matches(self.namespace, self.labels, &self.namespace_labels) {
-                self.adder.add(term.topology_key(), class, weight);
+                self.builder.add(term.topology_key(), class, weight);
             }
         }
     }
@@ -81,10 +81,10 @@ impl PreScorePlugin for InterPodAffinity {
             affinity.chain(terms.preferred_anti_affinity.iter().map(|own| resolved(own, -1))).collect()
         });
         let metadata = &pod.pod.metadata;
-        let mut opinions = TermWeights {
-            adder: match has_preferred {
-                true => Adder::new(handle.snapshot),
-                false => Adder::on(handle.snapshot, handle.snapshot.list_with_affinity()),
+        let mut weights = TermWeights {
+            builder: match has_preferred {
+                true => CountsBuilder::new(handle.snapshot),
+                false => CountsBuilder::on(handle.snapshot, handle.snapshot.list_with_affinity()),
             },
             preferred: preferred.unwrap_or_default(),
             hard_weight: i64::from(self.args.hard_pod_affinity_weight),
@@ -94,12 +94,12 @@ impl PreScorePlugin for InterPodAffinity {
         };
         let classes = handle.snapshot.pods().classes();
         for class in classes.filter(|class| has_preferred || class.affinity().is_some()) {
-            opinions.add_class(class);
+            weights.add_class(class);
         }
-        if !opinions.adder.has_added() {
+        if !weights.builder.has_added() {
             return Status::skip();
         }
-        state.write(self.name(), PreScoreState { weights: opinions.adder.finish() });
+        state.write(self.name(), PreScoreState { weights: weights.builder.finish() });
         Status::SUCCESS
     }
 }
@@ -156,8 +156,13 @@ fn normalized(part: i64, whole: i64) -> i64 {
     if whole > 0 { (MAX_NODE_SCORE as f64 * (part as f64 / whole as f64)) as i64 } else { 0 }
 }
 
-/// Returns the sums of weights in the domains of the node at a snapshot position.
-pub(super) fn explain(state: &CycleState, position: Option<usize>) -> Option<Vec<PodsInDomain>> {
+/// Returns the sums of weights in the node's domains, which add up to its raw score, or `None` if the plugin
+/// was skipped.
+pub fn explain_affinity_score(
+    state: &CycleState,
+    snapshot: &Snapshot,
+    node: &NodeInfo,
+) -> Option<Vec<PodsInDomain>> {
     let state = state.read::<PreScoreState>()?;
-    Some(in_domains(&state.weights, position, |_| 0))
+    Some(in_domains(&state.weights, snapshot.position(node.name()), |_| 0))
 }

@@ -98,7 +98,7 @@ fn required_affinity_needs_a_matching_pod_in_the_domain() {
     let wants = |terms: &[String]| pod_with("p", "", &required("podAffinity", terms));
     let (zone, host) = (|selector| term("zone", selector, ""), |selector| term("host", selector, ""));
     let there = [web("w", "a1")];
-    assert_eq!(verdicts(&wants(&[zone(WEB)]), &there), "..AA", "any node of the zone will do");
+    assert_eq!(verdicts(&wants(&[zone(WEB)]), &there), "..AA", "any node in the zone matches");
     assert_eq!(verdicts(&wants(&[host(WEB)]), &there), ".AAA");
     assert_eq!(verdicts(&wants(&[zone(DB)]), &there), "AAAA");
     // A single pod must match all terms; a web pod and a database pod on the same node do not.
@@ -242,8 +242,8 @@ fn preferences_add_up_for_each_pod_in_the_domain() {
     let (zone, host) = (term("zone", WEB, ""), term("host", WEB, ""));
     let there = [web("w", "a1")];
     assert_eq!(score(&near(&[(10, zone.clone())]), &there), [(10, 100), (10, 100), (0, 0), (0, 0)]);
-    let away = preferred("podAntiAffinity", &[(10, zone.clone())]);
-    assert_eq!(score(&away, &there), [(-10, 0), (-10, 0), (0, 100), (0, 100)]);
+    let anti_affine = preferred("podAntiAffinity", &[(10, zone.clone())]);
+    assert_eq!(score(&anti_affine, &there), [(-10, 0), (-10, 0), (0, 100), (0, 100)]);
     let three = [web("w", "a1"), web("w2", "a2"), web("w3", "b1")];
     assert_eq!(score(&near(&[(3, zone.clone())]), &three), [(6, 100), (6, 100), (3, 50), (0, 0)]);
     let with_db = [web("w", "a1"), pod_with("d", "app: db", "nodeName: b1")];
@@ -300,52 +300,60 @@ fn queueing_hints_for_pod_events() {
             &[term("zone", WEB, ""), term("zone", "{matchExpressions: [{key: v, operator: Exists}]}", "")],
         ),
     ));
-    let away = pod(&pod_with("p", "app: db", &required("podAntiAffinity", &[term("zone", WEB, "")])));
+    let anti_affine = pod(&pod_with("p", "app: db", &required("podAntiAffinity", &[term("zone", WEB, "")])));
     let (on_node, matching) = ("nodeName: n", "app: web, v: 1");
     let shy =
         |selector| format!("nodeName: n, {}", required("podAntiAffinity", &[term("zone", selector, "")]));
-    for (what, waiting, old, new, expected) in [
+    for (case, waiting, old, new, expected) in [
         ("a pod came that matches all affinity terms", &near, None, Some(other(matching, on_node)), Queue),
         ("a pod came that matches one of two", &near, None, Some(other("app: web", on_node)), QueueSkip),
         ("a pod came that waits itself", &near, None, Some(other(matching, "")), QueueSkip),
-        (
-            "a pod came to match",
-            &near,
-            Some(other("app: web", on_node)),
-            Some(other(matching, on_node)),
-            Queue,
-        ),
+        ("a pod now matches", &near, Some(other("app: web", on_node)), Some(other(matching, on_node)), Queue),
         ("a pod ceased to match", &near, Some(other(matching, on_node)), Some(other("", on_node)), QueueSkip),
         // Deleting a pod that matches the affinity terms does not requeue the pod.
         ("a pod that matched is gone", &near, Some(other(matching, on_node)), None, QueueSkip),
-        ("a disliked pod is gone", &away, Some(other("app: web", on_node)), None, Queue),
-        ("another pod is gone", &away, Some(other("app: mail", on_node)), None, QueueSkip),
-        ("a pod that disliked this one is gone", &away, Some(other("", &shy(DB))), None, Queue),
+        ("a disliked pod is gone", &anti_affine, Some(other("app: web", on_node)), None, Queue),
+        ("another pod is gone", &anti_affine, Some(other("app: mail", on_node)), None, QueueSkip),
+        ("a pod that disliked this one is gone", &anti_affine, Some(other("", &shy(DB))), None, Queue),
         (
-            "a pod that disliked others is gone",
-            &away,
+            "a pod with anti-affinity was deleted",
+            &anti_affine,
             Some(other("", &shy("{matchLabels: {app: mail}}"))),
             None,
             QueueSkip,
         ),
-        ("a disliked pod changed", &away, Some(other("app: web", on_node)), Some(other("", on_node)), Queue),
         (
-            "a pod came to be disliked",
-            &away,
+            "a disliked pod changed",
+            &anti_affine,
+            Some(other("app: web", on_node)),
+            Some(other("", on_node)),
+            Queue,
+        ),
+        (
+            "a pod now matches the anti-affinity",
+            &anti_affine,
             Some(other("", on_node)),
             Some(other("app: web", on_node)),
             QueueSkip,
         ),
     ] {
-        assert_eq!(hint(&plugin(), POD_EVENTS, waiting, old.as_ref(), new.as_ref()), Ok(expected), "{what}");
+        assert_eq!(hint(&plugin(), POD_EVENTS, waiting, old.as_ref(), new.as_ref()), Ok(expected), "{case}");
     }
     let own = |labels| pod_object(&pod_with("p", labels, ""));
     let (before, after) = (own("app: db"), own("app: mail"));
-    assert_eq!(hint(&plugin(), POD_EVENTS, &away, Some(&before), Some(&after)), Ok(Queue), "its own labels");
+    assert_eq!(
+        hint(&plugin(), POD_EVENTS, &anti_affine, Some(&before), Some(&after)),
+        Ok(Queue),
+        "its own labels"
+    );
     let nominated = pod_object(
         "{metadata: {name: other, namespace: default, labels: {app: web}}, status: {nominatedNodeName: n}}",
     );
-    assert_eq!(hint(&plugin(), POD_EVENTS, &away, Some(&nominated), None), Ok(Queue), "a nominated pod");
+    assert_eq!(
+        hint(&plugin(), POD_EVENTS, &anti_affine, Some(&nominated), None),
+        Ok(Queue),
+        "a nominated pod"
+    );
 }
 
 #[test]
@@ -353,27 +361,27 @@ fn queueing_hints_for_node_events() {
     use QueueingHint::{Queue, QueueSkip};
     const NODE_EVENTS: usize = 1;
     let near = pod(&pod_with("p", "", &required("podAffinity", &[term("zone", WEB, "")])));
-    let away = pod(&pod_with("p", "", &required("podAntiAffinity", &[term("zone", WEB, "")])));
+    let anti_affine = pod(&pod_with("p", "", &required("podAntiAffinity", &[term("zone", WEB, "")])));
     let node = |labels: &str| node_object(&format!("{{metadata: {{name: n, labels: {{{labels}}}}}}}"));
-    for (what, waiting, old, new, expected) in [
+    for (case, waiting, old, new, expected) in [
         ("a node with the key", &near, None, "zone: a", Queue),
         ("a node without it", &near, None, "", QueueSkip),
         ("other labels", &near, Some("zone: a"), "zone: a, x: y", QueueSkip),
         ("another domain", &near, Some("zone: a"), "zone: b", Queue),
         ("a domain at last", &near, Some(""), "zone: a", Queue),
         ("no domain any more", &near, Some("zone: a"), "", QueueSkip),
-        ("a node with the key", &away, None, "zone: a", Queue),
-        ("a node without it", &away, None, "", Queue),
-        ("other labels", &away, Some("zone: a"), "zone: a, x: y", QueueSkip),
-        ("another domain", &away, Some("zone: a"), "zone: b", Queue),
-        ("a domain at last", &away, Some(""), "zone: a", QueueSkip),
-        ("no domain any more", &away, Some("zone: a"), "", Queue),
+        ("a node with the key", &anti_affine, None, "zone: a", Queue),
+        ("a node without it", &anti_affine, None, "", Queue),
+        ("other labels", &anti_affine, Some("zone: a"), "zone: a, x: y", QueueSkip),
+        ("another domain", &anti_affine, Some("zone: a"), "zone: b", Queue),
+        ("a domain at last", &anti_affine, Some(""), "zone: a", QueueSkip),
+        ("no domain any more", &anti_affine, Some("zone: a"), "", Queue),
     ] {
         let old = old.map(node);
         assert_eq!(
             hint(&plugin(), NODE_EVENTS, waiting, old.as_ref(), Some(&node(new))),
             Ok(expected),
-            "{what}"
+            "{case}"
         );
     }
 }

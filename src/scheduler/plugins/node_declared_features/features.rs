@@ -66,9 +66,7 @@ impl FeatureSet {
 
 impl fmt::Display for FeatureSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<&str> =
-            KNOWN.iter().zip(self.0).filter(|(_, is_in)| *is_in).map(|(name, _)| *name).collect();
-        f.write_str(&names.join(","))
+        f.write_str(&self.names().collect::<Vec<_>>().join(","))
     }
 }
 

@@ -8,16 +8,14 @@ mod features;
 use std::sync::Arc;
 
 use self::features::FeatureSet;
-use super::helper::objects::{as_pods, changed_node};
 use super::helper::signers;
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, QueueingHint,
-    SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin, Status,
 };
-use schedscope_api::Object;
-use schedscope_api::objects::Pod;
+use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
+use schedscope_api::objects::{Node, Pod};
 
 const REASON: &str = "node(s) didn't match Pod's required features";
 
@@ -38,17 +36,11 @@ impl Plugin for NodeDeclaredFeatures {
     fn name(&self) -> &'static str {
         names::NODE_DECLARED_FEATURES
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -104,38 +96,20 @@ impl EnqueueExtensions for NodeDeclaredFeatures {
         }
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_DECLARED_FEATURE;
         vec![
-            ClusterEventWithHint::hinted(ClusterEvent::new(EventResource::Node, nodes), |_, _, old, new| {
-                is_schedulable_after_node_change(old, new)
-            }),
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Pod, ActionType::UPDATE),
-                |_, pod, old, new| is_schedulable_after_pod_update(pod, old, new),
-            ),
+            hinted(EventResource::Node, nodes, after_node_change),
+            hinted(EventResource::Pod, ActionType::UPDATE, after_pod_update),
         ]
     }
 }
 
-fn is_schedulable_after_node_change(
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (original, modified) = changed_node(old, new)?;
-    let is_same = original
-        .is_some_and(|original| original.status.declared_features == modified.status.declared_features);
-    Ok(if is_same { QueueingHint::QueueSkip } else { QueueingHint::Queue })
+fn after_node_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<Node>()?;
+    queue_if(old.is_none_or(|old| old.status.declared_features != new.status.declared_features))
 }
 
-fn is_schedulable_after_pod_update(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (Some(original), Some(modified)) = as_pods(old, new)? else {
-        return Err("expected two Pods".to_owned());
-    };
-    let helps =
-        pod.uid() == modified.uid() && FeatureSet::needed_by(original) != FeatureSet::needed_by(modified);
-    Ok(if helps { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+fn after_pod_update(pod: &Pod, event: Event<'_>) -> Hint {
+    let (old, (_, new)) = (event.old::<Pod>()?, event.changed::<Pod>()?);
+    queue_if(pod.uid() == new.uid() && FeatureSet::needed_by(old) != FeatureSet::needed_by(new))
 }
 
 impl SignPlugin for NodeDeclaredFeatures {
@@ -151,7 +125,9 @@ impl SignPlugin for NodeDeclaredFeatures {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object};
+    use schedscope_api::Object;
 
     const PLUGIN: NodeDeclaredFeatures = NodeDeclaredFeatures { is_enabled: true };
     const NODES: [&str; 3] = [

@@ -53,15 +53,7 @@ impl Plugin for BalancedAllocation {
     fn add_states(&self, states: &mut PluginStates) {
         states.add(DeviceState::new(&self.gates));
     }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
-    }
+    implements! { as_pre_score: PreScorePlugin, as_score: ScorePlugin, as_sign: SignPlugin }
 }
 
 impl PreScorePlugin for BalancedAllocation {
@@ -106,8 +98,8 @@ impl ScorePlugin for BalancedAllocation {
     }
 }
 
-fn fraction(taken: i64, amounts: Amounts) -> f64 {
-    (taken as f64 / amounts.allocatable as f64).min(1.0)
+fn fraction(used: i64, amounts: Amounts) -> f64 {
+    (used as f64 / amounts.allocatable as f64).min(1.0)
 }
 
 /// Returns 100 × (1 − standard deviation of the fractions), which is 100 if all are equal.

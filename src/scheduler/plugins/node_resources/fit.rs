@@ -33,7 +33,7 @@ pub struct Fit {
     /// The options for computing the requests of the incoming pod.
     options: RequestOptions,
     /// The options for computing the requests of assigned pods.
-    pub(super) placed_options: RequestOptions,
+    pub(super) assigned_options: RequestOptions,
     scorer: ResourceAllocationScorer,
     strategy: Strategy,
     gates: FeatureGates,
@@ -96,7 +96,7 @@ impl Fit {
             ignored_resources: args.ignored_resources.into_iter().collect(),
             ignored_resource_groups: args.ignored_resource_groups.into_iter().collect(),
             options: RequestOptions::from_gates(gates).of_spec(),
-            placed_options: RequestOptions::from_gates(gates),
+            assigned_options: RequestOptions::from_gates(gates),
             // Upstream sets none of the feature gates for this score: it counts container requests from the
             // spec and ignores pod-level requests.
             scorer: ResourceAllocationScorer::new(
@@ -139,6 +139,19 @@ impl Fit {
         self.gates.is_enabled(Gate::DRAExtendedResource)
     }
 
+    /// Computes the Filter status of a node: Success if no resource is insufficient.
+    fn filter_status(&self, state: &PreFilterState, node: &NodeInfo) -> Status {
+        let is_skipped = |name: &str| self.ignores(name) || is_delegated_to_dra(&state.devices, node, name);
+        let insufficient = insufficient_resources(&state.requests, node, is_skipped);
+        if insufficient.is_empty() {
+            return Status::SUCCESS;
+        }
+        let is_unresolvable = insufficient.iter().any(InsufficientResource::is_unresolvable);
+        let code = if is_unresolvable { Code::UnschedulableAndUnresolvable } else { Code::Unschedulable };
+        let reasons = insufficient.iter().map(InsufficientResource::reason).collect();
+        Status::with_reasons(code, reasons).with_plugin(self.name())
+    }
+
     /// Whether Filter ignores the resource.
     fn ignores(&self, name: &str) -> bool {
         if self.ignored_resources.is_empty() && self.ignored_resource_groups.is_empty() {
@@ -179,13 +192,13 @@ pub(super) fn insufficient_resources(
     ignores: impl Fn(&str) -> bool,
 ) -> Vec<InsufficientResource> {
     let mut insufficient = Vec::new();
-    let (has, used) = (node.allocatable(), node.requested());
+    let (allocatable, used) = (node.allocatable(), node.requested());
     let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
-    if n_pods >= has.allowed_pod_number {
+    if n_pods >= allocatable.allowed_pod_number {
         insufficient.push(InsufficientResource {
             name: Str::from(resource_names::PODS),
             requested: 1,
-            capacity: has.allowed_pod_number,
+            capacity: allocatable.allowed_pod_number,
         });
     }
     let mut check = |name: &str, requested: i64, used: i64, capacity: i64| {
@@ -193,18 +206,18 @@ pub(super) fn insufficient_resources(
             insufficient.push(InsufficientResource { name: Str::from(name), requested, capacity });
         }
     };
-    check(resource_names::CPU, requests.milli_cpu, used.milli_cpu, has.milli_cpu);
-    check(resource_names::MEMORY, requests.memory, used.memory, has.memory);
+    check(resource_names::CPU, requests.milli_cpu, used.milli_cpu, allocatable.milli_cpu);
+    check(resource_names::MEMORY, requests.memory, used.memory, allocatable.memory);
     check(
         resource_names::EPHEMERAL_STORAGE,
         requests.ephemeral_storage,
         used.ephemeral_storage,
-        has.ephemeral_storage,
+        allocatable.ephemeral_storage,
     );
     for (name, requested) in &requests.scalar_resources {
         let amount = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or(0);
         if *requested > 0 && !ignores(name) {
-            check(name, *requested, amount(used), amount(has));
+            check(name, *requested, amount(used), amount(allocatable));
         }
     }
     insufficient
@@ -213,14 +226,14 @@ pub(super) fn insufficient_resources(
 /// Returns a bit mask of insufficient resources: one bit each for pods, CPU, memory and ephemeral storage,
 /// and a fifth if the pod would not fit even on the empty node. Returns 0 if all are sufficient.
 fn shortfall(requests: &Resource, node: &NodeInfo) -> usize {
-    let (has, used) = (node.allocatable(), node.requested());
+    let (allocatable, used) = (node.allocatable(), node.requested());
     let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
     let amounts = [
-        (requests.milli_cpu, used.milli_cpu, has.milli_cpu),
-        (requests.memory, used.memory, has.memory),
-        (requests.ephemeral_storage, used.ephemeral_storage, has.ephemeral_storage),
+        (requests.milli_cpu, used.milli_cpu, allocatable.milli_cpu),
+        (requests.memory, used.memory, allocatable.memory),
+        (requests.ephemeral_storage, used.ephemeral_storage, allocatable.ephemeral_storage),
     ];
-    let mut bits = usize::from(n_pods >= has.allowed_pod_number);
+    let mut bits = usize::from(n_pods >= allocatable.allowed_pod_number);
     for (i, (requested, used, capacity)) in amounts.into_iter().enumerate() {
         if requested > 0 && requested > capacity.saturating_sub(used) {
             bits |= 2 << i;
@@ -237,26 +250,14 @@ impl Plugin for Fit {
     fn add_states(&self, states: &mut PluginStates) {
         states.add(DeviceState::new(&self.gates));
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_placement_score(&self) -> Option<&dyn PlacementScorePlugin> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_placement_score: PlacementScorePlugin,
+        as_sign: SignPlugin,
     }
 }
 
@@ -281,30 +282,15 @@ impl FilterPlugin for Fit {
             return Status::error("error reading \"PreFilterNodeResourcesFit\" from cycleState: not found");
         };
         if !state.requests.scalar_resources.is_empty() {
-            return self.answer(state, node);
+            return self.filter_status(state, node);
         }
         match shortfall(&state.requests, node) {
             0 => Status::SUCCESS,
             bits => match state.rejections.0.get(bits) {
-                Some(known) => known.get_or_init(|| self.answer(state, node)).clone(),
-                None => self.answer(state, node),
+                Some(cached) => cached.get_or_init(|| self.filter_status(state, node)).clone(),
+                None => self.filter_status(state, node),
             },
         }
-    }
-}
-
-impl Fit {
-    /// Computes the Filter status of a node: Success if no resource is insufficient.
-    fn answer(&self, state: &PreFilterState, node: &NodeInfo) -> Status {
-        let is_left_out = |name: &str| self.ignores(name) || is_delegated_to_dra(&state.devices, node, name);
-        let insufficient = insufficient_resources(&state.requests, node, is_left_out);
-        if insufficient.is_empty() {
-            return Status::SUCCESS;
-        }
-        let is_unresolvable = insufficient.iter().any(InsufficientResource::is_unresolvable);
-        let code = if is_unresolvable { Code::UnschedulableAndUnresolvable } else { Code::Unschedulable };
-        let reasons = insufficient.iter().map(InsufficientResource::reason).collect();
-        Status::with_reasons(code, reasons).with_plugin(self.name())
     }
 }
 
@@ -378,7 +364,7 @@ mod tests {
     }
 
     /// Returns the Filter code and reasons for one node.
-    fn answer(args: &serde_json::Value, new: &str, node: &str, pods: &[&str]) -> (Code, Vec<String>) {
+    fn result(args: &serde_json::Value, new: &str, node: &str, pods: &[&str]) -> (Code, Vec<String>) {
         let status = filter(&fit(args), new, &[node], pods).unwrap().remove(0);
         (status.code(), status.reasons().to_vec())
     }
@@ -387,20 +373,20 @@ mod tests {
     fn requests_must_fit_the_free_resources() {
         let node = node("cpu: 10m, memory: 20, pods: 32, ephemeral-storage: 20, example.com/aaa: 5");
         let used = placed("used", "cpu: 5m, memory: 19");
-        let ask = |requests: &str| answer(&json!({}), &pod(requests), &node, &[&used]);
+        let run = |requests: &str| result(&json!({}), &pod(requests), &node, &[&used]);
         let short = |reasons: &[&str]| {
             (Code::Unschedulable, reasons.iter().map(|reason| (*reason).to_owned()).collect::<Vec<_>>())
         };
-        assert_eq!(ask("cpu: 5m, memory: 1"), (Code::Success, vec![]));
-        assert_eq!(ask("cpu: 6m, memory: 1"), short(&["Insufficient cpu"]));
-        assert_eq!(ask("cpu: 6m, memory: 2"), short(&["Insufficient cpu", "Insufficient memory"]));
-        assert_eq!(ask("ephemeral-storage: 20, example.com/aaa: 5"), (Code::Success, vec![]));
+        assert_eq!(run("cpu: 5m, memory: 1"), (Code::Success, vec![]));
+        assert_eq!(run("cpu: 6m, memory: 1"), short(&["Insufficient cpu"]));
+        assert_eq!(run("cpu: 6m, memory: 2"), short(&["Insufficient cpu", "Insufficient memory"]));
+        assert_eq!(run("ephemeral-storage: 20, example.com/aaa: 5"), (Code::Success, vec![]));
         // A request above allocatable is unresolvable, regardless of the other insufficient resources.
-        let (code, reasons) = ask("cpu: 11m, memory: 2, example.com/bbb: 1");
+        let (code, reasons) = run("cpu: 11m, memory: 2, example.com/bbb: 1");
         assert_eq!(code, Code::UnschedulableAndUnresolvable);
         assert_eq!(reasons, ["Insufficient cpu", "Insufficient memory", "Insufficient example.com/bbb"]);
         // A request of 0 is ignored.
-        assert_eq!(ask("example.com/bbb: 0, hugepages-2Mi: 0"), (Code::Success, vec![]));
+        assert_eq!(run("example.com/bbb: 0, hugepages-2Mi: 0"), (Code::Success, vec![]));
     }
 
     #[test]
@@ -408,32 +394,32 @@ mod tests {
         let full = node("cpu: 10m, memory: 20, pods: 1");
         let used = placed("used", "cpu: 20m");
         assert_eq!(
-            answer(&json!({}), &pod(""), &full, &[&used]),
+            result(&json!({}), &pod(""), &full, &[&used]),
             (Code::Unschedulable, vec!["Too many pods".to_owned()])
         );
         // The node's CPU is overcommitted, but the pod requests none.
         let roomy = node("cpu: 10m, memory: 20, pods: 2");
-        assert_eq!(answer(&json!({}), &pod(""), &roomy, &[&used]), (Code::Success, vec![]));
+        assert_eq!(result(&json!({}), &pod(""), &roomy, &[&used]), (Code::Success, vec![]));
         // A node without allocatable pods accepts no pod.
-        assert_eq!(answer(&json!({}), &pod(""), &node(""), &[]).1, ["Too many pods"]);
+        assert_eq!(result(&json!({}), &pod(""), &node(""), &[]).1, ["Too many pods"]);
     }
 
     #[test]
     fn extended_resources_can_be_ignored_by_name_or_domain() {
         let node = node("cpu: 10m, pods: 32");
         let args = json!({"ignoredResources": ["example.com/aaa"], "ignoredResourceGroups": ["example.org"]});
-        let ask = |requests: &str| answer(&args, &pod(requests), &node, &[]).1;
-        assert!(ask("example.com/aaa: 2").is_empty());
-        assert!(ask("example.org/ccc: 2").is_empty());
-        assert_eq!(ask("example.com/bbb: 2"), ["Insufficient example.com/bbb"]);
-        assert_eq!(ask("hugepages-2Mi: 2Mi"), ["Insufficient hugepages-2Mi"]);
+        let run = |requests: &str| result(&args, &pod(requests), &node, &[]).1;
+        assert!(run("example.com/aaa: 2").is_empty());
+        assert!(run("example.org/ccc: 2").is_empty());
+        assert_eq!(run("example.com/bbb: 2"), ["Insufficient example.com/bbb"]);
+        assert_eq!(run("hugepages-2Mi: 2Mi"), ["Insufficient hugepages-2Mi"]);
     }
 
     #[test]
     fn pod_level_requests_apply_to_filter_but_not_to_score() {
         let requests = "{metadata: {uid: a}, spec: {resources: {requests: {cpu: 2}}, containers: [{}]}}";
         let small = node("cpu: 1, memory: 1Gi, pods: 9");
-        assert_eq!(answer(&json!({}), requests, &small, &[]).1, ["Insufficient cpu"]);
+        assert_eq!(result(&json!({}), requests, &small, &[]).1, ["Insufficient cpu"]);
         let args = json!({"scoringStrategy": {"type": "MostAllocated", "resources": [{"name": "cpu"}]}});
         // The container requests nothing, so the default of 100m counts.
         let large = node("cpu: 4, memory: 1Gi, pods: 9");

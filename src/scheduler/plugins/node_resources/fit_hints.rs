@@ -7,116 +7,76 @@
 use super::fit::{Fit, backed_by_devices, insufficient_resources, is_delegated_to_dra};
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, EnqueueExtensions, EventResource, Handle, NodeInfo,
-    QueueingHint, RequestOptions, Resource,
+    ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, NodeInfo, RequestOptions, Resource,
 };
-use crate::plugins::helper::objects::{as_pods, changed_class, changed_node};
-use schedscope_api::Object;
-use schedscope_api::objects::{Node, Pod, RESOURCE_DEVICE_CLASS_PREFIX};
+use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
+use schedscope_api::objects::{DeviceClass, Node, Pod, RESOURCE_DEVICE_CLASS_PREFIX};
 
 impl EnqueueExtensions for Fit {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let pod =
-            ClusterEvent::new(EventResource::Pod, ActionType::DELETE | ActionType::UPDATE_POD_SCALE_DOWN);
-        let node =
-            ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_ALLOCATABLE);
-        let class = ClusterEvent::new(EventResource::DeviceClass, ActionType::ADD | ActionType::UPDATE);
-        let (of_pod, of_node) = (self.clone(), self.clone());
+        let pods = ActionType::DELETE | ActionType::UPDATE_POD_SCALE_DOWN;
+        let nodes = ActionType::ADD | ActionType::UPDATE_NODE_ALLOCATABLE;
+        let (fit, options) = (self.clone(), self.assigned_options);
         let mut events = vec![
-            ClusterEventWithHint::hinted(pod, move |_, pod, old, new| {
-                of_pod.is_schedulable_after_pod_event(pod, old, new)
-            }),
-            ClusterEventWithHint::hinted(node, move |handle, pod, old, new| {
-                of_node.is_schedulable_after_node_change(handle, pod, old, new)
-            }),
+            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(options, pod, event)),
+            hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&fit, pod, event)),
         ];
         if self.has_device_classes() {
-            events.push(ClusterEventWithHint::hinted(class, |_, pod, old, new| {
-                is_schedulable_after_device_class_event(pod, old, new)
-            }));
+            events.push(hinted(
+                EventResource::DeviceClass,
+                ActionType::ADD | ActionType::UPDATE,
+                after_class_change,
+            ));
         }
         events
     }
 }
 
-const fn queue_if(helps: bool) -> QueueingHint {
-    if helps { QueueingHint::Queue } else { QueueingHint::QueueSkip }
+fn scalar(amounts: &Resource, name: &str) -> i64 {
+    amounts.scalar_resources.get(name).copied().unwrap_or(0)
 }
 
-impl Fit {
-    fn is_schedulable_after_pod_event(
-        &self,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Result<QueueingHint, String> {
-        match as_pods(old, new)? {
-            (Some(original), Some(modified)) => {
-                Ok(queue_if(self.is_schedulable_after_scale_down(pod, original, modified)))
-            }
-            // Deleting an assigned or nominated pod frees resources.
-            (Some(deleted), None) => {
-                Ok(queue_if(deleted.is_assigned() || !deleted.status.nominated_node_name.is_empty()))
-            }
-            (None, _) => Err("expected a Pod, but got nothing".to_owned()),
-        }
+/// Returns Queue if a pod with a node was deleted, the pod itself was scaled down, or an assigned pod reduced a
+/// resource that this pod requests.
+fn after_pod_change(options: RequestOptions, pod: &Pod, event: Event<'_>) -> Hint {
+    let old = event.old::<Pod>()?;
+    let (_, Some(new)) = event.objects::<Pod>()? else { return queue_if(has_node(old)) };
+    if new.uid() == pod.uid() || !new.is_assigned() {
+        return queue_if(new.uid() == pod.uid());
     }
+    // Pod-level requests count here regardless of their feature gate.
+    let options = RequestOptions { pod_level: true, ..options };
+    let requests = |pod: &Pod| Resource::from_list(&pod_requests(pod, options, None));
+    let (own, before, after) = (requests(pod), requests(old), requests(new));
+    let shrank = |own: i64, before: i64, after: i64| own != 0 && before.max(0) > after.max(0);
+    let mut scalars = own.scalar_resources.iter();
+    queue_if(
+        shrank(own.milli_cpu, before.milli_cpu, after.milli_cpu)
+            || shrank(own.memory, before.memory, after.memory)
+            || shrank(own.ephemeral_storage, before.ephemeral_storage, after.ephemeral_storage)
+            || scalars.any(|(name, own)| shrank(*own, scalar(&before, name), scalar(&after, name))),
+    )
+}
 
-    /// Whether the pod itself was scaled down, or an assigned pod reduced a resource that this pod requests.
-    fn is_schedulable_after_scale_down(&self, pod: &Pod, original: &Pod, modified: &Pod) -> bool {
-        if modified.uid() == pod.uid() {
-            return true;
-        }
-        if !modified.is_assigned() {
-            return false;
-        }
-        // Pod-level requests count here regardless of their feature gate.
-        let options = RequestOptions { pod_level: true, ..self.placed_options };
-        let requests = |pod: &Pod| Resource::from_list(&pod_requests(pod, options, None));
-        let (wanted, before, after) = (requests(pod), requests(original), requests(modified));
-        let scalar =
-            |amounts: &Resource, name: &str| amounts.scalar_resources.get(name).copied().unwrap_or(0);
-        let shrank = |wanted: i64, before: i64, after: i64| wanted != 0 && before.max(0) > after.max(0);
-        shrank(wanted.milli_cpu, before.milli_cpu, after.milli_cpu)
-            || shrank(wanted.memory, before.memory, after.memory)
-            || shrank(wanted.ephemeral_storage, before.ephemeral_storage, after.ephemeral_storage)
-            || wanted
-                .scalar_resources
-                .iter()
-                .any(|(name, wanted)| shrank(*wanted, scalar(&before, name), scalar(&after, name)))
-    }
-
-    fn is_schedulable_after_node_change(
-        &self,
-        handle: &Handle<'_>,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Result<QueueingHint, String> {
-        let (original, modified) = changed_node(old, new)?;
-        let requests = self.requests_of(pod);
-        let devices = backed_by_devices(handle, &requests);
-        let empty = NodeInfo::with_node(modified.clone());
-        let is_served = |name: &str| is_delegated_to_dra(&devices, &empty, name);
-        // `ignoredResources` and `ignoredResourceGroups` do not apply here.
-        let fits = insufficient_resources(&requests, &empty, is_served).is_empty();
-        let may_have_grown = |original: &Node| {
-            has_grown(&requests, original, modified) || devices.iter().any(|name| is_served(name))
-        };
-        Ok(queue_if(fits && original.is_none_or(|original| may_have_grown(original))))
-    }
+fn after_node_change(fit: &Fit, pod: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<Node>()?;
+    let requests = fit.requests_of(pod);
+    let devices = backed_by_devices(event.handle, &requests);
+    let empty = NodeInfo::with_node(new.clone());
+    let is_delegated = |name: &str| is_delegated_to_dra(&devices, &empty, name);
+    // `ignoredResources` and `ignoredResourceGroups` do not apply here.
+    let fits = insufficient_resources(&requests, &empty, is_delegated).is_empty();
+    let may_have_grown =
+        |old: &Node| has_grown(&requests, old, new) || devices.iter().any(|name| is_delegated(name));
+    queue_if(fits && old.is_none_or(|old| may_have_grown(old)))
 }
 
 /// Returns Queue if the DeviceClass now backs a resource that the pod requests (KEP-5004).
-fn is_schedulable_after_device_class_event(
-    pod: &Pod,
-    old: Option<&Object>,
-    new: Option<&Object>,
-) -> Result<QueueingHint, String> {
-    let (original, modified) = changed_class(old, new)?;
+fn after_class_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let (original, modified) = event.changed::<DeviceClass>()?;
     let requests = pod_requests(pod, RequestOptions::default().of_spec(), None);
     let name = modified.spec.extended_resource_name.as_deref().unwrap_or_default();
-    let helps = match original {
+    queue_if(match original {
         Some(original) if original.spec.extended_resource_name.as_deref().unwrap_or_default() == name => {
             false
         }
@@ -125,15 +85,14 @@ fn is_schedulable_after_device_class_event(
             let implicit = format!("{RESOURCE_DEVICE_CLASS_PREFIX}{}", modified.metadata.name);
             requests.contains_key(implicit.as_str()) || requests.contains_key(name)
         }
-    };
-    Ok(queue_if(helps))
+    })
 }
 
 /// Whether the node's allocatable increased for a requested resource or for the pod count.
 fn has_grown(requests: &Resource, original: &Node, modified: &Node) -> bool {
     let before = Resource::from_list(&original.status.allocatable);
     let after = Resource::from_list(&modified.status.allocatable);
-    let scalar = |amounts: &Resource, name: &str| amounts.scalar_resources.get(name).copied().unwrap_or(0);
+
     after.allowed_pod_number > before.allowed_pod_number
         || requests.milli_cpu > 0 && after.milli_cpu > before.milli_cpu
         || requests.memory > 0 && after.memory > before.memory
@@ -151,6 +110,7 @@ mod tests {
     use super::*;
     use crate::config::FeatureGates;
     use crate::config::plugin_args::NodeResourcesFitArgs;
+    use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{hint, node_object, pod, pod_object};
     use QueueingHint::{Queue, QueueSkip};
 
@@ -168,23 +128,23 @@ mod tests {
     #[test]
     fn deleting_any_assigned_or_nominated_pod_requeues_the_pod() {
         let waiting = pod(&pod_yaml("a", "", "cpu: 1"));
-        let ask = |deleted: &str| hint(&fit(), 0, &waiting, Some(&pod_object(deleted)), None);
-        assert_eq!(ask(&pod_yaml("b", "n", "memory: 1")), Ok(Queue));
-        assert_eq!(ask(&pod_yaml("b", "", "cpu: 1")), Ok(QueueSkip));
-        assert_eq!(ask("{metadata: {uid: b}, status: {nominatedNodeName: n}}"), Ok(Queue));
+        let run = |deleted: &str| hint(&fit(), 0, &waiting, Some(&pod_object(deleted)), None);
+        assert_eq!(run(&pod_yaml("b", "n", "memory: 1")), Ok(Queue));
+        assert_eq!(run(&pod_yaml("b", "", "cpu: 1")), Ok(QueueSkip));
+        assert_eq!(run("{metadata: {uid: b}, status: {nominatedNodeName: n}}"), Ok(Queue));
     }
 
     #[test]
     fn scale_down_of_a_requested_resource_requeues_the_pod() {
         let waiting = pod(&pod_yaml("a", "", "cpu: 1"));
-        let ask = |uid: &str, node: &str, before: &str, after: &str| {
+        let run = |uid: &str, node: &str, before: &str, after: &str| {
             let (old, new) = (pod_yaml(uid, node, before), pod_yaml(uid, node, after));
             hint(&fit(), 0, &waiting, Some(&pod_object(&old)), Some(&pod_object(&new)))
         };
-        assert_eq!(ask("b", "n", "cpu: 2", "cpu: 1"), Ok(Queue));
-        assert_eq!(ask("b", "n", "cpu: 1, memory: 2", "cpu: 1, memory: 1"), Ok(QueueSkip));
-        assert_eq!(ask("b", "", "cpu: 2", "cpu: 1"), Ok(QueueSkip));
-        assert_eq!(ask("a", "", "memory: 2", "memory: 1"), Ok(Queue));
+        assert_eq!(run("b", "n", "cpu: 2", "cpu: 1"), Ok(Queue));
+        assert_eq!(run("b", "n", "cpu: 1, memory: 2", "cpu: 1, memory: 1"), Ok(QueueSkip));
+        assert_eq!(run("b", "", "cpu: 2", "cpu: 1"), Ok(QueueSkip));
+        assert_eq!(run("a", "", "memory: 2", "memory: 1"), Ok(Queue));
     }
 
     #[test]
@@ -193,16 +153,16 @@ mod tests {
         let node = |allocatable: &str| {
             node_object(&format!("{{metadata: {{name: n}}, status: {{allocatable: {{{allocatable}}}}}}}"))
         };
-        let ask = |old: Option<&str>, new: &str| {
+        let run = |old: Option<&str>, new: &str| {
             let old = old.map(node);
             hint(&fit(), 1, &waiting, old.as_ref(), Some(&node(new)))
         };
-        assert_eq!(ask(None, "cpu: 1, pods: 1"), Ok(Queue));
-        assert_eq!(ask(None, "cpu: 500m, pods: 1"), Ok(QueueSkip));
-        assert_eq!(ask(Some("cpu: 1, pods: 1"), "cpu: 2, pods: 1"), Ok(Queue));
-        assert_eq!(ask(Some("cpu: 2, pods: 1"), "cpu: 1, pods: 1"), Ok(QueueSkip));
-        assert_eq!(ask(Some("cpu: 1, pods: 1"), "cpu: 1, pods: 1, memory: 1"), Ok(QueueSkip));
-        assert_eq!(ask(Some("cpu: 1, pods: 1"), "cpu: 1, pods: 2"), Ok(Queue));
+        assert_eq!(run(None, "cpu: 1, pods: 1"), Ok(Queue));
+        assert_eq!(run(None, "cpu: 500m, pods: 1"), Ok(QueueSkip));
+        assert_eq!(run(Some("cpu: 1, pods: 1"), "cpu: 2, pods: 1"), Ok(Queue));
+        assert_eq!(run(Some("cpu: 2, pods: 1"), "cpu: 1, pods: 1"), Ok(QueueSkip));
+        assert_eq!(run(Some("cpu: 1, pods: 1"), "cpu: 1, pods: 1, memory: 1"), Ok(QueueSkip));
+        assert_eq!(run(Some("cpu: 1, pods: 1"), "cpu: 1, pods: 2"), Ok(Queue));
         assert!(hint(&fit(), 1, &waiting, None, Some(&pod_object("{}"))).is_err());
     }
 }

@@ -5,17 +5,17 @@
 
 use std::sync::Arc;
 
+use crate::config::FeatureGates;
 use crate::config::plugin_args::ResourceSpec;
-use crate::config::{FeatureGates, Gate};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
 use crate::framework::{Handle, NodeInfo, RequestOptions, Resource};
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
-    is_dra_extended_resource_name, node_matches,
+    is_dra_extended_resource_name, node_matches, selector_cache,
 };
 use schedscope_api::Str;
-use schedscope_api::objects::{DeviceClass, Node, Pod, ResourceList};
+use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
 
 /// The amounts of one resource on one node.
@@ -98,10 +98,7 @@ impl ResourceAllocationScorer {
             weight: spec.weight,
             is_scalar: is_scalar_resource_name(&spec.name),
         };
-        let selectors = SelectorCache::new(schedscope_cel::Features {
-            consumable_capacity: gates.is_enabled(Gate::DRAConsumableCapacity),
-            list_type_attributes: gates.is_enabled(Gate::DRAListTypeAttributes),
-        });
+        let selectors = selector_cache(gates);
         Self { resources: resources.iter().map(scored).collect(), options, use_requested, selectors }
     }
 
@@ -194,34 +191,25 @@ impl ResourceAllocationScorer {
         resource: &ScoredResource,
         devices: Option<&ScoredDevices>,
     ) -> (i64, i64) {
-        let (has, requested) = (node.allocatable(), node.requested());
-        let taken = if self.use_requested { requested } else { node.non_zero_requested() };
+        let (allocatable, requested) = (node.allocatable(), node.requested());
+        let used = if self.use_requested { requested } else { node.non_zero_requested() };
         let scalar = |amounts: &Resource| amounts.scalar_resources.get(&resource.name).copied().unwrap_or(0);
         match resource.amount {
-            ScoredAmount::Cpu => (has.milli_cpu, taken.milli_cpu),
-            ScoredAmount::Memory => (has.memory, taken.memory),
-            ScoredAmount::EphemeralStorage => (has.ephemeral_storage, requested.ephemeral_storage),
-            ScoredAmount::Scalar => match devices.filter(|_| scalar(has) == 0) {
-                Some(devices) => self.of_devices(devices, node, &resource.name),
-                None => (scalar(has), scalar(requested)),
+            ScoredAmount::Cpu => (allocatable.milli_cpu, used.milli_cpu),
+            ScoredAmount::Memory => (allocatable.memory, used.memory),
+            ScoredAmount::EphemeralStorage => (allocatable.ephemeral_storage, requested.ephemeral_storage),
+            ScoredAmount::Scalar => match devices.filter(|_| scalar(allocatable) == 0) {
+                Some(devices) => self.count_devices(devices, node, &resource.name).unwrap_or((0, 0)),
+                None => (scalar(allocatable), scalar(requested)),
             },
         }
     }
 
-    /// Returns the total and allocated number of the node's devices that back a resource, or `(0, 0)` if they
-    /// cannot be determined (`calculateDRAExtendedResourceAllocatableRequest`).
-    fn of_devices(&self, devices: &ScoredDevices, node: &NodeInfo, resource: &str) -> (i64, i64) {
+    /// Returns the total and allocated number of the node's devices that back a resource, or `None` if a selector
+    /// fails (`calculateDRAExtendedResourceAllocatableRequest`).
+    fn count_devices(&self, devices: &ScoredDevices, node: &NodeInfo, resource: &str) -> Option<(i64, i64)> {
         // DIVERGES: kube-scheduler exits where NodeResourcesBalancedAllocation scores devices of a class with selectors.
-        let (Some(class), Some(node)) = (devices.classes.class(resource), node.node()) else { return (0, 0) };
-        self.count_devices(devices, node, class).unwrap_or((0, 0))
-    }
-
-    fn count_devices(
-        &self,
-        devices: &ScoredDevices,
-        node: &Node,
-        class: &DeviceClass,
-    ) -> Result<(i64, i64), String> {
+        let (class, node) = (devices.classes.class(resource)?, node.node()?);
         let (mut capacity, mut allocated) = (0, 0);
         for slice in devices.slices.for_node(node.name()) {
             let spec = &slice.slice.spec;
@@ -231,13 +219,13 @@ impl ResourceAllocationScorer {
             if !is_per_device
                 && (is_named || selector.is_some())
                 && spec.all_nodes != Some(true)
-                && !node_matches(node, name, None, selector)?
+                && !node_matches(node, name, None, selector).ok()?
             {
                 continue;
             }
             let in_use = devices.allocated.pool(&PoolId::of(&slice.slice));
             for (index, device) in spec.devices.iter().enumerate() {
-                if is_per_device && !device_matches(node, device)? {
+                if is_per_device && !device_matches(node, device).ok()? {
                     continue;
                 }
                 if self.is_of_class(slice, index, class)? {
@@ -248,17 +236,17 @@ impl ResourceAllocationScorer {
                 }
             }
         }
-        Ok((capacity, allocated))
+        Some((capacity, allocated))
     }
 
-    fn is_of_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Result<bool, String> {
+    /// Whether the device matches all selectors of the class, or `None` if one of them fails.
+    fn is_of_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Option<bool> {
         for selector in class.spec.selectors.iter().filter_map(|selector| selector.cel.as_ref()) {
-            let selector = self.selectors.get_or_compile(&selector.expression);
-            let selector = selector.map_err(|error| error.to_string())?;
-            if !slice.matches_as_whole(index, &selector).map_err(|error| error.to_string())? {
-                return Ok(false);
+            let selector = self.selectors.get_or_compile(&selector.expression).ok()?;
+            if !slice.matches_as_whole(index, &selector).ok()? {
+                return Some(false);
             }
         }
-        Ok(true)
+        Some(true)
     }
 }

@@ -7,7 +7,7 @@
 use super::resource_allocation::Amounts;
 use crate::config::plugin_args::{MAX_CUSTOM_PRIORITY_SCORE, ScoringStrategy};
 use crate::framework::MAX_NODE_SCORE;
-use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear};
+use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear, scale_shape};
 
 /// A scoring strategy, with its shape scaled to node scores.
 #[derive(Clone, Debug)]
@@ -22,16 +22,9 @@ impl Strategy {
         match strategy {
             ScoringStrategy::LeastAllocated => Self::LeastAllocated,
             ScoringStrategy::MostAllocated => Self::MostAllocated,
-            ScoringStrategy::RequestedToCapacityRatio(shape) => Self::RequestedToCapacityRatio(
-                shape
-                    .into_iter()
-                    .map(|point| FunctionShapePoint {
-                        utilization: i64::from(point.utilization),
-                        // Shape scores range from 0 to 10.
-                        score: i64::from(point.score) * (MAX_NODE_SCORE / MAX_CUSTOM_PRIORITY_SCORE),
-                    })
-                    .collect(),
-            ),
+            ScoringStrategy::RequestedToCapacityRatio(shape) => {
+                Self::RequestedToCapacityRatio(scale_shape(&shape))
+            }
         }
     }
 

@@ -51,7 +51,7 @@ impl Attachments {
     /// Applies a VolumeAttachment add, update or delete. Other kinds are ignored.
     pub(super) fn changed(&mut self, old: Option<&Object>, new: Option<&Object>) {
         if let Some(Object::VolumeAttachment(attachment)) = old {
-            self.forget(attachment);
+            self.remove(attachment);
         }
         if let Some(Object::VolumeAttachment(attachment)) = new {
             let keys = self.by_node.entry(attachment.spec.node_name.clone()).or_default();
@@ -59,7 +59,7 @@ impl Attachments {
         }
     }
 
-    fn forget(&mut self, attachment: &VolumeAttachment) {
+    fn remove(&mut self, attachment: &VolumeAttachment) {
         let node = &attachment.spec.node_name;
         if let Some(keys) = self.by_node.get_mut(node) {
             keys.remove(&attachment.metadata.key());

@@ -8,14 +8,14 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 
 use super::IncomingVolumes;
-use super::on_node::{OnNode, OnNodes};
+use super::cache::{NodeUsage, UsageCache};
 use super::usage::of_claim;
-use crate::framework::{CycleState, NodeInfo};
+use crate::framework::{CycleState, Handle, NodeInfo};
 use schedscope_api::Str;
 
 /// The volume usage of the nodes that Filter evaluated.
 #[derive(Clone, Default)]
-pub(super) struct EvaluatedNodes(FxHashMap<Str, Arc<OnNode>>);
+pub(super) struct EvaluatedNodes(FxHashMap<Str, Arc<NodeUsage>>);
 
 /// Prints only the number of nodes, to keep the cycle state readable.
 impl fmt::Debug for EvaluatedNodes {
@@ -25,8 +25,8 @@ impl fmt::Debug for EvaluatedNodes {
 }
 
 impl EvaluatedNodes {
-    pub(super) fn of(known: &OnNodes, nodes: &[Arc<NodeInfo>]) -> Self {
-        Self(nodes.iter().filter_map(|node| Some((node.name().clone(), known.get(node)?))).collect())
+    pub(super) fn of(cache: &UsageCache, nodes: &[Arc<NodeInfo>]) -> Self {
+        Self(nodes.iter().filter_map(|node| Some((node.name().clone(), cache.get(node)?))).collect())
     }
 }
 
@@ -60,7 +60,7 @@ impl fmt::Display for NewVolume {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Handle(handle) => f.write_str(handle),
-            Self::ForClaim(claim) => write!(f, "one for claim {claim}"),
+            Self::ForClaim(claim) => write!(f, "a new volume for claim {claim}"),
         }
     }
 }
@@ -81,14 +81,14 @@ impl DriverUse {
 /// Returns the node's usage for each driver of the pod's volumes, sorted by driver name. Returns `None` if
 /// Filter did not evaluate the node or the volumes cannot be determined.
 pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> {
-    let on_node = state.read::<EvaluatedNodes>()?.0.get(node)?;
-    let own = state.read::<IncomingVolumes>()?.on(on_node.csi_node.is_some()).as_ref().ok()?;
-    let used = on_node.used.as_ref().ok()?;
+    let usage = state.read::<EvaluatedNodes>()?.0.get(node)?;
+    let own = state.read::<IncomingVolumes>()?.on(usage.csi_node.is_some()).as_ref().ok()?;
+    let used = usage.used.as_ref().ok()?;
     let mut drivers: Vec<&Str> = own.values().collect();
     drivers.sort();
     drivers.dedup();
     let explain = |driver: &Str| {
-        let own = own.iter().filter(|(_, of)| *of == driver).map(|(name, _)| name);
+        let own = own.iter().filter(|(_, owner)| *owner == driver).map(|(name, _)| name);
         let (shared, new): (Vec<&String>, Vec<&String>) = own.partition(|name| used.contains_key(*name));
         let new = new.into_iter().map(|name| {
             let handle = name.strip_prefix(&**driver).and_then(|rest| rest.strip_prefix('/')).unwrap_or(name);
@@ -99,11 +99,11 @@ pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> 
         });
         DriverUse {
             driver: driver.clone(),
-            used: used.values().filter(|of| *of == driver).count(),
-            attached: on_node.attached.values().filter(|of| *of == driver).count(),
+            used: used.values().filter(|owner| *owner == driver).count(),
+            attached: usage.attached.values().filter(|owner| *owner == driver).count(),
             new: new.collect(),
             shared: shared.len(),
-            limit: on_node.limits.get(driver).copied(),
+            limit: usage.limits.get(driver).copied(),
         }
     };
     Some(drivers.into_iter().map(explain).collect())

@@ -1,53 +1,41 @@
 //! Queueing hints of NodeVolumeLimits.
 
-use super::usage::{Counted, name_of};
-use crate::framework::QueueingHint;
-use crate::plugins::helper::csi_translation::inline_to_csi;
-use crate::plugins::helper::ephemeral;
-use crate::plugins::helper::objects::{as_pods, as_type, changed};
-use schedscope_api::Object;
+use super::usage::{CountedVolume, translate_inline};
+
+use crate::plugins::helper::hints::{Event, Hint, has_node, queue_if};
+use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, PersistentVolumeClaim, Pod, VolumeAttachment};
 
-type Hint = Result<QueueingHint, String>;
-
-const fn queue_if(is_worth: bool) -> Hint {
-    Ok(if is_worth { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-}
-
 /// Returns Queue if the deleted pod was assigned or nominated and had a volume that may count toward a limit.
-pub(super) fn after_pod_deleted(old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (deleted, _) = as_pods(old, new)?;
-    let deleted = deleted.ok_or_else(|| "expected a Pod, but got nothing".to_owned())?;
-    let had_place = deleted.is_assigned() || !deleted.status.nominated_node_name.is_empty();
-    queue_if(had_place && deleted.spec.volumes.iter().any(|volume| Counted::of(volume).is_some()))
+pub(super) fn after_pod_deleted(_: &Pod, event: Event<'_>) -> Hint {
+    let deleted = event.old::<Pod>()?;
+    queue_if(
+        has_node(deleted) && deleted.spec.volumes.iter().any(|volume| CountedVolume::of(volume).is_some()),
+    )
 }
 
 /// Returns Queue if the pod uses the added PVC.
-pub(super) fn after_claim_added(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (_, claim) = changed::<PersistentVolumeClaim>(old, new)?;
+pub(super) fn after_claim_added(pod: &Pod, event: Event<'_>) -> Hint {
+    let (_, claim) = event.changed::<PersistentVolumeClaim>()?;
     let name = &*claim.metadata.name;
-    let is_own = pod.spec.volumes.iter().any(|volume| match Counted::of(volume) {
-        Some(Counted::Claim(own)) => own == name,
-        Some(Counted::Ephemeral) => ephemeral::claim_name(pod, name_of(volume)) == name,
-        Some(Counted::Inline(_)) | None => false,
+    let is_own = pod.spec.volumes.iter().any(|volume| match CountedVolume::of(volume) {
+        Some(CountedVolume::Claim(own)) => own == name,
+        Some(CountedVolume::Ephemeral) => ephemeral::claim_name(pod, volumes::name(volume)) == name,
+        Some(CountedVolume::Inline(_)) | None => false,
     });
     queue_if(claim.metadata.namespace == pod.metadata.namespace && is_own)
 }
 
 /// Returns Queue if the pod references a PVC, or has an inline volume whose driver is the deleted
 /// attachment's attacher.
-pub(super) fn after_attachment_deleted(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (deleted, _) = as_type::<VolumeAttachment>(old, new)?;
-    let deleted = deleted.ok_or_else(|| "expected a VolumeAttachment, but got nothing".to_owned())?;
+pub(super) fn after_attachment_deleted(pod: &Pod, event: Event<'_>) -> Hint {
+    let deleted = event.old::<VolumeAttachment>()?;
     for volume in &pod.spec.volumes {
-        match Counted::of(volume) {
-            None | Some(Counted::Ephemeral) => {}
-            Some(Counted::Claim(_)) => return queue_if(true),
-            Some(Counted::Inline(_)) => {
-                let source = inline_to_csi(volume, &pod.metadata.namespace).map_err(|error| {
-                    format!("converting volume({}) from inline to csi: {error}", name_of(volume))
-                })?;
-                if *deleted.spec.attacher == *source.driver {
+        match CountedVolume::of(volume) {
+            None | Some(CountedVolume::Ephemeral) => {}
+            Some(CountedVolume::Claim(_)) => return queue_if(true),
+            Some(CountedVolume::Inline(_)) => {
+                if *deleted.spec.attacher == *translate_inline(pod, volume)?.driver {
                     return queue_if(true);
                 }
             }
@@ -57,9 +45,8 @@ pub(super) fn after_attachment_deleted(pod: &Pod, old: Option<&Object>, new: Opt
 }
 
 /// Returns Queue if the limit of any driver increased. A missing limit counts as 0.
-pub(super) fn after_csi_node_updated(old: Option<&Object>, new: Option<&Object>) -> Hint {
-    let (old, new) = changed::<CSINode>(old, new)?;
-    let old = old.ok_or_else(|| "expected a CSINode, but got nothing".to_owned())?;
+pub(super) fn after_csi_node_updated(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, (_, new)) = (event.old::<CSINode>()?, event.changed::<CSINode>()?);
     let limits = |node: &CSINode| -> Vec<_> {
         let drivers = node.spec.drivers.iter();
         drivers

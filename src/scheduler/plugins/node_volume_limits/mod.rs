@@ -7,9 +7,10 @@
 //! migrated to. Inline CSI volumes are not counted.
 
 mod attachments;
+mod cache;
 mod explain;
 mod hints;
-mod on_node;
+
 mod usage;
 
 use std::sync::Arc;
@@ -17,18 +18,19 @@ use std::sync::Arc;
 pub use explain::{DriverUse, NewVolume, explain_limits};
 
 use attachments::Attachments;
+use cache::{NodeUsage, UsageCache, per_driver};
 use explain::EvaluatedNodes;
-use on_node::{OnNode, OnNodes, per_driver};
-use usage::{Counted, Lookup, Problem, Volumes};
+use usage::{CountedVolume, Lookup, VolumeError, Volumes};
 
 use super::helper::signers;
 use super::names;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Handle, NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin, PreFilterResult,
-    SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
+    NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
+    Status,
 };
+use crate::plugins::helper::hints::{always, hinted};
 use schedscope_api::objects::{CSINode, Pod};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
@@ -52,8 +54,8 @@ impl NodeVolumeLimits {
 /// The incoming pod's volumes, resolved for nodes with and without a `CSINode`.
 #[derive(Clone, Debug)]
 struct IncomingVolumes {
-    with_csi_node: Result<Arc<Volumes>, Problem>,
-    without: Result<Arc<Volumes>, Problem>,
+    with_csi_node: Result<Arc<Volumes>, VolumeError>,
+    without: Result<Arc<Volumes>, VolumeError>,
 }
 
 impl IncomingVolumes {
@@ -66,17 +68,8 @@ impl IncomingVolumes {
         Self { with_csi_node: volumes(true), without: volumes(false) }
     }
 
-    const fn on(&self, has_csi_node: bool) -> &Result<Arc<Volumes>, Problem> {
+    const fn on(&self, has_csi_node: bool) -> &Result<Arc<Volumes>, VolumeError> {
         if has_csi_node { &self.with_csi_node } else { &self.without }
-    }
-}
-
-impl From<Problem> for Status {
-    fn from(problem: Problem) -> Self {
-        match problem {
-            Problem::NoClaim(text) => Self::unresolvable(text),
-            Problem::Other(text) => Self::error(text),
-        }
     }
 }
 
@@ -84,19 +77,19 @@ impl From<Problem> for Status {
 /// is not required.
 fn is_driver_available(driver: &Str, csi_node: Option<&CSINode>, objects: &ObjectStore) -> bool {
     let found = objects.csi_drivers.get(&NamespacedName::cluster(driver.clone()));
-    let must_be_there = found.and_then(|found| found.spec.prevent_pod_scheduling_if_missing) == Some(true);
-    !must_be_there || csi_node.is_some_and(|node| node.spec.drivers.iter().any(|own| own.name == *driver))
+    let is_required = found.and_then(|found| found.spec.prevent_pod_scheduling_if_missing) == Some(true);
+    !is_required || csi_node.is_some_and(|node| node.spec.drivers.iter().any(|own| own.name == *driver))
 }
 
 /// Returns the node's volume usage without the incoming pod, computing and caching it if needed.
-fn node_usage(handle: &Handle<'_>, node: &NodeInfo) -> Arc<OnNode> {
-    if let Some(kept) = handle.state(|known: &OnNodes| known.get(node)).flatten() {
-        return kept;
+fn node_usage(handle: &Handle<'_>, node: &NodeInfo) -> Arc<NodeUsage> {
+    if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node)).flatten() {
+        return cached;
     }
-    let of = |attachments: &Attachments| OnNode::of(node, handle.objects, attachments);
-    let found = handle.state(|known: &OnNodes| of(&known.attachments));
+    let of = |attachments: &Attachments| NodeUsage::of(node, handle.objects, attachments);
+    let found = handle.state(|cache: &UsageCache| of(&cache.attachments));
     let found = Arc::new(found.unwrap_or_else(|| of(&Attachments::default())));
-    handle.change_state(|known: &mut OnNodes| known.keep(node.name(), Arc::clone(&found)));
+    handle.change_state(|cache: &mut UsageCache| cache.insert(node.name(), Arc::clone(&found)));
     found
 }
 
@@ -105,19 +98,13 @@ impl Plugin for NodeVolumeLimits {
         names::NODE_VOLUME_LIMITS
     }
     fn add_states(&self, states: &mut PluginStates) {
-        states.add(OnNodes::default());
+        states.add(UsageCache::default());
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -129,7 +116,7 @@ impl PreFilterPlugin for NodeVolumeLimits {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        if pod.pod.spec.volumes.iter().all(|volume| Counted::of(volume).is_none()) {
+        if pod.pod.spec.volumes.iter().all(|volume| CountedVolume::of(volume).is_none()) {
             return (None, Status::skip());
         }
         state.write(self.name(), IncomingVolumes::of(&pod.pod, handle.objects));
@@ -142,7 +129,7 @@ impl FilterPlugin for NodeVolumeLimits {
         if pod.pod.spec.volumes.is_empty() {
             return Status::SUCCESS;
         }
-        let on_node = node_usage(handle, node);
+        let usage = node_usage(handle, node);
         // A profile may enable the plugin at Filter but not at PreFilter.
         let looked_up;
         let own = match state.read::<IncomingVolumes>() {
@@ -152,9 +139,10 @@ impl FilterPlugin for NodeVolumeLimits {
                 &looked_up
             }
         };
-        match own.on(on_node.csi_node.is_some()) {
-            Ok(own) => self.check(own, &on_node, handle.objects),
-            Err(problem) => problem.clone().into(),
+        match own.on(usage.csi_node.is_some()) {
+            Ok(own) => self.check(own, &usage, handle.objects),
+            Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
+            Err(error) => Status::error(error),
         }
     }
 
@@ -166,33 +154,34 @@ impl FilterPlugin for NodeVolumeLimits {
         nodes: &[Arc<NodeInfo>],
     ) {
         if state.read::<IncomingVolumes>().is_some() {
-            let seen = handle.state(|known: &OnNodes| EvaluatedNodes::of(known, nodes)).unwrap_or_default();
-            state.write(self.name(), seen);
+            let evaluated =
+                handle.state(|cache: &UsageCache| EvaluatedNodes::of(cache, nodes)).unwrap_or_default();
+            state.write(self.name(), evaluated);
         }
     }
 }
 
 impl NodeVolumeLimits {
     /// Checks whether the volumes in `own` can be added to the node.
-    fn check(&self, own: &Volumes, on_node: &OnNode, objects: &ObjectStore) -> Status {
-        let csi_node = on_node.csi_node.as_deref();
+    fn check(&self, own: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
+        let csi_node = usage.csi_node.as_deref();
         if self.needs_driver
             && let Some(driver) = own.values().find(|driver| !is_driver_available(driver, csi_node, objects))
         {
             return Status::unschedulable(format!("{driver} CSI driver is not installed on the node"));
         }
-        if own.is_empty() || on_node.limits.is_empty() {
+        if own.is_empty() || usage.limits.is_empty() {
             return Status::SUCCESS;
         }
-        let used = match &on_node.used {
+        let used = match &usage.used {
             Ok(used) => used,
-            Err(problem) => return Status::error(problem.as_str()),
+            Err(error) => return Status::error(error),
         };
         let new =
             per_driver(own.iter().filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver));
         let is_exceeded = new.into_iter().any(|(driver, count)| {
-            let present = on_node.present.get(&driver).copied().unwrap_or_default();
-            on_node.limits.get(&driver).is_some_and(|limit| present + count > *limit)
+            let present = usage.present.get(&driver).copied().unwrap_or_default();
+            usage.limits.get(&driver).is_some_and(|limit| present + count > *limit)
         });
         if is_exceeded { Status::unschedulable(REASON) } else { Status::SUCCESS }
     }
@@ -200,24 +189,12 @@ impl NodeVolumeLimits {
 
 impl EnqueueExtensions for NodeVolumeLimits {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let event = ClusterEvent::new;
         vec![
-            ClusterEventWithHint::always(event(EventResource::CsiNode, ActionType::ADD)),
-            ClusterEventWithHint::hinted(
-                event(EventResource::CsiNode, ActionType::UPDATE),
-                |_, _, old, new| hints::after_csi_node_updated(old, new),
-            ),
-            ClusterEventWithHint::hinted(event(EventResource::Pod, ActionType::DELETE), |_, _, old, new| {
-                hints::after_pod_deleted(old, new)
-            }),
-            ClusterEventWithHint::hinted(
-                event(EventResource::PersistentVolumeClaim, ActionType::ADD),
-                |_, pod, old, new| hints::after_claim_added(pod, old, new),
-            ),
-            ClusterEventWithHint::hinted(
-                event(EventResource::VolumeAttachment, ActionType::DELETE),
-                |_, pod, old, new| hints::after_attachment_deleted(pod, old, new),
-            ),
+            always(EventResource::CsiNode, ActionType::ADD),
+            hinted(EventResource::CsiNode, ActionType::UPDATE, hints::after_csi_node_updated),
+            hinted(EventResource::Pod, ActionType::DELETE, hints::after_pod_deleted),
+            hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, hints::after_claim_added),
+            hinted(EventResource::VolumeAttachment, ActionType::DELETE, hints::after_attachment_deleted),
         ]
     }
 }

@@ -79,7 +79,7 @@ fn description(plugin: NodeVolumeLimits, objects: &[String], pod: &str) -> (Code
     }
 }
 
-fn answer(objects: &[String], pod: &str) -> (Code, String) {
+fn result(objects: &[String], pod: &str) -> (Code, String) {
     description(NodeVolumeLimits::default(), objects, pod)
 }
 
@@ -95,7 +95,7 @@ fn exceeded() -> (Code, String) {
 fn volumes_that_do_not_count_skip_the_plugin() {
     for volume in ["emptyDir: {}", "hostPath: {path: /x}", "csi: {driver: d}", "rbd: {image: i}"] {
         assert_eq!(
-            answer(&[node()], &new_pod(&[volume])),
+            result(&[node()], &new_pod(&[volume])),
             (Code::Skip, "PreFilter: ".to_owned()),
             "{volume}"
         );
@@ -109,28 +109,32 @@ fn node_accepts_volumes_up_to_the_csi_node_limit() {
         [limited(DRIVER, count), vec![on_node("p", &[&claimed("old")])], old.to_vec(), new.to_vec()].concat()
     };
     let pod = new_pod(&[&claimed("new")]);
-    assert_eq!(answer(&objects(2), &pod), fits());
-    assert_eq!(answer(&objects(1), &pod), exceeded());
-    assert_eq!(answer(&objects(1), &new_pod(&[&claimed("old")])), fits(), "the volume is there already");
-    assert_eq!(answer(&objects(2), &new_pod(&[&claimed("new"), &claimed("new")])), fits(), "it counts once");
-    assert_eq!(answer(&objects(0), &pod), exceeded(), "0 is a limit");
+    assert_eq!(result(&objects(2), &pod), fits());
+    assert_eq!(result(&objects(1), &pod), exceeded());
+    assert_eq!(
+        result(&objects(1), &new_pod(&[&claimed("old")])),
+        fits(),
+        "the volume is already on the node"
+    );
+    assert_eq!(result(&objects(2), &new_pod(&[&claimed("new"), &claimed("new")])), fits(), "it counts once");
+    assert_eq!(result(&objects(0), &pod), exceeded(), "0 is a limit");
 }
 
 #[test]
 fn missing_limit_means_unlimited() {
     let all = |nodes: Vec<String>| [nodes, bound("new").to_vec()].concat();
     let pod = new_pod(&[&claimed("new")]);
-    assert_eq!(answer(&all(vec![node()]), &pod), fits(), "no CSINode");
-    assert_eq!(answer(&all(node_with(&[])), &pod), fits(), "no driver");
-    assert_eq!(answer(&all(node_with(&[(DRIVER, "")])), &pod), fits(), "no allocatable");
-    assert_eq!(answer(&all(node_with(&[(DRIVER, ", allocatable: {}")])), &pod), fits(), "no count");
-    assert_eq!(answer(&all(limited("other.example.com", 0)), &pod), fits());
+    assert_eq!(result(&all(vec![node()]), &pod), fits(), "no CSINode");
+    assert_eq!(result(&all(node_with(&[])), &pod), fits(), "no driver");
+    assert_eq!(result(&all(node_with(&[(DRIVER, "")])), &pod), fits(), "no allocatable");
+    assert_eq!(result(&all(node_with(&[(DRIVER, ", allocatable: {}")])), &pod), fits(), "no count");
+    assert_eq!(result(&all(limited("other.example.com", 0)), &pod), fits());
 }
 
 #[test]
 fn an_unbound_claim_counts_for_the_provisioner_of_its_class() {
     let of = |provisioner: &str, limit: &str| {
-        answer(
+        result(
             &[limited(limit, 0), unbound("new", provisioner).to_vec()].concat(),
             &new_pod(&[&claimed("new")]),
         )
@@ -140,12 +144,12 @@ fn an_unbound_claim_counts_for_the_provisioner_of_its_class() {
     assert_eq!(of("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"), fits(), "this one has not");
     assert_eq!(of("kubernetes.io/azure-file", "file.csi.azure.com"), fits());
     assert_eq!(
-        answer(
+        result(
             &[limited(DRIVER, 0), vec![unbound("new", DRIVER)[0].clone()]].concat(),
             &new_pod(&[&claimed("new")])
         ),
         fits(),
-        "the class is not there"
+        "the class does not exist"
     );
 }
 
@@ -153,12 +157,12 @@ fn an_unbound_claim_counts_for_the_provisioner_of_its_class() {
 fn in_tree_volumes_count_for_their_csi_driver_if_a_csi_node_exists() {
     let pod = new_pod(&["awsElasticBlockStore: {volumeID: 'aws://a/vol-1'}"]);
     let driver = "ebs.csi.aws.com";
-    assert_eq!(answer(&limited(driver, 0), &pod), exceeded());
-    assert_eq!(answer(&[node()], &pod), fits());
+    assert_eq!(result(&limited(driver, 0), &pod), exceeded());
+    assert_eq!(result(&[node()], &pod), fits());
     let used = on_node("p", &["awsElasticBlockStore: {volumeID: vol-1}"]);
-    assert_eq!(answer(&[limited(driver, 1), vec![used]].concat(), &pod), fits(), "one volume, two spellings");
+    assert_eq!(result(&[limited(driver, 1), vec![used]].concat(), &pod), fits(), "one volume, two spellings");
     assert_eq!(
-        answer(&limited(driver, 9), &new_pod(&["awsElasticBlockStore: {volumeID: 'aws:///x'}"])),
+        result(&limited(driver, 9), &new_pod(&["awsElasticBlockStore: {volumeID: 'aws:///x'}"])),
         (
             Code::Error,
             "converting volume(v0) from inline to csi: failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume (aws:///x)".to_owned()
@@ -167,7 +171,7 @@ fn in_tree_volumes_count_for_their_csi_driver_if_a_csi_node_exists() {
     let of_volume = "{kind: PersistentVolume, apiVersion: v1, metadata: {name: new}, spec: {portworxVolume: {volumeID: p}}}";
     let objects =
         [limited("pxd.portworx.com", 0), vec![bound("new")[0].clone(), of_volume.to_owned()]].concat();
-    assert_eq!(answer(&objects, &new_pod(&[&claimed("new")])), exceeded());
+    assert_eq!(result(&objects, &new_pod(&[&claimed("new")])), exceeded());
 }
 
 #[test]
@@ -185,7 +189,7 @@ fn attached_volumes_count_even_if_no_pod_uses_them() {
             attachments.to_vec(),
             pods.to_vec(),
         ];
-        answer(&objects.concat(), &new_pod(&[&claimed("new")]))
+        result(&objects.concat(), &new_pod(&[&claimed("new")]))
     };
     let old = attachment("a", DRIVER, "persistentVolumeName: old");
     assert_eq!(with(std::slice::from_ref(&old), &[]), exceeded());
@@ -202,16 +206,16 @@ fn attached_volumes_count_even_if_no_pod_uses_them() {
 fn only_the_claims_of_the_incoming_pod_must_exist() {
     let objects =
         [limited(DRIVER, 1), bound("new").to_vec(), vec![on_node("p", &[&claimed("gone")])]].concat();
-    assert_eq!(answer(&objects, &new_pod(&[&claimed("new")])), fits());
+    assert_eq!(result(&objects, &new_pod(&[&claimed("new")])), fits());
     assert_eq!(
-        answer(&objects, &new_pod(&[&claimed("gone")])),
+        result(&objects, &new_pod(&[&claimed("gone")])),
         (
             Code::UnschedulableAndUnresolvable,
             "looking up PVC shop/gone: persistentvolumeclaim \"gone\" not found".to_owned()
         )
     );
     assert_eq!(
-        answer(&objects, &new_pod(&["persistentVolumeClaim: {claimName: ''}"])),
+        result(&objects, &new_pod(&["persistentVolumeClaim: {claimName: ''}"])),
         (Code::Error, "PersistentVolumeClaim had no name".to_owned())
     );
 }
@@ -224,12 +228,12 @@ fn ephemeral_claim_must_be_owned_by_the_pod() {
         vec![claim.replace("metadata: {", &format!("metadata: {{{owner}")), volume]
     };
     let pod = new_pod(&["ephemeral: {}"]);
-    assert_eq!(answer(&[limited(DRIVER, 0), claim("new")].concat(), &pod), exceeded());
+    assert_eq!(result(&[limited(DRIVER, 0), claim("new")].concat(), &pod), exceeded());
     assert_eq!(
-        answer(&[limited(DRIVER, 0), claim("other")].concat(), &pod),
+        result(&[limited(DRIVER, 0), claim("other")].concat(), &pod),
         (Code::Error, "PVC shop/new-v0 was not created for pod shop/new (pod is not owner)".to_owned())
     );
-    assert_eq!(answer(&limited(DRIVER, 0), &pod).0, Code::UnschedulableAndUnresolvable);
+    assert_eq!(result(&limited(DRIVER, 0), &pod).0, Code::UnschedulableAndUnresolvable);
 }
 
 /// KEP-5030.
@@ -243,15 +247,15 @@ fn missing_required_driver_is_rejected_if_the_feature_gate_is_on() {
     let needs = driver("preventPodSchedulingIfMissing: true");
     let gated = NodeVolumeLimits { needs_driver: true };
     let pod = new_pod(&[&claimed("new")]);
-    let ask = |plugin, nodes: Vec<String>, driver: &str| {
+    let run = |plugin, nodes: Vec<String>, driver: &str| {
         description(plugin, &[nodes, bound("new").to_vec(), vec![driver.to_owned()]].concat(), &pod)
     };
     let missing = (Code::Unschedulable, "csi.example.com CSI driver is not installed on the node".to_owned());
-    assert_eq!(ask(gated, vec![node()], &needs), missing);
-    assert_eq!(ask(gated, node_with(&[]), &needs), missing);
-    assert_eq!(ask(gated, node_with(&[(DRIVER, "")]), &needs), fits());
-    assert_eq!(ask(gated, node_with(&[]), &driver("")), fits());
-    assert_eq!(ask(NodeVolumeLimits::default(), node_with(&[]), &needs), fits());
+    assert_eq!(run(gated, vec![node()], &needs), missing);
+    assert_eq!(run(gated, node_with(&[]), &needs), missing);
+    assert_eq!(run(gated, node_with(&[(DRIVER, "")]), &needs), fits());
+    assert_eq!(run(gated, node_with(&[]), &driver("")), fits());
+    assert_eq!(run(NodeVolumeLimits::default(), node_with(&[]), &needs), fits());
 }
 
 const QUEUE: Result<QueueingHint, String> = Ok(QueueingHint::Queue);
@@ -334,52 +338,53 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
         world.states.object_changed(&world.objects, None, Some(&object));
     }
     let mut node = NodeInfo::clone(&world.snapshot.list()[0]);
-    let ask = |world: &crate::framework::testing::TestWorld, node: &NodeInfo| {
-        let kept = node_usage(&world.handle(), node);
-        let attachments = world.states.read(|known: &OnNodes| known.attachments.clone()).unwrap_or_default();
-        assert_eq!(*kept, OnNode::of(node, &world.objects, &attachments));
-        assert!(Arc::ptr_eq(&kept, &node_usage(&world.handle(), node)), "it is kept");
-        kept
+    let run = |world: &crate::framework::testing::TestWorld, node: &NodeInfo| {
+        let cached = node_usage(&world.handle(), node);
+        let attachments =
+            world.states.read(|cache: &UsageCache| cache.attachments.clone()).unwrap_or_default();
+        assert_eq!(*cached, NodeUsage::of(node, &world.objects, &attachments));
+        assert!(Arc::ptr_eq(&cached, &node_usage(&world.handle(), node)), "the usage is cached");
+        cached
     };
-    let names = |kept: &OnNode| {
-        let used: Vec<String> = kept.used.clone().unwrap_or_default().into_keys().collect();
-        let attached: Vec<String> = kept.attached.keys().cloned().collect();
+    let names = |cached: &NodeUsage| {
+        let used: Vec<String> = cached.used.clone().unwrap_or_default().into_keys().collect();
+        let attached: Vec<String> = cached.attached.keys().cloned().collect();
         (used, attached)
     };
     let list =
         |names: &[&str]| -> Vec<String> { names.iter().map(|name| format!("{DRIVER}/{name}")).collect() };
-    assert_eq!(names(&ask(&world, &node)), (list(&[]), list(&[])));
+    assert_eq!(names(&run(&world, &node)), (list(&[]), list(&[])));
     world.put(object(&bound("data")[0]));
-    assert_eq!(names(&ask(&world, &node)), (list(&[]), list(&[])), "a claim, and no volume yet");
+    assert_eq!(names(&run(&world, &node)), (list(&[]), list(&[])), "a claim, and no volume yet");
     world.put(object(&bound("data")[1]));
-    assert_eq!(names(&ask(&world, &node)), (list(&["h-data"]), list(&[])), "the volume");
+    assert_eq!(names(&run(&world, &node)), (list(&["h-data"]), list(&[])), "the volume");
     world.put(object(&unbound("late", DRIVER)[0]));
-    assert_eq!(names(&ask(&world, &node)), (list(&["h-data"]), list(&[])), "a class that is not there");
+    assert_eq!(names(&run(&world, &node)), (list(&["h-data"]), list(&[])), "a missing class");
     world.put(object(&unbound("late", DRIVER)[1]));
-    assert_eq!(names(&ask(&world, &node)).0, list(&["<claim>-shop/late", "h-data"]), "the class");
+    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-data"]), "the class");
     world.put(object(&attachment("other")));
-    assert_eq!(names(&ask(&world, &node)).1, list(&[]), "an attachment of a volume that is not there");
+    assert_eq!(names(&run(&world, &node)).1, list(&[]), "an attachment of a missing volume");
     world.put(object(&bound("other")[1]));
-    assert_eq!(names(&ask(&world, &node)).1, list(&["h-other"]), "the attached volume");
-    let before = ask(&world, &node);
+    assert_eq!(names(&run(&world, &node)).1, list(&["h-other"]), "the attached volume");
+    let before = run(&world, &node);
     world.put(object(&bound("strange")[0]));
     world.put(object(&bound("strange")[1]));
-    assert!(Arc::ptr_eq(&before, &ask(&world, &node)), "claims and volumes of others do not matter");
+    assert!(Arc::ptr_eq(&before, &run(&world, &node)), "claims and volumes of others do not matter");
     world.put(object(&bound_again("data", "other")));
-    assert_eq!(names(&ask(&world, &node)), (list(&["<claim>-shop/late", "h-other"]), list(&[])));
+    assert_eq!(names(&run(&world, &node)), (list(&["<claim>-shop/late", "h-other"]), list(&[])));
     world.put(object(&bound("gone")[0]));
     world.put(object(&bound("gone")[1]));
-    assert_eq!(names(&ask(&world, &node)).0, list(&["<claim>-shop/late", "h-gone", "h-other"]));
+    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-gone", "h-other"]));
     world.remove(Kind::PersistentVolumeClaim, &NamespacedName::new("shop", "gone"));
     world.remove(Kind::VolumeAttachment, &NamespacedName::cluster("a"));
-    assert_eq!(names(&ask(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
+    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
     world.put(object(&limited(DRIVER, 1)[1]));
-    assert_eq!(ask(&world, &node).limits.get(&Str::from(DRIVER)), Some(&1));
+    assert_eq!(run(&world, &node).limits.get(&Str::from(DRIVER)), Some(&1));
     let pod = Arc::clone(&node.pods()[0]);
     node.remove_pod(&pod.pod);
-    assert_eq!(names(&ask(&world, &node)).0, list(&[]), "the pod is gone");
+    assert_eq!(names(&run(&world, &node)).0, list(&[]), "the pod was removed");
     node.add_pod(pod);
-    assert_eq!(names(&ask(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
+    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
     world.remove(Kind::CSINode, &NamespacedName::cluster("n1"));
-    assert_eq!(names(&ask(&world, &node)).0, list(&[]), "volumes are not counted without limits");
+    assert_eq!(names(&run(&world, &node)).0, list(&[]), "volumes are not counted without limits");
 }

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
-use crate::plugins::helper::csi_translation::{InTreePlugin, inline_to_csi, persistent_to_csi};
+use crate::plugins::helper::csi_translation::{
+    CsiSource, InTreePlugin, TranslationError, inline_to_csi, persistent_to_csi,
+};
 use crate::plugins::helper::volumes::{EPHEMERAL, PERSISTENT_VOLUME_CLAIM, Volume, text};
-use crate::plugins::helper::{ephemeral, listers};
+use crate::plugins::helper::{ephemeral, listers, volumes};
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::{ObjectStore, Str};
 
@@ -24,26 +24,27 @@ pub(super) fn of_claim(handle: &str) -> Option<&str> {
 }
 
 /// An error resolving the volumes of a pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Problem {
-    /// A claim does not exist (yet).
-    NoClaim(String),
-    /// Any other error.
-    Other(String),
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum VolumeError {
+    #[error("PersistentVolumeClaim had no name")]
+    UnnamedClaim,
+    #[error("looking up PVC {namespace}/{name}: {source}")]
+    ClaimNotFound { namespace: Str, name: String, source: listers::NotFound },
+    #[error(transparent)]
+    NotOwner(#[from] ephemeral::NotOwner),
+    #[error("converting volume({volume}) from inline to csi: {source}")]
+    Translation { volume: String, source: TranslationError },
 }
 
-impl Problem {
-    /// Returns the error message.
-    pub(super) fn text(self) -> String {
-        match self {
-            Self::NoClaim(text) | Self::Other(text) => text,
-        }
-    }
+/// Translates an inline volume of the pod to CSI.
+pub(super) fn translate_inline(pod: &Pod, volume: &Volume) -> Result<CsiSource, VolumeError> {
+    inline_to_csi(volume, &pod.metadata.namespace)
+        .map_err(|source| VolumeError::Translation { volume: volumes::name(volume).to_owned(), source })
 }
 
 /// A pod volume that may count toward a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Counted<'a> {
+pub(super) enum CountedVolume<'a> {
     /// A PVC, by name.
     Claim(&'a str),
     /// A generic ephemeral volume.
@@ -52,7 +53,7 @@ pub(super) enum Counted<'a> {
     Inline(InTreePlugin),
 }
 
-impl<'a> Counted<'a> {
+impl<'a> CountedVolume<'a> {
     /// Classifies a volume, or returns `None` if it never counts. A PVC source takes precedence over all
     /// others.
     pub(super) fn of(volume: &'a Volume) -> Option<Self> {
@@ -67,11 +68,6 @@ impl<'a> Counted<'a> {
     }
 }
 
-/// Returns the name of a pod's volume.
-pub(super) fn name_of(volume: &Volume) -> &str {
-    volume.get("name").and_then(Value::as_str).unwrap_or_default()
-}
-
 /// The context for resolving volumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lookup<'a> {
@@ -83,29 +79,31 @@ pub(super) struct Lookup<'a> {
 
 impl Lookup<'_> {
     /// Adds the volumes of the incoming pod. All of its claims must exist.
-    pub(super) fn add_new(self, pod: &Pod, volumes: &mut Volumes) -> Result<(), Problem> {
+    pub(super) fn add_new(self, pod: &Pod, volumes: &mut Volumes) -> Result<(), VolumeError> {
         self.add(pod, volumes, true)
     }
 
     /// Adds the volumes of a pod on the node, skipping claims that do not exist.
-    pub(super) fn add_existing(self, pod: &Pod, volumes: &mut Volumes) -> Result<(), Problem> {
+    pub(super) fn add_existing(self, pod: &Pod, volumes: &mut Volumes) -> Result<(), VolumeError> {
         self.add(pod, volumes, false)
     }
 
-    fn add(self, pod: &Pod, volumes: &mut Volumes, is_new: bool) -> Result<(), Problem> {
+    fn add(self, pod: &Pod, volumes: &mut Volumes, is_new: bool) -> Result<(), VolumeError> {
         for volume in &pod.spec.volumes {
-            let found = match Counted::of(volume) {
-                None => None,
-                Some(Counted::Inline(plugin)) => self.inline(pod, volume, plugin)?,
-                Some(Counted::Claim(name)) => match self.claim(pod, name, is_new)? {
-                    Some(claim) => self.driver_and_handle(claim),
-                    None => None,
-                },
-                Some(Counted::Ephemeral) => {
-                    let name = ephemeral::claim_name(pod, name_of(volume));
+            let found = match CountedVolume::of(volume) {
+                Some(CountedVolume::Inline(plugin)) if self.is_migrated(plugin) => {
+                    let source = translate_inline(pod, volume)?;
+                    Some((Str::from(source.driver), source.volume_handle))
+                }
+                None | Some(CountedVolume::Inline(_)) => None,
+                Some(CountedVolume::Claim(name)) => {
+                    self.claim(pod, name, is_new)?.and_then(|claim| self.driver_and_handle(claim))
+                }
+                Some(CountedVolume::Ephemeral) => {
+                    let name = ephemeral::claim_name(pod, volumes::name(volume));
                     match self.claim(pod, &name, is_new)? {
                         Some(claim) => {
-                            ephemeral::check_is_for_pod(pod, claim).map_err(Problem::Other)?;
+                            ephemeral::check_is_for_pod(pod, claim)?;
                             self.driver_and_handle(claim)
                         }
                         None => None,
@@ -119,16 +117,23 @@ impl Lookup<'_> {
         Ok(())
     }
 
-    fn claim(&self, pod: &Pod, name: &str, is_new: bool) -> Result<Option<&PersistentVolumeClaim>, Problem> {
+    fn claim(
+        &self,
+        pod: &Pod,
+        name: &str,
+        is_new: bool,
+    ) -> Result<Option<&PersistentVolumeClaim>, VolumeError> {
         if name.is_empty() {
-            return Err(Problem::Other("PersistentVolumeClaim had no name".to_owned()));
+            return Err(VolumeError::UnnamedClaim);
         }
         let namespace = &pod.metadata.namespace;
         match listers::claim(self.objects, namespace, name) {
             Ok(claim) => Ok(Some(claim)),
-            Err(error) if is_new => {
-                Err(Problem::NoClaim(format!("looking up PVC {namespace}/{name}: {error}")))
-            }
+            Err(source) if is_new => Err(VolumeError::ClaimNotFound {
+                namespace: namespace.clone(),
+                name: name.to_owned(),
+                source,
+            }),
             Err(_) => Ok(None),
         }
     }
@@ -136,21 +141,6 @@ impl Lookup<'_> {
     /// Whether the plugin is migrated to its CSI driver on this node (`isCSIMigrationOn`).
     const fn is_migrated(self, plugin: InTreePlugin) -> bool {
         self.has_csi_node && plugin.is_migrated()
-    }
-
-    fn inline(
-        self,
-        pod: &Pod,
-        volume: &Volume,
-        plugin: InTreePlugin,
-    ) -> Result<Option<(Str, String)>, Problem> {
-        if !self.is_migrated(plugin) {
-            return Ok(None);
-        }
-        let source = inline_to_csi(volume, &pod.metadata.namespace).map_err(|error| {
-            Problem::Other(format!("converting volume({}) from inline to csi: {error}", name_of(volume)))
-        })?;
-        Ok(Some((Str::from(source.driver), source.volume_handle)))
     }
 
     /// Returns the driver and handle of a claim's volume, or `None` if it does not count.

@@ -5,7 +5,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use super::PodTopologySpread;
 use crate::framework::topology::{DomainId, Domains};
 use crate::framework::{NodeInfo, PodClass, Snapshot};
 use crate::plugins::helper::{spread, taints};
@@ -43,6 +42,28 @@ impl Constraint {
             && !self.selector.is_empty()
             && self.selector.matches(class.labels())
     }
+
+    /// Counts the pods that match the constraint of `pod` in each of `n_domains` domains. `counted` holds the domain
+    /// of each included node, by snapshot position.
+    pub(super) fn pods_by_domain(
+        &self,
+        snapshot: &Snapshot,
+        pod: &Pod,
+        counted: &[Option<DomainId>],
+        n_domains: usize,
+    ) -> Vec<i64> {
+        let mut counts = vec![0; n_domains];
+        for class in snapshot.pods().classes().filter(|class| self.counts(class, &pod.metadata.namespace)) {
+            for (position, n_pods) in class.nodes() {
+                if let Some(domain) = counted.get(position).copied().flatten()
+                    && let Some(count) = counts.get_mut(domain as usize)
+                {
+                    *count += n_pods;
+                }
+            }
+        }
+        counts
+    }
 }
 
 /// Whether a node with these labels has the topology keys of all constraints.
@@ -50,22 +71,41 @@ pub(super) fn has_all_keys(labels: &Labels, constraints: &[Constraint]) -> bool 
     constraints.iter().all(|constraint| labels.contains_key(&constraint.topology_key))
 }
 
-impl PodTopologySpread {
+/// A constraint's label selector cannot be parsed. The first field is `hard` or `soft`.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConstraintError {
+    #[error("obtaining pod's {0} topology spread constraints: {1}")]
+    Pod(&'static str, SelectorError),
+    #[error("setting default {0} topology spread constraints: {1}")]
+    Default(&'static str, SelectorError),
+}
+
+/// Determines the constraints that apply to a pod.
+#[derive(Clone, Debug)]
+pub(super) struct ConstraintParser {
+    /// The constraints for pods that have none.
+    pub(super) defaults: Vec<TopologySpreadConstraint>,
+    /// Whether MatchLabelKeysInPodTopologySpread is enabled.
+    pub(super) match_label_keys: bool,
+}
+
+impl ConstraintParser {
     /// Returns the pod's constraints with this `whenUnsatisfiable` action, or the default ones if the pod has
     /// no constraints at all.
-    ///
-    /// # Errors
-    /// Returns an error if a selector cannot be parsed.
-    pub(super) fn constraints_of(
+    pub(super) fn constraints(
         &self,
         pod: &Pod,
         objects: &ObjectStore,
         action: &str,
-    ) -> Result<Vec<Constraint>, SelectorError> {
-        if !pod.spec.topology_spread_constraints.is_empty() {
-            return self.parsed(&pod.spec.topology_spread_constraints, &pod.metadata.labels, action);
+    ) -> Result<Vec<Constraint>, ConstraintError> {
+        let (own, labels) = (&pod.spec.topology_spread_constraints, &pod.metadata.labels);
+        let kind = if action == DO_NOT_SCHEDULE { "hard" } else { "soft" };
+        if !own.is_empty() {
+            return self.parsed(own, labels, action).map_err(|error| ConstraintError::Pod(kind, error));
         }
-        let mut constraints = self.parsed(&self.default_constraints, &pod.metadata.labels, action)?;
+        let mut constraints = self
+            .parsed(&self.defaults, labels, action)
+            .map_err(|error| ConstraintError::Default(kind, error))?;
         if constraints.is_empty() {
             return Ok(constraints);
         }
@@ -77,24 +117,6 @@ impl PodTopologySpread {
             constraint.selector = selector.clone();
         }
         Ok(constraints)
-    }
-
-    /// Returns the pod's `DoNotSchedule` constraints.
-    ///
-    /// # Errors
-    /// Returns upstream's message if a selector cannot be parsed.
-    pub(super) fn hard_constraints(
-        &self,
-        pod: &Pod,
-        objects: &ObjectStore,
-    ) -> Result<Vec<Constraint>, String> {
-        self.constraints_of(pod, objects, DO_NOT_SCHEDULE).map_err(|error| {
-            if pod.spec.topology_spread_constraints.is_empty() {
-                format!("setting default hard topology spread constraints: {error}")
-            } else {
-                format!("obtaining pod's hard topology spread constraints: {error}")
-            }
-        })
     }
 
     fn parsed(
@@ -139,14 +161,14 @@ pub(super) struct Inclusion {
 }
 
 impl Inclusion {
-    pub(super) fn new(plugin: &PodTopologySpread, pod: &Pod) -> Self {
+    pub(super) fn new(pod: &Pod, comparison_operators: bool) -> Self {
         let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
         let is_restricted = !pod.spec.node_selector.is_empty()
             || affinity.is_some_and(|affinity| affinity.required.is_some());
         Self {
             required: is_restricted.then(|| RequiredNodeAffinity::of(pod)),
             tolerations: pod.spec.tolerations.clone(),
-            comparison_operators: plugin.comparison_operators,
+            comparison_operators,
         }
     }
 
@@ -178,14 +200,14 @@ pub(super) fn counted_domains<'a>(
     let counted = constraints.iter().zip(domains).map(|(constraint, own)| {
         let blank = if requires_all_keys { None } else { own.find("") };
         // With one constraint a node that lacks its key has no domain anyway.
-        let asks_for_keys = requires_all_keys && domains.len() > 1;
+        let checks_all_keys = requires_all_keys && domains.len() > 1;
         let includes_all = inclusion.includes_all(constraint);
-        if includes_all && !asks_for_keys && blank.is_none() {
+        if includes_all && !checks_all_keys && blank.is_none() {
             return Cow::Borrowed(own.of_positions());
         }
         let domain_of = |(position, node): (usize, &Arc<NodeInfo>)| {
             let domain = own.at(position).or(blank)?;
-            let has_all = !asks_for_keys || domains.iter().all(|domains| domains.at(position).is_some());
+            let has_all = !checks_all_keys || domains.iter().all(|domains| domains.at(position).is_some());
             let is_included = includes_all || inclusion.includes(constraint, node.node()?);
             (has_all && is_included).then_some(domain)
         };

@@ -1,8 +1,6 @@
 //! The counts behind a Filter result or a score. For display only; they do not affect scheduling.
 
-use super::filtering;
-use super::scoring;
-use crate::framework::{CycleState, NodeInfo, Snapshot};
+use crate::framework::CycleState;
 use schedscope_api::Str;
 
 /// The Filter evaluation of one constraint for one node.
@@ -58,19 +56,4 @@ pub struct SpreadScore {
     pub max_skew: i32,
     /// The contribution to the raw score.
     pub points: f64,
-}
-
-/// Returns the evaluation of each `DoNotSchedule` constraint for a node, or `None` if the plugin was skipped.
-pub fn explain_spread(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<Vec<SpreadOnNode>> {
-    filtering::explain(state, snapshot, node)
-}
-
-/// Returns the contribution of each `ScheduleAnyway` constraint to a node's score, or `None` if the plugin
-/// was skipped or the node is ignored because it lacks a topology key.
-pub fn explain_spread_score(
-    state: &CycleState,
-    snapshot: &Snapshot,
-    node: &NodeInfo,
-) -> Option<Vec<SpreadScore>> {
-    scoring::explain(state, snapshot, node)
 }

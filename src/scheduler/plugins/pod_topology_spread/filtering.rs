@@ -6,7 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::PodTopologySpread;
-use super::constraints::{Constraint, Inclusion, counted_domains, has_all_keys};
+use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, counted_domains, has_all_keys};
 use super::explain::SpreadOnNode;
 use crate::framework::topology::{Domain, DomainCounts, DomainId, Domains, ShowCounts};
 use crate::framework::{
@@ -100,16 +100,7 @@ impl PreFilterState {
                 for domain in counted.iter().flatten() {
                     is_counted[*domain as usize] = true;
                 }
-                let mut counts = vec![0; domains.len()];
-                for class in
-                    snapshot.pods().classes().filter(|class| constraint.counts(class, &metadata.namespace))
-                {
-                    for (position, n_pods) in class.nodes() {
-                        if let Some(domain) = counted.get(position).copied().flatten() {
-                            counts[domain as usize] += n_pods;
-                        }
-                    }
-                }
+                let counts = constraint.pods_by_domain(snapshot, pod, counted, domains.len());
                 let mut fewest = CriticalPaths::new();
                 for (domain, (is_counted, count)) in (0..).zip(is_counted.iter().zip(&counts)) {
                     if *is_counted {
@@ -161,12 +152,12 @@ impl PreFilterPlugin for PodTopologySpread {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let constraints = match self.hard_constraints(&pod.pod, handle.objects) {
+        let constraints = match self.parser.constraints(&pod.pod, handle.objects, DO_NOT_SCHEDULE) {
             Ok(constraints) if constraints.is_empty() => return (None, Status::skip()),
             Ok(constraints) => constraints,
             Err(error) => return (None, Status::error(format!("get constraints from pod: {error}"))),
         };
-        let inclusion = Inclusion::new(self, &pod.pod);
+        let inclusion = Inclusion::new(&pod.pod, self.comparison_operators);
         state.write(self.name(), PreFilterState::new(handle.snapshot, &pod.pod, constraints, inclusion));
         (None, Status::SUCCESS)
     }
@@ -227,8 +218,8 @@ impl FilterPlugin for PodTopologySpread {
     }
 }
 
-/// Returns the evaluation of each constraint for a node in the snapshot.
-pub(super) fn explain(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<Vec<SpreadOnNode>> {
+/// Returns the evaluation of each `DoNotSchedule` constraint for a node, or `None` if the plugin was skipped.
+pub fn explain_spread(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<Vec<SpreadOnNode>> {
     let counted = state.read::<PreFilterState>()?;
     let position = snapshot.position(node.name());
     let spreads = counted.constraints.iter().zip(&counted.spreads).map(|(constraint, spread)| {

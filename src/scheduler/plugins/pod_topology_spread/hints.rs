@@ -3,15 +3,11 @@
 //! Follows the queueing hints of `podtopologyspread/plugin.go`.
 
 use super::PodTopologySpread;
-use super::constraints::{Constraint, has_all_keys};
-use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, EnqueueExtensions, EventResource, QueueingHint,
-};
-use crate::plugins::helper::objects::{as_nodes, as_pods};
+use super::constraints::{Constraint, ConstraintParser, DO_NOT_SCHEDULE, has_all_keys};
+use crate::framework::{ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, QueueingHint};
+use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
+use schedscope_api::Object;
 use schedscope_api::objects::{Labels, Node, Pod};
-use schedscope_api::{Object, ObjectStore};
-
-type Hint = Result<QueueingHint, String>;
 
 impl EnqueueExtensions for PodTopologySpread {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
@@ -23,95 +19,63 @@ impl EnqueueExtensions for PodTopologySpread {
             | ActionType::DELETE
             | ActionType::UPDATE_NODE_LABEL
             | ActionType::UPDATE_NODE_TAINT;
-        let (on_pod, on_node) = (self.clone(), self.clone());
+        let (on_pod, on_node) = (self.parser.clone(), self.parser.clone());
         vec![
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Pod, pods),
-                move |handle, pod, old, new| {
-                    on_pod.is_schedulable_after_pod_change(handle.objects, pod, old, new)
-                },
-            ),
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Node, nodes),
-                move |handle, pod, old, new| {
-                    on_node.is_schedulable_after_node_change(handle.objects, pod, old, new)
-                },
-            ),
+            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(&on_pod, pod, event)),
+            hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&on_node, pod, event)),
         ]
     }
 }
 
-const fn queue_if(condition: bool) -> Hint {
-    Ok(if condition { QueueingHint::Queue } else { QueueingHint::QueueSkip })
-}
-
 /// Whether `other` is the pod itself, or an assigned or nominated pod in the same namespace.
 fn is_involved(other: &Pod, pod: &Pod) -> bool {
-    let has_node = !other.spec.node_name.is_empty() || !other.status.nominated_node_name.is_empty();
-    other.uid() == pod.uid() || has_node && other.metadata.namespace == pod.metadata.namespace
+    other.uid() == pod.uid() || has_node(other) && other.metadata.namespace == pod.metadata.namespace
 }
 
 fn matches_any(constraints: &[Constraint], labels: &Labels) -> bool {
     constraints.iter().any(|constraint| constraint.selector.matches(labels))
 }
 
-impl PodTopologySpread {
-    fn is_schedulable_after_pod_change(
-        &self,
-        objects: &ObjectStore,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Hint {
-        let (original, modified) = as_pods(old, new)?;
-        if [original, modified].into_iter().flatten().any(|other| !is_involved(other, pod)) {
-            return Ok(QueueingHint::QueueSkip);
-        }
-        let constraints = self.hard_constraints(pod, objects)?;
-        match (original, modified) {
-            (Some(original), Some(modified)) => {
-                let has_new_tolerations = pod.uid() == modified.uid()
-                    && original.spec.tolerations != modified.spec.tolerations
-                    && constraints.iter().any(|constraint| constraint.honors_taints);
-                let (before, after) = (&original.metadata.labels, &modified.metadata.labels);
-                let joins_or_leaves = |constraint: &Constraint| {
-                    constraint.selector.matches(before) != constraint.selector.matches(after)
-                };
-                queue_if(has_new_tolerations || constraints.iter().any(joins_or_leaves))
-            }
-            (None, Some(pod)) | (Some(pod), None) => {
-                queue_if(matches_any(&constraints, &pod.metadata.labels))
-            }
-            (None, None) => Ok(QueueingHint::QueueSkip),
-        }
+fn after_pod_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> Hint {
+    let (original, modified) = event.objects::<Pod>()?;
+    if [original, modified].into_iter().flatten().any(|other| !is_involved(other, pod)) {
+        return Ok(QueueingHint::QueueSkip);
     }
-
-    fn is_schedulable_after_node_change(
-        &self,
-        objects: &ObjectStore,
-        pod: &Pod,
-        old: Option<&Object>,
-        new: Option<&Object>,
-    ) -> Hint {
-        let (original, modified) = as_nodes(old, new)?;
-        let constraints = self.hard_constraints(pod, objects)?;
-        let counts = |node: &Node| has_all_keys(&node.metadata.labels, &constraints);
-        match (original, modified) {
-            (Some(original), Some(modified)) => {
-                if counts(original) != counts(modified) {
-                    return Ok(QueueingHint::Queue);
-                }
-                let has_moved = |constraint: &Constraint| {
-                    original.label(&constraint.topology_key) != modified.label(&constraint.topology_key)
-                };
-                queue_if(
-                    counts(modified)
-                        && (constraints.iter().any(has_moved)
-                            || original.spec.taints != modified.spec.taints),
-                )
-            }
-            (None, Some(node)) | (Some(node), None) => queue_if(counts(node)),
-            (None, None) => Ok(QueueingHint::QueueSkip),
+    let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
+    match (original, modified) {
+        (Some(original), Some(modified)) => {
+            let has_new_tolerations = pod.uid() == modified.uid()
+                && original.spec.tolerations != modified.spec.tolerations
+                && constraints.iter().any(|constraint| constraint.honors_taints);
+            let (before, after) = (&original.metadata.labels, &modified.metadata.labels);
+            let joins_or_leaves = |constraint: &Constraint| {
+                constraint.selector.matches(before) != constraint.selector.matches(after)
+            };
+            queue_if(has_new_tolerations || constraints.iter().any(joins_or_leaves))
         }
+        (None, Some(pod)) | (Some(pod), None) => queue_if(matches_any(&constraints, &pod.metadata.labels)),
+        (None, None) => Ok(QueueingHint::QueueSkip),
+    }
+}
+
+fn after_node_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> Hint {
+    let (original, modified) = event.objects::<Node>()?;
+    let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
+    let counts = |node: &Node| has_all_keys(&node.metadata.labels, &constraints);
+    match (original, modified) {
+        (Some(original), Some(modified)) => {
+            if counts(original) != counts(modified) {
+                return Ok(QueueingHint::Queue);
+            }
+            let has_moved = |constraint: &Constraint| {
+                original.label(&constraint.topology_key) != modified.label(&constraint.topology_key)
+            };
+            queue_if(
+                counts(modified)
+                    && (constraints.iter().any(has_moved) || original.spec.taints != modified.spec.taints),
+            )
+        }
+        (None, Some(node)) | (Some(node), None) => queue_if(counts(node)),
+        (None, None) => Ok(QueueingHint::QueueSkip),
     }
 }

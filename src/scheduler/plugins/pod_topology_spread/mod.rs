@@ -18,8 +18,11 @@ mod scoring;
 #[cfg(test)]
 mod tests;
 
-pub use explain::{SpreadOnNode, SpreadScore, explain_spread, explain_spread_score};
+pub use explain::{SpreadOnNode, SpreadScore};
+pub use filtering::explain_spread;
+pub use scoring::explain_spread_score;
 
+use self::constraints::ConstraintParser;
 use super::names;
 use crate::config::topology_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
@@ -41,12 +44,11 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 /// The PodTopologySpread plugin.
 #[derive(Clone, Debug)]
 pub struct PodTopologySpread {
-    default_constraints: Vec<TopologySpreadConstraint>,
+    parser: ConstraintParser,
     /// Whether the default constraints are the system defaults, for which scoring does not require all
     /// topology keys.
     is_system_defaulted: bool,
-    /// Whether MatchLabelKeysInPodTopologySpread is enabled.
-    match_label_keys: bool,
+
     /// Whether TaintTolerationComparisonOperators is enabled.
     comparison_operators: bool,
     // Created once, because Filter returns one of these for most nodes.
@@ -59,13 +61,14 @@ impl PodTopologySpread {
     pub fn new(args: PodTopologySpreadArgs, gates: &FeatureGates) -> Self {
         let named = |code, reason| Status::new(code, reason).with_plugin(names::POD_TOPOLOGY_SPREAD);
         let is_system_defaulted = args == PodTopologySpreadArgs::System;
+        let defaults = match args {
+            PodTopologySpreadArgs::System => system_default_constraints(),
+            PodTopologySpreadArgs::List(constraints) => constraints,
+        };
+        let match_label_keys = gates.is_enabled(Gate::MatchLabelKeysInPodTopologySpread);
         Self {
-            default_constraints: match args {
-                PodTopologySpreadArgs::System => system_default_constraints(),
-                PodTopologySpreadArgs::List(constraints) => constraints,
-            },
+            parser: ConstraintParser { defaults, match_label_keys },
             is_system_defaulted,
-            match_label_keys: gates.is_enabled(Gate::MatchLabelKeysInPodTopologySpread),
             comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
             skew: named(Code::Unschedulable, REASON_SKEW),
             missing_label: named(Code::UnschedulableAndUnresolvable, REASON_MISSING_LABEL),
@@ -87,23 +90,13 @@ impl Plugin for PodTopologySpread {
     fn name(&self) -> &'static str {
         names::POD_TOPOLOGY_SPREAD
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -112,7 +105,7 @@ impl SignPlugin for PodTopologySpread {
         if !pod.spec.topology_spread_constraints.is_empty() {
             return Err(Status::unschedulable("pods with topology constraints are not signable"));
         }
-        if !self.default_constraints.is_empty() {
+        if !self.parser.defaults.is_empty() {
             return Err(Status::unschedulable("pods with default topology constraints are not signable"));
         }
         Ok(Vec::new())

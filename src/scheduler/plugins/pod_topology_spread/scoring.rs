@@ -44,35 +44,35 @@ enum Pods {
 
 impl fmt::Debug for Spread {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = f.debug_struct("Spread");
-        shown.field("topology_key", &self.constraint.topology_key).field("weight", &self.weight);
+        let mut debug = f.debug_struct("Spread");
+        debug.field("topology_key", &self.constraint.topology_key).field("weight", &self.weight);
         match &self.pods {
-            Pods::Domain(counts) => shown.field("pods", &ShowCounts { domains: &self.domains, counts }),
-            Pods::Node(_) => shown.field("pods", &"by node"),
+            Pods::Domain(counts) => debug.field("pods", &ShowCounts { domains: &self.domains, counts }),
+            Pods::Node(_) => debug.field("pods", &"by node"),
         };
-        shown.finish()
+        debug.finish()
     }
 }
 
 /// The domains of one constraint that have nodes to score.
-struct Scored {
-    is_known: Vec<bool>,
-    n_known: usize,
+struct ScoredDomains {
+    is_present: Vec<bool>,
+    n_present: usize,
     /// The label values that no node in the snapshot has.
     foreign: BTreeSet<Str>,
 }
 
-impl Scored {
+impl ScoredDomains {
     fn new(domains: &Domains) -> Self {
-        Self { is_known: vec![false; domains.len()], n_known: 0, foreign: BTreeSet::new() }
+        Self { is_present: vec![false; domains.len()], n_present: 0, foreign: BTreeSet::new() }
     }
 
     fn add(&mut self, domain: DomainId) {
-        if let Some(is_known) = self.is_known.get_mut(domain as usize)
-            && !*is_known
+        if let Some(is_present) = self.is_present.get_mut(domain as usize)
+            && !*is_present
         {
-            *is_known = true;
-            self.n_known += 1;
+            *is_present = true;
+            self.n_present += 1;
         }
     }
 
@@ -84,7 +84,7 @@ impl Scored {
     }
 
     fn len(&self) -> usize {
-        self.n_known + self.foreign.len()
+        self.n_present + self.foreign.len()
     }
 }
 
@@ -99,7 +99,8 @@ impl PreScoreState {
     ) -> Self {
         let domains: Vec<Arc<Domains>> =
             constraints.iter().map(|constraint| snapshot.domains(&constraint.topology_key)).collect();
-        let mut scored: Vec<Scored> = domains.iter().map(|domains| Scored::new(domains)).collect();
+        let mut scored: Vec<ScoredDomains> =
+            domains.iter().map(|domains| ScoredDomains::new(domains)).collect();
         let mut ignored = BTreeSet::new();
         for node in nodes {
             let position = snapshot.position_of(node);
@@ -131,7 +132,7 @@ impl PreScoreState {
                 let pods = if is_by_node {
                     Pods::Node(pods_by_node(snapshot, constraint, pod))
                 } else {
-                    let counts = pods_by_domain(snapshot, constraint, pod, counted, scored);
+                    let counts = constraint.pods_by_domain(snapshot, pod, counted, domains.len());
                     Pods::Domain(DomainCounts::new(counts))
                 };
                 let size = if is_by_node { n_scored } else { scored.len() };
@@ -156,28 +157,6 @@ fn pods_by_node(snapshot: &Snapshot, constraint: &Constraint, pod: &Pod) -> Vec<
     for class in classes.filter(|class| constraint.counts(class, &pod.metadata.namespace)) {
         for (position, n_pods) in class.nodes() {
             if let Some(count) = counts.get_mut(position) {
-                *count += n_pods;
-            }
-        }
-    }
-    counts
-}
-
-/// Counts the matching pods in each domain that has nodes to score.
-fn pods_by_domain(
-    snapshot: &Snapshot,
-    constraint: &Constraint,
-    pod: &Pod,
-    counted: &[Option<DomainId>],
-    scored: &Scored,
-) -> Vec<i64> {
-    let mut counts = vec![0; scored.is_known.len()];
-    let classes = snapshot.pods().classes();
-    for class in classes.filter(|class| constraint.counts(class, &pod.metadata.namespace)) {
-        for (position, n_pods) in class.nodes() {
-            if let Some(domain) = counted.get(position).copied().flatten()
-                && let Some(count) = counts.get_mut(domain as usize)
-            {
                 *count += n_pods;
             }
         }
@@ -211,19 +190,14 @@ impl PreScorePlugin for PodTopologySpread {
             return Status::skip();
         }
         let has_own = !pod.pod.spec.topology_spread_constraints.is_empty();
-        let constraints = match self.constraints_of(&pod.pod, handle.objects, SCHEDULE_ANYWAY) {
+        let constraints = match self.parser.constraints(&pod.pod, handle.objects, SCHEDULE_ANYWAY) {
             Ok(constraints) if constraints.is_empty() => return Status::skip(),
             Ok(constraints) => constraints,
-            Err(error) => {
-                let doing = if has_own { "obtaining pod's soft" } else { "setting default soft" };
-                return Status::error(format!(
-                    "calculating preScoreState: {doing} topology spread constraints: {error}"
-                ));
-            }
+            Err(error) => return Status::error(format!("calculating preScoreState: {error}")),
         };
         // The system default constraints still spread by hostname across nodes without a zone.
         let requires_all_keys = has_own || !self.is_system_defaulted;
-        let inclusion = Inclusion::new(self, &pod.pod);
+        let inclusion = Inclusion::new(&pod.pod, self.comparison_operators);
         let counted =
             PreScoreState::new(handle.snapshot, &pod.pod, &constraints, &inclusion, nodes, requires_all_keys);
         state.write(self.name(), counted);
@@ -254,15 +228,15 @@ impl ScorePlugin for PodTopologySpread {
             return Ok(0);
         }
         let position = handle.snapshot.position_of(node);
-        let known = position.and_then(|position| handle.snapshot.list().get(position));
-        let is_known = known.is_some_and(|known| std::ptr::eq(known.as_ref(), node));
+        let in_snapshot = position.and_then(|position| handle.snapshot.list().get(position));
+        let is_unmodified = in_snapshot.is_some_and(|listed| std::ptr::eq(listed.as_ref(), node));
         let mut score = 0.0;
         for Spread { constraint, domains, pods, weight } in &state.spreads {
             let n_pods = match (pods, domains.of(node, position)) {
                 (_, Domain::Absent) => continue,
                 (Pods::Domain(counts), Domain::Known(domain)) => counts.get(domain),
                 (Pods::Domain(_), Domain::Foreign) => 0,
-                (Pods::Node(counts), _) if is_known => {
+                (Pods::Node(counts), _) if is_unmodified => {
                     position.and_then(|position| counts.get(position)).copied().unwrap_or(0)
                 }
                 (Pods::Node(_), _) => pods_on(node, constraint, &pod.pod),
@@ -313,9 +287,14 @@ impl ScoreExtensions for PodTopologySpread {
     }
 }
 
-/// Returns the contribution of each constraint to the score of a node in the snapshot.
+/// Returns the contribution of each `ScheduleAnyway` constraint to a node's score, or `None` if the plugin
+/// was skipped or the node is ignored because it lacks a topology key.
 #[expect(clippy::cast_precision_loss, reason = "as Score computes it")]
-pub(super) fn explain(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<Vec<SpreadScore>> {
+pub fn explain_spread_score(
+    state: &CycleState,
+    snapshot: &Snapshot,
+    node: &NodeInfo,
+) -> Option<Vec<SpreadScore>> {
     let state = state.read::<PreScoreState>()?;
     if state.ignored.contains(node.name()) {
         return None;

@@ -147,7 +147,7 @@ fn inclusion_policies_determine_which_nodes_count() {
         pod_with("p", "app: web", &format!("{}, {rest}", spread(&[hard(1, "zone", policy)])))
     };
     let (in_b, none) = ("nodeSelector: {zone: b}", "priority: 0");
-    assert_eq!(verdicts(&zone("", in_b), &webs(&["b1"])), "...M", "zone a is out of the question");
+    assert_eq!(verdicts(&zone("", in_b), &webs(&["b1"])), "...M", "zone a is excluded");
     assert_eq!(verdicts(&zone(", nodeAffinityPolicy: Ignore", in_b), &webs(&["b1"])), "..SM");
     assert_eq!(verdicts(&zone("", none), &webs(&["a1"])), "SS.M", "taints do not matter by default");
     assert_eq!(verdicts(&zone(", nodeTaintsPolicy: Honor", none), &webs(&["a1"])), "...M");
@@ -269,7 +269,7 @@ fn pods_of_a_service_are_spread_by_default() {
     let nodes = well_known_nodes();
     let nodes: Vec<&str> = nodes.iter().map(String::as_str).collect();
     let mut world = cluster(&nodes, &webs(&["a1", "a1", "b1", "bare"]));
-    assert_eq!(scores_of(&plugin(), &world, &plain), None, "the pod belongs to nothing");
+    assert_eq!(scores_of(&plugin(), &world, &plain), None, "the pod has no Service or controller");
     let service: Service = serde_json::from_value(
         json!({"metadata": {"name": "s", "namespace": "default"}, "spec": {"selector": {"app": "web"}}}),
     )
@@ -297,16 +297,16 @@ fn queueing_hints_for_pod_events() {
     let waiting = pod(&web(&[hard(1, "zone", ", nodeTaintsPolicy: Honor")]));
     let other = |labels: &str, spec: &str| pod_object(&pod_with("other", labels, spec));
     let on_node = "nodeName: n";
-    for (what, old, new, expected) in [
+    for (case, old, new, expected) in [
         ("a matching pod came", None, Some(other("app: web", on_node)), Queue),
         ("a matching pod is gone", Some(other("app: web", on_node)), None, Queue),
         ("another pod came", None, Some(other("app: db", on_node)), QueueSkip),
         ("a pod came that waits itself", None, Some(other("app: web", "")), QueueSkip),
-        ("a pod came to match", Some(other("", on_node)), Some(other("app: web", on_node)), Queue),
+        ("a pod now matches", Some(other("", on_node)), Some(other("app: web", on_node)), Queue),
         ("a pod ceased to match", Some(other("app: web", on_node)), Some(other("", on_node)), Queue),
         ("other labels", Some(other("a: b", on_node)), Some(other("a: c", on_node)), QueueSkip),
     ] {
-        assert_eq!(hint(&plugin(), POD_EVENTS, &waiting, old.as_ref(), new.as_ref()), Ok(expected), "{what}");
+        assert_eq!(hint(&plugin(), POD_EVENTS, &waiting, old.as_ref(), new.as_ref()), Ok(expected), "{case}");
     }
     let elsewhere = pod_object(&pod_with("other", "app: web", on_node).replace("default", "elsewhere"));
     assert_eq!(
@@ -322,8 +322,8 @@ fn queueing_hints_for_pod_events() {
     let own = |spec: &str| pod_object(&pod_with("p", "app: web", spec));
     let (before, after) = (own(""), own("tolerations: [{operator: Exists}]"));
     assert_eq!(hint(&plugin(), POD_EVENTS, &waiting, Some(&before), Some(&after)), Ok(Queue));
-    let careless = pod(&web(&[hard(1, "zone", "")]));
-    assert_eq!(hint(&plugin(), POD_EVENTS, &careless, Some(&before), Some(&after)), Ok(QueueSkip));
+    let ignores_taints = pod(&web(&[hard(1, "zone", "")]));
+    assert_eq!(hint(&plugin(), POD_EVENTS, &ignores_taints, Some(&before), Some(&after)), Ok(QueueSkip));
 }
 
 #[test]
@@ -337,7 +337,7 @@ fn queueing_hints_for_node_events() {
             if taint.is_empty() { String::new() } else { format!("{{key: {taint}, effect: NoSchedule}}") };
         node_object(&format!("{{metadata: {{name: n, labels: {{{labels}}}}}, spec: {{taints: [{taints}]}}}}"))
     };
-    for (what, old, new, expected) in [
+    for (case, old, new, expected) in [
         ("a node with both keys came", None, Some("zone: a, host: h"), Queue),
         ("a node with one key came", None, Some("zone: a"), QueueSkip),
         ("a node with both keys is gone", Some("zone: a, host: h"), None, Queue),
@@ -354,7 +354,7 @@ fn queueing_hints_for_node_events() {
         assert_eq!(
             hint(&plugin(), NODE_EVENTS, &waiting, old.as_ref(), new.as_ref()),
             Ok(expected),
-            "{what}"
+            "{case}"
         );
     }
 }

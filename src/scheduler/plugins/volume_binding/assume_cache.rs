@@ -11,7 +11,9 @@ use crate::framework::{PluginState, QueueUpdate};
 use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, OfKind, Str};
 
-use super::volumes::KnownVolumes;
+use super::annotations::SELECTED_NODE;
+use super::error::VolumeError;
+use super::volumes::VolumeIndex;
 
 /// An object that can be assumed.
 trait Assumable: OfKind {
@@ -47,11 +49,6 @@ impl Assumable for PersistentVolumeClaim {
     }
 }
 
-/// Returns the API's "not found" message, which names the object by its resource.
-pub fn not_found(kind: Kind, key: &NamespacedName) -> String {
-    format!("{} {:?} not found", kind.resource(), key.to_string())
-}
-
 /// Assumed objects of one kind by key.
 #[derive(Clone, Debug)]
 struct AssumeCache<T>(BTreeMap<NamespacedName, Arc<T>>);
@@ -72,16 +69,13 @@ impl<T: Assumable> AssumeCache<T> {
         assumed.filter(|assumed| assumed.version() == reported.version()).unwrap_or(reported)
     }
 
-    fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), String> {
+    fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), VolumeError> {
         let key = object.object_key();
-        let reported = T::reported(objects, &key).ok_or_else(|| not_found(T::KIND, &key))?;
+        let reported = T::reported(objects, &key)
+            .ok_or_else(|| VolumeError::NotFound { kind: T::KIND, key: key.clone() })?;
         if reported.version() != object.version() {
-            return Err(format!(
-                "{:?} is out of sync (stored: {}, assume: {})",
-                key.to_string(),
-                reported.version(),
-                object.version()
-            ));
+            let (stored, assumed) = (reported.version().to_owned(), object.version().to_owned());
+            return Err(VolumeError::OutOfSync { key, stored, assumed });
         }
         self.0.insert(key, object);
         Ok(())
@@ -140,11 +134,11 @@ impl Assumed {
     ///
     /// # Errors
     /// Returns an error if the volume was deleted or its resource version changed.
-    pub fn assume_volume(
+    pub(super) fn assume_volume(
         &mut self,
         objects: &ObjectStore,
         volume: Arc<PersistentVolume>,
-    ) -> Result<(), String> {
+    ) -> Result<(), VolumeError> {
         self.volumes.assume(objects, volume)
     }
 
@@ -152,11 +146,11 @@ impl Assumed {
     ///
     /// # Errors
     /// Returns an error if the claim was deleted or its resource version changed.
-    pub fn assume_claim(
+    pub(super) fn assume_claim(
         &mut self,
         objects: &ObjectStore,
         claim: Arc<PersistentVolumeClaim>,
-    ) -> Result<(), String> {
+    ) -> Result<(), VolumeError> {
         self.claims.assume(objects, claim)
     }
 
@@ -190,15 +184,15 @@ impl Assumed {
 #[derive(Clone, Debug, Default)]
 pub struct VolumeState {
     /// The volumes and capacities reported by watches.
-    pub known: Arc<KnownVolumes>,
+    pub(super) index: Arc<VolumeIndex>,
     assumed: BTreeMap<Str, Assumed>,
-    nothing: Assumed,
+    empty: Assumed,
 }
 
 impl VolumeState {
     /// Returns the assume cache of a profile.
     pub fn assumed(&self, profile: &str) -> &Assumed {
-        self.assumed.get(profile).unwrap_or(&self.nothing)
+        self.assumed.get(profile).unwrap_or(&self.empty)
     }
 
     /// Returns a mutable reference to the assume cache of a profile, creating it if needed.
@@ -217,7 +211,7 @@ impl PluginState for VolumeState {
         match old.or(new).map(Object::kind) {
             Some(Kind::PersistentVolume) => {
                 let (old, new) = (old.and_then(OfKind::of), new.and_then(OfKind::of));
-                Arc::make_mut(&mut self.known).put_volume(old.map(AsRef::as_ref), new);
+                Arc::make_mut(&mut self.index).put_volume(old.map(AsRef::as_ref), new);
                 for assumed in self.assumed.values_mut() {
                     assumed.volumes.may_expire(&key, new.map(AsRef::as_ref));
                 }
@@ -230,11 +224,11 @@ impl PluginState for VolumeState {
             }
             Some(Kind::CSIStorageCapacity) => {
                 let old = old.and_then(OfKind::of).map(AsRef::as_ref);
-                Arc::make_mut(&mut self.known).put_capacity(old, new.and_then(OfKind::of));
+                Arc::make_mut(&mut self.index).put_capacity(old, new.and_then(OfKind::of));
             }
             Some(Kind::CSINode) => {
                 let new = new.and_then(OfKind::of).map(AsRef::as_ref);
-                Arc::make_mut(&mut self.known).put_csi_node(&key.name, new);
+                Arc::make_mut(&mut self.index).put_csi_node(&key.name, new);
             }
             _ => {}
         }
@@ -253,7 +247,7 @@ impl Digestible for VolumeState {
                 digest.str(claim.map_or("", |claim| &claim.uid));
             });
             assumed.claims.digest(digest, |claim, digest| {
-                digest.str(claim.metadata.annotations.get(super::SELECTED_NODE).map_or("", AsRef::as_ref));
+                digest.str(claim.metadata.annotations.get(SELECTED_NODE).map_or("", AsRef::as_ref));
             });
         }
     }

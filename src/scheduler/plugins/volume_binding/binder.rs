@@ -11,11 +11,12 @@ use schedscope_api::objects::{
 };
 use schedscope_api::{Kind, ObjectStore, Str};
 
+use super::annotations::{BOUND_BY_CONTROLLER, SELECTED_NODE};
 use super::assume_cache::Assumed;
 use super::claims::{BoundClaim, DelayedClaim, PodVolumeClaims};
+use super::error::VolumeError;
 use super::matching::is_bound_to;
 use super::provisioning::Provisioned;
-use super::{BOUND_BY_CONTROLLER, SELECTED_NODE};
 
 /// The node affinity of a bound volume excludes the node.
 pub const NODE_CONFLICT: &str = "node(s) didn't match PersistentVolume's node affinity";
@@ -75,7 +76,7 @@ pub struct PodVolumes {
 
 /// The result of Filter for one node.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct Found {
+pub struct NodeEvaluation {
     /// The reasons for rejecting the node. Empty if it is feasible.
     pub reasons: Vec<&'static str>,
     /// The plan. For a rejected node it can be incomplete.
@@ -89,74 +90,77 @@ enum Source {
     Unavailable(Conflict),
 }
 
-impl DelayedClaim {
-    /// Chooses the source on a node with these labels. `taken` names the volumes chosen for the pod's other claims.
-    fn source(&self, labels: &Labels, taken: &[Str]) -> Result<Source, String> {
-        let claim = Arc::clone(&self.claim);
-        // Provisioning has already started for a claim with a selected node.
-        if self.selected_node.is_none()
-            && let Some(candidate) = self.candidates.as_ref().map_err(Clone::clone)?.find(labels, taken)
-        {
-            return Ok(Source::Existing(Binding { volume: Arc::clone(&candidate.volume), claim }));
-        }
-        Ok(match self.provisioning.check(labels) {
-            Provisioned::Yes(capacity) => Source::New(Provision { claim, capacity }),
-            Provisioned::NotSupported | Provisioned::WrongTopology => Source::Unavailable(Conflict::NoVolume),
-            Provisioned::NoRoom => Source::Unavailable(Conflict::NoCapacity),
-        })
+/// Chooses the source on a node with these labels. `taken` names the volumes chosen for the pod's other claims.
+fn choose_source(delayed: &DelayedClaim, labels: &Labels, taken: &[Str]) -> Result<Source, VolumeError> {
+    let claim = Arc::clone(&delayed.claim);
+    // Provisioning has already started for a claim with a selected node.
+    if delayed.selected_node.is_none()
+        && let Some(candidate) = delayed.candidates.as_ref().map_err(Clone::clone)?.find(labels, taken)
+    {
+        return Ok(Source::Existing(Binding { volume: Arc::clone(&candidate.volume), claim }));
     }
+    Ok(match delayed.provisioning.check(labels) {
+        Provisioned::Yes(capacity) => Source::New(Provision { claim, capacity }),
+        Provisioned::NotSupported | Provisioned::WrongTopology => Source::Unavailable(Conflict::NoVolume),
+        Provisioned::NoCapacity => Source::Unavailable(Conflict::NoCapacity),
+    })
 }
 
-impl PodVolumeClaims {
-    /// Evaluates the claims on a node. At most two reasons are reported: the first conflict of a bound claim and the
-    /// first of an unbound one.
-    ///
-    /// # Errors
-    /// Returns an error if a volume cannot be translated to CSI or a claim's selector cannot be parsed.
-    pub fn find_on(&self, node: &Node) -> Result<Found, String> {
-        let of_bound =
-            self.bound.iter().find_map(|bound| self.conflict(bound, node).transpose()).transpose()?;
-        let (volumes, of_unbound) = self.plan(node)?;
-        let mut conflicts = [of_bound, of_unbound];
-        conflicts.sort_unstable();
-        Ok(Found { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
-    }
+/// Evaluates the claims on a node. At most two reasons are reported: the first conflict of a bound claim and the
+/// first of an unbound one.
+///
+/// # Errors
+/// Returns an error if a volume cannot be translated to CSI or a claim's selector cannot be parsed.
+pub fn evaluate_node(claims: &PodVolumeClaims, node: &Node) -> Result<NodeEvaluation, VolumeError> {
+    let of_bound =
+        claims.bound.iter().find_map(|bound| bound_conflict(claims, bound, node).transpose()).transpose()?;
+    let (volumes, of_unbound) = plan_unbound(claims, node)?;
+    let mut conflicts = [of_bound, of_unbound];
+    conflicts.sort_unstable();
+    Ok(NodeEvaluation { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
+}
 
-    fn conflict(&self, bound: &BoundClaim, node: &Node) -> Result<Option<Conflict>, String> {
-        let Some(volume) = &bound.volume else { return Ok(Some(Conflict::VolumeMissing)) };
-        let affinity = self.migrated.node_affinity_on(node.name(), volume)?;
-        Ok(affinity.check(&node.metadata.labels).is_err().then_some(Conflict::NodeAffinity))
-    }
+fn bound_conflict(
+    claims: &PodVolumeClaims,
+    bound: &BoundClaim,
+    node: &Node,
+) -> Result<Option<Conflict>, VolumeError> {
+    let Some(volume) = &bound.volume else { return Ok(Some(Conflict::VolumeMissing)) };
+    let affinity = claims.migrated.node_affinity_on(node.name(), volume)?;
+    Ok(affinity.check(&node.metadata.labels).is_err().then_some(Conflict::NodeAffinity))
+}
 
-    /// Chooses a source for every unbound claim, and returns the plan with the first conflict.
-    fn plan(&self, node: &Node) -> Result<(PodVolumes, Option<Conflict>), String> {
-        let mut plan = PodVolumes::default();
-        let mut selected_nodes = self.delayed.iter().filter_map(|delayed| delayed.selected_node.as_ref());
-        if selected_nodes.any(|selected| selected != node.name()) {
-            return Ok((plan, Some(Conflict::NoVolume)));
-        }
-        let mut taken = Vec::new();
-        let mut first_conflict = None;
-        for delayed in self.order.iter().filter_map(|index| self.delayed.get(*index)) {
-            match delayed.source(&node.metadata.labels, &taken)? {
-                Source::Existing(binding) => {
-                    taken.push(binding.volume.name().clone());
-                    plan.bindings.push(binding);
-                }
-                Source::New(provision) => plan.provisions.push(provision),
-                Source::Unavailable(conflict) => first_conflict = first_conflict.or(Some(conflict)),
+/// Chooses a source for every unbound claim, and returns the plan with the first conflict.
+fn plan_unbound(
+    claims: &PodVolumeClaims,
+    node: &Node,
+) -> Result<(PodVolumes, Option<Conflict>), VolumeError> {
+    let mut plan = PodVolumes::default();
+    let mut selected_nodes = claims.delayed.iter().filter_map(|delayed| delayed.selected_node.as_ref());
+    if selected_nodes.any(|selected| selected != node.name()) {
+        return Ok((plan, Some(Conflict::NoVolume)));
+    }
+    let mut taken = Vec::new();
+    let mut first_conflict = None;
+    for delayed in claims.order.iter().filter_map(|index| claims.delayed.get(*index)) {
+        match choose_source(delayed, &node.metadata.labels, &taken)? {
+            Source::Existing(binding) => {
+                taken.push(binding.volume.name().clone());
+                plan.bindings.push(binding);
             }
+            Source::New(provision) => plan.provisions.push(provision),
+            Source::Unavailable(conflict) => first_conflict = first_conflict.or(Some(conflict)),
         }
-        if first_conflict.is_some() {
-            plan.provisions.clear();
-        }
-        Ok((plan, first_conflict))
     }
+    if first_conflict.is_some() {
+        plan.provisions.clear();
+    }
+    Ok((plan, first_conflict))
 }
 
 impl Binding {
     /// Returns the binding with the volume's `claimRef` set, and stores a changed volume in the assume cache.
-    fn reserve(&self, objects: &ObjectStore, assumed: &mut Assumed) -> Result<Self, String> {
+    fn reserve(&self, objects: &ObjectStore, assumed: &mut Assumed) -> Result<Self, VolumeError> {
         let claim = &self.claim.metadata;
         let is_pre_bound = is_bound_to(&self.volume, &self.claim);
         if is_pre_bound && self.volume.spec.claim_ref.as_ref().is_some_and(|target| target.uid == claim.uid) {
@@ -184,7 +188,12 @@ impl Binding {
 
 impl Provision {
     /// Returns the provision with the node selected in the claim, and stores that claim in the assume cache.
-    fn reserve(&self, node_name: &Str, objects: &ObjectStore, assumed: &mut Assumed) -> Result<Self, String> {
+    fn reserve(
+        &self,
+        node_name: &Str,
+        objects: &ObjectStore,
+        assumed: &mut Assumed,
+    ) -> Result<Self, VolumeError> {
         let mut claim = Arc::clone(&self.claim);
         Arc::make_mut(&mut claim).metadata.annotations.insert(Str::from(SELECTED_NODE), node_name.clone());
         assumed.assume_claim(objects, Arc::clone(&claim))?;
@@ -203,12 +212,17 @@ impl PodVolumes {
         node_name: &Str,
         objects: &ObjectStore,
         assumed: &mut Assumed,
-    ) -> Result<(), String> {
+    ) -> Result<(), VolumeError> {
         *self = self.reserve(node_name, objects, assumed).inspect_err(|_| self.revert(assumed))?;
         Ok(())
     }
 
-    fn reserve(&self, node_name: &Str, objects: &ObjectStore, assumed: &mut Assumed) -> Result<Self, String> {
+    fn reserve(
+        &self,
+        node_name: &Str,
+        objects: &ObjectStore,
+        assumed: &mut Assumed,
+    ) -> Result<Self, VolumeError> {
         let bindings = self.bindings.iter().map(|binding| binding.reserve(objects, assumed));
         let bindings = bindings.collect::<Result<_, _>>()?;
         let provisions =

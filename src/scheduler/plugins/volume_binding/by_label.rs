@@ -11,23 +11,23 @@ use schedscope_api::objects::Labels;
 /// Positions in a list, indexed by the node label that each element requires.
 #[derive(Clone, Debug, Default)]
 pub struct ByLabel {
-    tied: BTreeMap<Str, BTreeMap<Str, Vec<usize>>>,
-    untied: Vec<usize>,
+    labeled: BTreeMap<Str, BTreeMap<Str, Vec<usize>>>,
+    unlabeled: Vec<usize>,
 }
 
 impl ByLabel {
-    /// Indexes a list. `needed` returns the label key and values that an element requires of a node, if any.
-    pub fn of<'a, T: 'a>(list: &'a [T], needed: impl Fn(&'a T) -> Option<(&'a str, &'a [Str])>) -> Self {
+    /// Indexes a list. `required` returns the label key and values that an element requires of a node, if any.
+    pub fn of<'a, T: 'a>(list: &'a [T], required: impl Fn(&'a T) -> Option<(&'a str, &'a [Str])>) -> Self {
         let mut found = Self::default();
         for (position, element) in list.iter().enumerate() {
-            let Some((key, values)) = needed(element) else {
-                found.untied.push(position);
+            let Some((key, values)) = required(element) else {
+                found.unlabeled.push(position);
                 continue;
             };
-            if !found.tied.contains_key(key) {
-                found.tied.insert(Str::from(key), BTreeMap::new());
+            if !found.labeled.contains_key(key) {
+                found.labeled.insert(Str::from(key), BTreeMap::new());
             }
-            if let Some(by_value) = found.tied.get_mut(key) {
+            if let Some(by_value) = found.labeled.get_mut(key) {
                 for value in values {
                     let positions = by_value.entry(value.clone()).or_default();
                     // A value may be listed twice.
@@ -40,12 +40,12 @@ impl ByLabel {
         found
     }
 
-    /// Returns the first position that satisfies `will_do` for a node with these labels. Elements whose
+    /// Returns the first position that satisfies `accepts` for a node with these labels. Elements whose
     /// required label does not match are skipped.
-    pub fn first(&self, labels: &Labels, will_do: impl Fn(usize) -> bool) -> Option<usize> {
-        let tied = self.tied.iter().filter_map(|(key, by_value)| by_value.get(labels.get(key)?));
-        let lists = tied.chain(std::iter::once(&self.untied));
-        lists.filter_map(|positions| positions.iter().copied().find(|position| will_do(*position))).min()
+    pub fn first(&self, labels: &Labels, accepts: impl Fn(usize) -> bool) -> Option<usize> {
+        let labeled = self.labeled.iter().filter_map(|(key, by_value)| by_value.get(labels.get(key)?));
+        let lists = labeled.chain(std::iter::once(&self.unlabeled));
+        lists.filter_map(|positions| positions.iter().copied().find(|position| accepts(*position))).min()
     }
 }
 

@@ -6,31 +6,30 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::plugins::helper::ephemeral;
-use crate::plugins::helper::volumes::{EPHEMERAL, Volume, claim_name, has};
+use crate::plugins::helper::volumes::{self, EPHEMERAL, Volume, claim_name, has};
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
+use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use super::assume_cache::{Assumed, VolumeState};
+use super::error::{InvalidClaimSelector, UnusableClaim, VolumeError};
 use super::matching::Candidates;
 use super::provisioning::Provisioning;
-use super::volumes::{KnownVolume, KnownVolumes, MigratedPlugins};
-use super::{BIND_COMPLETED, SELECTED_NODE};
+use super::volumes::{MigratedPlugins, ParsedVolume, VolumeIndex};
 
 /// A pod's reference to a claim.
-struct ClaimOfPod {
+struct ClaimRef {
     name: String,
     /// Whether the claim belongs to a generic ephemeral volume.
     is_ephemeral: bool,
 }
 
-fn claim_of(pod: &Pod, volume: &Volume) -> Option<ClaimOfPod> {
+fn claim_of(pod: &Pod, volume: &Volume) -> Option<ClaimRef> {
     if let Some(name) = claim_name(volume) {
-        return Some(ClaimOfPod { name: name.to_owned(), is_ephemeral: false });
+        return Some(ClaimRef { name: name.to_owned(), is_ephemeral: false });
     }
-    has(volume, EPHEMERAL).then(|| {
-        let volume = volume.get("name").and_then(serde_json::Value::as_str).unwrap_or_default();
-        ClaimOfPod { name: format!("{}-{volume}", pod.metadata.name), is_ephemeral: true }
-    })
+    has(volume, EPHEMERAL)
+        .then(|| ClaimRef { name: ephemeral::claim_name(pod, volumes::name(volume)), is_ephemeral: true })
 }
 
 /// Returns the names of the claims that the pod uses.
@@ -38,12 +37,12 @@ pub fn claim_names(pod: &Pod) -> impl Iterator<Item = String> {
     pod.spec.volumes.iter().filter_map(|volume| claim_of(pod, volume)).map(|claim| claim.name)
 }
 
-impl ClaimOfPod {
+impl ClaimRef {
     fn key(&self, pod: &Pod) -> NamespacedName {
         NamespacedName::new(pod.metadata.namespace.clone(), self.name.as_str())
     }
 
-    fn check_owner(&self, pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), String> {
+    fn check_owner(&self, pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), ephemeral::NotOwner> {
         if self.is_ephemeral { ephemeral::check_is_for_pod(pod, claim) } else { Ok(()) }
     }
 }
@@ -53,23 +52,20 @@ impl ClaimOfPod {
 /// # Errors
 /// Returns an error for the first claim that is missing, lost, being deleted or owned by another pod. No node
 /// can resolve that.
-pub fn usable_claims(pod: &Pod, objects: &ObjectStore) -> Result<Vec<NamespacedName>, String> {
-    let usable = |used: ClaimOfPod| {
-        let (key, name) = (used.key(pod), &used.name);
-        let defect = match objects.persistent_volume_claims.get(&key) {
-            None if used.is_ephemeral => {
-                return Err(format!(
-                    "waiting for ephemeral volume controller to create the persistentvolumeclaim {name:?}"
-                ));
-            }
-            None => "not found".to_owned(),
+pub fn usable_claims(pod: &Pod, objects: &ObjectStore) -> Result<Vec<NamespacedName>, UnusableClaim> {
+    let usable = |used: ClaimRef| {
+        let key = used.key(pod);
+        match objects.persistent_volume_claims.get(&key) {
+            None if used.is_ephemeral => Err(UnusableClaim::NotCreated(key.name)),
+            None => Err(UnusableClaim::NotFound(key.name)),
             Some(claim) if claim.status.phase == "Lost" => {
-                format!("bound to non-existent persistentvolume {:?}", claim.spec.volume_name)
+                Err(UnusableClaim::Lost { claim: key.name, volume: claim.spec.volume_name.clone() })
             }
-            Some(claim) if claim.metadata.deletion_timestamp.is_some() => "is being deleted".to_owned(),
-            Some(claim) => return used.check_owner(pod, claim).map(|()| key),
-        };
-        Err(format!("persistentvolumeclaim {name:?} {defect}"))
+            Some(claim) if claim.metadata.deletion_timestamp.is_some() => {
+                Err(UnusableClaim::Deleting(key.name))
+            }
+            Some(claim) => used.check_owner(pod, claim).map(|()| key).map_err(UnusableClaim::from),
+        }
     };
     pod.spec.volumes.iter().filter_map(|volume| claim_of(pod, volume)).map(usable).collect()
 }
@@ -93,7 +89,7 @@ pub struct BoundClaim {
     /// The claim.
     pub claim: Arc<PersistentVolumeClaim>,
     /// The volume, or `None` if it does not exist.
-    pub volume: Option<Arc<KnownVolume>>,
+    pub volume: Option<Arc<ParsedVolume>>,
 }
 
 /// A claim with delayed binding, which is bound once its pod has a node.
@@ -104,7 +100,7 @@ pub struct DelayedClaim {
     /// The selected node, if provisioning has already started.
     pub selected_node: Option<Str>,
     /// The candidate volumes, or the error from determining them.
-    pub candidates: Result<Candidates, String>,
+    pub candidates: Result<Candidates, InvalidClaimSelector>,
     /// The requirements for provisioning a volume.
     pub provisioning: Provisioning,
 }
@@ -132,7 +128,7 @@ pub struct UnboundClaim {
     /// The claim.
     pub claim: NamespacedName,
     /// The reason why its binding is not delayed.
-    pub why: ImmediateBindingReason,
+    pub reason: ImmediateBindingReason,
 }
 
 /// The reason why a claim uses immediate binding.
@@ -151,7 +147,7 @@ pub enum ImmediateBindingReason {
 impl fmt::Display for UnboundClaim {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let claim = &self.claim;
-        match &self.why {
+        match &self.reason {
             ImmediateBindingReason::NamesVolume(volume) => {
                 write!(f, "{claim} names volume {volume}, and the binding is not complete")
             }
@@ -160,7 +156,7 @@ impl fmt::Display for UnboundClaim {
                 write!(f, "{claim} has no volume, and its class {class} does not exist")
             }
             ImmediateBindingReason::Class(class) => {
-                write!(f, "{claim} has no volume, and its class {class} binds at once (Immediate)")
+                write!(f, "{claim} has no volume, and its class {class} uses Immediate binding")
             }
         }
     }
@@ -169,7 +165,7 @@ impl fmt::Display for UnboundClaim {
 impl UnboundClaim {
     fn of(claim: &PersistentVolumeClaim, objects: &ObjectStore) -> Self {
         let class = Str::from(claim.class());
-        let why = if !claim.spec.volume_name.is_empty() {
+        let reason = if !claim.spec.volume_name.is_empty() {
             ImmediateBindingReason::NamesVolume(claim.spec.volume_name.clone())
         } else if class.is_empty() {
             ImmediateBindingReason::NoClass
@@ -178,7 +174,7 @@ impl UnboundClaim {
         } else {
             ImmediateBindingReason::ClassMissing(class)
         };
-        Self { claim: claim.metadata.key(), why }
+        Self { claim: claim.metadata.key(), reason }
     }
 }
 
@@ -186,7 +182,7 @@ impl UnboundClaim {
 #[derive(Clone, Debug, Default)]
 pub struct PodVolumeClaims {
     /// The volumes and capacities at PreFilter, kept for explanations.
-    pub known: Arc<KnownVolumes>,
+    pub index: Arc<VolumeIndex>,
     /// The profile's assume cache at PreFilter, kept for explanations.
     pub assumed: Assumed,
     /// The in-tree plugins that each node has migrated to CSI.
@@ -212,8 +208,8 @@ impl PodVolumeClaims {
         objects: &ObjectStore,
         state: &VolumeState,
         profile: &str,
-    ) -> Result<Self, String> {
-        let (known, assumed) = (&state.known, state.assumed(profile));
+    ) -> Result<Self, VolumeError> {
+        let (index, assumed) = (&state.index, state.assumed(profile));
         let (bound, unbound): (Vec<_>, Vec<_>) = keys
             .iter()
             .filter_map(|key| assumed.claim(objects, key))
@@ -221,20 +217,18 @@ impl PodVolumeClaims {
             .partition(|claim| is_fully_bound(claim));
         let bound = bound
             .into_iter()
-            .map(|claim| BoundClaim { volume: known.volume(&claim.spec.volume_name).cloned(), claim });
+            .map(|claim| BoundClaim { volume: index.volume(&claim.spec.volume_name).cloned(), claim });
         let (mut delayed, mut unbound_immediate) = (Vec::new(), Vec::new());
         for claim in unbound {
             let class = Some(claim.class()).filter(|name| !name.is_empty());
             let class = class.and_then(|name| objects.storage_classes.get(&NamespacedName::cluster(name)));
             match class.map(|class| (class, class.volume_binding_mode.as_deref())) {
-                Some((_, None)) => {
-                    return Err(format!("VolumeBindingMode not set for StorageClass {:?}", claim.class()));
-                }
+                Some((_, None)) => return Err(VolumeError::NoBindingMode(claim.class().into())),
                 Some((class, Some("WaitForFirstConsumer"))) if claim.spec.volume_name.is_empty() => {
                     delayed.push(DelayedClaim {
                         selected_node: claim.metadata.annotations.get(SELECTED_NODE).cloned(),
-                        candidates: Candidates::of(&claim, known, assumed),
-                        provisioning: Provisioning::of(&claim, class, objects, known),
+                        candidates: Candidates::of(&claim, index, assumed),
+                        provisioning: Provisioning::of(&claim, class, objects, index),
                         claim,
                     });
                 }
@@ -244,14 +238,14 @@ impl PodVolumeClaims {
         let mut order: Vec<usize> = (0..delayed.len()).collect();
         // DIVERGES: Among more than 12 unbound claims of one pod, kube-scheduler's unstable sort can reorder those of
         // equal size; here they keep the order of the pod's volumes, so they can get different PersistentVolumes.
-        order.sort_by_key(|index| {
-            let DelayedClaim { claim, selected_node, .. } = &delayed[*index];
+        order.sort_by_key(|position| {
+            let DelayedClaim { claim, selected_node, .. } = &delayed[*position];
             selected_node.is_none().then(|| claim.request().unwrap_or_default())
         });
         Ok(Self {
-            known: Arc::clone(known),
+            index: Arc::clone(index),
             assumed: assumed.clone(),
-            migrated: known.migrated().clone(),
+            migrated: index.migrated().clone(),
             bound: bound.collect(),
             delayed,
             order,
@@ -261,7 +255,7 @@ impl PodVolumeClaims {
 
     /// Drops the copies that only explanations read. While they are held, every change of a volume copies a table.
     pub fn forget_evidence(&mut self) {
-        self.known = Arc::default();
+        self.index = Arc::default();
         self.assumed = Assumed::default();
     }
 }

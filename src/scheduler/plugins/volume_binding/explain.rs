@@ -3,12 +3,14 @@
 //! For display only, computed on demand from the current scheduler state. Filter and Reserve do not use it.
 
 use std::fmt;
+use std::sync::Arc;
 
+use super::volumes::ParsedVolume;
 use crate::framework::CycleState;
-use schedscope_api::objects::{Node, PersistentVolumeClaim};
+use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{NamespacedName, Quantity, Str};
 
-use super::binder::PodVolumes;
+use super::binder::{PodVolumes, evaluate_node};
 use super::claims::{BoundClaim, DelayedClaim, PodVolumeClaims, UnboundClaim};
 use super::matching::{ClaimRequirements, Match, Mismatch};
 use super::provisioning::{Provisioned, is_large_enough, volume_limit};
@@ -36,7 +38,7 @@ pub enum ClaimOutcome {
     /// The claim is bound to a volume that does not exist.
     VolumeMissing(Str),
     /// The claim is bound to a volume that is not accessible from the node.
-    OutOfReach {
+    Inaccessible {
         /// The volume name.
         volume: Str,
         /// The reason why the node affinity does not match.
@@ -69,7 +71,7 @@ pub enum NotProvisioned {
     /// The node is outside the `allowedTopologies` of the class.
     WrongTopology,
     /// No capacity accessible from the node is large enough.
-    NoRoom,
+    NoCapacity,
 }
 
 /// A volume that was considered for a claim.
@@ -93,26 +95,28 @@ pub struct CapacityCandidate {
     /// Whether the limit covers the claim's request.
     pub is_large_enough: bool,
     /// Whether the capacity is accessible from the node.
-    pub is_reached: bool,
+    pub is_accessible: bool,
 }
 
 impl fmt::Display for ClaimOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Bound(volume) => write!(f, "is bound to {volume}, which the node reaches"),
+            Self::Bound(volume) => write!(f, "is bound to {volume}, which is accessible from the node"),
             Self::VolumeMissing(volume) => write!(f, "is bound to {volume}, which does not exist"),
-            Self::OutOfReach { volume, reason } => {
-                write!(f, "is bound to {volume}, which the node does not reach: {reason}")
+            Self::Inaccessible { volume, reason } => {
+                write!(f, "is bound to {volume}, which is not accessible from the node: {reason}")
             }
             Self::Matched(volume) => write!(f, "gets {volume}"),
             Self::Provisioned { class, capacity: None } => write!(f, "gets a new volume of class {class}"),
             Self::Provisioned { class, capacity: Some(capacity) } => {
-                write!(f, "gets a new volume of class {class}, for which {capacity} has room")
+                write!(f, "gets a new volume of class {class}, for which {capacity} has enough capacity")
             }
             Self::OtherNode(node) => write!(f, "gets a new volume on {node}, which was selected before"),
-            Self::Unmatched(why) => write!(f, "gets no volume: none of its class will do, and {why}"),
+            Self::Unmatched(reason) => {
+                write!(f, "gets no volume: no volume of its class matches, and {reason}")
+            }
             Self::NotReached => {
-                f.write_str("was not looked at, since another claim of the pod gets no volume")
+                f.write_str("was not evaluated, because another claim of the pod gets no volume")
             }
             Self::Failed(error) => f.write_str(error),
         }
@@ -123,8 +127,8 @@ impl fmt::Display for NotProvisioned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NoProvisioner => "the class has no provisioner",
-            Self::WrongTopology => "the class does not allow the node's place",
-            Self::NoRoom => "no capacity that the node reaches has room for a new one",
+            Self::WrongTopology => "the node is outside the allowedTopologies of the class",
+            Self::NoCapacity => "no CSIStorageCapacity accessible from the node is large enough",
         })
     }
 }
@@ -133,10 +137,10 @@ impl fmt::Display for CapacityCandidate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let limit = self.limit.map_or_else(|| "no limit".to_owned(), |limit| limit.to_string());
         write!(f, "{}: {limit}", self.capacity)?;
-        match (self.is_reached, self.is_large_enough) {
-            (true, true) => f.write_str(", which is enough"),
-            (true, false) => f.write_str(", which is too little"),
-            (false, _) => f.write_str(", which the node does not reach"),
+        match (self.is_accessible, self.is_large_enough) {
+            (true, true) => f.write_str(", which is sufficient"),
+            (true, false) => f.write_str(", which is insufficient"),
+            (false, _) => f.write_str(", which is not accessible from the node"),
         }
     }
 }
@@ -154,12 +158,12 @@ pub fn explain_match(state: &CycleState, node: &Node) -> Option<Vec<ClaimExplana
     let mut all: Vec<ClaimExplanation> =
         claims.bound.iter().map(|bound| explain_bound(claims, bound, node)).collect();
     // An error is reported with the claim that caused it.
-    let found = claims.find_on(node).ok().map(|found| found.volumes);
+    let found = evaluate_node(claims, node).ok().map(|found| found.volumes);
     let (has_failed, volumes) = (found.is_none(), found.unwrap_or_default());
-    let scene = Scene { node, claims, volumes: &volumes };
-    let outcomes = scene.outcomes(has_failed);
+    let explainer = Explainer { node, claims, volumes: &volumes };
+    let outcomes = explainer.outcomes(has_failed);
     for (delayed, outcome) in claims.delayed.iter().zip(outcomes) {
-        all.push(scene.explain_delayed(delayed, outcome));
+        all.push(explainer.explain_delayed(delayed, outcome));
     }
     Some(all)
 }
@@ -178,7 +182,7 @@ pub struct CapacityScore {
 pub fn explain_capacity(state: &CycleState, node: &Node) -> Option<CapacityScore> {
     let Scoring(scorer) = state.read::<Scoring>()?;
     let claims = state.read::<StateData>()?.claims.as_ref()?;
-    let found = claims.find_on(node).ok()?;
+    let found = evaluate_node(claims, node).ok()?;
     Some(CapacityScore { classes: scorer.classes(&found.volumes), shape: scorer.points() })
 }
 
@@ -187,10 +191,10 @@ fn explain_bound(claims: &PodVolumeClaims, bound: &BoundClaim, node: &Node) -> C
     let outcome = match &bound.volume {
         None => ClaimOutcome::VolumeMissing(name),
         Some(volume) => match claims.migrated.node_affinity_on(node.name(), volume) {
-            Err(error) => ClaimOutcome::Failed(error),
-            Ok(reach) => match reach.check(&node.metadata.labels) {
+            Err(error) => ClaimOutcome::Failed(error.to_string()),
+            Ok(affinity) => match affinity.check(&node.metadata.labels) {
                 Ok(()) => ClaimOutcome::Bound(name),
-                Err(reason) => ClaimOutcome::OutOfReach { volume: name, reason },
+                Err(reason) => ClaimOutcome::Inaccessible { volume: name, reason: reason.to_string() },
             },
         },
     };
@@ -198,13 +202,13 @@ fn explain_bound(claims: &PodVolumeClaims, bound: &BoundClaim, node: &Node) -> C
 }
 
 /// The evaluation context for explaining delayed claims.
-struct Scene<'a> {
+struct Explainer<'a> {
     node: &'a Node,
     claims: &'a PodVolumeClaims,
     volumes: &'a PodVolumes,
 }
 
-impl Scene<'_> {
+impl Explainer<'_> {
     /// Returns the outcome of each delayed claim.
     fn outcomes(&self, has_failed: bool) -> Vec<ClaimOutcome> {
         let node_name = self.node.name();
@@ -216,7 +220,7 @@ impl Scene<'_> {
                 is_elsewhere = true;
             }
             if let Err(error) = &delayed.candidates {
-                *outcome = ClaimOutcome::Failed(error.clone());
+                *outcome = ClaimOutcome::Failed(error.to_string());
             }
         }
         if is_elsewhere || has_failed {
@@ -240,7 +244,7 @@ impl Scene<'_> {
                     },
                     Provisioned::NotSupported => ClaimOutcome::Unmatched(NotProvisioned::NoProvisioner),
                     Provisioned::WrongTopology => ClaimOutcome::Unmatched(NotProvisioned::WrongTopology),
-                    Provisioned::NoRoom => ClaimOutcome::Unmatched(NotProvisioned::NoRoom),
+                    Provisioned::NoCapacity => ClaimOutcome::Unmatched(NotProvisioned::NoCapacity),
                 };
                 has_failed = matches!(outcome, ClaimOutcome::Unmatched(_));
             }
@@ -251,39 +255,41 @@ impl Scene<'_> {
     fn explain_delayed(&self, delayed: &DelayedClaim, outcome: ClaimOutcome) -> ClaimExplanation {
         let tried =
             if delayed.selected_node.is_none() { self.volume_candidates(&delayed.claim) } else { Vec::new() };
-        let made = matches!(
+        let needs_provisioning = matches!(
             outcome,
-            ClaimOutcome::Provisioned { .. } | ClaimOutcome::Unmatched(NotProvisioned::NoRoom)
+            ClaimOutcome::Provisioned { .. } | ClaimOutcome::Unmatched(NotProvisioned::NoCapacity)
         );
-        let bytes = delayed.provisioning.bytes().filter(|_| made);
+        let bytes = delayed.provisioning.bytes().filter(|_| needs_provisioning);
         let capacities =
             bytes.map_or_else(Vec::new, |bytes| self.capacity_candidates(delayed.claim.class(), bytes));
         ClaimExplanation { claim: delayed.claim.key(), outcome, tried, capacities }
     }
 
     fn volume_candidates(&self, claim: &PersistentVolumeClaim) -> Vec<VolumeCandidate> {
-        let Ok(wanted) = ClaimRequirements::by(claim) else { return Vec::new() };
+        let Ok(requirements) = ClaimRequirements::new(claim) else { return Vec::new() };
         let assumed = &self.claims.assumed;
-        let volumes = self.claims.known.of_class(claim.class());
-        let judged: Vec<_> = volumes
-            .map(|known| {
-                let latest = assumed.volume(&known.volume);
-                (known, latest, wanted.judge(latest))
+        let volumes = self.claims.index.of_class(claim.class());
+        let checked: Vec<_> = volumes
+            .map(|parsed| {
+                let latest = assumed.volume(&parsed.volume);
+                (parsed, latest, requirements.check(latest))
             })
             .collect();
-        let has_reserved = judged.iter().any(|(_, _, judged)| *judged == Ok(Match::Reserved));
+        let has_reserved = checked.iter().any(|(_, _, result)| *result == Ok(Match::Reserved));
         let mut bindings = self.volumes.bindings.iter();
-        let taken = bindings.find(|binding| binding.claim.key() == claim.key());
-        let taken = taken.map(|binding| binding.volume.name());
-        let explain = |(known, latest, judged): (_, &std::sync::Arc<_>, Result<Match, Mismatch>)| {
-            let known: &std::sync::Arc<super::KnownVolume> = known;
-            let latest: &schedscope_api::objects::PersistentVolume = latest;
+        let selected = bindings.find(|binding| binding.claim.key() == claim.key());
+        let selected = selected.map(|binding| binding.volume.name());
+        let explain = |(parsed, latest, result): (
+            &Arc<ParsedVolume>,
+            &Arc<PersistentVolume>,
+            Result<Match, Mismatch>,
+        )| {
             let is_taken = |other: &Str| self.volumes.bindings.iter().any(|one| one.volume.name() == other);
-            let mismatch = match judged {
+            let mismatch = match result {
                 Err(mismatch) => Some(mismatch),
-                Ok(_) if taken == Some(latest.name()) => None,
+                Ok(_) if selected == Some(latest.name()) => None,
                 Ok(Match::Available) if has_reserved => Some(Mismatch::NotReserved),
-                Ok(_) if known.reach.check(&self.node.metadata.labels).is_err() => {
+                Ok(_) if parsed.affinity.check(&self.node.metadata.labels).is_err() => {
                     Some(Mismatch::NodeAffinity)
                 }
                 Ok(_) if is_taken(latest.name()) => Some(Mismatch::Taken),
@@ -291,16 +297,16 @@ impl Scene<'_> {
             };
             VolumeCandidate { volume: latest.name().clone(), size: latest.size(), mismatch }
         };
-        judged.into_iter().map(explain).collect()
+        checked.into_iter().map(explain).collect()
     }
 
     fn capacity_candidates(&self, class: &str, bytes: i64) -> Vec<CapacityCandidate> {
-        let known = self.claims.known.capacities(class);
-        let tried = known.map(|known| CapacityCandidate {
-            capacity: known.capacity.metadata.key(),
-            limit: volume_limit(&known.capacity),
-            is_large_enough: is_large_enough(&known.capacity, bytes),
-            is_reached: known.nodes.matches(&self.node.metadata.labels),
+        let parsed = self.claims.index.capacities(class);
+        let tried = parsed.map(|parsed| CapacityCandidate {
+            capacity: parsed.capacity.metadata.key(),
+            limit: volume_limit(&parsed.capacity),
+            is_large_enough: is_large_enough(&parsed.capacity, bytes),
+            is_accessible: parsed.nodes.matches(&self.node.metadata.labels),
         });
         tried.collect()
     }

@@ -4,10 +4,9 @@
 //! and Node events have no hint function and always requeue. As upstream, the CSIDriver hint checks inline
 //! CSI volumes only.
 
-use crate::framework::{ActionType, ClusterEvent, ClusterEventWithHint, EventResource, QueueingHint};
-use crate::plugins::helper::objects::changed;
+use crate::framework::{ActionType, ClusterEventWithHint, EventResource, QueueingHint};
+use crate::plugins::helper::hints::{Event, Hint, always, hinted, queue_if};
 use crate::plugins::helper::volumes::{source, text};
-use schedscope_api::Object;
 use schedscope_api::objects::{
     CSIDriver, CSINode, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, PersistentVolumeClaim, Pod,
     StorageClass,
@@ -16,74 +15,55 @@ use schedscope_api::objects::{
 use super::claims::claim_names;
 use super::provisioning::volume_limit;
 
-/// A queueing hint, or an error message.
-type Judged = Result<QueueingHint, String>;
-
-/// A queueing hint function.
-type Hint = fn(&Pod, Option<&Object>, Option<&Object>) -> Judged;
-
 /// Returns the registered events with their hint functions.
 pub fn events() -> Vec<ClusterEventWithHint> {
     let (add, update) = (ActionType::ADD, ActionType::UPDATE);
-    let always = |resource, actions| ClusterEventWithHint::always(ClusterEvent::new(resource, actions));
-    let judged = |resource, actions, hint: Hint| {
-        ClusterEventWithHint::hinted(ClusterEvent::new(resource, actions), move |_, pod, old, new| {
-            hint(pod, old, new)
-        })
-    };
     vec![
-        judged(EventResource::StorageClass, add | update, after_storage_class_change),
-        judged(EventResource::PersistentVolumeClaim, add | update, after_claim_change),
+        hinted(EventResource::StorageClass, add | update, after_storage_class_change),
+        hinted(EventResource::PersistentVolumeClaim, add | update, after_claim_change),
         always(EventResource::PersistentVolume, add | update),
         always(EventResource::Node, add | ActionType::UPDATE_NODE_LABEL),
-        judged(EventResource::CsiNode, add | update, after_csi_node_change),
-        judged(EventResource::CsiDriver, update, after_csi_driver_change),
-        judged(EventResource::CsiStorageCapacity, add | update, after_capacity_change),
+        hinted(EventResource::CsiNode, add | update, after_csi_node_change),
+        hinted(EventResource::CsiDriver, update, after_csi_driver_change),
+        hinted(EventResource::CsiStorageCapacity, add | update, after_capacity_change),
     ]
 }
 
-const fn queue_if(may_help: bool) -> QueueingHint {
-    if may_help { QueueingHint::Queue } else { QueueingHint::QueueSkip }
-}
-
-fn after_csi_node_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
-    if old.is_none() {
-        return Ok(QueueingHint::Queue);
-    }
-    let (old, new) = changed::<CSINode>(old, new)?;
+fn after_csi_node_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<CSINode>()?;
     let migrated = |node: &CSINode| {
         node.metadata.annotations.get(MIGRATED_PLUGINS_ANNOTATION).cloned().unwrap_or_else(|| "".into())
     };
-    Ok(queue_if(old.map(|old| migrated(old)) != Some(migrated(new))))
+    queue_if(old.map(|old| migrated(old)) != Some(migrated(new)))
 }
 
-fn after_claim_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
-    let (_, claim) = changed::<PersistentVolumeClaim>(old, new)?;
+fn after_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let (_, claim) = event.changed::<PersistentVolumeClaim>()?;
     let is_used = claim.metadata.namespace == pod.metadata.namespace
         && claim_names(pod).any(|name| name == *claim.metadata.name);
-    Ok(queue_if(is_used))
+    queue_if(is_used)
 }
 
-fn after_storage_class_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
-    let (old, new) = changed::<StorageClass>(old, new)?;
-    Ok(queue_if(old.is_none_or(|old| old.allowed_topologies != new.allowed_topologies)))
+fn after_storage_class_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<StorageClass>()?;
+    queue_if(old.is_none_or(|old| old.allowed_topologies != new.allowed_topologies))
 }
 
-fn after_capacity_change(_: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
-    let (old, new) = changed::<CSIStorageCapacity>(old, new)?;
+fn after_capacity_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<CSIStorageCapacity>()?;
     let Some(old) = old else { return Ok(QueueingHint::Queue) };
     let limit = |capacity| volume_limit(capacity).map(schedscope_api::Quantity::value);
-    Ok(queue_if(match (limit(old), limit(new)) {
+    queue_if(match (limit(old), limit(new)) {
         (_, None) => false,
         (None, Some(_)) => true,
         (Some(old), Some(new)) => new > old,
-    }))
+    })
 }
 
-fn after_csi_driver_change(pod: &Pod, old: Option<&Object>, new: Option<&Object>) -> Judged {
-    let (old, new) = changed::<CSIDriver>(old, new)?;
-    let looks = |driver: &CSIDriver| driver.spec.storage_capacity == Some(true);
-    let has_stopped_looking = old.is_some_and(|old| looks(old)) && !looks(new);
+fn after_csi_driver_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<CSIDriver>()?;
+    let has_capacity = |driver: &CSIDriver| driver.spec.storage_capacity == Some(true);
+    let is_capacity_disabled = old.is_some_and(|old| has_capacity(old)) && !has_capacity(new);
     let mut inline = pod.spec.volumes.iter().filter_map(|volume| source(volume, "csi"));
-    Ok(queue_if(has_stopped_looking && inline.any(|csi| text(csi, "driver") == &*new.metadata.name)))
+    queue_if(is_capacity_disabled && inline.any(|csi| text(csi, "driver") == &*new.metadata.name))
 }

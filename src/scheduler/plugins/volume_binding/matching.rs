@@ -11,10 +11,11 @@ use schedscope_api::{Quantity, Selector, Str};
 
 use super::assume_cache::Assumed;
 use super::by_label::ByLabel;
-use super::volumes::{KnownVolume, KnownVolumes};
+use super::error::InvalidClaimSelector;
+use super::volumes::{ParsedVolume, VolumeIndex};
 
 /// Maximum number of volume names in `Debug` output.
-const SHOWN: usize = 10;
+const MAX_DEBUG_NAMES: usize = 10;
 
 /// The requirements of a claim.
 #[derive(Clone, Debug)]
@@ -75,23 +76,23 @@ impl fmt::Display for Mismatch {
             Self::OtherClaim(claim) => write!(f, "belongs to claim {claim}"),
             Self::TooSmall { size, requested } => write!(f, "has {size}, the claim requests {requested}"),
             Self::VolumeMode { volume, claim } => {
-                write!(f, "has the mode {volume}, the claim asks for {claim}")
+                write!(f, "has the mode {volume}, the claim requests {claim}")
             }
             Self::AttributesClass { volume, claim } => {
                 let named = |class: &str| {
                     if class.is_empty() { "no VolumeAttributesClass".to_owned() } else { class.to_owned() }
                 };
-                write!(f, "has {}, the claim asks for {}", named(volume), named(claim))
+                write!(f, "has {}, the claim requests {}", named(volume), named(claim))
             }
             Self::Deleting => f.write_str("is being deleted"),
             Self::Phase(phase) => write!(f, "is {phase}, not Available"),
             Self::Selector(selector) => write!(f, "its labels do not match {selector}"),
             Self::Class(class) => write!(f, "is of class {class:?}"),
             Self::AccessModes(missing) => write!(f, "does not offer {}", missing.join(", ")),
-            Self::NodeAffinity => f.write_str("cannot be reached from this node"),
-            Self::Taken => f.write_str("goes to another claim of the pod"),
-            Self::NotSmallest => f.write_str("would do, but a smaller one does too"),
-            Self::NotReserved => f.write_str("would do, but another one is reserved for the claim"),
+            Self::NodeAffinity => f.write_str("is not accessible from this node"),
+            Self::Taken => f.write_str("is selected for another claim of the pod"),
+            Self::NotSmallest => f.write_str("matches, but is not the smallest match"),
+            Self::NotReserved => f.write_str("matches, but another volume is reserved for the claim"),
         }
     }
 }
@@ -111,7 +112,7 @@ pub struct Candidate {
     /// The volume, in its assumed version if there is one.
     pub volume: Arc<PersistentVolume>,
     /// The volume with its selectors parsed.
-    pub known: Arc<KnownVolume>,
+    pub parsed: Arc<ParsedVolume>,
 }
 
 /// The volumes that match a claim.
@@ -127,9 +128,10 @@ pub struct Candidates {
 /// Prints only the number and names of the volumes.
 impl fmt::Debug for Candidates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (what, volumes) in [("reserved", &self.reserved), ("available", &self.available)] {
-            let names: Vec<&str> = volumes.iter().take(SHOWN).map(|one| &**one.volume.name()).collect();
-            write!(f, "{} {what}: {}; ", volumes.len(), names.join(" "))?;
+        for (kind, volumes) in [("reserved", &self.reserved), ("available", &self.available)] {
+            let names: Vec<&str> =
+                volumes.iter().take(MAX_DEBUG_NAMES).map(|one| &**one.volume.name()).collect();
+            write!(f, "{} {kind}: {}; ", volumes.len(), names.join(" "))?;
         }
         Ok(())
     }
@@ -140,12 +142,11 @@ impl<'a> ClaimRequirements<'a> {
     ///
     /// # Errors
     /// Returns an error if the claim's selector cannot be parsed.
-    pub fn by(claim: &'a PersistentVolumeClaim) -> Result<Self, String> {
+    pub fn new(claim: &'a PersistentVolumeClaim) -> Result<Self, InvalidClaimSelector> {
         let selector = claim.spec.selector.as_ref();
         let selector = selector.map(|selector| Selector::from_label_selector(Some(selector)));
-        let selector = selector.transpose().map_err(|error| {
-            format!("error creating internal label selector for claim: {}: {error}", claim.key())
-        })?;
+        let selector =
+            selector.transpose().map_err(|source| InvalidClaimSelector { claim: claim.key(), source })?;
         Ok(Self { claim, selector })
     }
 
@@ -153,7 +154,7 @@ impl<'a> ClaimRequirements<'a> {
     ///
     /// # Errors
     /// Returns the reason if the volume does not match.
-    pub fn judge(&self, volume: &PersistentVolume) -> Result<Match, Mismatch> {
+    pub fn check(&self, volume: &PersistentVolume) -> Result<Match, Mismatch> {
         let (kind, mismatch) = match &volume.spec.claim_ref {
             Some(_) if is_bound_to(volume, self.claim) => (Match::Reserved, self.unusable(volume)),
             Some(other) => return Err(Mismatch::OtherClaim(other.key().to_string())),
@@ -164,10 +165,10 @@ impl<'a> ClaimRequirements<'a> {
 
     /// Returns a mismatch that applies even if the volume is reserved for the claim.
     fn unusable(&self, volume: &PersistentVolume) -> Option<Mismatch> {
-        let (offered, wanted) = (&volume.spec, &self.claim.spec);
+        let (offered, requested) = (&volume.spec, &self.claim.spec);
         let sizes = [volume.size(), self.claim.request()].map(Option::unwrap_or_default);
-        let modes = [&offered.volume_mode, &wanted.volume_mode].map(|it| mode(it.as_deref()));
-        let classes = [&offered.volume_attributes_class_name, &wanted.volume_attributes_class_name]
+        let modes = [&offered.volume_mode, &requested.volume_mode].map(|it| mode(it.as_deref()));
+        let classes = [&offered.volume_attributes_class_name, &requested.volume_attributes_class_name]
             .map(|class| class.as_deref().unwrap_or_default());
         match (sizes, modes, classes) {
             ([size, requested], ..) if size < requested => Some(Mismatch::TooSmall { size, requested }),
@@ -222,23 +223,24 @@ impl Candidates {
     /// Returns an error if the claim's selector cannot be parsed.
     pub fn of(
         claim: &PersistentVolumeClaim,
-        known: &KnownVolumes,
+        index: &VolumeIndex,
         assumed: &Assumed,
-    ) -> Result<Self, String> {
-        let wanted = ClaimRequirements::by(claim)?;
+    ) -> Result<Self, InvalidClaimSelector> {
+        let requirements = ClaimRequirements::new(claim)?;
         let mut found = Self::default();
-        for volume in known.of_class(claim.class()) {
+        for volume in index.of_class(claim.class()) {
             let latest = assumed.volume(&volume.volume);
-            let into = match wanted.judge(latest) {
+            let into = match requirements.check(latest) {
                 Ok(Match::Reserved) => &mut found.reserved,
                 Ok(Match::Available) => &mut found.available,
                 Err(_) => continue,
             };
-            into.push(Candidate { volume: Arc::clone(latest), known: Arc::clone(volume) });
+            into.push(Candidate { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
         }
         // The sort is stable, so volumes of equal size keep their order.
         found.available.sort_by_cached_key(|candidate| candidate.volume.size().unwrap_or_default());
-        found.by_label = ByLabel::of(&found.available, |candidate| candidate.known.reach.required_label());
+        found.by_label =
+            ByLabel::of(&found.available, |candidate| candidate.parsed.affinity.required_label());
         Ok(found)
     }
 
@@ -247,11 +249,11 @@ impl Candidates {
     pub fn find(&self, labels: &Labels, taken: &[Str]) -> Option<&Candidate> {
         let mut reserved = self.reserved.iter().filter(|candidate| !candidate.is_in(taken));
         if let Some(reserved) = reserved.next() {
-            return reserved.is_reached(labels).then_some(reserved);
+            return reserved.is_accessible(labels).then_some(reserved);
         }
-        let will_do = |candidate: &Candidate| !candidate.is_in(taken) && candidate.is_reached(labels);
-        let will_do = |position: usize| self.available.get(position).is_some_and(will_do);
-        self.by_label.first(labels, will_do).and_then(|position| self.available.get(position))
+        let is_usable = |candidate: &Candidate| !candidate.is_in(taken) && candidate.is_accessible(labels);
+        let is_usable = |position: usize| self.available.get(position).is_some_and(is_usable);
+        self.by_label.first(labels, is_usable).and_then(|position| self.available.get(position))
     }
 }
 
@@ -260,7 +262,7 @@ impl Candidate {
         taken.contains(self.volume.name())
     }
 
-    fn is_reached(&self, labels: &Labels) -> bool {
-        self.known.reach.check(labels).is_ok()
+    fn is_accessible(&self, labels: &Labels) -> bool {
+        self.parsed.affinity.check(labels).is_ok()
     }
 }

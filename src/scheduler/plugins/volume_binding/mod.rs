@@ -5,10 +5,12 @@
 //! the cycle state. Here PreFilter looks up all inputs, and a node's result is recomputed wherever it is
 //! needed.
 
+mod annotations;
 mod assume_cache;
 mod binder;
 mod by_label;
 mod claims;
+mod error;
 mod explain;
 mod hints;
 mod matching;
@@ -23,19 +25,22 @@ mod tests;
 
 use std::sync::Arc;
 
+pub use self::annotations::{BIND_COMPLETED, BOUND_BY_CONTROLLER, SELECTED_NODE};
 pub use self::assume_cache::{Assumed, VolumeState};
 pub use self::claims::{ImmediateBindingReason, UnboundClaim};
+pub use self::error::InvalidClaimSelector;
 pub use self::explain::{
     CapacityCandidate, CapacityScore, ClaimExplanation, ClaimOutcome, NotProvisioned, VolumeCandidate,
     explain_capacity, explain_match, explain_unbound,
 };
 pub use self::matching::{ClaimRequirements, Match, Mismatch, is_bound_to};
 pub use self::scoring::ClassUse;
-pub use self::volumes::{KnownCapacity, KnownVolume, KnownVolumes, Reach};
+
 pub use self::wait::{VolumeWait, volume_wait};
 
-use self::binder::{Found, PodVolumes};
+use self::binder::{NodeEvaluation, PodVolumes, evaluate_node};
 use self::claims::{PodVolumeClaims, are_all_bound, usable_claims};
+use self::error::{BindError, VolumeError};
 use self::pre_bind::{Checker, Progress, Step};
 use self::scoring::{CapacityScorer, Scoring};
 use super::helper::signers;
@@ -43,19 +48,12 @@ use super::names;
 use crate::config::plugin_args::VolumeBindingArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
-    ClusterEventWithHint, CycleState, EnqueueExtensions, FilterPlugin, Handle, HandleRequest, NodeInfo,
+    ClusterEventWithHint, Code, CycleState, EnqueueExtensions, FilterPlugin, Handle, HandleRequest, NodeInfo,
     Plugin, PluginStates, PodInfo, PreBindPlugin, PreBindPreFlightResult, PreBindProgress, PreFilterPlugin,
     PreFilterResult, PreScorePlugin, ReservePlugin, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, Str};
-
-/// The claim annotation that names the node for which the volume is provisioned.
-pub const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// The claim annotation whose presence marks the binding as complete.
-pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
-/// The volume or claim annotation whose presence marks the binding as automatic rather than manual.
-pub const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 
 /// The VolumeBinding plugin.
 #[derive(Clone, Debug)]
@@ -95,39 +93,38 @@ fn not_found() -> Status {
     Status::error("not found")
 }
 
-/// Returns the error for when the plugin's state was not added to the scheduler's plugin states.
-fn no_state() -> String {
-    format!("{}: no state was added for the plugin", names::VOLUME_BINDING)
-}
-
 fn no_volumes_for(node_name: &Str) -> Status {
     Status::error(format!("no pod volume found for node {node_name:?}"))
 }
 
 /// Computes the Filter result for a node. Returns `None` if the pod has no claims or the plugin is not
 /// enabled at Filter.
-fn find_on(handle: &Handle<'_>, data: &StateData, node: &Node) -> Result<Option<Found>, String> {
+fn filter_result(
+    handle: &Handle<'_>,
+    data: &StateData,
+    node: &Node,
+) -> Result<Option<NodeEvaluation>, VolumeError> {
     let is_filter = |plugin: &Arc<dyn Plugin>| plugin.name() == names::VOLUME_BINDING;
     let Some(claims) = &data.claims else { return Ok(None) };
     if !handle.framework.plugins.filter.iter().any(is_filter) {
         return Ok(None);
     }
-    claims.find_on(node).map(Some)
+    evaluate_node(claims, node).map(Some)
 }
 
 /// Returns the volume plan for the named node: the reserved plan if Reserve ran for that node, otherwise a
 /// recomputed one.
-fn find_on_named(
+fn plan_for(
     handle: &Handle<'_>,
     data: &StateData,
     node_name: &Str,
-) -> Result<Option<PodVolumes>, String> {
+) -> Result<Option<PodVolumes>, VolumeError> {
     if let Some((_, volumes)) = data.reserved.as_ref().filter(|(reserved, _)| reserved == node_name) {
         return Ok(Some(volumes.clone()));
     }
     let node = handle.snapshot.get(node_name).and_then(|info| info.node());
     match node {
-        Some(node) => Ok(find_on(handle, data, node)?.map(|found| found.volumes)),
+        Some(node) => Ok(filter_result(handle, data, node)?.map(|found| found.volumes)),
         None => Ok(None),
     }
 }
@@ -139,29 +136,15 @@ impl Plugin for VolumeBinding {
     fn add_states(&self, states: &mut PluginStates) {
         states.add(VolumeState::default());
     }
-    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
-        Some(self)
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_pre_score(&self) -> Option<&dyn PreScorePlugin> {
-        Some(self)
-    }
-    fn as_score(&self) -> Option<&dyn ScorePlugin> {
-        Some(self)
-    }
-    fn as_reserve(&self) -> Option<&dyn ReservePlugin> {
-        Some(self)
-    }
-    fn as_pre_bind(&self) -> Option<&dyn PreBindPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-    fn as_sign(&self) -> Option<&dyn SignPlugin> {
-        Some(self)
+    implements! {
+        as_pre_filter: PreFilterPlugin,
+        as_filter: FilterPlugin,
+        as_pre_score: PreScorePlugin,
+        as_score: ScorePlugin,
+        as_reserve: ReservePlugin,
+        as_pre_bind: PreBindPlugin,
+        as_enqueue_extensions: EnqueueExtensions,
+        as_sign: SignPlugin,
     }
 }
 
@@ -174,7 +157,7 @@ impl PreFilterPlugin for VolumeBinding {
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
         let keys = match usable_claims(&pod.pod, handle.objects) {
-            Err(reason) => return (None, Status::unresolvable(reason)),
+            Err(error) => return (None, Status::unresolvable(error.to_string())),
             Ok(keys) if keys.is_empty() => {
                 state.write(self.name(), StateData::default());
                 return (None, Status::skip());
@@ -184,7 +167,7 @@ impl PreFilterPlugin for VolumeBinding {
         let profile = &handle.framework.profile_name;
         let claims = handle
             .state(|volumes: &VolumeState| PodVolumeClaims::of(&keys, handle.objects, volumes, profile))
-            .unwrap_or_else(|| Err(no_state()));
+            .unwrap_or(Err(VolumeError::NoState));
         let claims = match claims {
             Ok(claims) => claims,
             Err(error) => return (None, Status::error(error)),
@@ -204,12 +187,12 @@ impl FilterPlugin for VolumeBinding {
         // Filter only runs for a pod without claims if the profile enables the plugin at Filter but not at
         // PreFilter.
         let (Some(claims), Some(node)) = (&data.claims, node.node()) else { return Status::SUCCESS };
-        match claims.find_on(node) {
+        match evaluate_node(claims, node) {
             Err(error) => Status::error(error),
             Ok(found) if found.reasons.is_empty() => Status::SUCCESS,
             Ok(found) => {
                 let reasons = found.reasons.into_iter().map(str::to_owned).collect();
-                Status::with_reasons(crate::framework::Code::UnschedulableAndUnresolvable, reasons)
+                Status::with_reasons(Code::UnschedulableAndUnresolvable, reasons)
             }
         }
     }
@@ -221,8 +204,7 @@ impl PreScorePlugin for VolumeBinding {
             (None, _) => Status::skip(),
             (Some(_), None) => not_found(),
             (Some(scorer), Some(_)) => {
-                let scoring = Scoring(scorer.clone());
-                state.write(self.name(), scoring);
+                state.write(self.name(), Scoring(scorer.clone()));
                 Status::SUCCESS
             }
         }
@@ -240,7 +222,7 @@ impl ScorePlugin for VolumeBinding {
         let Some(scorer) = &self.scorer else { return Ok(0) };
         let data = state.read::<StateData>().ok_or_else(not_found)?;
         let Some(node) = node.node() else { return Ok(0) };
-        let found = find_on(handle, data, node).map_err(Status::error)?;
+        let found = filter_result(handle, data, node).map_err(Status::error)?;
         Ok(found.map_or(0, |found| scorer.score(&found.volumes)))
     }
 }
@@ -248,7 +230,7 @@ impl ScorePlugin for VolumeBinding {
 impl ReservePlugin for VolumeBinding {
     fn reserve(&self, handle: &Handle<'_>, state: &mut CycleState, pod: &PodInfo, node_name: &Str) -> Status {
         let Some(data) = state.read_mut::<StateData>() else { return not_found() };
-        let mut volumes = match find_on_named(handle, data, node_name) {
+        let mut volumes = match plan_for(handle, data, node_name) {
             Ok(Some(volumes)) => volumes,
             Ok(None) => {
                 data.all_bound = true;
@@ -270,7 +252,7 @@ impl ReservePlugin for VolumeBinding {
                 }
                 Ok(all_bound)
             })
-            .unwrap_or_else(|| Err(no_state()));
+            .unwrap_or(Err(VolumeError::NoState));
         data.reserved = Some((node_name.clone(), volumes));
         match assumed {
             Ok(all_bound) => {
@@ -284,7 +266,7 @@ impl ReservePlugin for VolumeBinding {
     fn unreserve(&self, handle: &Handle<'_>, state: &mut CycleState, _: &PodInfo, node_name: &Str) {
         let Some(data) = state.read::<StateData>() else { return };
         // If this plugin's Reserve did not run, the plan from Filter is reverted anyway.
-        if let Ok(Some(volumes)) = find_on_named(handle, data, node_name) {
+        if let Ok(Some(volumes)) = plan_for(handle, data, node_name) {
             let profile = &handle.framework.profile_name;
             handle.change_state(|state: &mut VolumeState| volumes.revert(state.assumed_mut(profile)));
         }
@@ -325,7 +307,7 @@ impl PreBindPlugin for VolumeBinding {
         if data.reserved.is_none() {
             // If the plugin is not enabled at Reserve, use the plan from Filter, provided that it has
             // bindings.
-            let Ok(Some(found)) = find_on_named(handle, data, node_name) else {
+            let Ok(Some(found)) = plan_for(handle, data, node_name) else {
                 return done(no_volumes_for(node_name));
             };
             if found.bindings.is_empty() {
@@ -347,43 +329,43 @@ impl PreBindPlugin for VolumeBinding {
             None => Ok(()),
         };
         let step = match (written, cancelled) {
-            (Err(error), _) => Err(error),
-            (Ok(()), Some(reason)) => Err(reason.to_owned()),
+            (Err(failure), _) => Err(Status::error(failure)),
+            (Ok(()), Some(reason)) => Err(Status::error(reason)),
             (Ok(()), None) => Ok(progress.next_step(&volumes.bindings)),
         };
-        let error = match step {
+        let status = match step {
             Ok(Step::Write(write)) => {
                 let (pod, plugin) = (pod.uid().clone(), self.name());
                 handle.request(HandleRequest::Write { pod, plugin, write });
                 return PreBindProgress::Pending { wake_at: None };
             }
             Ok(Step::Wait) => return PreBindProgress::Pending { wake_at: None },
-            Ok(Step::Look) => {
+            Ok(Step::Poll) => {
                 let key = pod.pod.key();
-                let look = handle.state(|state: &VolumeState| {
+                let poll = handle.state(|state: &VolumeState| {
                     let checker = Checker { pod: &key, node_name, objects: handle.objects, state };
-                    progress.look(handle.now, self.bind_timeout, |claims| {
+                    progress.poll(handle.now, self.bind_timeout, |claims| {
                         checker.check(&volumes.bindings, claims)
                     })
                 });
-                return match look.unwrap_or_else(|| Err(no_state())) {
+                return match poll.unwrap_or(Err(BindError::Other(VolumeError::NoState))) {
                     Ok(None) => done(Status::SUCCESS),
                     Ok(wake_at) => PreBindProgress::Pending { wake_at },
                     Err(reason) => done(Status::error(format!("binding volumes: {reason}"))),
                 };
             }
-            Err(error) => error,
+            Err(status) => status,
         };
         let not_written = progress.not_written(volumes);
         let profile = &handle.framework.profile_name;
         handle.change_state(|state: &mut VolumeState| not_written.revert(state.assumed_mut(profile)));
-        done(Status::error(error))
+        done(status)
     }
 }
 
 /// Whether there is a volume plan for the node.
 fn has_volumes(handle: &Handle<'_>, data: &StateData, node_name: &Str) -> bool {
-    find_on_named(handle, data, node_name).is_ok_and(|found| found.is_some())
+    plan_for(handle, data, node_name).is_ok_and(|found| found.is_some())
 }
 
 impl EnqueueExtensions for VolumeBinding {

@@ -5,15 +5,17 @@
 
 use std::sync::Arc;
 
+use crate::framework::api_write::ApiFailure;
 use crate::framework::{ApiWrite, WriteResult, WriteVerb};
 use schedscope_api::objects::{Node, ObjectMeta, PersistentVolumeClaim};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, OfKind, Str, Time};
 
-use super::SELECTED_NODE;
-use super::assume_cache::{VolumeState, not_found};
+use super::annotations::SELECTED_NODE;
+use super::assume_cache::VolumeState;
 use super::binder::{Binding, PodVolumes};
 use super::claims::is_fully_bound;
-use super::volumes::KnownVolume;
+use super::error::{BindError, VolumeError};
+use super::volumes::ParsedVolume;
 
 /// The polling interval for the bindings.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -26,7 +28,7 @@ pub enum Step {
     /// A write is in flight.
     Wait,
     /// All writes are done; poll the bindings.
-    Look,
+    Poll,
 }
 
 /// The progress of PreBind.
@@ -38,7 +40,7 @@ pub struct Progress {
     n_written: usize,
     /// Whether a write is in flight.
     is_writing: bool,
-    looks: Option<PollSchedule>,
+    schedule: Option<PollSchedule>,
 }
 
 /// The polling schedule.
@@ -52,7 +54,7 @@ impl Progress {
     /// Creates the initial state for a volume plan.
     pub fn new(volumes: &PodVolumes) -> Self {
         let claims = volumes.provisions.iter().map(|provision| Arc::clone(&provision.claim)).collect();
-        Self { claims, n_written: 0, is_writing: false, looks: None }
+        Self { claims, n_written: 0, is_writing: false, schedule: None }
     }
 
     /// Returns the number of completed writes.
@@ -62,7 +64,7 @@ impl Progress {
 
     /// Returns the deadline and the next poll time, or `None` before polling starts.
     pub fn poll_times(&self) -> Option<(Time, Time)> {
-        self.looks.map(|looks| (looks.deadline, looks.next))
+        self.schedule.map(|schedule| (schedule.deadline, schedule.next))
     }
 
     /// Whether a write is in flight.
@@ -79,7 +81,7 @@ impl Progress {
             Some(binding) => Object::PersistentVolume(Arc::clone(&binding.volume)),
             None => match self.claims.get(self.n_written - bindings.len()) {
                 Some(claim) => Object::PersistentVolumeClaim(Arc::clone(claim)),
-                None => return Step::Look,
+                None => return Step::Poll,
             },
         };
         self.is_writing = true;
@@ -89,10 +91,10 @@ impl Progress {
     /// Records the result of a write. The returned object is the baseline for later checks.
     ///
     /// # Errors
-    /// Returns the API server's message if the write failed.
-    pub fn written(&mut self, bindings: &mut [Binding], result: WriteResult) -> Result<(), String> {
+    /// Returns the API server's error if the write failed.
+    pub fn written(&mut self, bindings: &mut [Binding], result: WriteResult) -> Result<(), ApiFailure> {
         self.is_writing = false;
-        let object = result.map_err(|failure| failure.to_string())?;
+        let object = result?;
         let index = self.n_written;
         self.n_written += 1;
         let n_bindings = bindings.len();
@@ -127,27 +129,28 @@ impl Progress {
     ///
     /// # Errors
     /// Returns an error if binding failed or timed out.
-    pub fn look(
+    pub fn poll(
         &mut self,
         now: Time,
         timeout: Duration,
-        check: impl Fn(&[Arc<PersistentVolumeClaim>]) -> Result<bool, String>,
-    ) -> Result<Option<Time>, String> {
-        let looks = self.looks.get_or_insert(PollSchedule { next: now + PERIOD, deadline: now + timeout });
+        check: impl Fn(&[Arc<PersistentVolumeClaim>]) -> Result<bool, BindError>,
+    ) -> Result<Option<Time>, BindError> {
+        let schedule =
+            self.schedule.get_or_insert(PollSchedule { next: now + PERIOD, deadline: now + timeout });
         // If a poll and the deadline coincide, the poll runs first. Upstream is nondeterministic here,
         // because the ticker and the context deadline are separate timers.
-        if looks.next <= now && looks.next <= looks.deadline {
+        if schedule.next <= now && schedule.next <= schedule.deadline {
             if check(&self.claims)? {
                 return Ok(None);
             }
-            while looks.next <= now {
-                looks.next += PERIOD;
+            while schedule.next <= now {
+                schedule.next += PERIOD;
             }
         }
-        if looks.deadline <= now {
-            return Err("context deadline exceeded".to_owned());
+        if schedule.deadline <= now {
+            return Err(BindError::TimedOut);
         }
-        Ok(Some(looks.next.min(looks.deadline)))
+        Ok(Some(schedule.next.min(schedule.deadline)))
     }
 }
 
@@ -169,12 +172,12 @@ enum Incomplete {
     /// The controller has yet to act, or the watch has yet to report it.
     Pending,
     /// The write will never take effect.
-    Failed(String),
+    Failed(BindError),
 }
 
-impl From<String> for Incomplete {
-    fn from(message: String) -> Self {
-        Self::Failed(message)
+impl From<BindError> for Incomplete {
+    fn from(error: BindError) -> Self {
+        Self::Failed(error)
     }
 }
 
@@ -192,12 +195,15 @@ impl Checker<'_> {
     ///
     /// # Errors
     /// Returns an error if the node or the pod no longer exists, or the first incomplete write has failed.
-    pub fn check(&self, bindings: &[Binding], claims: &[Arc<PersistentVolumeClaim>]) -> Result<bool, String> {
-        let (name, pod) = (&**self.node_name, &*self.pod.name);
+    pub fn check(
+        &self,
+        bindings: &[Binding],
+        claims: &[Arc<PersistentVolumeClaim>],
+    ) -> Result<bool, BindError> {
         let node = match (self.objects.node(self.node_name), self.objects.pods.contains_key(self.pod)) {
             (Some(node), true) => node,
-            (None, _) => return Err(format!("failed to get node {name:?}: node {name:?} not found")),
-            (_, false) => return Err(format!("pod does not exist any more: pod {pod:?} not found")),
+            (None, _) => return Err(BindError::NodeNotFound(self.node_name.clone())),
+            (_, false) => return Err(BindError::PodNotFound(self.pod.name.clone())),
         };
         let bound = bindings.iter().map(|binding| self.bound_claim(binding, node));
         let provisioned = claims.iter().map(|claim| self.provisioned_claim(claim, node));
@@ -205,22 +211,21 @@ impl Checker<'_> {
         {
             None => Ok(true),
             Some(Ok(_) | Err(Incomplete::Pending)) => Ok(false),
-            Some(Err(Incomplete::Failed(message))) => Err(message),
+            Some(Err(Incomplete::Failed(error))) => Err(error),
         }
     }
 
     /// Returns the cached claim of a static binding, if the volume is still reserved and usable on the node.
     fn bound_claim(&self, written: &Binding, node: &Node) -> Result<&PersistentVolumeClaim, Incomplete> {
-        const CONTEXT: &str = "failed to check binding";
         let name = written.volume.name();
         let missing =
-            || format!("{CONTEXT}: {}", not_found(Kind::PersistentVolume, &written.volume.metadata.key()));
-        let known = self.state.known.volume(name).ok_or_else(missing)?;
-        let claim = self.cached_claim(&written.claim, CONTEXT)?;
-        require_current(&known.volume.metadata, &written.volume.metadata)?;
-        self.require_node_affinity(known, node, "failed to translate pv to csi: ")?;
-        let is_reserved = known.volume.spec.claim_ref.as_ref().is_some_and(|claim| !claim.uid.is_empty());
-        require(is_reserved, || format!("ClaimRef got reset for pv {name:?}").into())?;
+            || VolumeError::NotFound { kind: Kind::PersistentVolume, key: written.volume.metadata.key() };
+        let parsed = self.state.index.volume(name).ok_or_else(missing).map_err(BindError::CheckBinding)?;
+        let claim = self.cached_claim(&written.claim).map_err(BindError::CheckBinding)?;
+        require_current(&parsed.volume.metadata, &written.volume.metadata)?;
+        self.require_node_affinity(parsed, node, BindError::Translation)?;
+        let is_reserved = parsed.volume.spec.claim_ref.as_ref().is_some_and(|claim| !claim.uid.is_empty());
+        require(is_reserved, || BindError::ClaimRefReset(name.clone()).into())?;
         Ok(claim)
     }
 
@@ -231,42 +236,45 @@ impl Checker<'_> {
         written: &PersistentVolumeClaim,
         node: &Node,
     ) -> Result<&PersistentVolumeClaim, Incomplete> {
-        let claim = self.cached_claim(written, "failed to check provisioning pvc")?;
+        let claim = self.cached_claim(written).map_err(BindError::CheckProvisioning)?;
         require_current(&claim.metadata, &written.metadata)?;
         let ObjectMeta { name, annotations, .. } = &claim.metadata;
         // The provisioner removes the annotation to request another node.
         require(annotations.get(SELECTED_NODE) == Some(self.node_name), || {
-            let what =
-                if annotations.is_empty() { "selectedNode annotation reset" } else { "provisioning failed" };
-            format!("{what} for PVC {name:?}").into()
+            let error = if annotations.is_empty() {
+                BindError::SelectedNodeReset
+            } else {
+                BindError::ProvisioningFailed
+            };
+            error(name.clone()).into()
         })?;
-        let volume = self.state.known.volume(&claim.spec.volume_name).ok_or(Incomplete::Pending)?;
-        self.require_node_affinity(volume, node, "")?;
+        let volume = self.state.index.volume(&claim.spec.volume_name).ok_or(Incomplete::Pending)?;
+        self.require_node_affinity(volume, node, BindError::Other)?;
         Ok(claim)
     }
 
-    fn cached_claim(
-        &self,
-        written: &PersistentVolumeClaim,
-        context: &str,
-    ) -> Result<&PersistentVolumeClaim, String> {
+    fn cached_claim(&self, written: &PersistentVolumeClaim) -> Result<&PersistentVolumeClaim, VolumeError> {
         let key = written.key();
         let cached = self.objects.persistent_volume_claims.get(&key).map(AsRef::as_ref);
-        cached.ok_or_else(|| format!("{context}: {}", not_found(Kind::PersistentVolumeClaim, &key)))
+        cached.ok_or(VolumeError::NotFound { kind: Kind::PersistentVolumeClaim, key })
     }
 
-    /// Checks the volume's node affinity against the node. `prefix` is prepended to a CSI translation error.
-    fn require_node_affinity(&self, known: &KnownVolume, node: &Node, prefix: &str) -> Result<(), String> {
-        let affinity = self.state.known.migrated().node_affinity_on(node.name(), known);
-        affinity.map_err(|error| format!("{prefix}{error}"))?.check(&node.metadata.labels).map_err(|reason| {
-            format!(
-                "pv {:?} node affinity doesn't match node {:?}: {reason}",
-                known.volume.name(),
-                node.name()
-            )
+    /// Checks the volume's node affinity against the node. `context` wraps a CSI translation error.
+    fn require_node_affinity(
+        &self,
+        parsed: &ParsedVolume,
+        node: &Node,
+        context: fn(VolumeError) -> BindError,
+    ) -> Result<(), BindError> {
+        let affinity = self.state.index.migrated().node_affinity_on(node.name(), parsed).map_err(context)?;
+        affinity.check(&node.metadata.labels).map_err(|source| BindError::NodeAffinity {
+            volume: parsed.volume.name().clone(),
+            node: node.name().clone(),
+            source,
         })
     }
 }
+
 /// Parses a resourceVersion as a number, as the API server's storage layer does for comparisons.
 fn version(text: &str) -> u64 {
     text.parse().unwrap_or(0)

@@ -13,10 +13,10 @@ use schedscope_api::selector::{Operator, Requirement};
 use schedscope_api::{NamespacedName, ObjectStore, Quantity, Selector};
 
 use super::by_label::ByLabel;
-use super::volumes::{KnownCapacity, KnownVolumes};
+use super::volumes::{ParsedCapacity, VolumeIndex};
 
 /// Maximum number of capacity names in `Debug` output.
-const SHOWN: usize = 10;
+const MAX_DEBUG_NAMES: usize = 10;
 /// The provisioner of classes that do not support dynamic provisioning.
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
@@ -26,11 +26,11 @@ pub enum Provisioning {
     /// The class has no provisioner.
     NotSupported,
     /// The class has a provisioner.
-    By {
+    Supported {
         /// The allowed topologies.
         topologies: Topologies,
         /// The storage capacity requirement.
-        room: CapacityRequirement,
+        capacity: CapacityRequirement,
     },
 }
 
@@ -42,13 +42,13 @@ pub struct Topologies(Option<Vec<Selector>>);
 #[derive(Clone)]
 pub enum CapacityRequirement {
     /// No capacity check applies.
-    NotAsked,
+    Unchecked,
     /// At least one of these capacities must be accessible from the node.
     Within {
         /// The requested size in bytes.
         bytes: i64,
         /// The capacities that are large enough.
-        capacities: Vec<Arc<KnownCapacity>>,
+        capacities: Vec<Arc<ParsedCapacity>>,
         /// The positions in `capacities`, indexed by node label.
         by_label: ByLabel,
     },
@@ -58,10 +58,12 @@ pub enum CapacityRequirement {
 impl fmt::Debug for CapacityRequirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotAsked => f.write_str("NotAsked"),
+            Self::Unchecked => f.write_str("Unchecked"),
             Self::Within { bytes, capacities, .. } => {
-                let names =
-                    capacities.iter().take(SHOWN).map(|known| known.capacity.metadata.key().to_string());
+                let names = capacities
+                    .iter()
+                    .take(MAX_DEBUG_NAMES)
+                    .map(|parsed| parsed.capacity.metadata.key().to_string());
                 let names: Vec<String> = names.collect();
                 write!(f, "{bytes} bytes in one of {} capacities: {}", capacities.len(), names.join(" "))
             }
@@ -79,7 +81,7 @@ pub enum Provisioned {
     /// The node is outside the `allowedTopologies` of the class.
     WrongTopology,
     /// No capacity accessible from the node is large enough.
-    NoRoom,
+    NoCapacity,
 }
 
 impl Topologies {
@@ -127,47 +129,47 @@ impl Provisioning {
         claim: &PersistentVolumeClaim,
         class: &StorageClass,
         objects: &ObjectStore,
-        known: &KnownVolumes,
+        index: &VolumeIndex,
     ) -> Self {
         if class.provisioner.is_empty() || &*class.provisioner == NO_PROVISIONER {
             return Self::NotSupported;
         }
-        let room = match required_bytes(claim, class, objects) {
-            None => CapacityRequirement::NotAsked,
+        let capacity = match required_bytes(claim, class, objects) {
+            None => CapacityRequirement::Unchecked,
             Some(bytes) => {
-                let of_class = known.capacities(&class.metadata.name);
-                let large_enough = of_class.filter(|known| is_large_enough(&known.capacity, bytes));
+                let of_class = index.capacities(&class.metadata.name);
+                let large_enough = of_class.filter(|parsed| is_large_enough(&parsed.capacity, bytes));
                 let capacities: Vec<_> = large_enough.cloned().collect();
-                let by_label = ByLabel::of(&capacities, |known| known.nodes.required_label());
+                let by_label = ByLabel::of(&capacities, |parsed| parsed.nodes.required_label());
                 CapacityRequirement::Within { bytes, capacities, by_label }
             }
         };
-        Self::By { topologies: Topologies::new(&class.allowed_topologies), room }
+        Self::Supported { topologies: Topologies::new(&class.allowed_topologies), capacity }
     }
 
     /// Returns the required capacity in bytes, or `None` if no capacity check applies.
     pub const fn bytes(&self) -> Option<i64> {
         match self {
-            Self::By { room: CapacityRequirement::Within { bytes, .. }, .. } => Some(*bytes),
-            Self::By { room: CapacityRequirement::NotAsked, .. } | Self::NotSupported => None,
+            Self::Supported { capacity: CapacityRequirement::Within { bytes, .. }, .. } => Some(*bytes),
+            Self::Supported { capacity: CapacityRequirement::Unchecked, .. } | Self::NotSupported => None,
         }
     }
 
     /// Checks whether a volume can be provisioned for a node with these labels.
     pub fn check(&self, labels: &Labels) -> Provisioned {
-        let Self::By { topologies, room } = self else { return Provisioned::NotSupported };
+        let Self::Supported { topologies, capacity } = self else { return Provisioned::NotSupported };
         if !topologies.allow(labels) {
             return Provisioned::WrongTopology;
         }
-        match room {
-            CapacityRequirement::NotAsked => Provisioned::Yes(None),
+        match capacity {
+            CapacityRequirement::Unchecked => Provisioned::Yes(None),
             CapacityRequirement::Within { capacities, by_label, .. } => {
-                let is_reached = |position: usize| {
-                    capacities.get(position).is_some_and(|known| known.nodes.matches(labels))
+                let is_accessible = |position: usize| {
+                    capacities.get(position).is_some_and(|parsed| parsed.nodes.matches(labels))
                 };
-                match by_label.first(labels, is_reached).and_then(|position| capacities.get(position)) {
-                    Some(known) => Provisioned::Yes(Some(Arc::clone(&known.capacity))),
-                    None => Provisioned::NoRoom,
+                match by_label.first(labels, is_accessible).and_then(|position| capacities.get(position)) {
+                    Some(parsed) => Provisioned::Yes(Some(Arc::clone(&parsed.capacity))),
+                    None => Provisioned::NoCapacity,
                 }
             }
         }

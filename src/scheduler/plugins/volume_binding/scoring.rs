@@ -5,13 +5,11 @@
 use std::collections::BTreeMap;
 
 use crate::config::plugin_args::UtilizationShapePoint;
-use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear};
+use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear, scale_shape};
 
 use super::binder::PodVolumes;
 
 const MAX_UTILIZATION: i64 = 100;
-/// The factor from shape scores (0 to 10) to node scores (0 to 100).
-const SCORE_SCALE: i64 = 10;
 
 /// The requested bytes and the capacity of one StorageClass.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,28 +46,17 @@ pub(super) struct Scoring(pub(super) CapacityScorer);
 impl CapacityScorer {
     /// Creates a scorer from the points of a shape.
     pub fn new(shape: &[UtilizationShapePoint]) -> Self {
-        let point = |point: &UtilizationShapePoint| FunctionShapePoint {
-            utilization: i64::from(point.utilization),
-            score: i64::from(point.score) * SCORE_SCALE,
-        };
-        Self { shape: shape.iter().map(point).collect() }
+        Self { shape: scale_shape(shape) }
     }
 
     /// Returns the score of a node with this volume plan: the mean over the classes.
     pub fn score(&self, volumes: &PodVolumes) -> i64 {
         let classes = by_class(volumes);
-        let Ok(count) = i32::try_from(classes.len()) else { return 0 };
-        if count == 0 {
+        if classes.is_empty() {
             return 0;
         }
         let sum: i64 = classes.values().map(|resource| self.score_class(*resource)).sum();
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_precision_loss,
-            reason = "sums of scores are small"
-        )]
-        let mean = (sum as f64 / f64::from(count)).round() as i64;
-        mean
+        (sum as f64 / classes.len() as f64).round() as i64
     }
 
     /// Returns the points of the shape as utilization and score, each from 0 to 100.
@@ -79,14 +66,14 @@ impl CapacityScorer {
 
     /// Returns each class's contribution to the score.
     pub fn classes(&self, volumes: &PodVolumes) -> Vec<ClassUse> {
-        let of = |(class, resource): (&str, StorageResource)| ClassUse {
+        let class_use = |(class, resource): (&str, StorageResource)| ClassUse {
             class: class.to_owned(),
             requested: resource.requested,
             capacity: resource.capacity,
             utilization: utilization(resource),
             score: self.score_class(resource),
         };
-        by_class(volumes).into_iter().map(of).collect()
+        by_class(volumes).into_iter().map(class_use).collect()
     }
 
     fn score_class(&self, resource: StorageResource) -> i64 {

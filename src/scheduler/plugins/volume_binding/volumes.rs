@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::plugins::helper::csi_translation::{InTreePlugin, persistent_to_csi};
+use super::error::{AffinityMismatch, VolumeError};
+use crate::plugins::helper::csi_translation::{InTreePlugin, TranslationError, persistent_to_csi};
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::{
     CSINode, CSIStorageCapacity, Labels, MIGRATED_PLUGINS_ANNOTATION, NodeSelector, PersistentVolume,
@@ -17,9 +18,9 @@ use schedscope_api::{NamespacedName, Selector, Str};
 
 /// The parsed node affinity of a volume: the nodes that can access it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reach(Option<ParsedNodeSelector>);
+pub struct NodeAffinity(Option<ParsedNodeSelector>);
 
-impl Reach {
+impl NodeAffinity {
     fn new(selector: Option<&NodeSelector>) -> Self {
         Self(selector.map(|selector| ParsedNodeSelector::lenient(selector, "")))
     }
@@ -34,13 +35,9 @@ impl Reach {
     ///
     /// # Errors
     /// Returns the reason if the labels do not match or the selector is invalid.
-    pub fn check(&self, labels: &Labels) -> Result<(), String> {
+    pub fn check(&self, labels: &Labels) -> Result<(), AffinityMismatch> {
         let Some(selector) = &self.0 else { return Ok(()) };
-        match selector.try_matches_labels(labels) {
-            Ok(true) => Ok(()),
-            Ok(false) => Err("no matching NodeSelectorTerms".to_owned()),
-            Err(errors) => Err(errors.to_string()),
-        }
+        if selector.try_matches_labels(labels)? { Ok(()) } else { Err(AffinityMismatch::NoMatchingTerms) }
     }
 }
 
@@ -48,36 +45,35 @@ impl Reach {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Migrated {
     plugin: InTreePlugin,
-    reach: Result<Reach, String>,
+    affinity: Result<NodeAffinity, TranslationError>,
 }
 
 /// A volume with its selectors parsed.
 #[derive(Clone, Debug, PartialEq)]
-pub struct KnownVolume {
+pub struct ParsedVolume {
     /// The volume from the latest watch event.
     pub volume: Arc<PersistentVolume>,
     /// The volume's own node affinity, before any CSI translation.
-    pub reach: Reach,
+    pub affinity: NodeAffinity,
     migrated: Option<Migrated>,
 }
 
-impl KnownVolume {
+impl ParsedVolume {
     fn new(volume: &Arc<PersistentVolume>) -> Self {
         let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
         let plugin = InTreePlugin::of_persistent(volume).filter(|plugin| plugin.is_migrated());
         let migrated = plugin.map(|plugin| Migrated {
             plugin,
-            reach: persistent_to_csi(volume)
-                .map(|translated| Reach::new(translated.node_affinity.as_ref()))
-                .map_err(|error| format!("could not translate pv: {error}")),
+            affinity: persistent_to_csi(volume)
+                .map(|translated| NodeAffinity::new(translated.node_affinity.as_ref())),
         });
-        Self { volume: Arc::clone(volume), reach: Reach::new(affinity), migrated }
+        Self { volume: Arc::clone(volume), affinity: NodeAffinity::new(affinity), migrated }
     }
 }
 
 /// A CSIStorageCapacity with its selector parsed.
 #[derive(Clone, Debug, PartialEq)]
-pub struct KnownCapacity {
+pub struct ParsedCapacity {
     /// The CSIStorageCapacity object.
     pub capacity: Arc<CSIStorageCapacity>,
     /// The nodes that can access the storage. Matches no node if `nodeTopology` is unset or invalid.
@@ -86,10 +82,10 @@ pub struct KnownCapacity {
 
 /// The volumes and capacities of a cluster.
 #[derive(Clone, Default)]
-pub struct KnownVolumes {
-    volumes: BTreeMap<Str, Arc<KnownVolume>>,
+pub struct VolumeIndex {
+    volumes: BTreeMap<Str, Arc<ParsedVolume>>,
     names_by_class: BTreeMap<Str, BTreeSet<Str>>,
-    capacities_by_class: BTreeMap<Str, BTreeMap<NamespacedName, Arc<KnownCapacity>>>,
+    capacities_by_class: BTreeMap<Str, BTreeMap<NamespacedName, Arc<ParsedCapacity>>>,
     migrated: MigratedPlugins,
 }
 
@@ -107,28 +103,28 @@ impl MigratedPlugins {
     pub fn node_affinity_on<'a>(
         &self,
         node_name: &str,
-        volume: &'a KnownVolume,
-    ) -> Result<&'a Reach, String> {
-        let Some(migrated) = &volume.migrated else { return Ok(&volume.reach) };
+        volume: &'a ParsedVolume,
+    ) -> Result<&'a NodeAffinity, VolumeError> {
+        let Some(migrated) = &volume.migrated else { return Ok(&volume.affinity) };
         if self.0.get(node_name).is_some_and(|plugins| plugins.contains(&migrated.plugin)) {
-            return migrated.reach.as_ref().map_err(Clone::clone);
+            return migrated.affinity.as_ref().map_err(|error| VolumeError::Translation(error.clone()));
         }
-        Ok(&volume.reach)
+        Ok(&volume.affinity)
     }
 }
 
 /// Prints only the counts, to keep a dump of the cycle state readable.
-impl fmt::Debug for KnownVolumes {
+impl fmt::Debug for VolumeIndex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let capacities: usize = self.capacities_by_class.values().map(BTreeMap::len).sum();
-        f.debug_struct("KnownVolumes")
+        f.debug_struct("VolumeIndex")
             .field("volumes", &self.volumes.len())
             .field("capacities", &capacities)
             .finish()
     }
 }
 
-impl KnownVolumes {
+impl VolumeIndex {
     /// Adds, updates or removes a volume.
     pub fn put_volume(&mut self, old: Option<&PersistentVolume>, new: Option<&Arc<PersistentVolume>>) {
         if let Some(old) = old {
@@ -142,7 +138,7 @@ impl KnownVolumes {
         }
         if let Some(new) = new {
             self.names_by_class.entry(new.class().clone()).or_default().insert(new.name().clone());
-            self.volumes.insert(new.name().clone(), Arc::new(KnownVolume::new(new)));
+            self.volumes.insert(new.name().clone(), Arc::new(ParsedVolume::new(new)));
         }
     }
 
@@ -158,9 +154,9 @@ impl KnownVolumes {
         }
         if let Some(new) = new {
             let nodes = Selector::from_label_selector(new.node_topology.as_ref()).unwrap_or_default();
-            let known = KnownCapacity { capacity: Arc::clone(new), nodes };
+            let parsed = ParsedCapacity { capacity: Arc::clone(new), nodes };
             let of_class = self.capacities_by_class.entry(new.storage_class_name.clone()).or_default();
-            of_class.insert(new.metadata.key(), Arc::new(known));
+            of_class.insert(new.metadata.key(), Arc::new(parsed));
         }
     }
 
@@ -183,18 +179,18 @@ impl KnownVolumes {
     }
 
     /// Returns the volume with the given name.
-    pub fn volume(&self, name: &str) -> Option<&Arc<KnownVolume>> {
+    pub fn volume(&self, name: &str) -> Option<&Arc<ParsedVolume>> {
         self.volumes.get(name)
     }
 
     /// Returns the volumes of a class, sorted by name. Upstream lists them in Go map order.
-    pub fn of_class(&self, class: &str) -> impl Iterator<Item = &Arc<KnownVolume>> {
+    pub fn of_class(&self, class: &str) -> impl Iterator<Item = &Arc<ParsedVolume>> {
         let names = self.names_by_class.get(class).into_iter().flatten();
         names.filter_map(|name| self.volumes.get(name))
     }
 
     /// Returns the capacities of a class, sorted by namespace and name. Upstream lists them in Go map order.
-    pub fn capacities(&self, class: &str) -> impl Iterator<Item = &Arc<KnownCapacity>> {
+    pub fn capacities(&self, class: &str) -> impl Iterator<Item = &Arc<ParsedCapacity>> {
         self.capacities_by_class.get(class).into_iter().flat_map(BTreeMap::values)
     }
 }

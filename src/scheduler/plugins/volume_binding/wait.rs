@@ -11,7 +11,7 @@ pub struct VolumeWait {
     /// Static bindings, as pairs of claim and existing volume.
     pub bound: Vec<(NamespacedName, Str)>,
     /// Claims whose volumes are dynamically provisioned.
-    pub made: Vec<NamespacedName>,
+    pub provisioned: Vec<NamespacedName>,
     /// Number of completed writes. There is one write per claim.
     pub n_written: usize,
     /// The binding deadline, or `None` while writes are still in progress.
@@ -24,16 +24,16 @@ pub struct VolumeWait {
 pub fn volume_wait(state: &CycleState) -> Option<VolumeWait> {
     let data = state.read::<StateData>()?;
     let (_, volumes) = data.reserved.as_ref()?;
-    let looks = data.progress.as_ref().and_then(Progress::poll_times);
+    let times = data.progress.as_ref().and_then(Progress::poll_times);
     Some(VolumeWait {
         bound: volumes
             .bindings
             .iter()
             .map(|binding| (binding.claim.key(), binding.volume.name().clone()))
             .collect(),
-        made: volumes.provisions.iter().map(|provision| provision.claim.key()).collect(),
+        provisioned: volumes.provisions.iter().map(|provision| provision.claim.key()).collect(),
         n_written: data.progress.as_ref().map_or(0, Progress::n_written),
-        until: looks.map(|(until, _)| until),
-        next_poll: looks.map(|(_, next)| next),
+        until: times.map(|(until, _)| until),
+        next_poll: times.map(|(_, next)| next),
     })
 }

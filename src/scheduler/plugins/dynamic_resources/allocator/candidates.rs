@@ -74,7 +74,7 @@ pub(in super::super) fn has_untolerated_taint(
 
 /// Whether a toleration matches a taint.
 fn tolerates(toleration: &DeviceToleration, taint: &DeviceTaint) -> bool {
-    let is_or_empty = |wanted: &str, actual: &str| wanted.is_empty() || wanted == actual;
+    let is_or_empty = |tolerated: &str, actual: &str| tolerated.is_empty() || tolerated == actual;
     is_or_empty(&toleration.effect, &taint.effect)
         && is_or_empty(&toleration.key, &taint.key)
         && match toleration.operator.as_ref() {

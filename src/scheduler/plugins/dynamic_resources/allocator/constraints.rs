@@ -2,8 +2,8 @@
 //!
 //! A constraint has no state: it is a predicate over a new device and the devices already picked for the claim.
 
-use super::Features;
 use super::candidates::Candidate;
+use super::features::Features;
 use super::picks::{Pick, Picks, RequestId};
 use super::request::Request;
 use schedscope_api::Str;

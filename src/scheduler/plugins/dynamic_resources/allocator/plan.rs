@@ -3,17 +3,18 @@
 //! Error messages, and which of several errors is reported, match kube-scheduler.
 
 use std::cell::Cell;
-use std::fmt::Display;
 
 use super::candidates::Candidate;
 use super::capacity::has_capacity_left;
 use super::constraints::Constraint;
+use super::error::{AllocateError, CelError, MAX_DEVICES, RequestError};
+use super::features::Features;
 use super::pools::Pool;
 use super::request::{ALL, EXACT_COUNT, Request};
-use super::{AllocateError, Allocator, MAX_DEVICES};
-use crate::plugins::helper::devices::device_matches;
+use crate::plugins::helper::devices::{AllocatedState, DeviceClasses, device_matches};
+use schedscope_api::NamespacedName;
 use schedscope_api::objects::{DeviceClass, DeviceRequest, DeviceSelector, Node, ResourceClaim};
-use schedscope_cel::CompileError;
+use schedscope_cel::{CompileError, SelectorCache};
 
 /// A valid claim.
 pub(super) struct ClaimPlan<'a> {
@@ -52,7 +53,11 @@ impl Demand {
 /// The inputs of an allocation on one node.
 #[derive(Clone, Copy)]
 pub(super) struct Context<'a> {
-    pub(super) allocator: &'a Allocator,
+    pub(super) features: Features,
+    pub(super) allocated: &'a AllocatedState,
+    pub(super) classes: &'a DeviceClasses,
+    pub(super) selectors: &'a SelectorCache,
+    pub(super) max_steps: u64,
     pub(super) node: &'a Node,
     pub(super) pools: &'a [Pool<'a>],
     pub(super) candidates: &'a [Candidate<'a>],
@@ -68,30 +73,15 @@ impl<'a> ClaimPlan<'a> {
         let smallest = requests.iter().filter_map(|list| list.iter().map(|one| one.demand.size()).min());
         let total = smallest.fold(0, usize::saturating_add);
         if total > MAX_DEVICES {
-            return Err(AllocateError::Failed(format!(
-                "claim {}: number of requested devices {total} exceeds the claim limit of {MAX_DEVICES}",
-                claim.metadata.key()
-            )));
+            return Err(AllocateError::TooManyDevices { claim: claim.metadata.key(), total });
         }
 
         let constraints = spec.constraints.iter().enumerate().map(|(index, constraint)| {
-            Constraint::new(constraint, cx.allocator.features).ok_or_else(|| {
-                let part = format_args!("constraint #{index}");
-                claim_error(claim, part, "empty constraint (unsupported constraint type?)")
-            })
+            Constraint::new(constraint, cx.features)
+                .ok_or_else(|| AllocateError::EmptyConstraint { claim: claim.metadata.key(), index })
         });
         Ok(Self { claim, requests, constraints: constraints.collect::<Result<_, _>>()? })
     }
-}
-
-/// Creates an error for one part of a claim.
-fn claim_error(claim: &ResourceClaim, part: impl Display, problem: impl Display) -> AllocateError {
-    AllocateError::Failed(format!("claim {}, {part}: {problem}", claim.metadata.key()))
-}
-
-/// Creates an error for the named request or subrequest.
-pub(super) fn request_error(claim: &ResourceClaim, name: &str, problem: impl Display) -> AllocateError {
-    claim_error(claim, format_args!("request {name}"), problem)
 }
 
 /// Validates a request and returns its alternatives, at least one.
@@ -100,51 +90,52 @@ fn alternatives<'a>(
     claim: &'a ResourceClaim,
     request: &'a DeviceRequest,
 ) -> Result<Vec<Alternative<'a>>, AllocateError> {
-    let features = cx.allocator.features;
+    let features = cx.features;
     if request.exactly.is_none() && request.first_available.is_empty() {
-        return Err(request_error(claim, &request.name, "unknown request type"));
+        return Err(RequestError::UnknownType.at(claim, &request.name));
     }
     if !features.prioritized_list && !request.first_available.is_empty() {
-        let problem = "has subrequests, but the DRAPrioritizedList feature is disabled";
-        return Err(request_error(claim, &request.name, problem));
+        return Err(RequestError::PrioritizedListDisabled.at(claim, &request.name));
     }
     if features.is_incubating()
         && !features.consumable_capacity
         && let Some(first) = Request::alternatives(request).find(|one| one.capacity.is_some())
     {
         let kind = if first.parent.is_some() { "subrequest" } else { "request" };
-        let problem = "has capacity requests, but the DRAConsumableCapacity feature is disabled";
-        return Err(claim_error(claim, format_args!("{kind} {}", first.name), problem));
+        return Err(AllocateError::CapacityDisabled {
+            claim: claim.metadata.key(),
+            kind,
+            name: first.name.clone(),
+        });
     }
     Request::alternatives(request).map(|one| Alternative::new(cx, claim, one)).collect()
 }
 
 impl<'a> Alternative<'a> {
     fn new(cx: Context<'a>, claim: &'a ResourceClaim, request: Request<'a>) -> Result<Self, AllocateError> {
-        let invalid = |problem: &str| request_error(claim, request.name, problem);
+        let invalid = |error: RequestError| error.at(claim, request.name);
         if let Some(index) = request.selectors.iter().position(|selector| selector.cel.is_none()) {
-            let part = format_args!("request {}, selector #{index}", request.name);
-            return Err(claim_error(claim, part, "CEL expression empty (unsupported selector type?)"));
+            return Err(AllocateError::EmptySelector {
+                claim: claim.metadata.key(),
+                request: request.name.clone(),
+                index,
+            });
         }
-        if request.admin_access.is_some() && !cx.allocator.features.admin_access {
-            return Err(invalid("admin access is requested, but the feature is disabled"));
+        if request.admin_access.is_some() && !cx.features.admin_access {
+            return Err(invalid(RequestError::AdminAccessDisabled));
         }
-        let class = match cx.allocator.classes.get(request.class) {
-            _ if request.class.is_empty() => {
-                Err("missing device class name (unsupported request type?)".to_owned())
-            }
-            Some(class) => Ok(class.as_ref()),
-            None => Err(format!(
-                "could not retrieve device class {0}: deviceclass.resource.k8s.io \"{0}\" not found",
-                request.class
-            )),
-        };
-        let class = class.map_err(|problem| invalid(&problem))?;
+        if request.class.is_empty() {
+            return Err(invalid(RequestError::NoClassName));
+        }
+        let class: &DeviceClass = cx
+            .classes
+            .get(request.class)
+            .ok_or_else(|| invalid(RequestError::ClassNotFound(request.class.clone())))?;
         let filter = DeviceFilter::new(cx, claim, class, &request);
         let demand = match request.mode {
             EXACT_COUNT => Demand::Count(usize::try_from(request.count.max(0)).unwrap_or(usize::MAX)),
             ALL => Demand::All(all_devices(cx, claim, &request, &filter)?),
-            mode => return Err(invalid(&format!("unsupported count mode {mode}"))),
+            mode => return Err(invalid(RequestError::UnsupportedMode(mode.into()))),
         };
         Ok(Self { request, class, demand, filter })
     }
@@ -163,7 +154,7 @@ fn all_devices(
     for (position, candidate) in cx.candidates.iter().take_while(|one| one.pool_index < n_usable).enumerate()
     {
         if filter.accepts(position)?
-            && (!cx.allocator.features.consumable_capacity
+            && (!cx.features.consumable_capacity
                 || has_capacity_left(
                     &candidate.allocated_capacity(),
                     request.capacity,
@@ -174,9 +165,8 @@ fn all_devices(
         }
     }
     let Some(pool) = cx.pools.get(n_usable) else { return Ok(positions) };
-    let state = if pool.is_incomplete { "being updated" } else { "invalid" };
-    let problem = format_args!("asks for all devices, but resource pool {} is currently {state}", pool.id);
-    Err(request_error(claim, request.name, problem))
+    let error = if pool.is_incomplete { RequestError::IncompletePool } else { RequestError::InvalidPool };
+    Err(error(pool.id.clone()).at(claim, request.name))
 }
 
 /// The object that a selector belongs to.
@@ -195,19 +185,20 @@ struct Selector<'a> {
 
 impl Selector<'_> {
     fn accepts(&self, candidate: &Candidate<'_>) -> Result<bool, AllocateError> {
-        let compiled = self.compiled.as_ref().map_err(|error| self.error("compile", error))?;
+        let compiled =
+            self.compiled.as_ref().map_err(|error| self.error(CelError::Compile(error.clone())))?;
         candidate
             .slice
             .matches(candidate.index_in_slice, compiled)
-            .map_err(|error| self.error("runtime", error))
+            .map_err(|error| self.error(CelError::Runtime(error)))
     }
 
-    fn error(&self, stage: &str, error: impl Display) -> AllocateError {
-        let owner = match self.owner {
-            Owner::Class(class) => format!("class {}", class.metadata.name),
-            Owner::Claim(claim) => format!("claim {}", claim.metadata.key()),
+    fn error(&self, source: CelError) -> AllocateError {
+        let (kind, owner) = match self.owner {
+            Owner::Class(class) => ("class", NamespacedName::cluster(class.metadata.name.clone())),
+            Owner::Claim(claim) => ("claim", claim.metadata.key()),
         };
-        AllocateError::Failed(format!("{owner}: selector #{}: CEL {stage} error: {error}", self.index))
+        AllocateError::Selector { kind, owner, index: self.index, source }
     }
 }
 
@@ -226,7 +217,7 @@ impl<'a> DeviceFilter<'a> {
     fn new(cx: Context<'a>, claim: &'a ResourceClaim, class: &'a DeviceClass, request: &Request<'a>) -> Self {
         let compile = |owner, list: &'a [DeviceSelector]| {
             list.iter().enumerate().filter_map(move |(index, selector)| {
-                let compiled = cx.allocator.selectors.get_or_compile(&selector.cel.as_ref()?.expression);
+                let compiled = cx.selectors.get_or_compile(&selector.cel.as_ref()?.expression);
                 Some(Selector { owner, index, compiled })
             })
         };
@@ -248,7 +239,7 @@ impl<'a> DeviceFilter<'a> {
 
     fn evaluate(&self, candidate: &Candidate<'_>) -> Result<bool, AllocateError> {
         let device = candidate.device;
-        if !device.binding_conditions.is_empty() && !self.cx.allocator.features.device_binding_and_status {
+        if !device.binding_conditions.is_empty() && !self.cx.features.device_binding_and_status {
             return Ok(false);
         }
         for selector in &self.selectors {
@@ -256,7 +247,6 @@ impl<'a> DeviceFilter<'a> {
                 return Ok(false);
             }
         }
-        Ok(!candidate.has_own_node_selection()
-            || device_matches(self.cx.node, device).map_err(AllocateError::Failed)?)
+        Ok(!candidate.has_own_node_selection() || device_matches(self.cx.node, device)?)
     }
 }

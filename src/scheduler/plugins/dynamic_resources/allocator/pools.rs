@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::counters::{self, CounterSets};
-use super::{AllocateError, Features};
+use super::error::SliceSelectionError;
+use super::features::Features;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, IndexedSlice, PoolId, device_matches, node_matches,
 };
@@ -58,30 +59,23 @@ impl Pool<'_> {
 
 /// Whether a slice is relevant to a node. A slice with counters always is, because its pool's devices may be
 /// in any slice.
-fn is_relevant(slice: &ResourceSlice, node: &Node) -> Result<bool, AllocateError> {
+fn is_relevant(slice: &ResourceSlice, node: &Node) -> Result<bool, SliceSelectionError> {
     let (name, spec) = (&slice.metadata.name, &slice.spec);
     let selects_nodes = spec.node_name.as_ref().is_some_and(|name| !name.is_empty())
         || spec.all_nodes == Some(true)
         || spec.node_selector.is_some();
-    let verdict = if !spec.shared_counters.is_empty() {
-        Ok(true)
-    } else if selects_nodes || spec.per_device_node_selection != Some(true) {
-        node_matches(node, spec.node_name.as_ref(), spec.all_nodes, spec.node_selector.as_ref())
-            .map_err(|error| format!("slice {name}: {error}"))
-    } else {
-        // DIVERGES: kube-scheduler prints the whole device, with memory addresses, if its node selector is invalid; here
-        // the message has the device's name.
-        let mut verdicts = spec.devices.iter().map(|device| {
-            device_matches(node, device)
-                .map_err(|error| format!("device {} in slice {name}: {error}", device.name))
-        });
-        verdicts.find(|verdict| *verdict != Ok(false)).unwrap_or(Ok(false))
-    };
-    verdict.map_err(|cause| {
-        AllocateError::Failed(format!(
-            "gather pool information: failed to perform node selection for {cause}"
-        ))
-    })
+    let error = |device, source| SliceSelectionError { slice: name.clone(), device, source };
+    if !spec.shared_counters.is_empty() {
+        return Ok(true);
+    }
+    if selects_nodes || spec.per_device_node_selection != Some(true) {
+        return node_matches(node, spec.node_name.as_ref(), spec.all_nodes, spec.node_selector.as_ref())
+            .map_err(|source| error(None, source));
+    }
+    let mut matches = spec.devices.iter().map(|device| {
+        device_matches(node, device).map_err(|source| error(Some(device.name.clone()), source))
+    });
+    matches.find(|matches| *matches != Ok(false)).unwrap_or(Ok(false))
 }
 
 /// Returns the pools available on a node, in search order: by driver and name, those with binding conditions
@@ -93,7 +87,7 @@ pub(super) fn gather_pools<'a>(
     all: &'a DeviceSlices,
     node: &Node,
     features: Features,
-) -> Result<Vec<Pool<'a>>, AllocateError> {
+) -> Result<Vec<Pool<'a>>, SliceSelectionError> {
     let mut relevant: BTreeMap<PoolId, Vec<SliceRef<'a>>> = BTreeMap::new();
     for slice in all.for_node(node.name()) {
         let spec = &slice.slice.spec;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::AllocateError;
 use super::candidates::Candidate;
+use super::error::AllocateError;
 use super::picks::Pick;
 use super::plan::{Alternative, ClaimPlan, Context};
 use super::search::Solution;
@@ -46,7 +46,7 @@ fn device_result(
     pick: &Pick<'_>,
 ) -> DeviceRequestAllocationResult {
     let (id, device) = (pick.candidate.id(), pick.candidate.device);
-    let with_conditions = cx.allocator.features.device_binding_and_status;
+    let with_conditions = cx.features.device_binding_and_status;
     let conditions = |conditions: &[Str]| if with_conditions { conditions.to_vec() } else { Vec::new() };
     DeviceRequestAllocationResult {
         request: pick.request.full_name(),
@@ -115,24 +115,24 @@ fn claim_config(
 }
 
 /// The nodes on which a device can be used once it is allocated.
-enum Reach<'a> {
+enum Accessibility<'a> {
     /// Only the node that it is allocated for.
     Local,
     /// The nodes that match these terms; all nodes if there are none.
     Terms(&'a [NodeSelectorTerm]),
 }
 
-fn reach<'a>(cx: Context<'_>, candidate: &Candidate<'a>) -> Reach<'a> {
+fn accessibility<'a>(cx: Context<'_>, candidate: &Candidate<'a>) -> Accessibility<'a> {
     let (device, slice) = (candidate.device, candidate.slice_spec());
     let (node_name, selector) = if candidate.has_own_node_selection() {
         (&device.node_name, &device.node_selector)
     } else {
         (&slice.node_name, &slice.node_selector)
     };
-    if node_name.is_some() || (device.binds_to_node == Some(true) && cx.allocator.features.is_incubating()) {
-        return Reach::Local;
+    if node_name.is_some() || (device.binds_to_node == Some(true) && cx.features.is_incubating()) {
+        return Accessibility::Local;
     }
-    Reach::Terms(selector.as_ref().map_or(&[], |selector| &selector.node_selector_terms))
+    Accessibility::Terms(selector.as_ref().map_or(&[], |selector| &selector.node_selector_terms))
 }
 
 /// Selects the nodes that can access all picked devices; `None` if every node can.
@@ -143,16 +143,15 @@ fn node_selector(
 ) -> Result<Option<NodeSelector>, AllocateError> {
     let mut terms: Vec<&NodeSelectorTerm> = Vec::new();
     for pick in picks {
-        match reach(cx, pick.candidate) {
-            Reach::Local => return Ok(Some(only(cx.node))),
-            Reach::Terms(several @ [_, _, ..]) => {
-                return Err(AllocateError::Failed(format!(
-                    "create NodeSelector for claim {}: unsupported ResourceSlice.NodeSelector with {} terms",
-                    claim.metadata.name,
-                    several.len()
-                )));
+        match accessibility(cx, pick.candidate) {
+            Accessibility::Local => return Ok(Some(node_name_selector(cx.node))),
+            Accessibility::Terms(several @ [_, _, ..]) => {
+                return Err(AllocateError::SeveralTerms {
+                    claim: claim.metadata.name.clone(),
+                    n_terms: several.len(),
+                });
             }
-            Reach::Terms(at_most_one) => terms.extend(at_most_one),
+            Accessibility::Terms(at_most_one) => terms.extend(at_most_one),
         }
     }
     let conjunction = NodeSelectorTerm {
@@ -175,7 +174,7 @@ fn unique<'a>(
 }
 
 /// Selects one node by name.
-fn only(node: &Node) -> NodeSelector {
+fn node_name_selector(node: &Node) -> NodeSelector {
     let name = NodeSelectorRequirement {
         key: METADATA_NAME.to_owned(),
         operator: "In".to_owned(),

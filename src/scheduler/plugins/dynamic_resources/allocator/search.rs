@@ -1,8 +1,8 @@
 //! The search for the first assignment of devices that satisfies all claims.
 //!
-//! It works like an odometer with one wheel per request. A wheel enumerates the ways to satisfy its request, given the
-//! wheels before it: alternative by alternative, and for each the combinations of devices in lexicographic order. When
-//! a wheel runs out, the previous one advances. Nothing recurses, so the size of a claim does not affect the stack.
+//! The search is a backtracking one with a state per request. Each state enumerates the assignments of its request,
+//! given those before it: alternative by alternative, and for each the combinations of devices in lexicographic order.
+//! When a request has no more, the previous one advances. Nothing recurses, so a claim's size does not affect the stack.
 
 use std::collections::BTreeMap;
 
@@ -10,9 +10,9 @@ use super::candidates::has_untolerated_taint;
 use super::capacity::{capacity_for_request, has_capacity_left};
 use super::constraints::{self, Proposal};
 use super::counters::Balance;
+use super::error::{AllocateError, MAX_DEVICES, RequestError};
 use super::picks::{Pick, Picks, RequestId};
-use super::plan::{Alternative, ClaimPlan, Context, Demand, request_error};
-use super::{AllocateError, MAX_DEVICES};
+use super::plan::{Alternative, ClaimPlan, Context, Demand};
 use crate::plugins::helper::devices::{ConsumedCapacity, add_capacity};
 
 /// A complete assignment.
@@ -23,7 +23,7 @@ pub(super) struct Solution<'a> {
 }
 
 /// The state of the enumeration for one request.
-struct RequestSearchState<'a> {
+struct RequestState<'a> {
     id: RequestId,
     claim: &'a ClaimPlan<'a>,
     /// The current alternative and those after it.
@@ -34,7 +34,7 @@ struct RequestSearchState<'a> {
     only_hit_limit: bool,
 }
 
-impl<'a> RequestSearchState<'a> {
+impl<'a> RequestState<'a> {
     fn new(id: RequestId, claim: &'a ClaimPlan<'a>) -> Self {
         Self { id, claim, remaining: &claim.requests[id.request], is_set: false, only_hit_limit: true }
     }
@@ -62,34 +62,33 @@ pub(super) fn solve<'a>(
     cx: Context<'a>,
     claims: &'a [ClaimPlan<'a>],
 ) -> Result<Option<Solution<'a>>, AllocateError> {
-    let mut wheels: Vec<RequestSearchState<'a>> = Vec::new();
+    let mut states: Vec<RequestState<'a>> = Vec::new();
     for (claim, plan) in claims.iter().enumerate() {
-        wheels.extend(
-            (0..plan.requests.len())
-                .map(|request| RequestSearchState::new(RequestId { claim, request }, plan)),
+        states.extend(
+            (0..plan.requests.len()).map(|request| RequestState::new(RequestId { claim, request }, plan)),
         );
     }
     let mut search =
         Search { cx, picks: Picks::new(cx.candidates.len()), opening_balances: BTreeMap::new(), n_steps: 0 };
     let mut n_set: usize = 0;
-    while let Some(wheel) = wheels.get_mut(n_set) {
-        if search.advance(wheel)? {
+    while let Some(state) = states.get_mut(n_set) {
+        if search.advance(state)? {
             n_set += 1;
             continue;
         }
-        let only_hit_limit = wheel.only_hit_limit;
-        *wheel = RequestSearchState::new(wheel.id, wheel.claim);
+        let only_hit_limit = state.only_hit_limit;
+        *state = RequestState::new(state.id, state.claim);
         let Some(previous) = n_set.checked_sub(1) else { return Ok(None) };
         n_set = previous;
         if only_hit_limit {
             // Other devices for the previous request would not make the claim smaller; only another alternative can.
             // That request is in the same claim, because the smallest alternatives of a valid claim fit together.
-            let wheel = &mut wheels[previous];
-            while search.picks.pop(wheel.id).is_some() {}
-            wheel.next_alternative();
+            let state = &mut states[previous];
+            while search.picks.pop(state.id).is_some() {}
+            state.next_alternative();
         }
     }
-    let alternatives = wheels.iter().filter_map(|wheel| wheel.remaining.first()).collect();
+    let alternatives = states.iter().filter_map(|state| state.remaining.first()).collect();
     Ok(Some(Solution { alternatives, picks: search.picks }))
 }
 
@@ -108,22 +107,22 @@ impl<'a> Search<'a> {
     fn count_step(&mut self) -> Result<(), AllocateError> {
         self.n_steps += 1;
         // DIVERGES: kube-scheduler stops a search for devices after a time; here it ends after a number of steps.
-        if self.n_steps > self.cx.allocator.max_steps { Err(AllocateError::TimedOut) } else { Ok(()) }
+        if self.n_steps > self.cx.max_steps { Err(AllocateError::TimedOut) } else { Ok(()) }
     }
 
-    /// Moves a wheel to the next way to satisfy its request. Returns false, with no picks for it left, at the end.
-    fn advance(&mut self, wheel: &mut RequestSearchState<'a>) -> Result<bool, AllocateError> {
-        while let Some(alternative) = wheel.remaining.first() {
+    /// Moves a request to its next assignment. Returns false, with no picks for it left, at the end.
+    fn advance(&mut self, state: &mut RequestState<'a>) -> Result<bool, AllocateError> {
+        while let Some(alternative) = state.remaining.first() {
             self.count_step()?;
-            let room = MAX_DEVICES - self.picks.of_claim(wheel.id.claim).len();
-            if wheel.is_set || alternative.demand.size() <= room {
-                if self.next_combination(wheel, alternative)? {
-                    wheel.is_set = true;
+            let remaining = MAX_DEVICES - self.picks.of_claim(state.id.claim).len();
+            if state.is_set || alternative.demand.size() <= remaining {
+                if self.next_combination(state, alternative)? {
+                    state.is_set = true;
                     return Ok(true);
                 }
-                wheel.only_hit_limit = false;
+                state.only_hit_limit = false;
             }
-            wheel.next_alternative();
+            state.next_alternative();
         }
         Ok(false)
     }
@@ -131,24 +130,24 @@ impl<'a> Search<'a> {
     /// Picks the first combination of devices for an alternative, or replaces the current one with its successor.
     fn next_combination(
         &mut self,
-        wheel: &RequestSearchState<'a>,
+        state: &RequestState<'a>,
         alternative: &'a Alternative<'a>,
     ) -> Result<bool, AllocateError> {
         let size = alternative.demand.size();
         if size == 0 {
-            return Ok(!wheel.is_set && matches!(alternative.demand, Demand::Count(_)));
+            return Ok(!state.is_set && matches!(alternative.demand, Demand::Count(_)));
         }
-        let mut n_picked = if wheel.is_set { size } else { 0 };
+        let mut n_picked = if state.is_set { size } else { 0 };
         // Without a cursor, the last pick has to be replaced.
-        let mut cursor = (!wheel.is_set).then_some(Cursor { position: 0, n_relaxed: 0 });
+        let mut cursor = (!state.is_set).then_some(Cursor { position: 0, n_relaxed: 0 });
         loop {
             let Some(start) = cursor.take() else {
-                let Some(last) = self.picks.pop(wheel.id) else { return Ok(false) };
+                let Some(last) = self.picks.pop(state.id) else { return Ok(false) };
                 n_picked -= 1;
                 cursor = Some(Cursor { position: last.position + 1, n_relaxed: last.n_relaxed });
                 continue;
             };
-            if let Some(pick) = self.next_pick(wheel, alternative, n_picked, start)? {
+            if let Some(pick) = self.next_pick(state, alternative, n_picked, start)? {
                 cursor = Some(Cursor { position: pick.position + 1, n_relaxed: 0 });
                 self.picks.push(pick);
                 n_picked += 1;
@@ -162,12 +161,12 @@ impl<'a> Search<'a> {
     /// Finds the first device from `start` on that can follow the `n_picked` devices that the alternative has.
     fn next_pick(
         &mut self,
-        wheel: &RequestSearchState<'a>,
+        state: &RequestState<'a>,
         alternative: &'a Alternative<'a>,
         n_picked: usize,
         start: Cursor,
     ) -> Result<Option<Pick<'a>>, AllocateError> {
-        let (owner, request, features) = (wheel.id, &alternative.request, self.cx.allocator.features);
+        let (owner, request, features) = (state.id, &alternative.request, self.cx.features);
         let positions = match &alternative.demand {
             Demand::Count(_) => start.position..self.cx.candidates.len(),
             Demand::All(all) => start.position.max(all[n_picked])..all[n_picked] + 1,
@@ -199,12 +198,11 @@ impl<'a> Search<'a> {
                 continue;
             }
             let is_allowed =
-                constraints::check(&wheel.claim.constraints, &self.picks, proposal, &mut n_relaxed);
+                constraints::check(&state.claim.constraints, &self.picks, proposal, &mut n_relaxed);
             if !is_allowed && request.is_for_all() {
-                let id = candidate.id();
-                let problem =
-                    format_args!("cannot add device {id} because a claim constraint would not be satisfied");
-                return Err(request_error(wheel.claim.claim, request.name, problem));
+                return Err(
+                    RequestError::ConstraintViolated(candidate.id()).at(state.claim.claim, request.name)
+                );
             }
             if is_allowed && has_capacity {
                 let share =
@@ -230,7 +228,7 @@ impl<'a> Search<'a> {
     /// Whether other claims and earlier picks leave enough of the device's capacity for the request.
     fn has_capacity(&self, position: usize, proposal: Proposal<'_>) -> bool {
         let Proposal { request, candidate, .. } = proposal;
-        if !self.cx.allocator.features.consumable_capacity {
+        if !self.cx.features.consumable_capacity {
             return true;
         }
         let mut picked = ConsumedCapacity::new();
@@ -252,7 +250,7 @@ impl<'a> Search<'a> {
         if device.consumes_counters.is_empty() {
             return Charge::Free;
         }
-        if !self.cx.allocator.features.partitionable_devices {
+        if !self.cx.features.partitionable_devices {
             return Charge::Rejected;
         }
         // A shareable device consumes its counters once, however many shares it has.
@@ -264,7 +262,7 @@ impl<'a> Search<'a> {
         }
         let balance = self.picks.balance(&pool.id.pool).unwrap_or_else(|| {
             let opening = self.opening_balances.entry(&pool.id.pool);
-            opening.or_insert_with(|| Balance::opening(pool, &self.cx.allocator.allocated))
+            opening.or_insert_with(|| Balance::opening(pool, self.cx.allocated))
         });
         balance.after(device).map_or(Charge::Rejected, Charge::Paid)
     }

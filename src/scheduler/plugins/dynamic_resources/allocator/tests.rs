@@ -79,11 +79,11 @@ impl Cluster {
     }
 
     /// Allocates a claim and returns `request=pool/device` for each device, `none`, or the error message.
-    fn ask(&self, spec: &str) -> String {
-        self.ask_all(&[spec])
+    fn run(&self, spec: &str) -> String {
+        self.run_all(&[spec])
     }
 
-    fn ask_all(&self, specs: &[&str]) -> String {
+    fn run_all(&self, specs: &[&str]) -> String {
         let claims: Vec<Arc<ResourceClaim>> =
             specs.iter().enumerate().map(|(i, spec)| Arc::new(claim(&format!("c{i}"), spec))).collect();
         match self.allocator().allocate(&node("{metadata: {name: one, labels: {zone: a}}}"), &claims) {
@@ -151,8 +151,8 @@ fn devices_are_allocated_in_pool_slice_and_list_order() {
     cluster.slice_with("b-second", "b", "nodeName: one", 1, 2, "{name: late}");
     cluster.slice_with("a-first", "b", "nodeName: one", 1, 2, "{name: z}, {name: a}");
     cluster.slice("c", "{name: c}");
-    assert_eq!(cluster.ask(&requests(&[request(4, "")])), "r=b/z, r=b/a, r=b/late, r=c/c");
-    assert_eq!(cluster.ask(&requests(&[request(5, "")])), "none");
+    assert_eq!(cluster.run(&requests(&[request(4, "")])), "r=b/z, r=b/a, r=b/late, r=c/c");
+    assert_eq!(cluster.run(&requests(&[request(5, "")])), "none");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn pools_with_binding_conditions_come_last() {
     let mut cluster = Cluster::new("");
     cluster.slice("a", "{name: d, bindingConditions: [ready]}");
     cluster.slice("b", "{name: d}");
-    assert_eq!(cluster.ask(&requests(&[request(2, "")])), "r=b/d, r=a/d");
+    assert_eq!(cluster.run(&requests(&[request(2, "")])), "r=b/d, r=a/d");
 }
 
 #[test]
@@ -168,12 +168,12 @@ fn only_the_newest_generation_is_used_and_must_be_complete() {
     let mut cluster = Cluster::new("");
     cluster.slice_with("old", "p", "nodeName: one", 1, 1, "{name: old}");
     cluster.slice_with("new", "p", "nodeName: one", 2, 1, "{name: new}");
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "r=p/new");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=p/new");
     cluster.slice_with("newer", "p", "nodeName: one", 3, 2, "{name: newer}");
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "none");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "none");
     let all = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: All}}]";
     assert_eq!(
-        cluster.ask(all),
+        cluster.run(all),
         "claim default/c0, request r: asks for all devices, but resource pool gpu.example.com/p is currently being updated"
     );
 }
@@ -182,11 +182,11 @@ fn only_the_newest_generation_is_used_and_must_be_complete() {
 fn duplicate_device_names_make_a_pool_invalid() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", "{name: d}, {name: d}");
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "invalid resource pools were encountered");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "invalid resource pools were encountered");
     let all = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: All}}]";
-    assert!(cluster.ask(all).ends_with("resource pool gpu.example.com/p is currently invalid"));
+    assert!(cluster.run(all).ends_with("resource pool gpu.example.com/p is currently invalid"));
     cluster.slice("q", "{name: d}");
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "r=q/d");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=q/d");
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn search_backtracks_to_earlier_requests() {
         "{name: d0, attributes: {fast: {bool: true}}}, {name: d1, attributes: {fast: {bool: false}}}",
     );
     let fast = request(1, &selector(r#"device.attributes["gpu.example.com"].fast"#));
-    assert_eq!(cluster.ask(&requests(&[request(1, ""), fast])), "r=p/d1, q=p/d0");
+    assert_eq!(cluster.run(&requests(&[request(1, ""), fast])), "r=p/d1, q=p/d0");
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn a_claim_has_no_more_than_32_devices() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", &devices(40));
     assert_eq!(
-        cluster.ask(&requests(&[request(33, "")])),
+        cluster.run(&requests(&[request(33, "")])),
         "claim default/c0: number of requested devices 33 exceeds the claim limit of 32"
     );
     let alternative = |name: &str, count: u32| {
@@ -217,7 +217,7 @@ fn a_claim_has_no_more_than_32_devices() {
     };
     // 20 + 20 exceeds the limit, so the first request falls back to its second alternative.
     let two = requests(&[first("x", [20, 2]), first("y", [20, 19])]);
-    assert!(cluster.ask(&two).starts_with("x/b=p/d0, x/b=p/d1, y/a=p/d2"));
+    assert!(cluster.run(&two).starts_with("x/b=p/d0, x/b=p/d1, y/a=p/d2"));
 }
 
 #[test]
@@ -226,11 +226,11 @@ fn subrequests_are_evaluated_in_order() {
     cluster.slice("p", "{name: d0}");
     let spec = "requests: [{name: x, firstAvailable: [{name: two, deviceClassName: gpu, allocationMode: ExactCount, \
                 count: 2}, {name: one, deviceClassName: gpu, allocationMode: ExactCount, count: 1}]}]";
-    assert_eq!(cluster.ask(spec), "x/one=p/d0");
+    assert_eq!(cluster.run(spec), "x/one=p/d0");
     let mut off = Cluster::new("DRAPrioritizedList=false");
     off.slice("p", "{name: d0}");
     assert_eq!(
-        off.ask(spec),
+        off.run(spec),
         "claim default/c0, request x: has subrequests, but the DRAPrioritizedList feature is disabled"
     );
 }
@@ -248,21 +248,21 @@ fn constraints_hold_between_the_devices_of_their_requests() {
     let with = |constraint: &str, count: u32| {
         format!("{}, constraints: [{{{constraint}}}]", requests(&[request(count, "")]))
     };
-    assert_eq!(cluster.ask(&with("matchAttribute: gpu.example.com/root", 2)), "r=p/d1, r=p/d2");
-    assert_eq!(cluster.ask(&with("matchAttribute: gpu.example.com/root", 3)), "none");
+    assert_eq!(cluster.run(&with("matchAttribute: gpu.example.com/root", 2)), "r=p/d1, r=p/d2");
+    assert_eq!(cluster.run(&with("matchAttribute: gpu.example.com/root", 3)), "none");
     assert_eq!(
-        cluster.ask(&with("matchAttribute: gpu.example.com/root, requests: [other]", 3)),
+        cluster.run(&with("matchAttribute: gpu.example.com/root, requests: [other]", 3)),
         "r=p/d0, r=p/d1, r=p/d2"
     );
-    assert_eq!(cluster.ask(&with("distinctAttribute: gpu.example.com/root", 2)), "r=p/d0, r=p/d1");
+    assert_eq!(cluster.run(&with("distinctAttribute: gpu.example.com/root", 2)), "r=p/d0, r=p/d1");
     assert_eq!(
-        cluster.ask(&with("", 1)),
+        cluster.run(&with("", 1)),
         "claim default/c0, constraint #0: empty constraint (unsupported constraint type?)"
     );
     let all = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: All}}], constraints: \
                [{matchAttribute: gpu.example.com/root}]";
     assert_eq!(
-        cluster.ask(all),
+        cluster.run(all),
         "claim default/c0, request r: cannot add device gpu.example.com/p/d1 because a claim constraint would not be satisfied"
     );
 }
@@ -277,7 +277,7 @@ fn distinct_attribute_is_enforced_only_in_part_within_one_request() {
     );
     let distinct = |list: &[String], covered: &str| {
         let constraint = format!("{{distinctAttribute: gpu.example.com/id, requests: [{covered}]}}");
-        cluster.ask(&format!("{}, constraints: [{constraint}]", requests(list)))
+        cluster.run(&format!("{}, constraints: [{constraint}]", requests(list)))
     };
     assert_eq!(distinct(&[request(3, "")], ""), "r=p/d0, r=p/d1, r=p/d2", "only neighbours are compared");
     let needs_d1 = request(1, &selector(r#"device.attributes["gpu.example.com"].id == 1"#));
@@ -353,7 +353,7 @@ fn many_claims_do_not_overflow_the_stack() {
 fn tainted_devices_require_a_toleration() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", "{name: d0, taints: [{key: hot, value: very, effect: NoExecute}]}, {name: d1, taints: [{key: hot, effect: None}]}");
-    let with = |tolerations: &str| cluster.ask(&requests(&[request(1, tolerations)]));
+    let with = |tolerations: &str| cluster.run(&requests(&[request(1, tolerations)]));
     assert_eq!(with(""), "r=p/d1");
     assert_eq!(with(", tolerations: [{key: hot, operator: Exists}]"), "q=p/d0");
     assert_eq!(
@@ -369,10 +369,10 @@ fn admin_access_can_use_allocated_devices() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", "{name: d0}");
     assert!(cluster.allocate("other", &requests(&[request(1, "")])));
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "none");
-    assert_eq!(cluster.ask(&requests(&[request(1, ", adminAccess: true")])), "q=p/d0");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "none");
+    assert_eq!(cluster.run(&requests(&[request(1, ", adminAccess: true")])), "q=p/d0");
     assert_eq!(
-        cluster.ask(&requests(&[request(2, ", adminAccess: true")])),
+        cluster.run(&requests(&[request(2, ", adminAccess: true")])),
         "none",
         "each device once in a claim"
     );
@@ -401,15 +401,15 @@ fn partitions_share_the_counters_of_their_pool() {
     cluster.add(COUNTERS);
     let list = [partition("full", "40Gi"), partition("half0", "20Gi"), partition("half1", "20Gi")].join(", ");
     cluster.slice_with("devices", "p", "nodeName: one", 1, 2, &list);
-    assert_eq!(cluster.ask(&requests(&[request(1, "")])), "r=p/full");
-    assert_eq!(cluster.ask(&requests(&[request(2, "")])), "r=p/half0, r=p/half1");
-    assert_eq!(cluster.ask(&requests(&[request(3, "")])), "none");
+    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=p/full");
+    assert_eq!(cluster.run(&requests(&[request(2, "")])), "r=p/half0, r=p/half1");
+    assert_eq!(cluster.run(&requests(&[request(3, "")])), "none");
     let half = request(1, &selector(r#"device.driver == "gpu.example.com""#));
     assert!(cluster.allocate("other", &requests(&[request(2, "")])));
-    assert_eq!(cluster.ask(&requests(&[half])), "none", "nothing is left");
+    assert_eq!(cluster.run(&requests(&[half])), "none", "nothing is left");
     let mut broken = Cluster::new("");
     broken.slice("p", &partition("full", "40Gi"));
-    assert_eq!(broken.ask(&requests(&[request(1, "")])), "invalid resource pools were encountered");
+    assert_eq!(broken.run(&requests(&[request(1, "")])), "invalid resource pools were encountered");
 }
 
 #[test]
@@ -422,17 +422,17 @@ fn shared_device_is_allocated_until_its_capacity_is_consumed() {
     );
     let with = |amount: &str| format!(", capacity: {{requests: {{bw: {amount}}}}}");
     assert_eq!(
-        cluster.ask(&requests(&[request(1, &with("2Gi"))])),
+        cluster.run(&requests(&[request(1, &with("2Gi"))])),
         "q=p/d0 bw:3Gi",
         "rounded up to min + n * step"
     );
-    assert_eq!(cluster.ask(&requests(&[request(1, ", adminAccess: false")])), "q=p/d0 bw:1Gi", "the default");
+    assert_eq!(cluster.run(&requests(&[request(1, ", adminAccess: false")])), "q=p/d0 bw:1Gi", "the default");
     assert!(cluster.allocate("a", &requests(&[request(1, &with("3Gi"))])));
     assert!(cluster.allocate("b", &requests(&[request(1, &with("3Gi"))])));
-    assert_eq!(cluster.ask(&requests(&[request(1, &with("3Gi"))])), "none");
-    assert_eq!(cluster.ask(&requests(&[request(1, &with("1Gi"))])), "q=p/d0 bw:1Gi");
+    assert_eq!(cluster.run(&requests(&[request(1, &with("3Gi"))])), "none");
+    assert_eq!(cluster.run(&requests(&[request(1, &with("1Gi"))])), "q=p/d0 bw:1Gi");
     let other = ", capacity: {requests: {unknown: 1}}";
-    assert_eq!(cluster.ask(&requests(&[request(1, other)])), "none", "a capacity that the device has not");
+    assert_eq!(cluster.run(&requests(&[request(1, other)])), "none", "a capacity that the device lacks");
 }
 
 #[test]
@@ -455,15 +455,15 @@ fn slices_apply_only_to_the_nodes_they_name_or_select() {
         1,
         "{name: d0, nodeName: m}, {name: d1, allNodes: true}",
     );
-    assert_eq!(cluster.ask(&requests(&[request(3, "")])), "r=c/d, r=e/d, r=f/d1");
-    assert_eq!(cluster.ask(&requests(&[request(4, "")])), "none");
+    assert_eq!(cluster.run(&requests(&[request(3, "")])), "r=c/d, r=e/d, r=f/d1");
+    assert_eq!(cluster.run(&requests(&[request(4, "")])), "none");
 }
 
 #[test]
 fn invalid_claim_returns_a_descriptive_error() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", "{name: d0}");
-    let with = |selector_text: &str| cluster.ask(&requests(&[request(1, &selector(selector_text))]));
+    let with = |selector_text: &str| cluster.run(&requests(&[request(1, &selector(selector_text))]));
     assert_eq!(
         with(r#"device.attributes["gpu.example.com"].model == "x""#),
         "claim default/c0: selector #0: CEL runtime error: no such key: model"
@@ -475,11 +475,11 @@ fn invalid_claim_returns_a_descriptive_error() {
     let class =
         "requests: [{name: r, exactly: {deviceClassName: gone, allocationMode: ExactCount, count: 1}}]";
     assert_eq!(
-        cluster.ask(class),
+        cluster.run(class),
         "claim default/c0, request r: could not retrieve device class gone: deviceclass.resource.k8s.io \"gone\" not found"
     );
     let mode = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: Some}}]";
-    assert_eq!(cluster.ask(mode), "claim default/c0, request r: unsupported count mode Some");
+    assert_eq!(cluster.run(mode), "claim default/c0, request r: unsupported count mode Some");
 }
 
 #[test]
@@ -487,9 +487,9 @@ fn claims_of_one_pod_do_not_share_devices() {
     let mut cluster = Cluster::new("");
     cluster.slice("p", &devices(3));
     let one = requests(&[request(1, "")]);
-    assert_eq!(cluster.ask_all(&[&one, &one]), "r=p/d0; r=p/d1");
+    assert_eq!(cluster.run_all(&[&one, &one]), "r=p/d0; r=p/d1");
     let two = requests(&[request(2, "")]);
-    assert_eq!(cluster.ask_all(&[&two, &two]), "none");
+    assert_eq!(cluster.run_all(&[&two, &two]), "none");
 }
 
 #[test]
@@ -506,7 +506,7 @@ fn unsatisfiable_search_stops_at_the_step_limit() {
         "{}, constraints: [{{matchAttribute: gpu.example.com/model, requests: [r0, r19]}}, {{distinctAttribute: gpu.example.com/model, requests: [r0, r19]}}]",
         requests(&list)
     );
-    assert_eq!(cluster.ask(&spec), "timed out trying to allocate devices");
+    assert_eq!(cluster.run(&spec), "timed out trying to allocate devices");
 }
 
 /// A random operation: allocate a new claim, or free an existing one.

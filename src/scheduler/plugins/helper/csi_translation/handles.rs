@@ -17,20 +17,55 @@ const UNSPECIFIED: &str = "UNSPECIFIED";
 /// The PersistentVolume annotation that holds the resource group of an Azure file share.
 const RESOURCE_GROUP: &str = "kubernetes.io/azure-file-resource-group";
 
+/// The reason why a volume cannot be translated to CSI. The messages match csi-translation-lib.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TranslationError {
+    /// The volume with this name has no in-tree source.
+    #[error("could not find in-tree plugin translation logic for {0:?}")]
+    NotInTree(String),
+    /// This zone of a regional GCE disk is malformed.
+    #[error(
+        "failed to get region from zones: zone in unexpected format, expected: {{locale}}-{{region}}-{{zone}}, got: {0}"
+    )]
+    InvalidZone(String),
+    /// The zones of a regional GCE disk are in these regions.
+    #[error("failed to get region from zones: multiple or no regions gotten from zones, got: {}", go_set(.0))]
+    SeveralRegions(BTreeSet<String>),
+    /// An Azure file share has no namespace for its secret.
+    #[error("could not find a secret namespace in PersistentVolumeSource or ClaimRef")]
+    NoSecretNamespace,
+    /// An Azure disk has this kind instead of `Managed`.
+    #[error("kind({0}) is not supported in csi migration")]
+    UnmanagedDisk(String),
+    /// An EBS volume ID (first field) contains an invalid percent escape (second field).
+    #[error(
+        "failed to translate Kubernetes ID to EBS Volume ID Invalid disk name ({0}): parse {0:?}: invalid URL escape {1:?}"
+    )]
+    InvalidEscape(String, String),
+    /// This EBS volume ID is malformed.
+    #[error("failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume ({0})")]
+    InvalidVolumeId(String),
+}
+
+/// Formats a set like a Go map with empty values.
+fn go_set(set: &BTreeSet<String>) -> String {
+    format!("map[{}]", set.iter().map(|key| format!("{key}:{{}}")).collect::<Vec<_>>().join(" "))
+}
+
 /// Returns the handle of an inline volume.
 pub(super) fn inline(
     plugin: InTreePlugin,
     source: &Value,
     volume_name: &str,
     namespace: &str,
-) -> Result<String, String> {
+) -> Result<String, TranslationError> {
     match plugin {
         InTreePlugin::GcePersistentDisk => Ok(gce("zones", UNSPECIFIED, source)),
         InTreePlugin::AzureFile => {
             let namespace = if namespace.is_empty() { "default" } else { namespace };
             Ok(azure_file("", source, volume_name, namespace))
         }
-        _ => other(plugin, source),
+        _ => from_source(plugin, source),
     }
 }
 
@@ -39,7 +74,7 @@ pub(super) fn persistent(
     plugin: InTreePlugin,
     source: &Value,
     volume: &PersistentVolume,
-) -> Result<String, String> {
+) -> Result<String, TranslationError> {
     match plugin {
         InTreePlugin::GcePersistentDisk => {
             let label = |key: &str| {
@@ -50,35 +85,28 @@ pub(super) fn persistent(
             match zones.as_slice() {
                 [] | [""] => Ok(gce("zones", UNSPECIFIED, source)),
                 [zone] => Ok(gce("zones", zone, source)),
-                _ => {
-                    let region = gce_region(&zones)
-                        .map_err(|error| format!("failed to get region from zones: {error}"))?;
-                    Ok(gce("regions", &region, source))
-                }
+                _ => Ok(gce("regions", &gce_region(&zones)?, source)),
             }
         }
         InTreePlugin::AzureFile => {
             let own = source.get("secretNamespace").and_then(Value::as_str);
             let of_claim = volume.spec.claim_ref.as_ref().map(|claim| &*claim.namespace);
             let namespace = own.or(of_claim).filter(|namespace| !namespace.is_empty());
-            let namespace = namespace.ok_or_else(|| {
-                "could not find a secret namespace in PersistentVolumeSource or ClaimRef".to_owned()
-            })?;
+            let namespace = namespace.ok_or(TranslationError::NoSecretNamespace)?;
             let group = volume.metadata.annotations.get(RESOURCE_GROUP).map_or("", |group| group);
             Ok(azure_file(group, source, &volume.metadata.name, namespace))
         }
-        _ => other(plugin, source),
+        _ => from_source(plugin, source),
     }
 }
 
 /// Returns the handle for the plugins whose handle depends only on the volume source.
-fn other(plugin: InTreePlugin, source: &Value) -> Result<String, String> {
+fn from_source(plugin: InTreePlugin, source: &Value) -> Result<String, TranslationError> {
     match plugin {
-        InTreePlugin::AwsElasticBlockStore => aws(text(source, "volumeID"))
-            .map_err(|error| format!("failed to translate Kubernetes ID to EBS Volume ID {error}")),
+        InTreePlugin::AwsElasticBlockStore => aws(text(source, "volumeID")),
         InTreePlugin::AzureDisk => match source.get("kind").and_then(Value::as_str) {
             Some(kind) if !kind.eq_ignore_ascii_case("Managed") => {
-                Err(format!("kind({kind}) is not supported in csi migration"))
+                Err(TranslationError::UnmanagedDisk(kind.to_owned()))
             }
             _ => Ok(text(source, "diskURI").to_owned()),
         },
@@ -87,52 +115,46 @@ fn other(plugin: InTreePlugin, source: &Value) -> Result<String, String> {
     }
 }
 
-fn gce(scope: &str, place: &str, source: &Value) -> String {
-    format!("projects/{UNSPECIFIED}/{scope}/{place}/disks/{}", text(source, "pdName"))
+fn gce(scope: &str, location: &str, source: &Value) -> String {
+    format!("projects/{UNSPECIFIED}/{scope}/{location}/disks/{}", text(source, "pdName"))
 }
 
 /// Returns the region that all zones share, such as `us-east1` for `us-east1-b`.
-fn gce_region(zones: &[&str]) -> Result<String, String> {
+fn gce_region(zones: &[&str]) -> Result<String, TranslationError> {
     let mut regions = BTreeSet::new();
     for zone in zones {
         let parts: Vec<&str> = zone.split('-').collect();
         let [locale, region, _] = parts.as_slice() else {
-            return Err(format!(
-                "zone in unexpected format, expected: {{locale}}-{{region}}-{{zone}}, got: {zone}"
-            ));
+            return Err(TranslationError::InvalidZone((*zone).to_owned()));
         };
         regions.insert(format!("{locale}-{region}"));
     }
     if regions.len() > 1 {
-        let regions: Vec<String> = regions.into_iter().map(|region| format!("{region}:{{}}")).collect();
-        return Err(format!("multiple or no regions gotten from zones, got: map[{}]", regions.join(" ")));
+        return Err(TranslationError::SeveralRegions(regions));
     }
     Ok(regions.pop_first().unwrap_or_default())
 }
 
 /// Extracts the EBS volume ID from `aws://zone/vol-1`, `aws:///vol-1` or `vol-1`.
-fn aws(id: &str) -> Result<String, String> {
+fn aws(id: &str) -> Result<String, TranslationError> {
     let Some(rest) = id.strip_prefix("aws://") else { return Ok(id.to_owned()) };
     let path = rest.split(['?', '#']).next().unwrap_or_default();
     let path = path.find('/').and_then(|at| path.get(at..)).unwrap_or_default();
-    let path = unescape(path)
-        .map_err(|error| format!("Invalid disk name ({id}): parse {id:?}: invalid URL escape {error:?}"))?;
+    for (at, _) in path.match_indices('%') {
+        let escape: Vec<u8> = path.bytes().skip(at).take(3).collect();
+        if escape.iter().filter(|byte| byte.is_ascii_hexdigit()).count() != 2 {
+            return Err(TranslationError::InvalidEscape(
+                id.to_owned(),
+                String::from_utf8_lossy(&escape).into_owned(),
+            ));
+        }
+    }
+    let path = percent_decode_str(path).decode_utf8_lossy();
     let volume = path.trim_matches('/');
     if volume.starts_with("vol-") && !volume.contains('/') {
         return Ok(volume.to_owned());
     }
-    Err(format!("Invalid format for AWS volume ({id})"))
-}
-
-/// Percent-decodes a path. The error is the first invalid escape sequence.
-fn unescape(path: &str) -> Result<String, String> {
-    for (at, _) in path.match_indices('%') {
-        let escape: Vec<u8> = path.bytes().skip(at).take(3).collect();
-        if escape.iter().filter(|byte| byte.is_ascii_hexdigit()).count() != 2 {
-            return Err(String::from_utf8_lossy(&escape).into_owned());
-        }
-    }
-    Ok(percent_decode_str(path).decode_utf8_lossy().into_owned())
+    Err(TranslationError::InvalidVolumeId(id.to_owned()))
 }
 
 fn azure_file(group: &str, source: &Value, volume_name: &str, namespace: &str) -> String {
@@ -168,7 +190,11 @@ mod tests {
             labels.iter().map(|(key, value)| (Str::from(*key), Str::from(*value))).collect();
         let claim = ObjectReference { namespace: Str::from("shop"), ..ObjectReference::default() };
         volume.spec.claim_ref = Some(claim);
-        persistent(plugin, source, &volume)
+        persistent(plugin, source, &volume).map_err(|error| error.to_string())
+    }
+
+    fn inline(plugin: InTreePlugin, source: &Value, name: &str, namespace: &str) -> Result<String, String> {
+        super::inline(plugin, source, name, namespace).map_err(|error| error.to_string())
     }
 
     fn ok(text: &str) -> Result<String, String> {
@@ -203,7 +229,7 @@ mod tests {
         for same in ["aws://us-east-1a/vol-1", "aws:///vol-1", "vol-1", "aws://us-east-1a/vol%2D1/"] {
             assert_eq!(id(same), ok("vol-1"), "{same}");
         }
-        assert_eq!(id("disk-1"), ok("disk-1"), "a bare id is not looked at");
+        assert_eq!(id("disk-1"), ok("disk-1"), "a bare ID is not validated");
         assert_eq!(
             id("aws:///disk-1"),
             Err("failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume (aws:///disk-1)".to_owned())

@@ -12,6 +12,8 @@ mod topology;
 
 use serde_json::Value;
 
+pub use handles::TranslationError;
+
 use super::volumes::{self, Volume};
 use schedscope_api::objects::{NodeSelector, PersistentVolume};
 
@@ -156,12 +158,11 @@ pub struct CsiVolume {
 ///
 /// # Errors
 /// Returns an error if the volume has no in-tree source or the source cannot be translated.
-pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, String> {
-    let name = volume.get("name").and_then(Value::as_str).unwrap_or_default();
+pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, TranslationError> {
+    let name = volumes::name(volume);
     let found = InTreePlugin::of_inline(volume)
         .and_then(|plugin| Some((plugin, volumes::source(volume, plugin.field())?)));
-    let (plugin, source) =
-        found.ok_or_else(|| format!("could not find in-tree plugin translation logic for {name:?}"))?;
+    let (plugin, source) = found.ok_or_else(|| TranslationError::NotInTree(name.to_owned()))?;
     let volume_handle = handles::inline(plugin, source, name, namespace)?;
     Ok(CsiSource { driver: plugin.driver(), volume_handle })
 }
@@ -170,10 +171,9 @@ pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, Stri
 ///
 /// # Errors
 /// Returns an error if the volume has no in-tree source or the source cannot be translated.
-pub fn persistent_to_csi(volume: &PersistentVolume) -> Result<CsiVolume, String> {
-    let (plugin, source) = InTreePlugin::with_source(volume).ok_or_else(|| {
-        format!("could not find in-tree plugin translation logic for {:?}", volume.metadata.name)
-    })?;
+pub fn persistent_to_csi(volume: &PersistentVolume) -> Result<CsiVolume, TranslationError> {
+    let (plugin, source) = InTreePlugin::with_source(volume)
+        .ok_or_else(|| TranslationError::NotInTree(volume.metadata.name.to_string()))?;
     let volume_handle = handles::persistent(plugin, source, volume)?;
     let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
     let node_affinity = topology::translate(plugin, affinity, &volume.metadata.labels);

@@ -30,11 +30,6 @@ fn subtract_capacity(sum: &mut ConsumedCapacity, less: &ConsumedCapacity) {
     }
 }
 
-/// Whether nothing is consumed.
-fn is_empty_capacity(consumed: &ConsumedCapacity) -> bool {
-    consumed.values().all(|amount| amount.is_zero())
-}
-
 /// The identifier of a pool: its driver and name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PoolId {
@@ -155,15 +150,15 @@ impl AllocatedDevices {
                     of_pool.devices.remove(&id.device);
                 }
                 Some(share) => {
-                    if let Some(known) = of_pool.shares.get_mut(&id.device) {
-                        known.remove(share);
-                        if known.is_empty() {
+                    if let Some(share_ids) = of_pool.shares.get_mut(&id.device) {
+                        share_ids.remove(share);
+                        if share_ids.is_empty() {
                             of_pool.shares.remove(&id.device);
                         }
                     }
                     if let Some(consumed) = of_pool.capacity.get_mut(&id.device) {
                         subtract_capacity(consumed, &result.consumed_capacity);
-                        if is_empty_capacity(consumed) {
+                        if consumed.values().all(|amount| amount.is_zero()) {
                             of_pool.capacity.remove(&id.device);
                         }
                     }

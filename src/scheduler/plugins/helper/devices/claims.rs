@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::allocated::{AllocatedDevices, AllocatedState};
 use crate::framework::{ObjectChange, QueueUpdate};
 use schedscope_api::objects::{AllocationResult, ResourceClaim};
-use schedscope_api::{Digest, Digestible, NamespacedName, Object, ObjectStore, Str, Uid};
+use schedscope_api::{Digest, Digestible, NamespacedName, Object, ObjectStore, Uid};
 
 /// The annotation that marks the claim for a pod's extended resources.
 pub const EXTENDED_RESOURCE_CLAIM_ANNOTATION: &str = "resource.kubernetes.io/extended-resource-claim";
@@ -55,8 +55,8 @@ impl Claims {
         objects: &'a ObjectStore,
         key: &NamespacedName,
     ) -> Option<&'a Arc<ResourceClaim>> {
-        let known = objects.resource_claims.get(key)?;
-        Some(self.assumed.get(key).unwrap_or(known))
+        let stored = objects.resource_claims.get(key)?;
+        Some(self.assumed.get(key).unwrap_or(stored))
     }
 
     /// Returns the claim for a pod's extended resources (`findExtendedResourceClaim`), or the first by name
@@ -137,25 +137,25 @@ impl Claims {
         claim: Arc<ResourceClaim>,
     ) -> Result<Option<ObjectChange>, AssumeError> {
         let key = claim.metadata.key();
-        let Some(known) = self.get(objects, &key).cloned() else { return Err(AssumeError::NotFound) };
-        if version(&claim) < version(&known) {
+        let Some(stored) = self.get(objects, &key).cloned() else { return Err(AssumeError::NotFound) };
+        if version(&claim) < version(&stored) {
             return Err(AssumeError::OutOfSync);
         }
-        if claim == known {
+        if claim == stored {
             return Ok(None);
         }
-        self.count(Some(&known), Some(&claim));
+        self.update_indexes(Some(&stored), Some(&claim));
         self.assumed.insert(key, Arc::clone(&claim));
-        Ok(Some((Some(Object::ResourceClaim(known)), Some(Object::ResourceClaim(claim)))))
+        Ok(Some((Some(Object::ResourceClaim(stored)), Some(Object::ResourceClaim(claim)))))
     }
 
     /// Restores the version of the claim that the watch reported (`Restore`). Returns the change to report,
     /// if any.
     pub fn restore(&mut self, objects: &ObjectStore, key: &NamespacedName) -> Option<ObjectChange> {
         let assumed = self.assumed.remove(key)?;
-        let known = objects.resource_claims.get(key)?;
-        self.count(Some(&assumed), Some(known));
-        Some((Some(Object::ResourceClaim(assumed)), Some(Object::ResourceClaim(Arc::clone(known)))))
+        let stored = objects.resource_claims.get(key)?;
+        self.update_indexes(Some(&assumed), Some(stored));
+        Some((Some(Object::ResourceClaim(assumed)), Some(Object::ResourceClaim(Arc::clone(stored)))))
     }
 
     /// Applies a watch event and returns how it should be forwarded.
@@ -172,12 +172,12 @@ impl Claims {
         {
             if version(new) == version(assumed) {
                 let assumed = self.assumed.remove(&key);
-                self.count(assumed.as_ref(), Some(new));
+                self.update_indexes(assumed.as_ref(), Some(new));
             }
             return QueueUpdate::Instead(Vec::new());
         }
         let latest = self.assumed.remove(&key);
-        self.count(latest.as_ref().or(old), new);
+        self.update_indexes(latest.as_ref().or(old), new);
         // Between the two writes that allocate a claim, the watch may report the first, which adds a
         // finalizer. Upstream receives that event only after it has assumed a newer version, and no pod waits
         // for it.
@@ -198,21 +198,22 @@ impl Claims {
     }
 
     /// Updates the allocated devices and the owner index when `new` replaces `old`.
-    fn count(&mut self, old: Option<&Arc<ResourceClaim>>, new: Option<&Arc<ResourceClaim>>) {
+    fn update_indexes(&mut self, old: Option<&Arc<ResourceClaim>>, new: Option<&Arc<ResourceClaim>>) {
         // API servers keep an allocation immutable: it is only added or removed. But a claim may be recreated
         // under the same name while the watch was lost.
         // DIVERGES: kube-scheduler keeps counting the devices of a claim that was recreated while the watch was lost;
         // here they are released.
         let has_allocation = |claim: &&Arc<ResourceClaim>| claim.status.allocation.is_some();
-        let (was, is) = (old.filter(has_allocation), new.filter(has_allocation));
-        let is_kept = was.zip(is).is_some_and(|(was, is)| was.metadata.uid == is.metadata.uid);
-        if !is_kept && (was.is_some() || is.is_some()) {
+        let (before, after) = (old.filter(has_allocation), new.filter(has_allocation));
+        let is_unchanged =
+            before.zip(after).is_some_and(|(before, after)| before.metadata.uid == after.metadata.uid);
+        if !is_unchanged && (before.is_some() || after.is_some()) {
             let devices = Arc::make_mut(&mut self.allocated);
-            if let Some(was) = was {
-                devices.remove(was, self.shares);
+            if let Some(before) = before {
+                devices.remove(before, self.shares);
             }
-            if let Some(is) = is {
-                devices.add(is, self.shares);
+            if let Some(after) = after {
+                devices.add(after, self.shares);
             }
         }
         if let Some(old) = old.filter(|claim| is_for_extended_resources(claim)) {
@@ -269,11 +270,7 @@ impl Digestible for Claims {
 }
 
 fn digest_claim(claim: &ResourceClaim, digest: &mut Digest) {
-    let text = |text: &Str, digest: &mut Digest| {
-        digest.str(text);
-    };
-    text(&claim.metadata.namespace, digest);
-    text(&claim.metadata.name, digest);
+    digest.str(&claim.metadata.namespace).str(&claim.metadata.name);
     digest.str(&claim.metadata.uid).str(&claim.metadata.resource_version);
 }
 
@@ -297,12 +294,12 @@ mod tests {
 
     /// A claim tracker and the objects reported by the watch.
     #[derive(Default)]
-    struct World {
+    struct Tracker {
         claims: Claims,
         objects: ObjectStore,
     }
 
-    impl World {
+    impl Tracker {
         fn report(&mut self, new: Option<&Arc<ResourceClaim>>) -> QueueUpdate {
             let key = claim(0, None).metadata.key();
             let old = match new {
@@ -321,7 +318,7 @@ mod tests {
 
     #[test]
     fn an_assumed_claim_counts_until_a_watch_reports_a_newer_one() {
-        let mut world = World::default();
+        let mut world = Tracker::default();
         world.report(Some(&claim(1, None)));
         let queue_update = world.claims.assume(&world.objects, claim(3, Some("d0"))).unwrap();
         assert!(queue_update.is_some());
@@ -329,7 +326,7 @@ mod tests {
         assert_eq!(
             world.report(Some(&claim(2, None))),
             QueueUpdate::Instead(Vec::new()),
-            "older than what is assumed"
+            "older than the assumed version"
         );
         assert!(world.is_allocated("d0"));
         assert_eq!(
@@ -344,7 +341,7 @@ mod tests {
 
     #[test]
     fn assume_fails_for_unknown_or_outdated_claims() {
-        let mut world = World::default();
+        let mut world = Tracker::default();
         assert_eq!(world.claims.assume(&world.objects, claim(1, None)), Err(AssumeError::NotFound));
         world.report(Some(&claim(2, None)));
         assert_eq!(world.claims.assume(&world.objects, claim(1, None)), Err(AssumeError::OutOfSync));
@@ -379,7 +376,7 @@ mod tests {
         /// tracker empty.
         #[test]
         fn assume_and_restore_leave_no_residual_state(operations in operations()) {
-            let mut world = World::default();
+            let mut world = Tracker::default();
             let key = claim(0, None).metadata.key();
             let mut n_sharers = 0_usize;
             for (version, operation) in (1..).zip(operations) {
@@ -407,8 +404,8 @@ mod tests {
                     }
                 }
                 prop_assert_eq!(world.claims.pending_allocation(&"c".into()).is_some(), n_sharers > 0);
-                let known = world.claims.get(&world.objects, &key);
-                let has = known.is_some_and(|claim| claim.status.allocation.is_some())
+                let stored = world.claims.get(&world.objects, &key);
+                let has = stored.is_some_and(|claim| claim.status.allocation.is_some())
                     || world.claims.pending_allocation(&"c".into()).is_some();
                 prop_assert_eq!(world.is_allocated("d0"), has);
             }

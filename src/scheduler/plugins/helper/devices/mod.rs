@@ -15,7 +15,7 @@ pub use allocated::{
 };
 pub use claims::{AssumeError, Claims, EXTENDED_RESOURCE_CLAIM_ANNOTATION};
 pub use classes::{DeviceClasses, ExtendedResources};
-pub use node_selection::{device_matches, node_matches};
+pub use node_selection::{InvalidNodeSelector, device_matches, node_matches};
 pub use slices::{DeviceSlices, IndexedSlice};
 
 use std::sync::Arc;
@@ -23,8 +23,9 @@ use std::sync::Arc;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::resource::is_extended_resource_name;
 use crate::framework::{PluginState, QueueUpdate};
-use schedscope_api::objects::RESOURCE_DEVICE_CLASS_PREFIX;
-use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore};
+use schedscope_api::objects::{DeviceClass, RESOURCE_DEVICE_CLASS_PREFIX};
+use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore, OfKind};
+use schedscope_cel::SelectorCache;
 
 /// The DRA state shared by plugins.
 #[derive(Clone, Debug)]
@@ -53,6 +54,14 @@ impl DeviceState {
     }
 }
 
+/// Creates a cache of compiled device selectors with the CEL features that the gates enable.
+pub fn selector_cache(gates: &FeatureGates) -> SelectorCache {
+    SelectorCache::new(schedscope_cel::Features {
+        consumable_capacity: gates.is_enabled(Gate::DRAConsumableCapacity),
+        list_type_attributes: gates.is_enabled(Gate::DRAListTypeAttributes),
+    })
+}
+
 /// Whether a DeviceClass can back a resource with this name (`IsDRAExtendedResourceName`).
 pub fn is_dra_extended_resource_name(resource: &str) -> bool {
     is_extended_resource_name(resource) || resource.starts_with(RESOURCE_DEVICE_CLASS_PREFIX)
@@ -71,15 +80,11 @@ impl PluginState for DeviceState {
     }
 
     fn object_changed(&mut self, _: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate {
-        match (old, new) {
-            (None | Some(Object::ResourceClaim(_)), None | Some(Object::ResourceClaim(_))) => {
-                let claim = |object: Option<&Object>| match object {
-                    Some(Object::ResourceClaim(claim)) => Some(Arc::clone(claim)),
-                    _ => None,
-                };
-                return self.claims.changed(claim(old).as_ref(), claim(new).as_ref());
+        match old.or(new).map(Object::kind) {
+            Some(Kind::ResourceClaim) => {
+                return self.claims.changed(old.and_then(OfKind::of), new.and_then(OfKind::of));
             }
-            (None | Some(Object::ResourceSlice(_)), None | Some(Object::ResourceSlice(_))) => {
+            Some(Kind::ResourceSlice) => {
                 let slices = Arc::make_mut(&mut self.slices);
                 if let Some(Object::ResourceSlice(old)) = old {
                     slices.remove(old);
@@ -88,21 +93,17 @@ impl PluginState for DeviceState {
                     slices.insert(Arc::clone(new));
                 }
             }
-            (None | Some(Object::DeviceClass(_)), None | Some(Object::DeviceClass(_))) => {
-                let class = |object: Option<&Object>| match object {
-                    Some(Object::DeviceClass(class)) => Some(Arc::clone(class)),
-                    _ => None,
-                };
-                let (old, new) = (class(old), class(new));
+            Some(Kind::DeviceClass) => {
+                let (old, new) = (old.and_then(DeviceClass::of), new.and_then(DeviceClass::of));
                 let classes = Arc::make_mut(&mut self.classes);
-                if let Some(old) = &old {
+                if let Some(old) = old {
                     classes.remove(&old.metadata.name);
                 }
-                if let Some(new) = &new {
+                if let Some(new) = new {
                     classes.insert(new.metadata.name.clone(), Arc::clone(new));
                 }
                 if self.with_extended_resources {
-                    Arc::make_mut(&mut self.extended_resources).changed(old.as_deref(), new.as_ref());
+                    Arc::make_mut(&mut self.extended_resources).changed(old.map(AsRef::as_ref), new);
                 }
             }
             _ => {}

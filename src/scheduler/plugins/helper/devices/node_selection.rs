@@ -3,8 +3,17 @@
 //! Follows `NodeMatches` of `k8s.io/dynamic-resource-allocation/structured`.
 
 use schedscope_api::Str;
+use schedscope_api::field::FieldErrors;
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::{self, Device, Node};
+
+/// The error for a node selector that cannot be parsed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("failed to parse node selector {}: {errors}", go_string(.selector))]
+pub struct InvalidNodeSelector {
+    selector: objects::NodeSelector,
+    errors: FieldErrors,
+}
 
 /// Returns whether a node is selected by name, by `allNodes` or by the node selector (`NodeMatches`).
 ///
@@ -15,7 +24,7 @@ pub fn node_matches(
     name: Option<&Str>,
     all_nodes: Option<bool>,
     selector: Option<&objects::NodeSelector>,
-) -> Result<bool, String> {
+) -> Result<bool, InvalidNodeSelector> {
     if let Some(name) = name.filter(|name| !name.is_empty()) {
         return Ok(node.name() == name);
     }
@@ -25,7 +34,7 @@ pub fn node_matches(
     let Some(selector) = selector else { return Ok(false) };
     match ParsedNodeSelector::new(selector, "") {
         Ok(selector) => Ok(selector.matches(node)),
-        Err(errors) => Err(format!("failed to parse node selector {}: {errors}", go_string(selector))),
+        Err(errors) => Err(InvalidNodeSelector { selector: selector.clone(), errors }),
     }
 }
 
@@ -50,6 +59,6 @@ fn go_string(selector: &objects::NodeSelector) -> String {
 ///
 /// # Errors
 /// Returns an error if the selector cannot be parsed.
-pub fn device_matches(node: &Node, device: &Device) -> Result<bool, String> {
+pub fn device_matches(node: &Node, device: &Device) -> Result<bool, InvalidNodeSelector> {
     node_matches(node, device.node_name.as_ref(), device.all_nodes, device.node_selector.as_ref())
 }

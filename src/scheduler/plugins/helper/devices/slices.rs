@@ -15,16 +15,8 @@ use schedscope_cel::{Attribute, DeviceSelector, EvalError};
 /// Maximum number of selectors with cached results per slice. Exceeding it clears the cache.
 const CACHED_SELECTORS_MAX: usize = 16;
 
-/// The cached result of a selector for a device.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
-    Unknown,
-    Yes,
-    No,
-}
-
-/// A selector expression and its results, in the order of the slice's devices.
-type Verdicts = (Arc<str>, Vec<Verdict>);
+/// A selector expression and its results so far, in the order of the slice's devices.
+type Verdicts = (Arc<str>, Vec<Option<bool>>);
 
 /// A slice with its devices prepared for selector evaluation.
 #[derive(Debug)]
@@ -48,11 +40,9 @@ impl IndexedSlice {
         let expression = selector.expression();
         {
             let verdicts = self.verdicts.lock().unwrap_or_else(PoisonError::into_inner);
-            let known = verdicts.iter().find(|(known, _)| known.as_ref() == expression);
-            match known.and_then(|(_, verdicts)| verdicts.get(index)) {
-                Some(Verdict::Yes) => return Ok(true),
-                Some(Verdict::No) => return Ok(false),
-                Some(Verdict::Unknown) | None => {}
+            let cached = verdicts.iter().find(|(cached, _)| cached.as_ref() == expression);
+            if let Some(&Some(accepts)) = cached.and_then(|(_, verdicts)| verdicts.get(index)) {
+                return Ok(accepts);
             }
         }
         let devices = &self.slice.spec.devices;
@@ -62,22 +52,20 @@ impl IndexedSlice {
         let Some(device) = prepared.get(index) else { return Ok(false) };
         let accepts = selector.matches(device)?;
         let mut verdicts = self.verdicts.lock().unwrap_or_else(PoisonError::into_inner);
-        let position = verdicts.iter().position(|(known, _)| known.as_ref() == expression);
+        let position = verdicts.iter().position(|(cached, _)| cached.as_ref() == expression);
         let position = position.unwrap_or_else(|| {
             if verdicts.len() >= CACHED_SELECTORS_MAX {
                 verdicts.clear();
             }
-            verdicts.push((expression.into(), vec![Verdict::Unknown; devices.len()]));
+            verdicts.push((expression.into(), vec![None; devices.len()]));
             verdicts.len() - 1
         });
-        if let Some(known) = verdicts.get_mut(position).and_then(|(_, verdicts)| verdicts.get_mut(index)) {
-            *known = if accepts { Verdict::Yes } else { Verdict::No };
+        if let Some(cached) = verdicts.get_mut(position).and_then(|(_, verdicts)| verdicts.get_mut(index)) {
+            *cached = Some(accepts);
         }
         Ok(accepts)
     }
-}
 
-impl IndexedSlice {
     /// Like `matches`, but evaluates the device as a whole, with `allowMultipleAllocations` unset.
     ///
     /// # Errors

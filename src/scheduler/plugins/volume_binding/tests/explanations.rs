@@ -4,9 +4,9 @@ use super::super::explain::ClaimOutcome;
 use super::*;
 
 /// Returns one line for each claim's outcome on a node, and for each volume and capacity considered.
-fn explained(bench: &Bench, pod: &PodInfo, node: &str) -> Vec<String> {
-    let node = bench.world.snapshot.get(node).and_then(|info| info.node()).unwrap();
-    let explained = explain_match(&bench.begin(pod).unwrap(), node).unwrap();
+fn explained(cluster: &Cluster, pod: &PodInfo, node: &str) -> Vec<String> {
+    let node = cluster.world.snapshot.get(node).and_then(|info| info.node()).unwrap();
+    let explained = explain_match(&cluster.pre_filter(pod).unwrap(), node).unwrap();
     let mut lines = Vec::new();
     for claim in explained {
         lines.push(format!("{} {}", claim.claim.name, claim.outcome));
@@ -21,7 +21,7 @@ fn explained(bench: &Bench, pod: &PodInfo, node: &str) -> Vec<String> {
 
 #[test]
 fn every_volume_of_the_class_is_listed_with_a_reason() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}{}{}{}{}{}",
         volume("a5", "5Gi", "east", ""),
         volume("b7", "7Gi", "east", ""),
@@ -33,24 +33,24 @@ fn every_volume_of_the_class_is_listed_with_a_reason() {
         claim("data", "local", "4Gi", "")
     ));
     assert_eq!(
-        explained(&bench, &pod(&["data"]), "a"),
+        explained(&cluster, &pod(&["data"]), "a"),
         [
             "data gets a5",
             "  a5 is taken",
-            "  b7 would do, but a smaller one does too",
+            "  b7 matches, but is not the smallest match",
             "  c1 has 1Gi, the claim requests 4Gi",
-            "  d5 cannot be reached from this node",
+            "  d5 is not accessible from this node",
             "  e5 is Released, not Available",
             "  f5 belongs to claim team/other",
             "  g5 does not offer ReadWriteOnce",
         ]
     );
-    assert_eq!(explained(&bench, &pod(&["data"]), "b")[0], "data gets d5");
+    assert_eq!(explained(&cluster, &pod(&["data"]), "b")[0], "data gets d5");
 }
 
 #[test]
 fn each_claim_of_a_pod_is_explained_separately() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}{}{}{}",
         volume("a5", "5Gi", "east", ""),
         volume("b7", "7Gi", "west", ""),
@@ -60,46 +60,46 @@ fn each_claim_of_a_pod_is_explained_separately() {
         claim("made", "fast", "9Gi", "")
     ));
     assert_eq!(
-        explained(&bench, &pod(&["one", "two", "old", "made"]), "a"),
+        explained(&cluster, &pod(&["one", "two", "old", "made"]), "a"),
         [
-            "old is bound to b7, which the node does not reach: no matching NodeSelectorTerms",
+            "old is bound to b7, which is not accessible from the node: no matching NodeSelectorTerms",
             "one gets a5",
             "  a5 is taken",
-            "  b7 cannot be reached from this node",
-            "two gets no volume: none of its class will do, and the class has no provisioner",
-            "  a5 goes to another claim of the pod",
-            "  b7 cannot be reached from this node",
-            "made was not looked at, since another claim of the pod gets no volume",
+            "  b7 is not accessible from this node",
+            "two gets no volume: no volume of its class matches, and the class has no provisioner",
+            "  a5 is selected for another claim of the pod",
+            "  b7 is not accessible from this node",
+            "made was not evaluated, because another claim of the pod gets no volume",
         ]
     );
 }
 
 #[test]
 fn capacities_are_listed_if_a_capacity_check_applies() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "---\n{{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {{name: csi.example.com}}, spec: {{storageCapacity: true}}}}\n\
          ---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: e}}, storageClassName: fast, nodeTopology: {{matchLabels: {{zone: east}}}}, capacity: 4Gi}}\n\
          ---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: w}}, storageClassName: fast, nodeTopology: {{matchLabels: {{zone: west}}}}, capacity: 9Gi}}\n{}",
         claim("data", "fast", "5Gi", "")
     ));
     assert_eq!(
-        explained(&bench, &pod(&["data"]), "a"),
+        explained(&cluster, &pod(&["data"]), "a"),
         [
-            "data gets no volume: none of its class will do, and no capacity that the node reaches has room for a new one",
-            "  default/e: 4Gi, which is too little",
-            "  default/w: 9Gi, which the node does not reach",
+            "data gets no volume: no volume of its class matches, and no CSIStorageCapacity accessible from the node is large enough",
+            "  default/e: 4Gi, which is insufficient",
+            "  default/w: 9Gi, which is not accessible from the node",
         ]
     );
     assert_eq!(
-        explained(&bench, &pod(&["data"]), "b")[0],
-        "data gets a new volume of class fast, for which default/w has room"
+        explained(&cluster, &pod(&["data"]), "b")[0],
+        "data gets a new volume of class fast, for which default/w has enough capacity"
     );
 }
 
 /// The explanation reports success exactly if Filter does.
 #[test]
 fn explanation_agrees_with_filter() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}{}",
         volume("v5", "5Gi", "east", ""),
         claim("data", "local", "4Gi", ""),
@@ -107,9 +107,9 @@ fn explanation_agrees_with_filter() {
         claim("made", "fast", "4Gi", "")
     ));
     for claims in [&["data"][..], &["data", "more"], &["made"], &["data", "made"]] {
-        for (node, reasons) in bench.filter(&pod(claims)).unwrap() {
-            let found = bench.world.snapshot.get(&node).and_then(|info| info.node()).unwrap();
-            let state = bench.begin(&pod(claims)).unwrap();
+        for (node, reasons) in cluster.filter(&pod(claims)).unwrap() {
+            let found = cluster.world.snapshot.get(&node).and_then(|info| info.node()).unwrap();
+            let state = cluster.pre_filter(&pod(claims)).unwrap();
             let explained = explain_match(&state, found).unwrap();
             let is_fine = |claim: &ClaimExplanation| {
                 matches!(

@@ -5,18 +5,18 @@ use super::*;
 use crate::framework::Code;
 
 /// Returns the code and message with which PreFilter rejects the pod.
-fn refused(bench: &Bench, pod: &PodInfo) -> (Code, String) {
-    let status = bench.begin(pod).unwrap_err();
+fn rejected(cluster: &Cluster, pod: &PodInfo) -> (Code, String) {
+    let status = cluster.pre_filter(pod).unwrap_err();
     (status.code(), status.message())
 }
 
 #[test]
 fn pod_without_claims_is_a_no_op_at_every_extension_point() {
-    let bench = Bench::new("");
+    let cluster = Cluster::new("");
     let pod = pod_info(
         "{metadata: {name: p}, spec: {volumes: [{name: tmp, emptyDir: {}}, {name: c, csi: {driver: d}}]}}",
     );
-    let (handle, plugin, mut state) = (bench.world.handle(), &bench.plugin, CycleState::new());
+    let (handle, plugin, mut state) = (cluster.world.handle(), &cluster.plugin, CycleState::new());
     let (_, status) = plugin.pre_filter(&handle, &mut state, &pod, &[]);
     assert_eq!((status.code(), status.message()), (Code::Skip, String::new()));
     assert_eq!(plugin.pre_score(&handle, &mut state, &pod, &[]).code(), Code::Skip);
@@ -28,15 +28,15 @@ fn pod_without_claims_is_a_no_op_at_every_extension_point() {
 
 #[test]
 fn later_extension_points_fail_if_pre_filter_did_not_run() {
-    let bench = Bench::with_gates("", "StorageCapacityScoring=true");
-    let (handle, plugin, mut state) = (bench.world.handle(), &bench.plugin, CycleState::new());
-    let (pod, node) = (pod(&[]), Arc::clone(&bench.world.snapshot.list()[0]));
-    let answer = |status: Status| (status.code(), status.message());
+    let cluster = Cluster::with_gates("", "StorageCapacityScoring=true");
+    let (handle, plugin, mut state) = (cluster.world.handle(), &cluster.plugin, CycleState::new());
+    let (pod, node) = (pod(&[]), Arc::clone(&cluster.world.snapshot.list()[0]));
+    let result = |status: Status| (status.code(), status.message());
     let not_found = (Code::Error, "not found".to_owned());
-    assert_eq!(answer(plugin.filter(&handle, &state, &pod, &node)), not_found);
-    assert_eq!(answer(plugin.pre_score(&handle, &mut state, &pod, &[])), not_found);
-    assert_eq!(answer(plugin.score(&handle, &state, &pod, &node).unwrap_err()), not_found);
-    assert_eq!(answer(plugin.reserve(&handle, &mut state, &pod, &"a".into())), not_found);
+    assert_eq!(result(plugin.filter(&handle, &state, &pod, &node)), not_found);
+    assert_eq!(result(plugin.pre_score(&handle, &mut state, &pod, &[])), not_found);
+    assert_eq!(result(plugin.score(&handle, &state, &pod, &node).unwrap_err()), not_found);
+    assert_eq!(result(plugin.reserve(&handle, &mut state, &pod, &"a".into())), not_found);
 }
 
 #[test]
@@ -44,14 +44,14 @@ fn unusable_claim_is_rejected_in_pre_filter() {
     let lost = claim("lost", "local", "1Gi", ", volumeName: gone").replace("phase: Pending", "phase: Lost");
     let going = claim("going", "local", "1Gi", "")
         .replace("uid: uid-going", "uid: u, deletionTimestamp: '2026-01-01T00:00:00Z'");
-    let bench = Bench::new(&format!("{lost}{going}{}", claim("early", "now", "1Gi", "")));
+    let cluster = Cluster::new(&format!("{lost}{going}{}", claim("early", "now", "1Gi", "")));
     for (name, text) in [
         ("none", "persistentvolumeclaim \"none\" not found"),
         ("lost", "persistentvolumeclaim \"lost\" bound to non-existent persistentvolume \"gone\""),
         ("going", "persistentvolumeclaim \"going\" is being deleted"),
         ("early", "pod has unbound immediate PersistentVolumeClaims"),
     ] {
-        assert_eq!(refused(&bench, &pod(&[name])), (Code::UnschedulableAndUnresolvable, text.to_owned()));
+        assert_eq!(rejected(&cluster, &pod(&[name])), (Code::UnschedulableAndUnresolvable, text.to_owned()));
     }
 }
 
@@ -62,17 +62,17 @@ fn ephemeral_claim_must_be_owned_by_the_pod() {
     };
     let own = claim("p-own", "fast", "1Gi", "").replace("uid: uid-p-own", &owner("p"));
     let other = claim("p-other", "fast", "1Gi", "").replace("uid: uid-p-other", &owner("q"));
-    let bench = Bench::new(&format!("{own}{other}"));
+    let cluster = Cluster::new(&format!("{own}{other}"));
     let pod = |volume: &str| {
         pod_info(&format!(
             "{{metadata: {{name: p, namespace: default}}, spec: {{volumes: [{{name: {volume}, ephemeral: {{}}}}]}}}}"
         ))
     };
-    assert_eq!(bench.filter(&pod("own")), by_node(&[("a", ""), ("b", "")]));
-    let refused = |volume: &str| refused(&bench, &pod(volume)).1;
-    assert_eq!(refused("other"), "PVC default/p-other was not created for pod default/p (pod is not owner)");
+    assert_eq!(cluster.filter(&pod("own")), by_node(&[("a", ""), ("b", "")]));
+    let rejected = |volume: &str| rejected(&cluster, &pod(volume)).1;
+    assert_eq!(rejected("other"), "PVC default/p-other was not created for pod default/p (pod is not owner)");
     assert_eq!(
-        refused("late"),
+        rejected("late"),
         "waiting for ephemeral volume controller to create the persistentvolumeclaim \"p-late\""
     );
 }
@@ -80,46 +80,46 @@ fn ephemeral_claim_must_be_owned_by_the_pod() {
 #[test]
 fn missing_class_or_set_volume_name_means_immediate_binding() {
     let named = claim("named", "local", "1Gi", ", volumeName: v");
-    let bench = Bench::new(&format!("{named}{}", claim("unknown", "gone", "1Gi", "")));
+    let cluster = Cluster::new(&format!("{named}{}", claim("unknown", "gone", "1Gi", "")));
     for name in ["named", "unknown"] {
-        assert_eq!(refused(&bench, &pod(&[name])).1, "pod has unbound immediate PersistentVolumeClaims");
+        assert_eq!(rejected(&cluster, &pod(&[name])).1, "pod has unbound immediate PersistentVolumeClaims");
     }
 }
 
 #[test]
 fn bound_volume_restricts_the_pod_by_node_affinity() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}",
         volume("v", "1Gi", "east", ""),
         bound("data", "v"),
         bound("gone", "no-such-volume")
     ));
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", NODE_CONFLICT)]));
-    assert_eq!(bench.filter(&pod(&["gone"])), by_node(&[("a", VOLUME_MISSING), ("b", VOLUME_MISSING)]));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", NODE_CONFLICT)]));
+    assert_eq!(cluster.filter(&pod(&["gone"])), by_node(&[("a", VOLUME_MISSING), ("b", VOLUME_MISSING)]));
     // The check of the bound claims stops at the first conflict.
     assert_eq!(
-        bench.filter(&pod(&["data", "gone"])),
+        cluster.filter(&pod(&["data", "gone"])),
         by_node(&[("a", VOLUME_MISSING), ("b", NODE_CONFLICT)])
     );
 }
 
 #[test]
 fn reasons_are_in_upstream_order() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}",
         volume("v", "1Gi", "east", ""),
         bound("data", "v"),
         claim("new", "local", "5Gi", "")
     ));
     let both = format!("{NODE_CONFLICT}, {BIND_CONFLICT}");
-    assert_eq!(bench.filter(&pod(&["new", "data"])), by_node(&[("a", BIND_CONFLICT), ("b", &both)]));
+    assert_eq!(cluster.filter(&pod(&["new", "data"])), by_node(&[("a", BIND_CONFLICT), ("b", &both)]));
 }
 
 #[test]
 fn volume_must_satisfy_all_requirements_of_the_claim() {
     let fits = |volumes: &str, more: &str| {
-        let bench = Bench::new(&format!("{volumes}{}", claim("data", "local", "5Gi", more)));
-        bench.filter(&pod(&["data"])) == by_node(&[("a", ""), ("b", BIND_CONFLICT)])
+        let cluster = Cluster::new(&format!("{volumes}{}", claim("data", "local", "5Gi", more)));
+        cluster.filter(&pod(&["data"])) == by_node(&[("a", ""), ("b", BIND_CONFLICT)])
     };
     let usual = |more: &str| volume("v", "5Gi", "east", more);
     assert!(fits(&usual(""), ""));
@@ -150,25 +150,25 @@ fn volume_must_satisfy_all_requirements_of_the_claim() {
 #[test]
 fn a_selector_that_cannot_be_parsed_is_an_error() {
     let selector = ", selector: {matchExpressions: [{key: tier, operator: Near}]}";
-    let bench = Bench::new(&claim("data", "local", "1Gi", selector));
+    let cluster = Cluster::new(&claim("data", "local", "1Gi", selector));
     let text = "error creating internal label selector for claim: default/data: \"Near\" is not a valid label selector operator";
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", text), ("b", text)]));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", text), ("b", text)]));
 }
 
 #[test]
 fn reserved_volume_is_the_only_candidate() {
     let reserved = volume("big", "50Gi", "west", ", claimRef: {namespace: default, name: data}");
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{reserved}{}{}",
         volume("small", "5Gi", "east", ""),
         claim("data", "local", "5Gi", "")
     ));
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", BIND_CONFLICT), ("b", "")]));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", BIND_CONFLICT), ("b", "")]));
 }
 
 #[test]
 fn claims_of_one_pod_do_not_share_a_volume_and_the_smallest_comes_first() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}{}{}",
         volume("v5", "5Gi", "east", ""),
         volume("v9", "9Gi", "east", ""),
@@ -176,12 +176,12 @@ fn claims_of_one_pod_do_not_share_a_volume_and_the_smallest_comes_first() {
         claim("small", "local", "1Gi", ""),
         claim("third", "local", "1Gi", "")
     ));
-    assert_eq!(bench.filter(&pod(&["large", "small"])), by_node(&[("a", ""), ("b", BIND_CONFLICT)]));
+    assert_eq!(cluster.filter(&pod(&["large", "small"])), by_node(&[("a", ""), ("b", BIND_CONFLICT)]));
     let all = pod(&["large", "small", "third"]);
-    assert_eq!(bench.filter(&all), by_node(&[("a", BIND_CONFLICT), ("b", BIND_CONFLICT)]));
-    bench.reserve(&pod(&["large", "small"]), "a");
+    assert_eq!(cluster.filter(&all), by_node(&[("a", BIND_CONFLICT), ("b", BIND_CONFLICT)]));
+    cluster.reserve(&pod(&["large", "small"]), "a");
     let taken = |name: &str| {
-        bench.world.states.read(|state: &VolumeState| {
+        cluster.world.states.read(|state: &VolumeState| {
             let assumed = state.assumed("default-scheduler");
             let volume = assumed.volume(&state.known.volume(name).unwrap().volume);
             volume.spec.claim_ref.as_ref().unwrap().name.to_string()
@@ -198,7 +198,7 @@ fn provisioning_respects_allowed_topologies() {
             claim("data", "there", "1Gi", "")
         )
     };
-    let filter = |terms: &str| Bench::new(&class(terms)).filter(&pod(&["data"]));
+    let filter = |terms: &str| Cluster::new(&class(terms)).filter(&pod(&["data"]));
     let east = "{matchLabelExpressions: [{key: zone, values: [east]}]}";
     assert_eq!(filter("[]"), by_node(&[("a", ""), ("b", "")]));
     assert_eq!(filter(&format!("[{east}]")), by_node(&[("a", ""), ("b", BIND_CONFLICT)]));
@@ -213,14 +213,14 @@ fn provisioning_respects_allowed_topologies() {
 }
 
 /// Builds a fixture with a driver that publishes storage capacity, and the given capacities.
-fn with_capacities(capacities: &[&str]) -> Bench {
+fn with_capacities(capacities: &[&str]) -> Cluster {
     let mut text = "---\n{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {name: csi.example.com}, spec: {storageCapacity: true}}\n".to_owned();
     for (i, capacity) in capacities.iter().enumerate() {
         text += &format!(
             "---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: c{i}}}, storageClassName: fast, {capacity}}}\n"
         );
     }
-    Bench::new(&(text + &claim("data", "fast", "5Gi", "")))
+    Cluster::new(&(text + &claim("data", "fast", "5Gi", "")))
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn provisioning_needs_enough_capacity_if_the_driver_publishes_it() {
     assert_eq!(filter(&["nodeTopology: {}, capacity: 5Gi"]), by_node(&[("a", ""), ("b", "")]));
     assert_eq!(filter(&["capacity: 50Gi"]), neither, "no topology means nowhere");
     assert_eq!(filter(&["nodeTopology: {}, capacity: 4Gi"]), neither);
-    assert_eq!(filter(&["nodeTopology: {}"]), neither, "a capacity that is not known is none");
+    assert_eq!(filter(&["nodeTopology: {}"]), neither, "an unset capacity counts as zero");
     assert_eq!(filter(&["nodeTopology: {}, capacity: 50Gi, maximumVolumeSize: 4Gi"]), neither);
     assert_eq!(
         filter(&["nodeTopology: {}, capacity: 1Gi, maximumVolumeSize: 5Gi"]),
@@ -245,21 +245,21 @@ fn provisioning_needs_enough_capacity_if_the_driver_publishes_it() {
 
 #[test]
 fn capacity_is_not_checked_without_a_driver_or_a_storage_request() {
-    let bench = Bench::new(&claim("data", "fast", "5Gi", ""));
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", "")]));
-    let mut bench = with_capacities(&[]);
-    let mut claim = bench.claim("data");
+    let cluster = Cluster::new(&claim("data", "fast", "5Gi", ""));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", "")]));
+    let mut cluster = with_capacities(&[]);
+    let mut claim = cluster.claim("data");
     claim.spec.resources.requests.clear();
-    bench.put(claim.into());
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", "")]));
+    cluster.put(claim.into());
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", "")]));
 }
 
 #[test]
 fn claim_with_a_selected_node_fits_only_that_node() {
     let selected = claim("data", "fast", "5Gi", "")
         .replace("uid: uid-data", "uid: u, annotations: {volume.kubernetes.io/selected-node: b}");
-    let bench = Bench::new(&selected);
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", BIND_CONFLICT), ("b", "")]));
+    let cluster = Cluster::new(&selected);
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", BIND_CONFLICT), ("b", "")]));
 }
 
 #[test]
@@ -271,9 +271,9 @@ fn in_tree_volume_is_translated_on_migrated_nodes() {
         )
     };
     let csi_node = "---\n{kind: CSINode, apiVersion: storage.k8s.io/v1, metadata: {name: b, annotations: {storage.alpha.kubernetes.io/migrated-plugins: 'kubernetes.io/gce-pd,kubernetes.io/aws-ebs'}}}\n";
-    let bench = Bench::new(&format!("{}{csi_node}", disk("vol-1")));
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", NODE_CONFLICT)]));
-    let bench = Bench::new(&format!("{}{csi_node}", disk("aws://z1/disk")));
+    let cluster = Cluster::new(&format!("{}{csi_node}", disk("vol-1")));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", NODE_CONFLICT)]));
+    let cluster = Cluster::new(&format!("{}{csi_node}", disk("aws://z1/disk")));
     let error = "could not translate pv: failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume (aws://z1/disk)";
-    assert_eq!(bench.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", error)]));
+    assert_eq!(cluster.filter(&pod(&["data"])), by_node(&[("a", ""), ("b", error)]));
 }

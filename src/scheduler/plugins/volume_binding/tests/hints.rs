@@ -10,15 +10,15 @@ fn object(yaml: &str) -> Object {
 }
 
 /// Returns whether the queueing hint for `event` requeues a pod with these volumes.
-fn wakes(event: &str, volumes: &str, old: &str, new: &str) -> Result<bool, String> {
-    let bench = Bench::new("");
+fn requeues(event: &str, volumes: &str, old: &str, new: &str) -> Result<bool, String> {
+    let cluster = Cluster::new("");
     let pod = fixtures::pod(&format!(
         "{{metadata: {{name: p, namespace: default}}, spec: {{volumes: {volumes}}}}}"
     ));
-    let events = bench.plugin.events_to_register();
+    let events = cluster.plugin.events_to_register();
     let position = events.iter().position(|one| one.event.resource.as_str() == event).unwrap();
     let (old, new) = ((!old.is_empty()).then(|| object(old)), object(new));
-    let hint = fixtures::hint(&bench.plugin, position, &pod, old.as_ref(), Some(&new))?;
+    let hint = fixtures::hint(&cluster.plugin, position, &pod, old.as_ref(), Some(&new))?;
     Ok(hint == QueueingHint::Queue)
 }
 
@@ -28,7 +28,7 @@ const CLAIM: &str = "[{name: v, persistentVolumeClaim: {claimName: data}}]";
 fn registers_events_for_seven_resources() {
     use crate::framework::{ActionType, EventResource};
     let (add, update) = (ActionType::ADD, ActionType::UPDATE);
-    let events = Bench::new("").plugin.events_to_register();
+    let events = Cluster::new("").plugin.events_to_register();
     let events: Vec<_> = events
         .iter()
         .map(|one| (one.event.resource, one.event.action_type, one.queueing_hint_fn.is_some()))
@@ -54,12 +54,12 @@ fn claim_event_requeues_pods_that_use_the_claim() {
             "{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, namespace: {namespace}}}}}"
         )
     };
-    let wakes = |volumes: &str, new: &str| wakes("PersistentVolumeClaim", volumes, "", new);
-    assert_eq!(wakes(CLAIM, &claim("default", "data")), Ok(true));
-    assert_eq!(wakes(CLAIM, &claim("default", "other")), Ok(false));
-    assert_eq!(wakes(CLAIM, &claim("elsewhere", "data")), Ok(false));
-    assert_eq!(wakes("[{name: v, ephemeral: {}}]", &claim("default", "p-v")), Ok(true));
-    assert!(wakes(CLAIM, "{kind: Node, apiVersion: v1, metadata: {name: n1}}").is_err());
+    let requeues = |volumes: &str, new: &str| requeues("PersistentVolumeClaim", volumes, "", new);
+    assert_eq!(requeues(CLAIM, &claim("default", "data")), Ok(true));
+    assert_eq!(requeues(CLAIM, &claim("default", "other")), Ok(false));
+    assert_eq!(requeues(CLAIM, &claim("elsewhere", "data")), Ok(false));
+    assert_eq!(requeues("[{name: v, ephemeral: {}}]", &claim("default", "p-v")), Ok(true));
+    assert!(requeues(CLAIM, "{kind: Node, apiVersion: v1, metadata: {name: n1}}").is_err());
 }
 
 #[test]
@@ -69,12 +69,12 @@ fn storage_class_event_requeues_if_added_or_allowed_topologies_change() {
             "{{kind: StorageClass, apiVersion: storage.k8s.io/v1, metadata: {{name: s}}, provisioner: p{more}}}"
         )
     };
-    let wakes = |old: &str, new: &str| wakes("storage.k8s.io/StorageClass", CLAIM, old, new);
-    assert_eq!(wakes("", &class("")), Ok(true));
-    assert_eq!(wakes(&class(""), &class(", reclaimPolicy: Retain")), Ok(false));
-    assert_eq!(wakes(&class(""), &class(", allowedTopologies: []")), Ok(false));
+    let requeues = |old: &str, new: &str| requeues("storage.k8s.io/StorageClass", CLAIM, old, new);
+    assert_eq!(requeues("", &class("")), Ok(true));
+    assert_eq!(requeues(&class(""), &class(", reclaimPolicy: Retain")), Ok(false));
+    assert_eq!(requeues(&class(""), &class(", allowedTopologies: []")), Ok(false));
     let topologies = ", allowedTopologies: [{matchLabelExpressions: [{key: zone, values: [a]}]}]";
-    assert_eq!(wakes(&class(""), &class(topologies)), Ok(true));
+    assert_eq!(requeues(&class(""), &class(topologies)), Ok(true));
 }
 
 #[test]
@@ -84,17 +84,17 @@ fn storage_capacity_event_requeues_if_added_or_increased() {
             "{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: c}}, storageClassName: s{more}}}"
         )
     };
-    let wakes = |old: &str, new: &str| {
+    let requeues = |old: &str, new: &str| {
         let old = if old == "-" { String::new() } else { capacity(old) };
-        wakes("storage.k8s.io/CSIStorageCapacity", CLAIM, &old, &capacity(new))
+        requeues("storage.k8s.io/CSIStorageCapacity", CLAIM, &old, &capacity(new))
     };
-    assert_eq!(wakes("-", ""), Ok(true));
-    assert_eq!(wakes("", ""), Ok(false));
-    assert_eq!(wakes("", ", capacity: 1Gi"), Ok(true));
-    assert_eq!(wakes(", capacity: 1Gi", ", capacity: 2Gi"), Ok(true));
-    assert_eq!(wakes(", capacity: 1Gi", ", capacity: 1024Mi"), Ok(false));
-    assert_eq!(wakes(", capacity: 2Gi", ", capacity: 9Gi, maximumVolumeSize: 1Gi"), Ok(false));
-    assert_eq!(wakes(", capacity: 2Gi", ""), Ok(false));
+    assert_eq!(requeues("-", ""), Ok(true));
+    assert_eq!(requeues("", ""), Ok(false));
+    assert_eq!(requeues("", ", capacity: 1Gi"), Ok(true));
+    assert_eq!(requeues(", capacity: 1Gi", ", capacity: 2Gi"), Ok(true));
+    assert_eq!(requeues(", capacity: 1Gi", ", capacity: 1024Mi"), Ok(false));
+    assert_eq!(requeues(", capacity: 2Gi", ", capacity: 9Gi, maximumVolumeSize: 1Gi"), Ok(false));
+    assert_eq!(requeues(", capacity: 2Gi", ""), Ok(false));
 }
 
 #[test]
@@ -104,12 +104,12 @@ fn csi_node_event_requeues_if_added_or_migrated_plugins_change() {
             "{{kind: CSINode, apiVersion: storage.k8s.io/v1, metadata: {{name: n1, annotations: {{storage.alpha.kubernetes.io/migrated-plugins: '{plugins}'}}}}}}"
         )
     };
-    let wakes = |old: &str, new: &str| wakes("storage.k8s.io/CSINode", CLAIM, old, new);
-    assert_eq!(wakes("", &node("")), Ok(true));
-    assert_eq!(wakes(&node("x"), &node("x")), Ok(false));
-    assert_eq!(wakes(&node("x"), &node("x,y")), Ok(true));
+    let requeues = |old: &str, new: &str| requeues("storage.k8s.io/CSINode", CLAIM, old, new);
+    assert_eq!(requeues("", &node("")), Ok(true));
+    assert_eq!(requeues(&node("x"), &node("x")), Ok(false));
+    assert_eq!(requeues(&node("x"), &node("x,y")), Ok(true));
     let bare = "{kind: CSINode, apiVersion: storage.k8s.io/v1, metadata: {name: n1}}";
-    assert_eq!(wakes(bare, &node("")), Ok(false));
+    assert_eq!(requeues(bare, &node("")), Ok(false));
 }
 
 #[test]
@@ -119,13 +119,13 @@ fn csi_driver_disabling_storage_capacity_requeues_pods_with_its_inline_volumes()
             "{{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {{name: d}}, spec: {{storageCapacity: {capacity}}}}}"
         )
     };
-    let wakes = |volumes: &str, old: &str, new: &str| {
-        wakes("storage.k8s.io/CSIDriver", volumes, &driver(old), &driver(new))
+    let requeues = |volumes: &str, old: &str, new: &str| {
+        requeues("storage.k8s.io/CSIDriver", volumes, &driver(old), &driver(new))
     };
     let inline = "[{name: v, csi: {driver: d}}]";
-    assert_eq!(wakes(inline, "true", "false"), Ok(true));
-    assert_eq!(wakes(inline, "true", "null"), Ok(true));
-    assert_eq!(wakes(inline, "false", "true"), Ok(false));
-    assert_eq!(wakes("[{name: v, csi: {driver: e}}]", "true", "false"), Ok(false));
-    assert_eq!(wakes(CLAIM, "true", "false"), Ok(false), "whatever its claims");
+    assert_eq!(requeues(inline, "true", "false"), Ok(true));
+    assert_eq!(requeues(inline, "true", "null"), Ok(true));
+    assert_eq!(requeues(inline, "false", "true"), Ok(false));
+    assert_eq!(requeues("[{name: v, csi: {driver: e}}]", "true", "false"), Ok(false));
+    assert_eq!(requeues(CLAIM, "true", "false"), Ok(false), "whatever its claims");
 }

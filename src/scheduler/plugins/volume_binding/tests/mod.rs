@@ -16,6 +16,7 @@ use super::*;
 use crate::framework::ApiWrite;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
 use crate::framework::testing::TestWorld;
+use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, NamespacedName, Object};
 
 /// Two nodes in two zones, a StorageClass for static volumes and two for dynamic provisioning.
@@ -32,16 +33,16 @@ const CLUSTER: &str = "\
 ";
 
 /// The plugin with a small test cluster.
-struct Bench {
+struct Cluster {
     world: TestWorld,
     plugin: VolumeBinding,
     version: u64,
 }
 
 /// The Filter message for each node, or the PreFilter status if PreFilter fails.
-type Answers = Result<Vec<(String, String)>, Status>;
+type FilterResults = Result<Vec<(String, String)>, Status>;
 
-impl Bench {
+impl Cluster {
     /// Creates the default cluster with these additional objects.
     fn new(objects: &str) -> Self {
         Self::with_gates(objects, "")
@@ -55,66 +56,56 @@ impl Bench {
         world.framework.profile_name = Str::from("default-scheduler");
         world.framework.plugins.filter.push(Arc::new(plugin.clone()));
         plugin.add_states(&mut world.states);
-        let mut bench = Self { world, plugin, version: 0 };
-        for object in bench.world.objects.clone().iter() {
-            bench.put(object);
+        let mut cluster = Self { world, plugin, version: 0 };
+        for object in cluster.world.objects.clone().iter() {
+            cluster.put(object);
         }
-        bench
+        cluster
     }
 
     /// Simulates a watch event that adds or updates an object.
     fn put(&mut self, mut object: Object) {
         self.version += 1;
         object.metadata_mut().resource_version = self.version.to_string();
-        let old = self.world.objects.insert(object.clone());
-        self.world.states.object_changed(&self.world.objects, old.as_ref(), Some(&object));
+        self.world.put(object);
     }
 
-    /// Simulates a watch event that deletes an object.
-    fn delete(&mut self, kind: schedscope_api::Kind, key: &NamespacedName) {
-        if let Some(old) = self.world.objects.remove(kind, key) {
-            self.world.states.object_changed(&self.world.objects, Some(&old), None);
-        }
-    }
-
-    fn volume(&self, name: &str) -> schedscope_api::objects::PersistentVolume {
+    fn volume(&self, name: &str) -> PersistentVolume {
         let key = NamespacedName::cluster(name);
-        schedscope_api::objects::PersistentVolume::clone(&self.world.objects.persistent_volumes[&key])
+        PersistentVolume::clone(&self.world.objects.persistent_volumes[&key])
     }
 
-    fn claim(&self, name: &str) -> schedscope_api::objects::PersistentVolumeClaim {
+    fn claim(&self, name: &str) -> PersistentVolumeClaim {
         let key = NamespacedName::new("default", name);
-        schedscope_api::objects::PersistentVolumeClaim::clone(
-            &self.world.objects.persistent_volume_claims[&key],
-        )
+        PersistentVolumeClaim::clone(&self.world.objects.persistent_volume_claims[&key])
     }
 
     /// Applies a write as the API server would, and returns the stored object.
-    fn carry_out(&mut self, write: &ApiWrite) -> Object {
+    fn apply(&mut self, write: &ApiWrite) -> Object {
         self.put(write.object.clone());
         self.world.objects.get(write.object.kind(), &write.object.key()).unwrap()
     }
 
     /// Runs PreFilter for the pod and returns the cycle state.
-    fn begin(&self, pod: &PodInfo) -> Result<CycleState, Status> {
+    fn pre_filter(&self, pod: &PodInfo) -> Result<CycleState, Status> {
         let mut state = CycleState::new();
         let (_, status) = self.plugin.pre_filter(&self.world.handle(), &mut state, pod, &[]);
         if status.is_success() || status.is_skip() { Ok(state) } else { Err(status) }
     }
 
     /// Runs PreFilter, then Filter on each node.
-    fn filter(&self, pod: &PodInfo) -> Answers {
-        let state = self.begin(pod)?;
-        let answer = |node: &Arc<NodeInfo>| {
+    fn filter(&self, pod: &PodInfo) -> FilterResults {
+        let state = self.pre_filter(pod)?;
+        let result = |node: &Arc<NodeInfo>| {
             let status = self.plugin.filter(&self.world.handle(), &state, pod, node);
             (node.name().to_string(), status.message())
         };
-        Ok(self.world.snapshot.list().iter().map(answer).collect())
+        Ok(self.world.snapshot.list().iter().map(result).collect())
     }
 
     /// Runs PreFilter and Reserve, which must succeed, and returns the cycle state.
     fn reserve(&self, pod: &PodInfo, node: &str) -> CycleState {
-        let mut state = self.begin(pod).unwrap();
+        let mut state = self.pre_filter(pod).unwrap();
         let status = self.plugin.reserve(&self.world.handle(), &mut state, pod, &node.into());
         assert!(status.is_success(), "{}", status.message());
         state
@@ -196,8 +187,8 @@ fn named_pod(name: &str, claims: &[&str]) -> PodInfo {
     ))
 }
 
-fn by_node(answers: &[(&str, &str)]) -> Answers {
-    Ok(answers.iter().map(|(node, reason)| ((*node).to_owned(), (*reason).to_owned())).collect())
+fn by_node(results: &[(&str, &str)]) -> FilterResults {
+    Ok(results.iter().map(|(node, reason)| ((*node).to_owned(), (*reason).to_owned())).collect())
 }
 
 fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {

@@ -11,8 +11,8 @@ fn done(text: &str) -> PreBindProgress {
 }
 
 /// Creates a cluster with a static volume for the claim `data` and dynamic provisioning for the claim `made`.
-fn bench() -> Bench {
-    Bench::new(&format!(
+fn cluster() -> Cluster {
+    Cluster::new(&format!(
         "---\n{{kind: Pod, apiVersion: v1, metadata: {{name: p}}}}\n{}{}{}",
         volume("v", "5Gi", "east", ""),
         claim("data", "local", "5Gi", ""),
@@ -22,82 +22,82 @@ fn bench() -> Bench {
 
 /// Completes all writes for a pod that is reserved on node `a`. The first binding check is due one second
 /// later.
-fn write_all(bench: &mut Bench, state: &mut CycleState, pod: &PodInfo) -> Vec<Object> {
+fn write_all(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> Vec<Object> {
     let mut written = Vec::new();
     loop {
-        let (progress, writes) = bench.pre_bind(state, pod, "a");
+        let (progress, writes) = cluster.pre_bind(state, pod, "a");
         let [write] = writes.as_slice() else {
-            let first_look = bench.world.now + Duration::from_secs(1);
-            assert_eq!(progress, PreBindProgress::Pending { wake_at: Some(first_look) });
+            let first_poll = cluster.world.now + Duration::from_secs(1);
+            assert_eq!(progress, PreBindProgress::Pending { wake_at: Some(first_poll) });
             return written;
         };
         assert_eq!((progress, write.verb), (PENDING, WriteVerb::Update));
         // No further write is requested while one is in flight.
-        assert_eq!(bench.pre_bind(state, pod, "a"), (PENDING, Vec::new()));
-        let answer = bench.carry_out(write);
-        written.push(answer.clone());
-        state.put_write_result(names::VOLUME_BINDING, write.clone(), Ok(answer));
+        assert_eq!(cluster.pre_bind(state, pod, "a"), (PENDING, Vec::new()));
+        let result = cluster.apply(write);
+        written.push(result.clone());
+        state.put_write_result(names::VOLUME_BINDING, write.clone(), Ok(result));
     }
 }
 
 /// Advances the clock by one second and calls PreBind.
-fn look(bench: &mut Bench, state: &mut CycleState, pod: &PodInfo) -> PreBindProgress {
-    bench.world.now += Duration::from_secs(1);
-    bench.pre_bind(state, pod, "a").0
+fn poll(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> PreBindProgress {
+    cluster.world.now += Duration::from_secs(1);
+    cluster.pre_bind(state, pod, "a").0
 }
 
-fn wait_for_another_second(bench: &Bench) -> PreBindProgress {
-    PreBindProgress::Pending { wake_at: Some(bench.world.now + Duration::from_secs(1)) }
+fn wait_for_another_second(cluster: &Cluster) -> PreBindProgress {
+    PreBindProgress::Pending { wake_at: Some(cluster.world.now + Duration::from_secs(1)) }
 }
 
 /// Binds a claim, as the PV controller does for `data` and the provisioner for `made`.
-fn bind(bench: &mut Bench, name: &str, volume: &str) {
-    let mut claim = bench.claim(name);
+fn bind(cluster: &mut Cluster, name: &str, volume: &str) {
+    let mut claim = cluster.claim(name);
     claim.spec.volume_name = volume.into();
     claim.metadata.annotations.insert(BIND_COMPLETED.into(), "yes".into());
     claim.status.phase = "Bound".into();
-    bench.put(claim.into());
+    cluster.put(claim.into());
 }
 
 #[test]
 fn reserve_assumes_volumes_and_unreserve_reverts_them() {
-    let bench = bench();
-    let before = bench.digest();
+    let cluster = cluster();
+    let before = cluster.digest();
     let pod = pod(&["data", "made"]);
-    let mut state = bench.reserve(&pod, "a");
-    assert_eq!(bench.assumed(), (vec!["v".to_owned()], vec!["made".to_owned()]));
-    assert_ne!(bench.digest(), before);
+    let mut state = cluster.reserve(&pod, "a");
+    assert_eq!(cluster.assumed(), (vec!["v".to_owned()], vec!["made".to_owned()]));
+    assert_ne!(cluster.digest(), before);
     let (result, status) =
-        bench.plugin.pre_bind_pre_flight(&bench.world.handle(), &mut state, &pod, &"a".into());
+        cluster.plugin.pre_bind_pre_flight(&cluster.world.handle(), &mut state, &pod, &"a".into());
     assert!(result.allow_parallel && status.is_success());
-    bench.unreserve(&mut state, &pod, "a");
-    assert_eq!((bench.assumed(), bench.digest()), ((Vec::new(), Vec::new()), before));
+    cluster.unreserve(&mut state, &pod, "a");
+    assert_eq!((cluster.assumed(), cluster.digest()), ((Vec::new(), Vec::new()), before));
 }
 
 #[test]
 fn assumed_volume_is_unavailable_to_other_claims() {
-    let bench = Bench::new(&format!(
+    let cluster = Cluster::new(&format!(
         "{}{}{}",
         volume("v", "5Gi", "east", ""),
         claim("data", "local", "5Gi", ""),
         claim("more", "local", "5Gi", "")
     ));
-    bench.reserve(&pod(&["data"]), "a");
+    cluster.reserve(&pod(&["data"]), "a");
     let conflict = super::super::binder::BIND_CONFLICT;
     assert_eq!(
-        bench.filter(&named_pod("q", &["more"])),
+        cluster.filter(&named_pod("q", &["more"])),
         by_node(&[("a", conflict), ("b", conflict)]),
         "the only volume is taken"
     );
-    assert_eq!(bench.filter(&named_pod("q", &["data"])), by_node(&[("a", ""), ("b", conflict)]));
+    assert_eq!(cluster.filter(&named_pod("q", &["data"])), by_node(&[("a", ""), ("b", conflict)]));
 }
 
 #[test]
 fn volumes_are_written_before_claims_and_bindings_are_polled_every_second() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["made", "data"]);
-    let mut state = bench.reserve(&pod, "a");
-    let written = write_all(&mut bench, &mut state, &pod);
+    let mut state = cluster.reserve(&pod, "a");
+    let written = write_all(&mut cluster, &mut state, &pod);
     let [Object::PersistentVolume(volume), Object::PersistentVolumeClaim(claim)] = written.as_slice() else {
         unreachable!("two writes, the volume first: {written:?}")
     };
@@ -106,85 +106,85 @@ fn volumes_are_written_before_claims_and_bindings_are_polled_every_second() {
     assert_eq!((reference.kind.as_str(), reference.api_version.as_str()), ("PersistentVolumeClaim", "v1"));
     assert_eq!(volume.metadata.annotations.get(BOUND_BY_CONTROLLER).map(|value| &**value), Some("yes"));
     assert_eq!(claim.metadata.annotations.get(SELECTED_NODE).map(|node| &**node), Some("a"));
-    assert_eq!(bench.assumed(), (Vec::new(), Vec::new()), "the watch has reported it");
-    let progress = look(&mut bench, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&bench));
-    bind(&mut bench, "data", "v");
+    assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()), "the watch has reported it");
+    let progress = poll(&mut cluster, &mut state, &pod);
+    assert_eq!(progress, wait_for_another_second(&cluster));
+    bind(&mut cluster, "data", "v");
     // The bindings are not checked again until the poll interval has elapsed.
-    let progress = bench.pre_bind(&mut state, &pod, "a").0;
-    assert_eq!(progress, wait_for_another_second(&bench));
-    let progress = look(&mut bench, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&bench), "the other claim is not bound");
-    bind(&mut bench, "made", "new");
-    let progress = look(&mut bench, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&bench), "its volume has not been reported yet");
-    let mut made = bench.volume("v");
+    let progress = cluster.pre_bind(&mut state, &pod, "a").0;
+    assert_eq!(progress, wait_for_another_second(&cluster));
+    let progress = poll(&mut cluster, &mut state, &pod);
+    assert_eq!(progress, wait_for_another_second(&cluster), "the other claim is not bound");
+    bind(&mut cluster, "made", "new");
+    let progress = poll(&mut cluster, &mut state, &pod);
+    assert_eq!(progress, wait_for_another_second(&cluster), "its volume has not been reported yet");
+    let mut made = cluster.volume("v");
     made.metadata.name = "new".into();
-    bench.put(made.into());
-    assert_eq!(look(&mut bench, &mut state, &pod), done(""));
+    cluster.put(made.into());
+    assert_eq!(poll(&mut cluster, &mut state, &pod), done(""));
 }
 
 #[test]
 fn failed_write_fails_pre_bind_and_reverts_remaining_assumptions() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["data", "made"]);
-    let mut state = bench.reserve(&pod, "a");
-    let (_, writes) = bench.pre_bind(&mut state, &pod, "a");
-    let refused = failure(ApiFailureReason::Conflict, "the object has been modified");
-    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Err(refused));
-    assert_eq!(bench.pre_bind(&mut state, &pod, "a").0, done("the object has been modified"));
-    assert_eq!(bench.assumed(), (Vec::new(), Vec::new()));
-    let mut state = bench.reserve(&pod, "a");
-    let (_, writes) = bench.pre_bind(&mut state, &pod, "a");
-    let written = bench.carry_out(&writes[0]);
+    let mut state = cluster.reserve(&pod, "a");
+    let (_, writes) = cluster.pre_bind(&mut state, &pod, "a");
+    let rejected = failure(ApiFailureReason::Conflict, "the object has been modified");
+    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Err(rejected));
+    assert_eq!(cluster.pre_bind(&mut state, &pod, "a").0, done("the object has been modified"));
+    assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
+    let mut state = cluster.reserve(&pod, "a");
+    let (_, writes) = cluster.pre_bind(&mut state, &pod, "a");
+    let written = cluster.apply(&writes[0]);
     state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Ok(written));
-    let (_, writes) = bench.pre_bind(&mut state, &pod, "a");
-    let refused = failure(ApiFailureReason::Other, "no");
-    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Err(refused));
-    assert_eq!(bench.pre_bind(&mut state, &pod, "a").0, done("no"));
-    assert_eq!(bench.assumed(), (Vec::new(), Vec::new()));
-    assert!(bench.volume("v").spec.claim_ref.is_some(), "what is written stays");
+    let (_, writes) = cluster.pre_bind(&mut state, &pod, "a");
+    let rejected = failure(ApiFailureReason::Other, "no");
+    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Err(rejected));
+    assert_eq!(cluster.pre_bind(&mut state, &pod, "a").0, done("no"));
+    assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
+    assert!(cluster.volume("v").spec.claim_ref.is_some(), "completed writes are not reverted");
 }
 
 #[test]
 fn a_volume_that_has_changed_since_filter_cannot_be_assumed() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = bench.begin(&pod).unwrap();
-    let seen = bench.volume("v");
-    bench.put(seen.clone().into());
-    let status = bench.plugin.reserve(&bench.world.handle(), &mut state, &pod, &"a".into());
-    let (stored, seen) = (bench.version, seen.metadata.resource_version);
+    let mut state = cluster.pre_filter(&pod).unwrap();
+    let seen = cluster.volume("v");
+    cluster.put(seen.clone().into());
+    let status = cluster.plugin.reserve(&cluster.world.handle(), &mut state, &pod, &"a".into());
+    let (stored, seen) = (cluster.version, seen.metadata.resource_version);
     assert_eq!(status.message(), format!("\"v\" is out of sync (stored: {stored}, assume: {seen})"));
-    bench.delete(Kind::PersistentVolume, &NamespacedName::cluster("v"));
-    let status = bench.plugin.reserve(&bench.world.handle(), &mut state, &pod, &"a".into());
+    cluster.world.remove(Kind::PersistentVolume, &NamespacedName::cluster("v"));
+    let status = cluster.plugin.reserve(&cluster.world.handle(), &mut state, &pod, &"a".into());
     assert_eq!(status.message(), "persistentvolumes \"v\" not found");
-    assert_eq!(bench.assumed(), (Vec::new(), Vec::new()));
+    assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
 }
 
 /// Completes the writes, runs `happens` and returns the result of the next binding check.
-fn after(claims: &[&str], happens: impl Fn(&mut Bench)) -> PreBindProgress {
-    let mut bench = bench();
+fn after(claims: &[&str], happens: impl Fn(&mut Cluster)) -> PreBindProgress {
+    let mut cluster = cluster();
     let pod = pod(claims);
-    let mut state = bench.reserve(&pod, "a");
-    write_all(&mut bench, &mut state, &pod);
-    happens(&mut bench);
-    look(&mut bench, &mut state, &pod)
+    let mut state = cluster.reserve(&pod, "a");
+    write_all(&mut cluster, &mut state, &pod);
+    happens(&mut cluster);
+    poll(&mut cluster, &mut state, &pod)
 }
 
 #[test]
 fn binding_check_reports_changes_that_invalidate_the_binding() {
-    let text = |claims: &[&str], happens: &dyn Fn(&mut Bench)| match after(claims, happens) {
+    let text = |claims: &[&str], happens: &dyn Fn(&mut Cluster)| match after(claims, happens) {
         PreBindProgress::Done(status) => status.message(),
         PreBindProgress::Pending { .. } => String::new(),
     };
     let (data, made) = (&["data"][..], &["made"][..]);
     let key = |name: &str| NamespacedName::new("default", name);
-    let gone = |kind, key: NamespacedName| move |bench: &mut Bench| bench.delete(kind, &key);
+    let gone = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.world.remove(kind, &key);
     for (claims, happens, expected) in [
         (
             data,
-            &gone(Kind::Pod, key("p")) as &dyn Fn(&mut Bench),
+            &gone(Kind::Pod, key("p")) as &dyn Fn(&mut Cluster),
             "binding volumes: pod does not exist any more: pod \"p\" not found",
         ),
         (
@@ -209,38 +209,38 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
         ),
         (
             data,
-            &|bench| {
-                let mut volume = bench.volume("v");
+            &|cluster| {
+                let mut volume = cluster.volume("v");
                 volume.spec.claim_ref = None;
-                bench.put(volume.into());
+                cluster.put(volume.into());
             },
             "binding volumes: ClaimRef got reset for pv \"v\"",
         ),
         (
             data,
-            &|bench| {
+            &|cluster| {
                 let mut node =
-                    schedscope_api::objects::Node::clone(bench.world.objects.node(&"a".into()).unwrap());
+                    schedscope_api::objects::Node::clone(cluster.world.objects.node(&"a".into()).unwrap());
                 node.metadata.labels.clear();
-                bench.put(node.into());
+                cluster.put(node.into());
             },
             "binding volumes: pv \"v\" node affinity doesn't match node \"a\": no matching NodeSelectorTerms",
         ),
         (
             made,
-            &|bench| {
-                let mut claim = bench.claim("made");
+            &|cluster| {
+                let mut claim = cluster.claim("made");
                 claim.metadata.annotations.clear();
-                bench.put(claim.into());
+                cluster.put(claim.into());
             },
             "binding volumes: selectedNode annotation reset for PVC \"made\"",
         ),
         (
             made,
-            &|bench| {
-                let mut claim = bench.claim("made");
+            &|cluster| {
+                let mut claim = cluster.claim("made");
                 claim.metadata.annotations.insert(SELECTED_NODE.into(), "b".into());
-                bench.put(claim.into());
+                cluster.put(claim.into());
             },
             "binding volumes: provisioning failed for PVC \"made\"",
         ),
@@ -251,68 +251,68 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
 
 #[test]
 fn pre_bind_waits_for_the_watch_event_of_its_own_write() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = bench.reserve(&pod, "a");
-    let (_, writes) = bench.pre_bind(&mut state, &pod, "a");
-    let mut answer = writes[0].object.clone();
-    answer.metadata_mut().resource_version = "1000".to_owned();
-    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Ok(answer));
-    bench.pre_bind(&mut state, &pod, "a");
-    assert_eq!(bench.assumed().0, ["v"], "it is assumed until then");
-    let progress = look(&mut bench, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&bench));
+    let mut state = cluster.reserve(&pod, "a");
+    let (_, writes) = cluster.pre_bind(&mut state, &pod, "a");
+    let mut result = writes[0].object.clone();
+    result.metadata_mut().resource_version = "1000".to_owned();
+    state.put_write_result(names::VOLUME_BINDING, writes[0].clone(), Ok(result));
+    cluster.pre_bind(&mut state, &pod, "a");
+    assert_eq!(cluster.assumed().0, ["v"], "it is assumed until then");
+    let progress = poll(&mut cluster, &mut state, &pod);
+    assert_eq!(progress, wait_for_another_second(&cluster));
 }
 
 /// Returns the cycle state of a pod whose claim is still unbound one second before the ten-minute timeout.
-fn waited_long(bench: &mut Bench, pod: &PodInfo) -> CycleState {
-    let mut state = bench.reserve(pod, "a");
-    write_all(bench, &mut state, pod);
+fn waited_long(cluster: &mut Cluster, pod: &PodInfo) -> CycleState {
+    let mut state = cluster.reserve(pod, "a");
+    write_all(cluster, &mut state, pod);
     for _ in 1..600 {
-        let progress = look(bench, &mut state, pod);
-        assert_eq!(progress, wait_for_another_second(bench));
+        let progress = poll(cluster, &mut state, pod);
+        assert_eq!(progress, wait_for_another_second(cluster));
     }
     state
 }
 
 #[test]
 fn binding_times_out_after_ten_minutes() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = waited_long(&mut bench, &pod);
-    assert_eq!(look(&mut bench, &mut state, &pod), done("binding volumes: context deadline exceeded"));
+    let mut state = waited_long(&mut cluster, &pod);
+    assert_eq!(poll(&mut cluster, &mut state, &pod), done("binding volumes: context deadline exceeded"));
 }
 
 #[test]
 fn binding_that_completes_exactly_at_the_deadline_succeeds() {
-    let mut bench = bench();
+    let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = waited_long(&mut bench, &pod);
-    bind(&mut bench, "data", "v");
-    assert_eq!(look(&mut bench, &mut state, &pod), done(""));
+    let mut state = waited_long(&mut cluster, &pod);
+    bind(&mut cluster, "data", "v");
+    assert_eq!(poll(&mut cluster, &mut state, &pod), done(""));
 }
 
 #[test]
 fn preemption_cancels_pre_bind_with_its_reason() {
-    let bench = bench();
+    let cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = bench.reserve(&pod, "a");
-    let (handle, node) = (bench.world.handle(), "a".into());
-    let progress = bench.plugin.pre_bind(&handle, &mut state, &pod, &node, Some("preempted"));
+    let mut state = cluster.reserve(&pod, "a");
+    let (handle, node) = (cluster.world.handle(), "a".into());
+    let progress = cluster.plugin.pre_bind(&handle, &mut state, &pod, &node, Some("preempted"));
     assert_eq!(progress, done("preempted"));
-    assert_eq!(bench.assumed(), (Vec::new(), Vec::new()));
+    assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
 }
 
 #[test]
 fn each_profile_has_its_own_assume_cache() {
-    let mut bench = bench();
-    bench.reserve(&pod(&["data"]), "a");
-    bench.world.framework.profile_name = "other".into();
-    assert_eq!(bench.filter(&named_pod("q", &["data"])).unwrap()[0].1, "");
-    let state = bench.reserve(&named_pod("q", &["data"]), "a");
+    let mut cluster = cluster();
+    cluster.reserve(&pod(&["data"]), "a");
+    cluster.world.framework.profile_name = "other".into();
+    assert_eq!(cluster.filter(&named_pod("q", &["data"])).unwrap()[0].1, "");
+    let state = cluster.reserve(&named_pod("q", &["data"]), "a");
     assert_eq!(state.entries().count(), 1);
     let assumed = |profile: &str| {
-        bench.world.states.read(|state: &VolumeState| state.assumed(profile).volumes().count()).unwrap()
+        cluster.world.states.read(|state: &VolumeState| state.assumed(profile).volumes().count()).unwrap()
     };
     assert_eq!((assumed("default-scheduler"), assumed("other")), (1, 1));
 }

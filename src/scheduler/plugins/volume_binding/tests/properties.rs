@@ -16,7 +16,7 @@ enum Op {
     /// Releases the pod's volumes.
     Unreserve { pod: usize },
     /// Calls PreBind and applies or rejects the writes that it requests.
-    Write { pod: usize, is_refused: bool },
+    Write { pod: usize, is_rejected: bool },
     /// Binds a claim to the volume that is reserved for it, if any, as the PV controller does.
     Bind { claim: usize },
     /// Resets a volume to its initial state.
@@ -38,7 +38,7 @@ fn op() -> impl Strategy<Value = Op> {
     prop_oneof![
         4 => pod().prop_map(|pod| Op::Schedule { pod }),
         2 => pod().prop_map(|pod| Op::Unreserve { pod }),
-        4 => (pod(), prop::bool::weighted(0.2)).prop_map(|(pod, is_refused)| Op::Write { pod, is_refused }),
+        4 => (pod(), prop::bool::weighted(0.2)).prop_map(|(pod, is_rejected)| Op::Write { pod, is_rejected }),
         2 => (0..CLAIMS).prop_map(|claim| Op::Bind { claim }),
         1 => volume().prop_map(|volume| Op::Release { volume }),
         1 => volume().prop_map(|index| Op::Touch { kind: Kind::PersistentVolume, index }),
@@ -52,7 +52,7 @@ fn volume_yaml(i: usize) -> String {
 }
 
 struct Model {
-    bench: Bench,
+    cluster: Cluster,
     /// The reserved pods with their nodes.
     reserved: BTreeMap<usize, (PodInfo, String, CycleState)>,
     empty: u64,
@@ -71,9 +71,9 @@ impl Model {
         for i in 0..PODS {
             objects += &format!("---\n{{kind: Pod, apiVersion: v1, metadata: {{name: p{i}}}}}\n");
         }
-        let bench = Bench::new(&objects);
-        let empty = bench.digest();
-        Self { bench, reserved: BTreeMap::new(), empty }
+        let cluster = Cluster::new(&objects);
+        let empty = cluster.digest();
+        Self { cluster, reserved: BTreeMap::new(), empty }
     }
 
     fn apply(&mut self, op: &Op) {
@@ -81,13 +81,13 @@ impl Model {
             Op::Schedule { pod } if !self.reserved.contains_key(pod) => self.schedule(*pod),
             Op::Schedule { .. } => {}
             Op::Unreserve { pod } => self.unreserve(*pod),
-            Op::Write { pod, is_refused } => self.write(*pod, *is_refused),
+            Op::Write { pod, is_rejected } => self.write(*pod, *is_rejected),
             Op::Bind { claim } => self.bind(&format!("c{claim}")),
             Op::Release { volume } => {
                 let source =
                     schedscope_api::manifest::Source { name: String::new(), text: volume_yaml(*volume) };
                 for object in schedscope_api::manifest::load(&[source]).unwrap().objects {
-                    self.bench.put(object);
+                    self.cluster.put(object);
                 }
             }
             Op::Touch { kind, index } => {
@@ -95,13 +95,13 @@ impl Model {
                     Kind::PersistentVolume => NamespacedName::cluster(format!("v{index}")),
                     _ => NamespacedName::new("default", format!("c{index}")),
                 };
-                if let Some(object) = self.bench.world.objects.get(*kind, &key) {
-                    self.bench.put(object);
+                if let Some(object) = self.cluster.world.objects.get(*kind, &key) {
+                    self.cluster.put(object);
                 }
             }
             Op::Delete { volume } => {
                 let key = NamespacedName::cluster(format!("v{volume}"));
-                self.bench.delete(Kind::PersistentVolume, &key);
+                self.cluster.world.remove(Kind::PersistentVolume, &key);
             }
         }
     }
@@ -109,31 +109,31 @@ impl Model {
     fn schedule(&mut self, index: usize) {
         let claims = [format!("c{}", index * 2), format!("c{}", index * 2 + 1)];
         let pod = named_pod(&format!("p{index}"), &[&claims[0], &claims[1]]);
-        let Ok(answers) = self.bench.filter(&pod) else { return };
-        let Some((node, _)) = answers.into_iter().find(|(_, reasons)| reasons.is_empty()) else { return };
-        let state = self.bench.reserve(&pod, &node);
+        let Ok(results) = self.cluster.filter(&pod) else { return };
+        let Some((node, _)) = results.into_iter().find(|(_, reasons)| reasons.is_empty()) else { return };
+        let state = self.cluster.reserve(&pod, &node);
         self.reserved.insert(index, (pod, node, state));
     }
 
     fn unreserve(&mut self, index: usize) {
         if let Some((pod, node, mut state)) = self.reserved.remove(&index) {
-            self.bench.unreserve(&mut state, &pod, &node);
+            self.cluster.unreserve(&mut state, &pod, &node);
         }
     }
 
-    fn write(&mut self, index: usize, is_refused: bool) {
+    fn write(&mut self, index: usize, is_rejected: bool) {
         let Some((pod, node, mut state)) = self.reserved.remove(&index) else { return };
-        let (progress, writes) = self.bench.pre_bind(&mut state, &pod, &node);
+        let (progress, writes) = self.cluster.pre_bind(&mut state, &pod, &node);
         for write in writes {
             // The API server rejects a write with a stale resource version.
-            let current = self.bench.world.objects.get(write.object.kind(), &write.object.key());
+            let current = self.cluster.world.objects.get(write.object.kind(), &write.object.key());
             let is_current = current.is_some_and(|current| {
                 current.metadata().resource_version == write.object.metadata().resource_version
             });
-            let result = if is_refused || !is_current {
+            let result = if is_rejected || !is_current {
                 Err(failure(ApiFailureReason::Conflict, "conflict"))
             } else {
-                Ok(self.bench.carry_out(&write))
+                Ok(self.cluster.apply(&write))
             };
             state.put_write_result(names::VOLUME_BINDING, write, result);
         }
@@ -142,21 +142,21 @@ impl Model {
                 self.reserved.insert(index, (pod, node, state));
             }
             PreBindProgress::Done(status) if status.is_success() => {}
-            PreBindProgress::Done(_) => self.bench.unreserve(&mut state, &pod, &node),
+            PreBindProgress::Done(_) => self.cluster.unreserve(&mut state, &pod, &node),
         }
     }
 
     fn bind(&mut self, name: &str) {
-        let mut claim = self.bench.claim(name);
+        let mut claim = self.cluster.claim(name);
         if is_fully_bound(&claim) {
             return;
         }
-        let mut volumes = self.bench.world.objects.persistent_volumes.values();
+        let mut volumes = self.cluster.world.objects.persistent_volumes.values();
         let reserved = volumes.find(|volume| super::super::matching::is_bound_to(volume, &claim));
         let Some(volume) = reserved.map(|volume| volume.name().clone()) else { return };
         claim.spec.volume_name = volume;
         claim.metadata.annotations.insert(BIND_COMPLETED.into(), "yes".into());
-        self.bench.put(claim.into());
+        self.cluster.put(claim.into());
     }
 
     /// Asserts that volumes and claims are matched one to one, across both assumed and written objects.
@@ -189,7 +189,7 @@ impl Model {
                 }
             }
         };
-        self.bench.world.states.read(claims_of);
+        self.cluster.world.states.read(claims_of);
     }
 }
 
@@ -206,8 +206,8 @@ proptest! {
         for pod in 0..PODS {
             model.unreserve(pod);
         }
-        prop_assert_eq!(model.bench.assumed(), (Vec::new(), Vec::new()));
-        prop_assert_eq!(model.bench.digest(), model.empty);
+        prop_assert_eq!(model.cluster.assumed(), (Vec::new(), Vec::new()));
+        prop_assert_eq!(model.cluster.digest(), model.empty);
     }
 
     /// The index of volumes by class equals a scan of all volumes.
@@ -217,8 +217,8 @@ proptest! {
         for op in &ops {
             model.apply(op);
         }
-        let objects = &model.bench.world.objects;
-        model.bench.world.states.read(|state: &VolumeState| {
+        let objects = &model.cluster.world.objects;
+        model.cluster.world.states.read(|state: &VolumeState| {
             for class in ["local", "fast", ""] {
                 let known: Vec<&str> = state.known.of_class(class).map(|known| &**known.volume.name()).collect();
                 let all = objects.persistent_volumes.values().filter(|volume| &**volume.class() == class);

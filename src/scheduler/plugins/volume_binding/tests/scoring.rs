@@ -2,12 +2,12 @@
 
 use super::*;
 
-fn scores(bench: &Bench, pod: &PodInfo) -> Vec<i64> {
-    let handle = bench.world.handle();
-    let mut state = bench.begin(pod).unwrap();
-    assert!(bench.plugin.pre_score(&handle, &mut state, pod, &[]).is_success());
-    let score = |node: &Arc<NodeInfo>| bench.plugin.score(&handle, &state, pod, node).unwrap();
-    bench.world.snapshot.list().iter().map(score).collect()
+fn scores(cluster: &Cluster, pod: &PodInfo) -> Vec<i64> {
+    let handle = cluster.world.handle();
+    let mut state = cluster.pre_filter(pod).unwrap();
+    assert!(cluster.plugin.pre_score(&handle, &mut state, pod, &[]).is_success());
+    let score = |node: &Arc<NodeInfo>| cluster.plugin.score(&handle, &state, pod, node).unwrap();
+    cluster.world.snapshot.list().iter().map(score).collect()
 }
 
 const GATE: &str = "StorageCapacityScoring=true";
@@ -15,7 +15,7 @@ const GATE: &str = "StorageCapacityScoring=true";
 /// The default shape prefers the nodes with the lowest storage utilization.
 #[test]
 fn static_volumes_are_scored_by_requested_share_of_capacity() {
-    let bench = Bench::with_gates(
+    let cluster = Cluster::with_gates(
         &format!(
             "{}{}{}",
             volume("east", "10Gi", "east", ""),
@@ -24,8 +24,8 @@ fn static_volumes_are_scored_by_requested_share_of_capacity() {
         ),
         GATE,
     );
-    assert_eq!(scores(&bench, &pod(&["data"])), [60, 20]);
-    assert_eq!(scores(&bench, &pod(&[])), [0, 0]);
+    assert_eq!(scores(&cluster, &pod(&["data"])), [60, 20]);
+    assert_eq!(scores(&cluster, &pod(&[])), [0, 0]);
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn provisioned_volumes_are_scored_by_free_storage_capacity() {
         )
     };
     let driver = "---\n{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {name: csi.example.com}, spec: {storageCapacity: true}}\n";
-    let bench = Bench::with_gates(
+    let cluster = Cluster::with_gates(
         &format!(
             "{driver}{}{}{}{}",
             capacity("e", "east", "100Gi"),
@@ -46,11 +46,11 @@ fn provisioned_volumes_are_scored_by_free_storage_capacity() {
         ),
         GATE,
     );
-    assert_eq!(scores(&bench, &pod(&["one", "two"])), [85, 25]);
+    assert_eq!(scores(&cluster, &pod(&["one", "two"])), [85, 25]);
 }
 
 #[test]
 fn score_is_zero_without_storage_capacity_tracking() {
-    let bench = Bench::with_gates(&claim("data", "fast", "1Gi", ""), GATE);
-    assert_eq!(scores(&bench, &pod(&["data"])), [0, 0]);
+    let cluster = Cluster::with_gates(&claim("data", "fast", "1Gi", ""), GATE);
+    assert_eq!(scores(&cluster, &pod(&["data"])), [0, 0]);
 }

@@ -9,15 +9,15 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 
 use super::attachments::Attachments;
-use super::usage::{Counted, Lookup, Volumes, name_of};
+use super::usage::{CountedVolume, Lookup, VolumeError, Volumes};
 use crate::framework::{NodeInfo, PluginState, PodInfo, QueueUpdate};
-use crate::plugins::helper::ephemeral;
+use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, Pod};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str};
 
 /// A node's volume usage and limits, without the incoming pod.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct OnNode {
+pub(super) struct NodeUsage {
     /// The pods from which the usage was computed. Holding them keeps their addresses from being reused, so
     /// pointer comparison is safe.
     pods: Vec<Arc<PodInfo>>,
@@ -26,7 +26,7 @@ pub(super) struct OnNode {
     /// The volume limit of each driver. Drivers without a limit are omitted.
     pub(super) limits: BTreeMap<Str, i64>,
     /// The volumes used by pods on the node, or the lookup error. Not computed if the node has no limits.
-    pub(super) used: Result<Volumes, String>,
+    pub(super) used: Result<Volumes, VolumeError>,
     /// The attached volumes that no pod on the node uses.
     pub(super) attached: Volumes,
     /// The number of used and attached volumes of each driver.
@@ -46,31 +46,28 @@ fn limits(csi_node: &CSINode) -> BTreeMap<Str, i64> {
 pub(super) fn per_driver<'a>(drivers: impl IntoIterator<Item = &'a Str>) -> BTreeMap<Str, i64> {
     let mut counts = BTreeMap::new();
     for driver in drivers {
-        match counts.get_mut(driver) {
-            Some(count) => *count += 1,
-            None => {
-                counts.insert(driver.clone(), 1);
-            }
-        }
+        *counts.entry(driver.clone()).or_default() += 1;
     }
     counts
 }
 
 /// Returns the PVC behind a pod volume, or `None` for an inline volume.
-fn claim_of(pod: &Pod, counted: Counted<'_>, volume_name: &str) -> Option<NamespacedName> {
+fn claim_of(pod: &Pod, counted: CountedVolume<'_>, volume_name: &str) -> Option<NamespacedName> {
     let namespace = pod.metadata.namespace.clone();
     match counted {
-        Counted::Claim(name) => Some(NamespacedName::new(namespace, name)),
-        Counted::Ephemeral => Some(NamespacedName::new(namespace, ephemeral::claim_name(pod, volume_name))),
-        Counted::Inline(_) => None,
+        CountedVolume::Claim(name) => Some(NamespacedName::new(namespace, name)),
+        CountedVolume::Ephemeral => {
+            Some(NamespacedName::new(namespace, ephemeral::claim_name(pod, volume_name)))
+        }
+        CountedVolume::Inline(_) => None,
     }
 }
 
-impl OnNode {
+impl NodeUsage {
     /// Computes the usage of a node from scratch.
     pub(super) fn of(node: &NodeInfo, objects: &ObjectStore, attachments: &Attachments) -> Self {
         let csi_node = objects.csi_nodes.get(&NamespacedName::cluster(node.name().clone())).cloned();
-        let mut found = Self {
+        let mut usage = Self {
             pods: node.pods().to_vec(),
             limits: csi_node.as_deref().map(limits).unwrap_or_default(),
             csi_node,
@@ -80,23 +77,23 @@ impl OnNode {
             claims: Vec::new(),
             volumes: Vec::new(),
         };
-        if !found.limits.is_empty() {
-            found.collect_volumes(node, objects, attachments);
+        if !usage.limits.is_empty() {
+            usage.collect_volumes(node, objects, attachments);
         }
-        found
+        usage
     }
 
     fn collect_volumes(&mut self, node: &NodeInfo, objects: &ObjectStore, attachments: &Attachments) {
         let lookup = Lookup { objects, has_csi_node: self.csi_node.is_some() };
         let mut used = Volumes::new();
-        let mut problem = None;
+        let mut first_error = None;
         for pod in node.pods() {
             let counted = pod.pod.spec.volumes.iter();
-            let counted =
-                counted.filter_map(|volume| claim_of(&pod.pod, Counted::of(volume)?, name_of(volume)));
+            let counted = counted
+                .filter_map(|volume| claim_of(&pod.pod, CountedVolume::of(volume)?, volumes::name(volume)));
             self.claims.extend(counted);
-            if let Err(found) = lookup.add_existing(&pod.pod, &mut used) {
-                problem.get_or_insert(found.text());
+            if let Err(error) = lookup.add_existing(&pod.pod, &mut used) {
+                first_error.get_or_insert(error);
             }
         }
         let claims = self.claims.iter().filter_map(|claim| objects.persistent_volume_claims.get(claim));
@@ -106,10 +103,10 @@ impl OnNode {
         // A volume counts once, however many pods use it.
         self.attached.retain(|name, _| !used.contains_key(name));
         self.present = per_driver(used.values().chain(self.attached.values()));
-        self.used = problem.map_or(Ok(used), Err);
+        self.used = first_error.map_or(Ok(used), Err);
     }
 
-    fn is_of(&self, node: &NodeInfo) -> bool {
+    fn is_current_for(&self, node: &NodeInfo) -> bool {
         let pods = node.pods();
         self.pods.len() == pods.len() && self.pods.iter().zip(pods).all(|(own, pod)| Arc::ptr_eq(own, pod))
     }
@@ -117,34 +114,34 @@ impl OnNode {
 
 /// The state that the plugin keeps across scheduling cycles.
 #[derive(Clone, Debug, Default)]
-pub(super) struct OnNodes {
+pub(super) struct UsageCache {
     /// The attachments of each node.
     pub(super) attachments: Attachments,
-    kept: FxHashMap<Str, Arc<OnNode>>,
+    by_node: FxHashMap<Str, Arc<NodeUsage>>,
     /// The nodes whose cached usage depends on each claim or volume.
     by_claim: FxHashMap<NamespacedName, Vec<Str>>,
     by_volume: FxHashMap<Str, Vec<Str>>,
 }
 
-impl OnNodes {
+impl UsageCache {
     /// Returns the cached usage of a node if it was computed for exactly the node's current pods.
-    pub(super) fn get(&self, node: &NodeInfo) -> Option<Arc<OnNode>> {
-        self.kept.get(node.name()).filter(|kept| kept.is_of(node)).cloned()
+    pub(super) fn get(&self, node: &NodeInfo) -> Option<Arc<NodeUsage>> {
+        self.by_node.get(node.name()).filter(|usage| usage.is_current_for(node)).cloned()
     }
 
     /// Caches the usage of a node.
-    pub(super) fn keep(&mut self, name: &Str, found: Arc<OnNode>) {
-        self.forget(name);
-        for claim in &found.claims {
+    pub(super) fn insert(&mut self, name: &Str, usage: Arc<NodeUsage>) {
+        self.invalidate(name);
+        for claim in &usage.claims {
             self.by_claim.entry(claim.clone()).or_default().push(name.clone());
         }
-        for volume in &found.volumes {
+        for volume in &usage.volumes {
             self.by_volume.entry(volume.clone()).or_default().push(name.clone());
         }
-        self.kept.insert(name.clone(), found);
+        self.by_node.insert(name.clone(), usage);
     }
 
-    fn forget(&mut self, node: &Str) {
+    fn invalidate(&mut self, node: &Str) {
         fn without<K: std::hash::Hash + Eq>(index: &mut FxHashMap<K, Vec<Str>>, key: &K, node: &Str) {
             if let Some(nodes) = index.get_mut(key) {
                 nodes.retain(|other| other != node);
@@ -153,9 +150,9 @@ impl OnNodes {
                 }
             }
         }
-        let Some(found) = self.kept.remove(node) else { return };
-        found.claims.iter().for_each(|claim| without(&mut self.by_claim, claim, node));
-        found.volumes.iter().for_each(|volume| without(&mut self.by_volume, volume, node));
+        let Some(usage) = self.by_node.remove(node) else { return };
+        usage.claims.iter().for_each(|claim| without(&mut self.by_claim, claim, node));
+        usage.volumes.iter().for_each(|volume| without(&mut self.by_volume, volume, node));
     }
 
     fn changed(&mut self, object: &Object) {
@@ -170,24 +167,24 @@ impl OnNodes {
             }
             // A StorageClass may affect many claims and rarely changes, so the whole cache is cleared.
             _ => {
-                self.kept.clear();
+                self.by_node.clear();
                 self.by_claim.clear();
                 self.by_volume.clear();
                 return;
             }
         };
-        nodes.iter().for_each(|node| self.forget(node));
+        nodes.iter().for_each(|node| self.invalidate(node));
     }
 }
 
 /// The state is derived from the objects, so the digest omits its contents.
-impl Digestible for OnNodes {
+impl Digestible for UsageCache {
     fn digest(&self, digest: &mut Digest) {
         digest.len(self.attachments.len());
     }
 }
 
-impl PluginState for OnNodes {
+impl PluginState for UsageCache {
     fn kinds(&self) -> &'static [Kind] {
         &[
             Kind::CSINode,

@@ -1,0 +1,91 @@
+//! Building blocks for queueing hints: event registration and typed access to an event's objects.
+
+use std::sync::Arc;
+
+use crate::framework::{
+    ActionType, ClusterEvent, ClusterEventWithHint, EventResource, Handle, PluginError, QueueingHint,
+};
+use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::{Kind, Object, OfKind};
+
+/// The result of a queueing hint function.
+pub type Hint = Result<QueueingHint, PluginError>;
+
+/// The old and new object of an event. The old one is `None` for an add, and the new one for a delete.
+type OldAndNew<'a, T> = (Option<&'a Arc<T>>, Option<&'a Arc<T>>);
+
+/// An event does not have the object that its hint function was registered for.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum UnexpectedObject {
+    #[error("expected a {expected}, but got a {actual}")]
+    WrongKind { expected: Kind, actual: Kind },
+    #[error("expected a {0}, but got nothing")]
+    Missing(Kind),
+}
+
+/// The arguments of a queueing hint function, other than the rejected pod.
+#[derive(Clone, Copy)]
+pub struct Event<'a> {
+    pub handle: &'a Handle<'a>,
+    old: Option<&'a Object>,
+    new: Option<&'a Object>,
+}
+
+impl<'a> Event<'a> {
+    /// Returns the old and new object (`schedutil.As`).
+    pub fn objects<T: OfKind>(self) -> Result<OldAndNew<'a, T>, UnexpectedObject> {
+        let typed = |object: &'a Object| {
+            T::of(object)
+                .ok_or_else(|| UnexpectedObject::WrongKind { expected: T::KIND, actual: object.kind() })
+        };
+        Ok((self.old.map(typed).transpose()?, self.new.map(typed).transpose()?))
+    }
+
+    /// Returns the old object, if any, and the new object of an add or update.
+    pub fn changed<T: OfKind>(self) -> Result<(Option<&'a Arc<T>>, &'a Arc<T>), UnexpectedObject> {
+        let (old, new) = self.objects()?;
+        Ok((old, new.ok_or(UnexpectedObject::Missing(T::KIND))?))
+    }
+
+    /// Returns the old object of an update or delete.
+    pub fn old<T: OfKind>(self) -> Result<&'a Arc<T>, UnexpectedObject> {
+        self.objects()?.0.ok_or(UnexpectedObject::Missing(T::KIND))
+    }
+}
+
+/// Registers an event that always requeues the pod.
+pub const fn always(resource: EventResource, actions: ActionType) -> ClusterEventWithHint {
+    ClusterEventWithHint::always(ClusterEvent::new(resource, actions))
+}
+
+/// Registers an event that requeues the pod depending on `hint`.
+pub fn hinted(
+    resource: EventResource,
+    actions: ActionType,
+    hint: impl Fn(&Pod, Event<'_>) -> Hint + Send + Sync + 'static,
+) -> ClusterEventWithHint {
+    ClusterEventWithHint::hinted(ClusterEvent::new(resource, actions), move |handle, pod, old, new| {
+        hint(pod, Event { handle, old, new })
+    })
+}
+
+/// Returns Queue if the condition holds, otherwise QueueSkip.
+pub const fn queue_if(condition: bool) -> Hint {
+    Ok(if condition { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+}
+
+/// Whether the pod is assigned or nominated to a node.
+pub fn has_node(pod: &Pod) -> bool {
+    pod.is_assigned() || !pod.status.nominated_node_name.is_empty()
+}
+
+/// The hint for an update that matters only if it is of the rejected pod itself.
+pub fn after_own_update(pod: &Pod, event: Event<'_>) -> Hint {
+    queue_if(event.changed::<Pod>()?.1.uid() == pod.uid())
+}
+
+/// The hint for an added or updated PersistentVolumeClaim that matters only if the pod references it by name.
+pub fn after_own_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let claim = &event.changed::<PersistentVolumeClaim>()?.1.metadata;
+    queue_if(claim.namespace == pod.metadata.namespace && pod.claim_names().any(|name| *name == *claim.name))
+}
