@@ -31,9 +31,9 @@ mod tests {
 
     #[test]
     fn every_pod_is_bound_through_the_api() {
-        let world = TestWorld::default();
+        let fixture = TestWorld::default();
         let action =
-            DefaultBinder.bind(&world.handle(), &mut CycleState::new(), &pod_info("{}"), &Str::from("n"));
+            DefaultBinder.bind(&fixture.handle(), &mut CycleState::new(), &pod_info("{}"), &Str::from("n"));
         assert_eq!(action, BindAction::PostBinding);
     }
 }

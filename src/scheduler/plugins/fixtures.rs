@@ -48,12 +48,12 @@ pub fn node_info(yaml: &str, pods: &[&str]) -> NodeInfo {
 }
 
 /// Builds a fixture from nodes and pods, placing each pod according to its `nodeName`.
-pub fn world(nodes: &[&str], pods: &[&str]) -> TestWorld {
+pub fn fixture(nodes: &[&str], pods: &[&str]) -> TestWorld {
     let mut infos: Vec<NodeInfo> = nodes.iter().map(|yaml| node_info(yaml, &[])).collect();
-    let mut world = TestWorld::default();
+    let mut fixture = TestWorld::default();
     for yaml in pods {
         let pod = pod(yaml);
-        world.objects.insert(Object::Pod(Arc::clone(&pod)));
+        fixture.objects.insert(Object::Pod(Arc::clone(&pod)));
         if let Some(info) = infos.iter_mut().find(|info| *info.name() == pod.spec.node_name) {
             info.add_pod(Arc::new(PodInfo::new(pod)));
         }
@@ -69,56 +69,56 @@ pub fn world(nodes: &[&str], pods: &[&str]) -> TestWorld {
     for (info, node) in infos.iter_mut().zip(&objects) {
         let names = node.status.images.iter().flat_map(|image| &image.names);
         info.set_image_states(names.map(|name| (name.clone(), images[name])).collect());
-        world.objects.insert(Object::Node(Arc::clone(node)));
+        fixture.objects.insert(Object::Node(Arc::clone(node)));
     }
-    world.snapshot = Snapshot::new(infos.into_iter().map(Arc::new).collect());
-    world
+    fixture.snapshot = Snapshot::new(infos.into_iter().map(Arc::new).collect());
+    fixture
 }
 
 /// Builds a fixture from a multi-document manifest. The snapshot contains its nodes and their assigned pods.
-pub fn world_of(manifest: &str) -> TestWorld {
+pub fn fixture_from(manifest: &str) -> TestWorld {
     let source = Source { name: "test".to_owned(), text: manifest.to_owned() };
-    let mut world = TestWorld::default();
+    let mut fixture = TestWorld::default();
     for object in load(&[source]).unwrap().objects {
-        world.objects.insert(object);
+        fixture.objects.insert(object);
     }
-    let nodes = world.objects.nodes.values().map(|node| {
+    let nodes = fixture.objects.nodes.values().map(|node| {
         let mut info = NodeInfo::with_node(Arc::clone(node));
-        for pod in world.objects.pods.values().filter(|pod| pod.spec.node_name == node.metadata.name) {
+        for pod in fixture.objects.pods.values().filter(|pod| pod.spec.node_name == node.metadata.name) {
             info.add_pod(Arc::new(PodInfo::new(Arc::clone(pod))));
         }
         Arc::new(info)
     });
-    world.snapshot = Snapshot::new(nodes.collect());
-    world
+    fixture.snapshot = Snapshot::new(nodes.collect());
+    fixture
 }
 
 /// Runs PreFilter and then Filter on each node. Returns the PreFilter status as `Err` if it is not Success.
 pub fn filter(plugin: &dyn Plugin, pod: &str, nodes: &[&str], pods: &[&str]) -> Result<Vec<Status>, Status> {
-    run_filters(plugin, &world(nodes, pods), pod)
+    run_filters(plugin, &fixture(nodes, pods), pod)
 }
 
-fn run_filters(plugin: &dyn Plugin, world: &TestWorld, pod: &str) -> Result<Vec<Status>, Status> {
+fn run_filters(plugin: &dyn Plugin, fixture: &TestWorld, pod: &str) -> Result<Vec<Status>, Status> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     if let Some(pre_filter) = plugin.as_pre_filter() {
-        let (_, status) = pre_filter.pre_filter(&world.handle(), &mut state, &pod, world.snapshot.list());
+        let (_, status) = pre_filter.pre_filter(&fixture.handle(), &mut state, &pod, fixture.snapshot.list());
         if !status.is_success() {
             return Err(status);
         }
     }
     let filter = plugin.as_filter().unwrap();
-    let nodes = world.snapshot.list().iter();
-    Ok(nodes.map(|node| filter.filter(&world.handle(), &state, &pod, node)).collect())
+    let nodes = fixture.snapshot.list().iter();
+    Ok(nodes.map(|node| filter.filter(&fixture.handle(), &state, &pod, node)).collect())
 }
 
 /// Runs PreFilter and Filter like `filter`, on the objects of a multi-document manifest.
 pub fn filter_in(plugin: &dyn Plugin, manifest: &str, pod: &str) -> Result<Vec<Status>, Status> {
-    let mut world = world_of(manifest);
-    plugin.add_states(&mut world.states);
-    for object in world.objects.iter() {
-        world.states.object_changed(&world.objects, None, Some(&object));
+    let mut fixture = fixture_from(manifest);
+    plugin.add_states(&mut fixture.states);
+    for object in fixture.objects.iter() {
+        fixture.states.object_changed(&fixture.objects, None, Some(&object));
     }
-    run_filters(plugin, &world, pod)
+    run_filters(plugin, &fixture, pod)
 }
 
 /// Parses the first object of a manifest.
@@ -134,10 +134,10 @@ pub fn scores(
     nodes: &[&str],
     pods: &[&str],
 ) -> Result<Vec<(i64, i64)>, Status> {
-    let world = world(nodes, pods);
+    let fixture = fixture(nodes, pods);
     let (pod, mut state) = (pod_info(pod), CycleState::new());
-    let handle = world.handle();
-    let nodes = world.snapshot.list();
+    let handle = fixture.handle();
+    let nodes = fixture.snapshot.list();
     if let Some(pre_score) = plugin.as_pre_score() {
         let status = pre_score.pre_score(&handle, &mut state, &pod, nodes);
         if !status.is_success() {

@@ -145,15 +145,15 @@ mod tests {
     }
 
     /// Builds a fixture with a gang of two, a gang of three, a basic group, and the given pods.
-    fn world(pods: &[&Arc<Pod>]) -> TestWorld {
-        let mut world = TestWorld::default();
-        world.objects.insert(group("pair", "{gang: {minCount: 2}}"));
-        world.objects.insert(group("trio", "{gang: {minCount: 3}}"));
-        world.objects.insert(group("loose", "{basic: {}}"));
+    fn fixture(pods: &[&Arc<Pod>]) -> TestWorld {
+        let mut fixture = TestWorld::default();
+        fixture.objects.insert(group("pair", "{gang: {minCount: 2}}"));
+        fixture.objects.insert(group("trio", "{gang: {minCount: 3}}"));
+        fixture.objects.insert(group("loose", "{basic: {}}"));
         for pod in pods {
-            world.pod_groups.put(pod);
+            fixture.pod_groups.put(pod);
         }
-        world
+        fixture
     }
 
     fn result(status: &Status) -> (Code, String) {
@@ -170,8 +170,8 @@ mod tests {
             member("e", "loose", ""),
             member("f", "absent", ""),
         ];
-        let world = world(&pods.iter().collect::<Vec<_>>());
-        let run = |pod: &Arc<Pod>| result(&GangScheduling.pre_enqueue(&world.handle(), pod));
+        let fixture = fixture(&pods.iter().collect::<Vec<_>>());
+        let run = |pod: &Arc<Pod>| result(&GangScheduling.pre_enqueue(&fixture.handle(), pod));
         let passes = (Code::Success, String::new());
         assert_eq!(run(&pods[0]), passes, "pods on nodes count");
         let too_few = "waiting for minCount pods from a gang to appear in scheduling queue";
@@ -190,42 +190,43 @@ mod tests {
     #[test]
     fn first_gang_member_waits_at_permit_and_the_last_allows_all() {
         let (first, second) = (member("a", "pair", ""), member("b", "pair", ""));
-        let mut world = world(&[&first, &second]);
-        let permit = |world: &TestWorld, pod: &Arc<Pod>| {
+        let mut fixture = fixture(&[&first, &second]);
+        let permit = |fixture: &TestWorld, pod: &Arc<Pod>| {
             let info = PodInfo::new(Arc::clone(pod));
-            GangScheduling.permit(&world.handle(), &mut CycleState::new(), &info, &"n".into())
+            GangScheduling.permit(&fixture.handle(), &mut CycleState::new(), &info, &"n".into())
         };
         let on_node = member("a", "pair", "n");
-        world.pod_groups.assume(&on_node);
-        let (status, timeout) = permit(&world, &on_node);
+        fixture.pod_groups.assume(&on_node);
+        let (status, timeout) = permit(&fixture, &on_node);
         assert_eq!(
             result(&status),
             (Code::Wait, "waiting for minCount pods from a gang to be scheduled".to_owned())
         );
         assert_eq!(timeout, Duration::from_secs(300));
-        assert_eq!(world.requests.take(), [HandleRequest::Activate(vec![Arc::clone(&second)])]);
+        assert_eq!(fixture.requests.take(), [HandleRequest::Activate(vec![Arc::clone(&second)])]);
 
-        world.waiting_pods.add(WaitingPod {
+        fixture.waiting_pods.add(WaitingPod {
             pod_info: Arc::new(PodInfo::new(Arc::clone(&on_node))),
             node_name: "n".into(),
-            since: world.now,
+            since: fixture.now,
             pending_plugins: [(Str::from(GangScheduling.name()), timeout)].into(),
             signal: None,
         });
         let last = member("b", "pair", "n");
-        world.pod_groups.assume(&last);
-        let (status, _) = permit(&world, &last);
+        fixture.pod_groups.assume(&last);
+        let (status, _) = permit(&fixture, &last);
         assert!(status.is_success());
         let allowed = HandleRequest::AllowWaitingPod { uid: "a".into(), plugin: "GangScheduling".into() };
-        assert_eq!(world.requests.take(), [allowed]);
+        assert_eq!(fixture.requests.take(), [allowed]);
     }
 
     #[test]
     fn missing_pod_group_is_an_error_at_permit() {
         let gone = member("a", "absent", "n");
-        let world = world(&[&gone]);
+        let fixture = fixture(&[&gone]);
         let info = PodInfo::new(gone);
-        let (status, _) = GangScheduling.permit(&world.handle(), &mut CycleState::new(), &info, &"n".into());
+        let (status, _) =
+            GangScheduling.permit(&fixture.handle(), &mut CycleState::new(), &info, &"n".into());
         assert_eq!(
             result(&status),
             (

@@ -21,7 +21,7 @@ pub mod gang_scheduling;
 pub mod helper;
 pub mod image_locality;
 pub mod inter_pod_affinity;
-pub mod names;
+
 pub mod node_affinity;
 pub mod node_declared_features;
 pub mod node_name;
@@ -39,3 +39,5 @@ pub mod topology_placement;
 pub mod volume_binding;
 pub mod volume_restrictions;
 pub mod volume_zone;
+
+pub use crate::config::plugin_names as names;

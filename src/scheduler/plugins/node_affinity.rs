@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::helper::normalize_score::default_normalize_score;
+use super::helper::normalize_score::DefaultNormalizer;
 use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::NodeAffinityArgs;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, NodeScore, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, PreScorePlugin, QueueingHint,
+    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, PreScorePlugin, QueueingHint,
     ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
@@ -187,20 +187,7 @@ impl ScorePlugin for NodeAffinity {
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
-        Some(self)
-    }
-}
-
-impl ScoreExtensions for NodeAffinity {
-    fn normalize_score(
-        &self,
-        _: &Handle<'_>,
-        _: &CycleState,
-        _: &PodInfo,
-        scores: &mut [NodeScore],
-    ) -> Status {
-        default_normalize_score(false, scores);
-        Status::SUCCESS
+        Some(&DefaultNormalizer { reverse: false })
     }
 }
 
@@ -226,7 +213,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_info, scores, world};
+    use crate::plugins::fixtures::{filter, fixture, hint, node_object, pod, pod_info, scores};
 
     const SSD: &str = "{metadata: {name: ssd, labels: {disk: ssd, gen: '7'}}}";
     const HDD: &str = "{metadata: {name: hdd, labels: {disk: hdd}}}";
@@ -270,10 +257,10 @@ mod tests {
 
     #[test]
     fn node_name_fields_narrow_the_search() {
-        let world = world(&[SSD, HDD], &[]);
+        let fixture = fixture(&[SSD, HDD], &[]);
         let run = |terms: &str| {
             let pod = pod_info(&requires(terms));
-            NodeAffinity::default().pre_filter(&world.handle(), &mut CycleState::new(), &pod, &[])
+            NodeAffinity::default().pre_filter(&fixture.handle(), &mut CycleState::new(), &pod, &[])
         };
         let named = |names: &[&str]| Some(names.iter().map(|name| Str::from(*name)).collect::<BTreeSet<_>>());
         let names = |terms: &str| run(terms).0.map(|result| result.node_names);

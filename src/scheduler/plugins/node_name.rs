@@ -55,9 +55,9 @@ mod tests {
 
     #[test]
     fn pod_with_a_node_name_fits_only_that_node() {
-        let world = TestWorld::default();
+        let fixture = TestWorld::default();
         let node = node_info("{metadata: {name: foo}}", &[]);
-        let run = |pod: &str| NodeName.filter(&world.handle(), &CycleState::new(), &pod_info(pod), &node);
+        let run = |pod: &str| NodeName.filter(&fixture.handle(), &CycleState::new(), &pod_info(pod), &node);
         assert_eq!(run("{}"), Status::SUCCESS);
         assert_eq!(run("{spec: {nodeName: foo}}"), Status::SUCCESS);
         assert_eq!(

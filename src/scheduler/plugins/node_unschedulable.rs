@@ -84,10 +84,10 @@ mod tests {
 
     #[test]
     fn cordoned_node_accepts_only_pods_with_the_toleration() {
-        let world = TestWorld::default();
+        let fixture = TestWorld::default();
         let run = |pod: &str, node: &str| {
             let (pod, node) = (pod_info(pod), node_info(node, &[]));
-            NodeUnschedulable::default().filter(&world.handle(), &CycleState::new(), &pod, &node)
+            NodeUnschedulable::default().filter(&fixture.handle(), &CycleState::new(), &pod, &node)
         };
         let cordoned = "{spec: {unschedulable: true}}";
         assert_eq!(run("{}", cordoned), Status::unresolvable("node(s) were unschedulable"));

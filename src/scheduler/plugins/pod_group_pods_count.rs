@@ -81,14 +81,15 @@ mod tests {
                  {{podGroupName: train}}}}}}"
             ))
         };
-        let mut world = TestWorld::default();
-        world.pod_groups.put(&member("a", "n1"));
-        world.pod_groups.put(&member("b", ""));
+        let mut fixture = TestWorld::default();
+        fixture.pod_groups.put(&member("a", "n1"));
+        fixture.pod_groups.put(&member("b", ""));
         let proposed = vec![(member("b", ""), "n2".into())];
         let assignments = PodGroupAssignments { proposed, ..PodGroupAssignments::default() };
-        assert_eq!(PodGroupPodsCount.score_placement(&world.handle(), &group(), &assignments).unwrap(), 2);
+        assert_eq!(PodGroupPodsCount.score_placement(&fixture.handle(), &group(), &assignments).unwrap(), 2);
         let no_pods = PodGroupInfo { name: "none".into(), ..group() };
-        let status = PodGroupPodsCount.score_placement(&world.handle(), &no_pods, &assignments).unwrap_err();
+        let status =
+            PodGroupPodsCount.score_placement(&fixture.handle(), &no_pods, &assignments).unwrap_err();
         assert_eq!(status.message(), "pod group state not found for pod group default/none");
         assert_eq!(Arc::strong_count(&assignments.proposed[0].0), 1);
     }

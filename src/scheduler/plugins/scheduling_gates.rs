@@ -49,13 +49,13 @@ mod tests {
 
     #[test]
     fn gated_pod_is_rejected_with_its_gates_listed_in_order() {
-        let world = TestWorld::default();
+        let fixture = TestWorld::default();
         let gated = pod("{spec: {schedulingGates: [{name: foo}, {name: bar}]}}");
         assert_eq!(
-            SchedulingGates.pre_enqueue(&world.handle(), &gated),
+            SchedulingGates.pre_enqueue(&fixture.handle(), &gated),
             Status::unresolvable("waiting for scheduling gates: [foo bar]")
         );
-        assert_eq!(SchedulingGates.pre_enqueue(&world.handle(), &pod("{}")), Status::SUCCESS);
+        assert_eq!(SchedulingGates.pre_enqueue(&fixture.handle(), &pod("{}")), Status::SUCCESS);
     }
 
     #[test]

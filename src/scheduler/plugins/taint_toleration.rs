@@ -3,13 +3,13 @@
 //!
 //! Follows `plugins/tainttoleration/taint_toleration.go`.
 
-use super::helper::normalize_score::default_normalize_score;
+use super::helper::normalize_score::DefaultNormalizer;
 use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, NodeScore, Plugin, PodInfo, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment,
-    SignPlugin, Status,
+    NodeInfo, Plugin, PodInfo, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
+    Status,
 };
 use crate::plugins::helper::hints::{after_own_update, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
@@ -84,20 +84,7 @@ impl ScorePlugin for TaintToleration {
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
-        Some(self)
-    }
-}
-
-impl ScoreExtensions for TaintToleration {
-    fn normalize_score(
-        &self,
-        _: &Handle<'_>,
-        _: &CycleState,
-        _: &PodInfo,
-        scores: &mut [NodeScore],
-    ) -> Status {
-        default_normalize_score(true, scores);
-        Status::SUCCESS
+        Some(&DefaultNormalizer { reverse: true })
     }
 }
 
@@ -132,7 +119,7 @@ impl SignPlugin for TaintToleration {
 mod tests {
     use super::*;
     use crate::framework::QueueingHint;
-    use crate::plugins::fixtures::{hint, node_object, pod, pod_object, scores, world};
+    use crate::plugins::fixtures::{fixture, hint, node_object, pod, pod_object, scores};
     use schedscope_api::Object;
 
     fn tainted(taints: &str) -> String {
@@ -142,10 +129,10 @@ mod tests {
     #[test]
     fn no_schedule_and_no_execute_taints_must_be_tolerated() {
         let filter = |pod: &str, taints: &str| {
-            let world = world(&[&tainted(taints)], &[]);
+            let fixture = fixture(&[&tainted(taints)], &[]);
             let pod = crate::plugins::fixtures::pod_info(pod);
-            let node = &world.snapshot.list()[0];
-            TaintToleration::default().filter(&world.handle(), &CycleState::new(), &pod, node)
+            let node = &fixture.snapshot.list()[0];
+            TaintToleration::default().filter(&fixture.handle(), &CycleState::new(), &pod, node)
         };
         let dedicated = "{key: dedicated, value: user1, effect: NoSchedule}";
         let untolerated = Status::unresolvable("node(s) had untolerated taint(s)");

@@ -90,7 +90,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::plugins::fixtures::world;
+    use crate::plugins::fixtures::fixture;
     use schedscope_api::Object;
     use schedscope_api::objects::PodGroup;
 
@@ -113,25 +113,25 @@ mod tests {
                 )
             })
             .collect();
-        let mut world = world(&nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>());
+        let mut fixture = fixture(&nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>());
         let group: PodGroup = serde_saphyr::from_str(&format!(
             "{{metadata: {{name: train, namespace: default}}, spec: {{schedulingConstraints: {constraints}}}}}"
         ))
         .unwrap();
-        world.objects.insert(Object::from(group));
-        let members: Vec<Arc<Pod>> = world.objects.pods.values().cloned().collect();
+        fixture.objects.insert(Object::from(group));
+        let members: Vec<Arc<Pod>> = fixture.objects.pods.values().cloned().collect();
         for pod in &members {
-            world.pod_groups.put(pod);
+            fixture.pod_groups.put(pod);
         }
         if members.is_empty() {
             let waiting =
                 "{metadata: {name: w, namespace: default}, spec: {schedulingGroup: {podGroupName: train}}}";
-            world.pod_groups.put(&crate::plugins::fixtures::pod(waiting));
+            fixture.pod_groups.put(&crate::plugins::fixtures::pod(waiting));
         }
         let info =
             PodGroupInfo { namespace: "default".into(), name: "train".into(), unscheduled_pods: Vec::new() };
-        let parent = Placement { name: "all".into(), nodes: world.snapshot.list().to_vec() };
-        let found = TopologyPlacement.generate_placements(&world.handle(), &info, &parent);
+        let parent = Placement { name: "all".into(), nodes: fixture.snapshot.list().to_vec() };
+        let found = TopologyPlacement.generate_placements(&fixture.handle(), &info, &parent);
         let found = found.map_err(|status| status.message())?;
         let text = |placement: &Placement| {
             let nodes: Vec<&str> = placement.nodes.iter().map(|node| node.name().as_ref()).collect();

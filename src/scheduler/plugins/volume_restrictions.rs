@@ -276,7 +276,9 @@ mod tests {
     use super::*;
     use crate::framework::Code;
     use crate::framework::QueueingHint;
-    use crate::plugins::fixtures::{filter, filter_in, hint, object, pod, pod_info, pod_object, world_of};
+    use crate::plugins::fixtures::{
+        filter, filter_in, fixture_from, hint, object, pod, pod_info, pod_object,
+    };
 
     const NODE: &str = "{metadata: {name: n}}";
 
@@ -402,12 +404,12 @@ mod tests {
     fn add_pod_and_remove_pod_match_claims_by_name_only() {
         let manifest = [with_claim("data", "default"), user("old", "default", "data")].join("\n---\n");
         let node = "{kind: Node, apiVersion: v1, metadata: {name: a}}";
-        let world = world_of(&format!("{node}\n---\n{manifest}"));
-        let (handle, mut state) = (world.handle(), CycleState::new());
+        let fixture = fixture_from(&format!("{node}\n---\n{manifest}"));
+        let (handle, mut state) = (fixture.handle(), CycleState::new());
         let pod = pod_info(&user("new", "default", "data"));
-        let (_, status) = VolumeRestrictions.pre_filter(&handle, &mut state, &pod, world.snapshot.list());
+        let (_, status) = VolumeRestrictions.pre_filter(&handle, &mut state, &pod, fixture.snapshot.list());
         assert!(status.is_success());
-        let node = &world.snapshot.list()[0];
+        let node = &fixture.snapshot.list()[0];
         let mut empty = NodeInfo::clone(node);
         empty.remove_pod(&node.pods()[0].pod);
         let verdict = |state: &CycleState| VolumeRestrictions.filter(&handle, state, &pod, &empty).message();

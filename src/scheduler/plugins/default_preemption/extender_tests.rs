@@ -40,16 +40,16 @@ struct Outcome {
 
 /// Runs PostFilter with the given extenders, whose calls receive `answers` in order.
 fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
-    let mut world = cluster();
-    world.extenders = extenders;
+    let mut fixture = cluster();
+    fixture.extenders = extenders;
     let mut sent: Vec<Value> = Vec::new();
     loop {
-        world.answers.borrow_mut().rewind();
-        world.requests.borrow_mut().clear();
-        let (_, status) = post_filter(&mut world, &pending(1000, 2, ""));
-        let missing = world.answers.borrow_mut().take_missing();
+        fixture.answers.borrow_mut().rewind();
+        fixture.requests.borrow_mut().clear();
+        let (_, status) = post_filter(&mut fixture, &pending(1000, 2, ""));
+        let missing = fixture.answers.borrow_mut().take_missing();
         if missing.is_empty() {
-            let taken = world.requests.borrow().first().map(|request| {
+            let taken = fixture.requests.borrow().first().map(|request| {
                 let HandleRequest::Preempt { candidate, .. } = request else { unreachable!("{request:?}") };
                 let names = candidate.victims.pods.iter().map(|victim| victim.pod.metadata.name.to_string());
                 (candidate.node_name.to_string(), names.collect())
@@ -60,7 +60,7 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
             let Question::Extender(call) = &question else { unreachable!("{question:?}") };
             let result = answers[sent.len()].clone();
             sent.push(serde_json::from_str(&call.body).unwrap());
-            world.answers.borrow_mut().add([(question, Answer::Extender(result))]);
+            fixture.answers.borrow_mut().add([(question, Answer::Extender(result))]);
         }
     }
 }

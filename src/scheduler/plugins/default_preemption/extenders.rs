@@ -32,8 +32,8 @@ pub fn call_extenders(
         if !extender.supports_preemption() || !extender.is_interested(pod) {
             continue;
         }
-        let answer = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
-        let mut returned = match extender.preempt_answer(&answer, handle.snapshot) {
+        let response = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
+        let mut returned = match extender.preempt_answer(&response, handle.snapshot) {
             Ok(returned) => returned,
             Err(_) if extender.ignorable => continue,
             Err(error) => return Some(Err(Status::error(error))),

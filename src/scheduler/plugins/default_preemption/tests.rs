@@ -10,7 +10,7 @@ use crate::framework::preemption::{Criterion, PendingVictim};
 use crate::framework::testing::TestWorld;
 use crate::framework::{Framework, NodeToStatus};
 use crate::plugins::{
-    fixtures::{hint, pod, pod_info, pod_object, world},
+    fixtures::{fixture, hint, pod, pod_info, pod_object},
     registry::in_tree_registry,
 };
 use schedscope_api::{NamespacedName, Object, Str};
@@ -44,12 +44,12 @@ pub(super) fn cluster() -> TestWorld {
         placed("a2", "a", 200, 2, "app: web"),
         placed("b1", "b", 500, 4, ""),
     ];
-    let mut world = world(&NODES, &pods.each_ref().map(String::as_str));
+    let mut fixture = fixture(&NODES, &pods.each_ref().map(String::as_str));
     let budget = "{metadata: {namespace: default, name: db}, spec: {selector: {matchLabels: {app: db}}}, status: \
                   {disruptionsAllowed: 0}}";
-    world.objects.insert(Object::PodDisruptionBudget(Arc::new(serde_saphyr::from_str(budget).unwrap())));
-    world.framework = default_framework();
-    world
+    fixture.objects.insert(Object::PodDisruptionBudget(Arc::new(serde_saphyr::from_str(budget).unwrap())));
+    fixture.framework = default_framework();
+    fixture
 }
 
 fn default_framework() -> Framework {
@@ -60,31 +60,31 @@ fn default_framework() -> Framework {
 }
 
 /// Filters the pod on every node and runs PostFilter.
-pub(super) fn post_filter(world: &mut TestWorld, pod_yaml: &str) -> (Option<PostFilterResult>, Status) {
+pub(super) fn post_filter(fixture: &mut TestWorld, pod_yaml: &str) -> (Option<PostFilterResult>, Status) {
     let pod = pod_info(pod_yaml);
-    world.objects.insert(Object::Pod(Arc::clone(&pod.pod)));
-    let handle = world.handle();
+    fixture.objects.insert(Object::Pod(Arc::clone(&pod.pod)));
+    let handle = fixture.handle();
     let mut state = CycleState::new();
-    let outcome = world.framework.run_pre_filter_plugins(&handle, &mut state, &pod);
+    let outcome = fixture.framework.run_pre_filter_plugins(&handle, &mut state, &pod);
     assert!(outcome.status.is_success());
     let mut statuses = NodeToStatus::new();
-    for node in world.snapshot.list() {
-        let status = world.framework.run_filter_plugins(&handle, &state, &pod, node);
+    for node in fixture.snapshot.list() {
+        let status = fixture.framework.run_filter_plugins(&handle, &state, &pod, node);
         if !status.is_success() {
             statuses.set(node.name().clone(), status);
         }
     }
-    let (result, status, _) = world.framework.run_post_filter_plugins(&handle, &mut state, &pod, &statuses);
+    let (result, status, _) = fixture.framework.run_post_filter_plugins(&handle, &mut state, &pod, &statuses);
     (result, status)
 }
 
 /// Returns the nominated node, the victims and the deciding criterion.
-fn preempted(world: &mut TestWorld, pod_yaml: &str) -> (String, Vec<String>, Criterion) {
-    let (result, status) = post_filter(world, pod_yaml);
+fn preempted(fixture: &mut TestWorld, pod_yaml: &str) -> (String, Vec<String>, Criterion) {
+    let (result, status) = post_filter(fixture, pod_yaml);
     assert!(status.is_success(), "{status:?}");
     let result = result.unwrap();
     let evidence = result.evidence.unwrap();
-    let requests = world.requests.borrow();
+    let requests = fixture.requests.borrow();
     let [HandleRequest::Preempt { candidate, plugin, .. }] = requests.as_slice() else {
         unreachable!("{requests:?}")
     };
@@ -111,8 +111,8 @@ fn victims_are_minimal_and_pdb_protected_pods_are_reprieved_first() {
 
 #[test]
 fn victims_are_sorted_by_importance() {
-    let mut world = cluster();
-    let (result, _) = post_filter(&mut world, &pending(1000, 3, ""));
+    let mut fixture = cluster();
+    let (result, _) = post_filter(&mut fixture, &pending(1000, 3, ""));
     let evidence = result.unwrap().evidence.unwrap();
     let on_a = evidence.candidates.iter().find(|candidate| candidate.node_name.as_ref() == "a").unwrap();
     let names: Vec<&str> = on_a.victims.pods.iter().map(|victim| victim.pod.metadata.name.as_ref()).collect();
@@ -122,8 +122,8 @@ fn victims_are_sorted_by_importance() {
 
 #[test]
 fn reprieve_attempts_are_recorded_with_their_rejections_protected_pods_first() {
-    let mut world = cluster();
-    let (result, _) = post_filter(&mut world, &pending(1000, 2, ""));
+    let mut fixture = cluster();
+    let (result, _) = post_filter(&mut fixture, &pending(1000, 2, ""));
     let evidence = result.unwrap().evidence.unwrap();
     let on_a = evidence.candidates.iter().find(|candidate| candidate.node_name.as_ref() == "a").unwrap();
     let tried: Vec<(&str, bool, Option<String>)> = on_a
@@ -141,10 +141,10 @@ fn reprieve_attempts_are_recorded_with_their_rejections_protected_pods_first() {
 #[test]
 fn failed_preemption_message_accounts_for_every_node() {
     let text = |priority, cpu, more: &str| {
-        let mut world = cluster();
-        let (result, status) = post_filter(&mut world, &pending(priority, cpu, more));
+        let mut fixture = cluster();
+        let (result, status) = post_filter(&mut fixture, &pending(priority, cpu, more));
         assert_eq!(status.code(), Code::Unschedulable);
-        assert!(world.requests.borrow().is_empty());
+        assert!(fixture.requests.borrow().is_empty());
         (status.message(), result.map(|result| result.nominating_info))
     };
     let cleared = Some(NominatingInfo::clear());
@@ -194,11 +194,11 @@ fn preemptor_waits_for_terminating_victims_on_its_nominated_node() {
         .replace("name: a3,", "name: a3, deletionTimestamp: '2026-01-01T00:00:00Z',")
     };
     let with = |victim: &str| {
-        let mut world = cluster();
-        let mut infos: Vec<_> = world.snapshot.list().iter().map(|node| node.as_ref().clone()).collect();
+        let mut fixture = cluster();
+        let mut infos: Vec<_> = fixture.snapshot.list().iter().map(|node| node.as_ref().clone()).collect();
         infos[0].add_pod(Arc::new(pod_info(victim)));
-        world.snapshot = crate::framework::Snapshot::new(infos.into_iter().map(Arc::new).collect());
-        post_filter(&mut world, &nominated).1
+        fixture.snapshot = crate::framework::Snapshot::new(infos.into_iter().map(Arc::new).collect());
+        post_filter(&mut fixture, &nominated).1
     };
     assert_eq!(
         with(&going("PreemptionByScheduler")).message(),
@@ -212,29 +212,29 @@ fn preemptor_waits_for_terminating_victims_on_its_nominated_node() {
 fn preemptor_is_gated_until_its_last_victim_is_terminating() {
     let plugin = DefaultPreemption::new(DefaultPreemptionArgs::default(), &FeatureGates::default());
     let preemptor = pod("{metadata: {namespace: default, name: new}}");
-    let mut world = cluster();
-    let run = |world: &TestWorld| plugin.pre_enqueue(&world.handle(), &preemptor);
+    let mut fixture = cluster();
+    let run = |fixture: &TestWorld| plugin.pre_enqueue(&fixture.handle(), &preemptor);
     let held = Status::unresolvable("waiting for the preemption for this pod to be finished");
-    assert_eq!(run(&world), Status::SUCCESS);
-    world.preemption.preempting.insert(Str::from("new"));
-    assert_eq!(run(&world), held);
-    world.preemption.last_victims_pending_preemption.insert(
+    assert_eq!(run(&fixture), Status::SUCCESS);
+    fixture.preemption.preempting.insert(Str::from("new"));
+    assert_eq!(run(&fixture), held);
+    fixture.preemption.last_victims_pending_preemption.insert(
         Str::from("new"),
         PendingVictim { namespace: Str::from("default"), name: Str::from("a1"), uid: Str::from("a1") },
     );
-    assert_eq!(run(&world), held);
+    assert_eq!(run(&fixture), held);
     let going = placed("a1", "a", 100, 2, "")
         .replace("name: a1,", "name: a1, deletionTimestamp: '2026-01-01T00:00:00Z',");
-    world.objects.insert(pod_object(&going));
-    assert_eq!(run(&world), Status::SUCCESS);
-    world.objects.pods.remove(&NamespacedName::new("default", "a1"));
-    assert_eq!(run(&world), Status::SUCCESS);
+    fixture.objects.insert(pod_object(&going));
+    assert_eq!(run(&fixture), Status::SUCCESS);
+    fixture.objects.pods.remove(&NamespacedName::new("default", "a1"));
+    assert_eq!(run(&fixture), Status::SUCCESS);
 
     // With the feature gate disabled, the preemptor is never gated.
     let gates = FeatureGates::default().with(Gate::SchedulerAsyncPreemption, false).unwrap();
     let plugin = DefaultPreemption::new(DefaultPreemptionArgs::default(), &gates);
-    world.preemption.last_victims_pending_preemption.clear();
-    assert_eq!(plugin.pre_enqueue(&world.handle(), &preemptor), Status::SUCCESS);
+    fixture.preemption.last_victims_pending_preemption.clear();
+    assert_eq!(plugin.pre_enqueue(&fixture.handle(), &preemptor), Status::SUCCESS);
     assert!(plugin.events_to_register().is_empty());
 }
 

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use super::allocator::capacity::has_capacity_left;
 use super::allocator::request::Request;
-use super::allocator::{Allocator, Pool, has_untolerated_taint};
+use super::allocator::{Allocator, Candidate, Pool, has_untolerated_taint};
 use super::binding_conditions;
 use super::extended_resources;
 use super::state::{self, StateData};
 use crate::framework::{CycleState, NodeInfo};
 use crate::plugins::helper::devices::{DeviceId, IndexedSlice, PoolId, device_matches};
-use schedscope_api::objects::{Device, DeviceTaint, Node, Pod, ResourceClaim};
+use schedscope_api::objects::{DeviceTaint, Node, Pod, ResourceClaim};
 use schedscope_api::{NamespacedName, Quantity, Str, Time};
 
 pub use super::allocator::{CelError, SliceSelectionError};
@@ -180,15 +180,6 @@ pub fn device_wait(state: &CycleState) -> Option<DeviceWait> {
     Some(DeviceWait { until, next_poll, devices })
 }
 
-/// A device with its pool, slice and index in the slice.
-#[derive(Clone, Copy)]
-struct DeviceLocation<'a> {
-    pool: &'a Pool<'a>,
-    slice: &'a IndexedSlice,
-    index: usize,
-    device: &'a Device,
-}
-
 struct Explainer<'a> {
     data: &'a StateData,
     node: &'a Node,
@@ -235,18 +226,12 @@ impl Explainer<'_> {
     }
 
     fn request(&self, allocator: &Allocator, request: &Request<'_>, pools: &[Pool<'_>]) -> RequestEvidence {
+        let candidates = Candidate::list(pools, &allocator.allocated);
         let mut devices = Vec::new();
-        for pool in pools.iter().filter(|pool| pool.is_usable()) {
-            let counters = pool.available_counters(&allocator.allocated);
-            for slice in pool.device_slices() {
-                for (index, device) in slice.slice.spec.devices.iter().enumerate() {
-                    let left = |set: &str, counter: &str| {
-                        counters.get(set).and_then(|counters| counters.get(counter)).copied()
-                    };
-                    let location = DeviceLocation { pool, slice, index, device };
-                    devices.push(self.device(allocator, request, location, left));
-                }
-            }
+        for of_pool in candidates.chunk_by(|a, b| a.pool_index == b.pool_index) {
+            let counters = of_pool[0].pool.available_counters(&allocator.allocated);
+            let left = |set: &str, counter: &str| counters.get(set)?.get(counter).copied();
+            devices.extend(of_pool.iter().map(|candidate| self.device(allocator, request, candidate, left)));
         }
         RequestEvidence {
             name: request.full_name(),
@@ -261,13 +246,13 @@ impl Explainer<'_> {
         &self,
         allocator: &Allocator,
         request: &Request<'_>,
-        DeviceLocation { pool, slice, index, device }: DeviceLocation<'_>,
+        candidate: &Candidate<'_>,
         left: impl Fn(&str, &str) -> Option<Quantity>,
     ) -> DeviceEvidence {
-        let id = DeviceId { pool: pool.id.clone(), device: device.name.clone() };
-        let selectors = selectors(allocator, request, slice, index);
-        let is_per_device = slice.slice.spec.per_device_node_selection == Some(true);
-        let is_on_node = !is_per_device || device_matches(self.node, device).unwrap_or(false);
+        let (id, device) = (candidate.id(), candidate.device);
+        let selectors = selectors(allocator, request, candidate.slice, candidate.index_in_slice);
+        let is_on_node =
+            !candidate.has_own_node_selection() || device_matches(self.node, device).unwrap_or(false);
         let features = allocator.features;
         let taint =
             if features.device_taints { first_untolerated_taint(&device.taints, request) } else { None };
@@ -284,12 +269,10 @@ impl Explainer<'_> {
                 left: left(set, counter).unwrap_or(Quantity::ZERO),
             })
             .collect();
-        let in_use = allocator.allocated.pool(&pool.id);
-        let consumed = in_use.map(|of_pool| of_pool?.capacity.get(&device.name));
+        let consumed = candidate.allocated_capacity();
         let has_capacity =
             !features.consumable_capacity || has_capacity_left(&consumed, request.capacity, &device.capacity);
-        let is_free = request.is_admin()
-            || !in_use.iter().flatten().any(|of_pool| of_pool.devices.contains(&device.name));
+        let is_free = request.is_admin() || !candidate.is_allocated_exclusively();
         let is_usable = selectors.iter().all(|selector| selector.verdict == Ok(true))
             && is_on_node
             && is_free

@@ -4,10 +4,8 @@ use super::DynamicResources;
 use schedscope_api::NamespacedName;
 
 use super::state::{NodeAllocation, PodClaim, StateData, read};
-use crate::framework::{
-    CycleState, Handle, NodeInfo, NodeScore, PodInfo, ScoreExtensions, ScorePlugin, Status,
-};
-use crate::plugins::helper::normalize_score::default_normalize_score;
+use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, ScoreExtensions, ScorePlugin, Status};
+use crate::plugins::helper::normalize_score::DefaultNormalizer;
 
 /// Maximum number of subrequests per request (`FirstAvailableDeviceRequestMaxSize`).
 const MAX_ALTERNATIVES: i64 = 8;
@@ -28,20 +26,7 @@ impl ScorePlugin for DynamicResources {
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
-        Some(self)
-    }
-}
-
-impl ScoreExtensions for DynamicResources {
-    fn normalize_score(
-        &self,
-        _: &Handle<'_>,
-        _: &CycleState,
-        _: &PodInfo,
-        scores: &mut [NodeScore],
-    ) -> Status {
-        default_normalize_score(false, scores);
-        Status::SUCCESS
+        Some(&DefaultNormalizer { reverse: false })
     }
 }
 

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "tests")]
 
-use super::super::fixtures::{pod_info, world};
+use super::super::fixtures::{fixture, pod_info};
 use super::*;
 use crate::framework::testing::TestWorld;
 use crate::framework::{
@@ -37,8 +37,8 @@ fn unsupported_feature_gates_are_rejected() {
 
 /// Builds a fixture with the nodes `one` and `two`, each with one GPU, and the given objects.
 fn cluster(plugin: &DynamicResources, manifests: &str) -> TestWorld {
-    let mut world = world(&["{metadata: {name: one}}", "{metadata: {name: two}}"], &[]);
-    plugin.add_states(&mut world.states);
+    let mut fixture = fixture(&["{metadata: {name: one}}", "{metadata: {name: two}}"], &[]);
+    plugin.add_states(&mut fixture.states);
     let slice = |node: &str| {
         format!(
             "{{apiVersion: resource.k8s.io/v1, kind: ResourceSlice, metadata: {{name: {node}}}, spec: {{driver: \
@@ -51,9 +51,9 @@ fn cluster(plugin: &DynamicResources, manifests: &str) -> TestWorld {
     let text = [class, &slice("one"), &slice("two"), manifests].concat();
     let sources = [Source { name: "test".to_owned(), text }];
     for object in load(&sources).unwrap().objects {
-        world.put(object);
+        fixture.put(object);
     }
-    world
+    fixture
 }
 
 fn claim(name: &str, status: &str) -> String {
@@ -81,7 +81,7 @@ fn pod(claims: &[&str]) -> PodInfo {
     ))
 }
 
-fn result(status: &Status) -> (Code, String) {
+fn code_and_message(status: &Status) -> (Code, String) {
     (status.code(), status.message())
 }
 
@@ -89,13 +89,13 @@ fn result(status: &Status) -> (Code, String) {
 /// node.
 fn attempt(
     plugin: &DynamicResources,
-    world: &TestWorld,
+    fixture: &TestWorld,
     pod: &PodInfo,
 ) -> (CycleState, Status, Vec<(Code, String)>) {
     let mut state = CycleState::new();
-    let (_, status) = plugin.pre_filter(&world.handle(), &mut state, pod, &[]);
-    let nodes = world.snapshot.list().iter();
-    let nodes = nodes.map(|node| result(&plugin.filter(&world.handle(), &state, pod, node)));
+    let (_, status) = plugin.pre_filter(&fixture.handle(), &mut state, pod, &[]);
+    let nodes = fixture.snapshot.list().iter();
+    let nodes = nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node)));
     let answers = if status.is_success() { nodes.collect() } else { Vec::new() };
     (state, status, answers)
 }
@@ -104,38 +104,39 @@ fn attempt(
 /// is not Success.
 fn attempt_in_group(
     plugin: &DynamicResources,
-    world: &TestWorld,
+    fixture: &TestWorld,
     pod: &PodInfo,
     cycle: u64,
 ) -> (CycleState, Vec<(Code, String)>) {
     let mut state = CycleState::new();
     state.pod_group_cycle = Some(cycle);
-    let (_, status) = plugin.pre_filter(&world.handle(), &mut state, pod, &[]);
+    let (_, status) = plugin.pre_filter(&fixture.handle(), &mut state, pod, &[]);
     if !status.is_success() {
-        return (state, vec![result(&status)]);
+        return (state, vec![code_and_message(&status)]);
     }
-    let nodes = world.snapshot.list().iter();
-    let answers = nodes.map(|node| result(&plugin.filter(&world.handle(), &state, pod, node))).collect();
+    let nodes = fixture.snapshot.list().iter();
+    let answers =
+        nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node))).collect();
     (state, answers)
 }
 
 #[test]
 fn group_members_share_an_allocation_reserved_in_the_same_cycle() {
     let plugin = plugin("");
-    let world = cluster(&plugin, &claim("a", ""));
+    let fixture = cluster(&plugin, &claim("a", ""));
     let (pod, node) = (pod(&["a"]), "two".into());
-    let (mut first, _) = attempt_in_group(&plugin, &world, &pod, 7);
-    assert!(plugin.reserve(&world.handle(), &mut first, &pod, &node).is_success());
-    let (mut second, nodes) = attempt_in_group(&plugin, &world, &pod, 7);
+    let (mut first, _) = attempt_in_group(&plugin, &fixture, &pod, 7);
+    assert!(plugin.reserve(&fixture.handle(), &mut first, &pod, &node).is_success());
+    let (mut second, nodes) = attempt_in_group(&plugin, &fixture, &pod, 7);
     assert_eq!(nodes, [success(), success()], "upstream does not check the node of shared devices");
-    assert!(plugin.reserve(&world.handle(), &mut second, &pod, &node).is_success());
+    assert!(plugin.reserve(&fixture.handle(), &mut second, &pod, &node).is_success());
     let in_progress = unresolvable("resource claim default/a is in the process of being allocated");
-    assert_eq!(attempt_in_group(&plugin, &world, &pod, 8).1, std::slice::from_ref(&in_progress));
+    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, std::slice::from_ref(&in_progress));
     // The allocation stays in flight until the last member unreserves it.
-    plugin.unreserve(&world.handle(), &mut first, &pod, &node);
-    assert_eq!(attempt_in_group(&plugin, &world, &pod, 8).1, [in_progress]);
-    plugin.unreserve(&world.handle(), &mut second, &pod, &node);
-    assert_eq!(attempt_in_group(&plugin, &world, &pod, 8).1, [success(), success()]);
+    plugin.unreserve(&fixture.handle(), &mut first, &pod, &node);
+    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, [in_progress]);
+    plugin.unreserve(&fixture.handle(), &mut second, &pod, &node);
+    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, [success(), success()]);
 }
 
 fn success() -> (Code, String) {
@@ -149,13 +150,13 @@ fn unresolvable(reason: &str) -> (Code, String) {
 #[test]
 fn a_pod_without_claims_has_nothing_to_deallocate_and_scores_0() {
     let (plugin, pod) = (plugin(""), pod(&[]));
-    let world = cluster(&plugin, "");
-    let (mut state, status, _) = attempt(&plugin, &world, &pod);
+    let fixture = cluster(&plugin, "");
+    let (mut state, status, _) = attempt(&plugin, &fixture, &pod);
     assert_eq!(status.code(), Code::Skip);
-    let handle = world.handle();
+    let handle = fixture.handle();
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(result(&status), (Code::Unschedulable, "no new claims to deallocate".to_owned()));
-    assert_eq!(plugin.score(&handle, &state, &pod, &world.snapshot.list()[0]), Ok(0));
+    assert_eq!(code_and_message(&status), (Code::Unschedulable, "no new claims to deallocate".to_owned()));
+    assert_eq!(plugin.score(&handle, &state, &pod, &fixture.snapshot.list()[0]), Ok(0));
     assert!(plugin.reserve(&handle, &mut state, &pod, &"one".into()).is_success());
     let (result, status) = plugin.pre_bind_pre_flight(&handle, &mut state, &pod, &"one".into());
     assert_eq!((result.allow_parallel, status.code()), (true, Code::Skip));
@@ -164,10 +165,10 @@ fn a_pod_without_claims_has_nothing_to_deallocate_and_scores_0() {
 #[test]
 fn post_filter_fails_if_pre_filter_did_not_run() {
     let (plugin, pod) = (plugin(""), pod(&["c"]));
-    let world = cluster(&plugin, "");
-    let (handle, mut state) = (world.handle(), CycleState::new());
+    let fixture = cluster(&plugin, "");
+    let (handle, mut state) = (fixture.handle(), CycleState::new());
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(result(&status), (Code::Error, "not found".to_owned()));
+    assert_eq!(code_and_message(&status), (Code::Error, "not found".to_owned()));
     assert!(!plugin.may_write(&state));
 }
 
@@ -176,12 +177,12 @@ fn pre_enqueue_gates_pods_with_missing_or_invalid_claims() {
     let plugin = plugin("");
     let going =
         claim("going", "").replace("uid: going", "uid: going, deletionTimestamp: '2026-01-01T00:00:00Z'");
-    let world = cluster(&plugin, &(claim("there", "") + &going));
+    let fixture = cluster(&plugin, &(claim("there", "") + &going));
     let run = |spec: &str, status: &str| {
         let pod = format!(
             "{{metadata: {{name: p, uid: p, namespace: default}}, spec: {{resourceClaims: [{spec}]}}, status: {{{status}}}}}"
         );
-        result(&plugin.pre_enqueue(&world.handle(), &pod_info(&pod).pod))
+        code_and_message(&plugin.pre_enqueue(&fixture.handle(), &pod_info(&pod).pod))
     };
     assert_eq!(run("{name: c, resourceClaimName: there}", ""), success());
     assert_eq!(
@@ -208,33 +209,33 @@ fn pre_enqueue_gates_pods_with_missing_or_invalid_claims() {
 #[test]
 fn reserved_devices_are_unavailable_to_other_pods_until_unreserve() {
     let plugin = plugin("");
-    let mut world = cluster(&plugin, &(claim("a", "") + &claim("b", "")));
+    let mut fixture = cluster(&plugin, &(claim("a", "") + &claim("b", "")));
     let (first, second) = (pod(&["a"]), pod(&["b"]));
-    let before = world.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
-    let (mut state, _, nodes) = attempt(&plugin, &world, &first);
+    let before = fixture.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
+    let (mut state, _, nodes) = attempt(&plugin, &fixture, &first);
     assert_eq!(nodes, [success(), success()]);
-    assert!(plugin.reserve(&world.handle(), &mut state, &first, &"one".into()).is_success());
-    let (_, _, nodes) = attempt(&plugin, &world, &second);
+    assert!(plugin.reserve(&fixture.handle(), &mut state, &first, &"one".into()).is_success());
+    let (_, _, nodes) = attempt(&plugin, &fixture, &second);
     assert_eq!(nodes, [unresolvable("cannot allocate all claims"), success()]);
-    let (_, status, _) = attempt(&plugin, &world, &first);
+    let (_, status, _) = attempt(&plugin, &fixture, &first);
     let in_process = "resource claim default/a is in the process of being allocated";
-    assert_eq!(result(&status), unresolvable(in_process));
-    plugin.unreserve(&world.handle(), &mut state, &first, &"one".into());
-    let (_, _, nodes) = attempt(&plugin, &world, &second);
+    assert_eq!(code_and_message(&status), unresolvable(in_process));
+    plugin.unreserve(&fixture.handle(), &mut state, &first, &"one".into());
+    let (_, _, nodes) = attempt(&plugin, &fixture, &second);
     assert_eq!(nodes, [success(), success()]);
-    let after = world.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
+    let after = fixture.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
     assert_eq!((after.by_claims, after.in_flight), (before.by_claims, before.in_flight));
-    assert!(world.requests.get_mut().is_empty(), "nothing was written, nothing is undone");
+    assert!(fixture.requests.get_mut().is_empty(), "nothing was written, nothing is undone");
 }
 
 #[test]
 fn allocated_claim_restricts_the_pod_to_its_nodes() {
     let plugin = plugin("");
-    let world = cluster(&plugin, &(claim("a", &on("one")) + &claim("b", "")));
+    let fixture = cluster(&plugin, &(claim("a", &on("one")) + &claim("b", "")));
     let not_available = unresolvable("resourceclaim not available on the node");
-    let (_, _, nodes) = attempt(&plugin, &world, &pod(&["a"]));
+    let (_, _, nodes) = attempt(&plugin, &fixture, &pod(&["a"]));
     assert_eq!(nodes, [success(), not_available]);
-    let (_, _, nodes) = attempt(&plugin, &world, &pod(&["a", "b"]));
+    let (_, _, nodes) = attempt(&plugin, &fixture, &pod(&["a", "b"]));
     let none = unresolvable("cannot allocate all claims");
     assert_eq!(nodes, [none, unresolvable("resourceclaim not available on the node")]);
 }
@@ -242,22 +243,22 @@ fn allocated_claim_restricts_the_pod_to_its_nodes() {
 #[test]
 fn claim_with_an_unknown_class_is_unresolvable() {
     let plugin = plugin("");
-    let world = cluster(&plugin, &claim("a", "").replace("deviceClassName: gpu", "deviceClassName: tpu"));
-    let (_, status, _) = attempt(&plugin, &world, &pod(&["a"]));
-    assert_eq!(result(&status), unresolvable("request r: device class tpu does not exist"));
+    let fixture = cluster(&plugin, &claim("a", "").replace("deviceClassName: gpu", "deviceClassName: tpu"));
+    let (_, status, _) = attempt(&plugin, &fixture, &pod(&["a"]));
+    assert_eq!(code_and_message(&status), unresolvable("request r: device class tpu does not exist"));
 }
 
 #[test]
 fn pre_bind_writes_finalizer_allocation_and_reservation() {
     let plugin = plugin("");
-    let world = cluster(&plugin, &claim("a", ""));
+    let fixture = cluster(&plugin, &claim("a", ""));
     let (pod, node) = (pod(&["a"]), "two".into());
-    let (mut state, _, _) = attempt(&plugin, &world, &pod);
-    assert!(plugin.reserve(&world.handle(), &mut state, &pod, &node).is_success());
+    let (mut state, _, _) = attempt(&plugin, &fixture, &pod);
+    assert!(plugin.reserve(&fixture.handle(), &mut state, &pod, &node).is_success());
     let write = |state: &mut CycleState| {
-        let progress = plugin.pre_bind(&world.handle(), state, &pod, &node, None);
+        let progress = plugin.pre_bind(&fixture.handle(), state, &pod, &node, None);
         assert_eq!(progress, PreBindProgress::Pending { wake_at: None });
-        match world.requests.borrow_mut().pop() {
+        match fixture.requests.borrow_mut().pop() {
             Some(HandleRequest::Write { write, .. }) => write,
             other => unreachable!("{other:?}"),
         }
@@ -275,14 +276,14 @@ fn pre_bind_writes_finalizer_allocation_and_reservation() {
     let mut answered = second.object.clone();
     answered.metadata_mut().resource_version = "3".to_owned();
     state.put_write_result(plugin.name(), second, Ok(answered));
-    let progress = plugin.pre_bind(&world.handle(), &mut state, &pod, &node, None);
+    let progress = plugin.pre_bind(&fixture.handle(), &mut state, &pod, &node, None);
     assert_eq!(progress, PreBindProgress::Done(Status::SUCCESS));
     // The in-flight allocation is now assumed, and the queue is notified.
-    let reported = world.requests.borrow_mut().pop();
+    let reported = fixture.requests.borrow_mut().pop();
     assert!(matches!(reported, Some(HandleRequest::TellOf((Some(_), Some(_))))), "{reported:?}");
-    let in_flight = world.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
+    let in_flight = fixture.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
     assert_eq!(in_flight, Some(0));
-    let (_, _, nodes) = attempt(&plugin, &world, &pod);
+    let (_, _, nodes) = attempt(&plugin, &fixture, &pod);
     assert_eq!(nodes, [unresolvable("resourceclaim not available on the node"), success()]);
 }
 
@@ -290,32 +291,34 @@ fn pre_bind_writes_finalizer_allocation_and_reservation() {
 fn claim_update_conflict_is_retried() {
     use crate::framework::api_write::{ApiFailure, ApiFailureReason};
     let plugin = plugin("");
-    let mut world = cluster(&plugin, &claim("a", ""));
+    let mut fixture = cluster(&plugin, &claim("a", ""));
     let (pod, node) = (pod(&["a"]), "one".into());
-    let (mut state, _, _) = attempt(&plugin, &world, &pod);
-    assert!(plugin.reserve(&world.handle(), &mut state, &pod, &node).is_success());
+    let (mut state, _, _) = attempt(&plugin, &fixture, &pod);
+    assert!(plugin.reserve(&fixture.handle(), &mut state, &pod, &node).is_success());
     for attempt in 1..=5 {
-        plugin.pre_bind(&world.handle(), &mut state, &pod, &node, None);
-        let Some(HandleRequest::Write { write, .. }) = world.requests.get_mut().pop() else { unreachable!() };
+        plugin.pre_bind(&fixture.handle(), &mut state, &pod, &node, None);
+        let Some(HandleRequest::Write { write, .. }) = fixture.requests.get_mut().pop() else {
+            unreachable!()
+        };
         let failure = ApiFailure { reason: ApiFailureReason::Conflict, message: "changed".to_owned() };
         state.put_write_result(plugin.name(), write, Err(failure));
-        let progress = plugin.pre_bind(&world.handle(), &mut state, &pod, &node, None);
+        let progress = plugin.pre_bind(&fixture.handle(), &mut state, &pod, &node, None);
         if attempt < 5 {
             assert!(matches!(progress, PreBindProgress::Pending { wake_at: Some(_) }), "{progress:?}");
-            world.now = world.now.saturating_add(Duration::from_millis(10));
+            fixture.now = fixture.now.saturating_add(Duration::from_millis(10));
         } else {
             let error = "add finalizer to claim default/a: changed";
             assert_eq!(progress, PreBindProgress::Done(Status::error(error)));
         }
     }
-    let in_flight = world.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
+    let in_flight = fixture.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
     assert_eq!(in_flight, Some(0), "a failed allocation is no longer in flight");
 }
 
 #[test]
 fn deallocating_any_claim_requeues_pods_whose_claims_exist() {
     let plugin = plugin("");
-    let world = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
+    let fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
     let object = |name: &str, status: &str| -> Object {
         let claim: ResourceClaim = serde_saphyr::from_str(&format!(
             "{{metadata: {{name: {name}, namespace: default, uid: {name}}}, status: {{{status}}}}}"
@@ -326,7 +329,7 @@ fn deallocating_any_claim_requeues_pods_whose_claims_exist() {
     let hint = |pod: &PodInfo, old: Option<&Object>, new: &Object| {
         let events = plugin.events_to_register();
         let hint = events[1].queueing_hint_fn.clone().unwrap();
-        hint(&world.handle(), &pod.pod, old, Some(new)).unwrap()
+        hint(&fixture.handle(), &pod.pod, old, Some(new)).unwrap()
     };
     let (allocated, free) = (object("b", &on("one")), object("b", ""));
     assert_eq!(hint(&pod(&["a"]), Some(&allocated), &free), QueueingHint::Queue);
@@ -344,7 +347,7 @@ fn pods_with_claims_cannot_be_signed() {
     assert_eq!(sign(&pod(&[])), Ok(Vec::new()));
     let status = sign(&pod(&["c"])).unwrap_err();
     let text = "pods with dra resource claims are not signable";
-    assert_eq!(result(&status), (Code::Unschedulable, text.to_owned()));
+    assert_eq!(code_and_message(&status), (Code::Unschedulable, text.to_owned()));
 }
 
 #[test]
@@ -353,37 +356,37 @@ fn earlier_subrequests_score_higher() {
     let list = "firstAvailable: [{name: two, deviceClassName: gpu, allocationMode: ExactCount, count: 2}, {name: one, \
                 deviceClassName: gpu, allocationMode: ExactCount, count: 1}]";
     let exactly = "exactly: {deviceClassName: gpu, allocationMode: ExactCount, count: 1}";
-    let world = cluster(&plugin, &claim("a", "").replace(exactly, list));
+    let fixture = cluster(&plugin, &claim("a", "").replace(exactly, list));
     let pod = pod(&["a"]);
-    let (state, _, _) = attempt(&plugin, &world, &pod);
-    assert_eq!(plugin.score(&world.handle(), &state, &pod, &world.snapshot.list()[0]), Ok(7));
+    let (state, _, _) = attempt(&plugin, &fixture, &pod);
+    assert_eq!(plugin.score(&fixture.handle(), &state, &pod, &fixture.snapshot.list()[0]), Ok(7));
 }
 
 #[test]
 fn evidence_lists_each_device_and_the_claims_using_it() {
     let plugin = plugin("");
-    let mut world = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
+    let mut fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
     let holders = |id: &DeviceId| {
         let is_first = id.to_string() == "gpu.example.com/one/d0";
         if is_first { vec![NamespacedName::new("default", "b")] } else { Vec::new() }
     };
-    let explain = |world: &TestWorld, node: usize| {
+    let explain = |fixture: &TestWorld, node: usize| {
         let pod = pod(&["a"]);
-        let (state, _, _) = attempt(&plugin, world, &pod);
-        let node = &world.snapshot.list()[node];
+        let (state, _, _) = attempt(&plugin, fixture, &pod);
+        let node = &fixture.snapshot.list()[node];
         evidence::explain(&state, &pod.pod, node, holders).unwrap().unwrap()
     };
-    let found = explain(&world, 0);
+    let found = explain(&fixture, 0);
     let device = &found.claims[0].requests[0].devices[0];
     assert_eq!((device.id.to_string().as_str(), device.is_usable), ("gpu.example.com/one/d0", false));
     assert_eq!(device.holders, [NamespacedName::new("default", "b")]);
-    assert!(explain(&world, 1).claims[0].requests[0].devices[0].is_usable);
+    assert!(explain(&fixture, 1).claims[0].requests[0].devices[0].is_usable);
     let class: schedscope_api::objects::DeviceClass = serde_saphyr::from_str(
         "{metadata: {name: gpu}, spec: {selectors: [{cel: {expression: 'device.driver == \"other\"'}}]}}",
     )
     .unwrap();
-    world.put(class);
-    let found = explain(&world, 1);
+    fixture.put(class);
+    let found = explain(&fixture, 1);
     let selector = &found.claims[0].requests[0].devices[0].selectors[0];
     assert_eq!((selector.is_of_class, &selector.verdict), (true, &Ok(false)));
 }
@@ -391,12 +394,12 @@ fn evidence_lists_each_device_and_the_claims_using_it() {
 #[test]
 fn extended_resource_claim_is_built_per_node() {
     let plugin = plugin("");
-    let world = cluster(&plugin, "");
+    let fixture = cluster(&plugin, "");
     let pod = pod_info(
         "{metadata: {name: p, uid: p, namespace: default}, spec: {initContainers: [{name: setup, resources: {requests: \
          {example.com/gpu: 1}}}], containers: [{name: main, resources: {requests: {cpu: 1, example.com/gpu: 1}}}]}}",
     );
-    let (state, _, nodes) = attempt(&plugin, &world, &pod);
+    let (state, _, nodes) = attempt(&plugin, &fixture, &pod);
     assert_eq!(nodes, [success(), success()]);
     let found = state::read(&state).unwrap().nodes.get("one").unwrap();
     // The init container reuses the device of the regular container.
@@ -404,7 +407,7 @@ fn extended_resource_claim_is_built_per_node() {
         found.mappings.iter().map(|mapping| (&*mapping.container_name, &*mapping.request_name)).collect();
     assert_eq!(mappings, [("main", "container-1-request-1"), ("setup", "container-1-request-1")]);
     let off = self::plugin("DRAExtendedResource=false");
-    let world = cluster(&off, "");
-    let (_, status, _) = attempt(&off, &world, &pod);
+    let fixture = cluster(&off, "");
+    let (_, status, _) = attempt(&off, &fixture, &pod);
     assert_eq!(status.code(), Code::Skip);
 }

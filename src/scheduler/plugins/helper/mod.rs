@@ -11,7 +11,7 @@ pub mod listers;
 pub mod normalize_score;
 
 pub mod shape_score;
-pub mod signers;
+pub(super) mod signers;
 pub mod spread;
 pub mod taints;
 pub mod volumes;

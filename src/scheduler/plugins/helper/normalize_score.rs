@@ -2,21 +2,39 @@
 //!
 //! Follows `helper/normalize_score.go`.
 
-use crate::framework::{MAX_NODE_SCORE, NodeScore};
+use crate::framework::{CycleState, Handle, MAX_NODE_SCORE, NodeScore, PodInfo, ScoreExtensions, Status};
+
+/// The score extensions that apply [`default_normalize_score`].
+#[derive(Clone, Copy, Debug)]
+pub struct DefaultNormalizer {
+    /// Whether lower raw scores are better.
+    pub reverse: bool,
+}
+
+impl ScoreExtensions for DefaultNormalizer {
+    fn normalize_score(
+        &self,
+        _: &Handle<'_>,
+        _: &CycleState,
+        _: &PodInfo,
+        scores: &mut [NodeScore],
+    ) -> Status {
+        default_normalize_score(self.reverse, scores);
+        Status::SUCCESS
+    }
+}
 
 /// Scales the scores so that the highest becomes 100, or 0 with `reverse`. If all scores are 0, they stay 0,
 /// or all become 100 with `reverse`.
 pub fn default_normalize_score(reverse: bool, scores: &mut [NodeScore]) {
     let highest = scores.iter().map(|score| score.score).max().unwrap_or(0).max(0);
     for score in scores {
-        let scaled = if highest == 0 { 0 } else { MAX_NODE_SCORE.wrapping_mul(score.score) / highest };
-        score.score = if reverse {
-            MAX_NODE_SCORE - scaled
-        } else if highest == 0 {
-            score.score
-        } else {
-            scaled
-        };
+        if highest != 0 {
+            score.score = MAX_NODE_SCORE.wrapping_mul(score.score) / highest;
+        }
+        if reverse {
+            score.score = if highest == 0 { MAX_NODE_SCORE } else { MAX_NODE_SCORE - score.score };
+        }
     }
 }
 

@@ -13,40 +13,25 @@ use super::volumes as helper_volumes;
 use crate::framework::{Resource, SignFragment, Status};
 use schedscope_api::objects::{NodeSelectorRequirement, NodeSelectorTerm, Pod};
 
-/// The fragment key for the node features that the pod requires.
+// The fragment keys.
 pub const FEATURES: &str = "v1.Pod.Spec.RequiredFeatures()";
-/// The fragment key for the labels.
 pub const LABELS: &str = "v1.Pod.Labels";
-/// The fragment key for `spec.nodeName`.
 pub const NODE_NAME: &str = "v1.Pod.Spec.NodeName";
-/// The fragment key for the node affinity.
 pub const NODE_AFFINITY: &str = "v1.Pod.Spec.Affinity.NodeAffinity";
-/// The fragment key for the node selector.
 pub const NODE_SELECTOR: &str = "v1.Pod.Spec.Affinity.NodeSelector";
-/// The fragment key for the host ports.
 pub const HOST_PORTS: &str = "v1.Pod.Spec.HostPorts()";
-/// The fragment key for the image names.
 pub const IMAGE_NAMES: &str = "v1.Pod.Spec.CanonicalImageNames()";
-/// The fragment key for the resource requests.
 pub const RESOURCES: &str = "v1.Pod.Spec.ContainerRequestsAndOverheads()";
-/// The fragment key for the volumes.
 pub const VOLUMES: &str = "v1.Pod.Spec.Volumes.NonSyntheticSources()";
-/// The fragment key for the tolerations.
 pub const TOLERATIONS: &str = "v1.Pod.Spec.Tolerations";
 
 /// Creates a fragment with `value` serialized as JSON.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn fragment(key: &'static str, value: &impl Serialize) -> Result<SignFragment, Status> {
     let value = serde_json::to_string(value).map_err(Status::error)?;
     Ok(SignFragment { key, value })
 }
 
 /// Signs the tolerations, sorted by key and value.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn tolerations(pod: &Pod) -> Result<SignFragment, Status> {
     let mut tolerations: Vec<_> = pod.spec.tolerations.iter().collect();
     tolerations.sort_by(|a, b| (&a.key, &a.value).cmp(&(&b.key, &b.value)));
@@ -54,9 +39,6 @@ pub fn tolerations(pod: &Pod) -> Result<SignFragment, Status> {
 }
 
 /// Signs the volume sources, except configMap and secret, which are pod-specific and not read by any plugin.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn volumes(pod: &Pod) -> Result<SignFragment, Status> {
     let is_source = |(name, source): &(&String, &Value)| *name != "name" && !source.is_null();
     let mut volumes: Vec<String> = pod
@@ -89,9 +71,6 @@ fn sorted(value: &Value) -> Value {
 }
 
 /// Signs the host port numbers, including those of init containers.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn host_ports(pod: &Pod) -> Result<SignFragment, Status> {
     let containers = pod.spec.containers.iter().chain(&pod.spec.init_containers);
     let ports = containers.flat_map(|container| &container.ports).map(|port| port.host_port);
@@ -102,18 +81,12 @@ pub fn host_ports(pod: &Pod) -> Result<SignFragment, Status> {
 }
 
 /// Signs the resource requests.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn resources(requests: &Resource) -> Result<SignFragment, Status> {
     let named = (requests.milli_cpu, requests.memory, requests.ephemeral_storage);
     fragment(RESOURCES, &(named, &requests.scalar_resources))
 }
 
 /// Signs the required and preferred node affinity, with terms and expressions sorted.
-///
-/// # Errors
-/// Returns an error if serialization fails.
 pub fn node_affinity(pod: &Pod) -> Result<SignFragment, Status> {
     let requirements = |list: &[NodeSelectorRequirement]| {
         let mut list: Vec<(String, String, Vec<String>)> = list

@@ -147,11 +147,6 @@ impl ScoreExtensions for InterPodAffinity {
 }
 
 /// Returns `part` as a percentage of `whole`, computed in floating point like upstream and truncated.
-#[expect(
-    clippy::cast_precision_loss,
-    clippy::cast_possible_truncation,
-    reason = "the rounding is upstream's"
-)]
 fn normalized(part: i64, whole: i64) -> i64 {
     if whole > 0 { (MAX_NODE_SCORE as f64 * (part as f64 / whole as f64)) as i64 } else { 0 }
 }

@@ -1,6 +1,6 @@
 //! Tests for InterPodAffinity. The expected results and scores are from kube-scheduler v1.36.3.
 
-use super::super::fixtures::{hint, node_object, pod, pod_info, pod_object, world};
+use super::super::fixtures::{fixture, hint, node_object, pod, pod_info, pod_object};
 use super::InterPodAffinity;
 use crate::config::topology_args::InterPodAffinityArgs;
 use crate::framework::testing::TestWorld;
@@ -62,12 +62,12 @@ fn preferred(kind: &str, terms: &[(i32, String)]) -> String {
 /// Builds the four nodes with the given pods, and a namespace `other` with the label `team: x`.
 fn cluster(pods: &[String]) -> TestWorld {
     let pods: Vec<&str> = pods.iter().map(String::as_str).collect();
-    let mut world = world(&NODES, &pods);
+    let mut fixture = fixture(&NODES, &pods);
     let mut namespace = Namespace::default();
     namespace.metadata.name = "other".into();
     namespace.metadata.labels.insert("team".into(), "x".into());
-    world.objects.insert(Object::from(namespace));
-    world
+    fixture.objects.insert(Object::from(namespace));
+    fixture
 }
 
 fn letter(status: &Status) -> char {
@@ -82,9 +82,9 @@ fn letter(status: &Status) -> char {
 
 /// Returns the Filter result of each node as a letter, or `skip`, or the PreFilter rejection message.
 fn verdicts(pod: &str, pods: &[String]) -> String {
-    let (world, pod, mut state) = (cluster(pods), pod_info(pod), CycleState::new());
-    let handle = world.handle();
-    let nodes = world.snapshot.list();
+    let (fixture, pod, mut state) = (cluster(pods), pod_info(pod), CycleState::new());
+    let handle = fixture.handle();
+    let nodes = fixture.snapshot.list();
     let (_, status) = plugin().pre_filter(&handle, &mut state, &pod, nodes);
     match status {
         status if status.is_skip() => "skip".to_owned(),
@@ -188,8 +188,8 @@ fn add_pod_and_remove_pod_update_the_counts() {
         let incoming = pod_with("p", "app: web", &spec);
         let all: Vec<String> = others.iter().cloned().chain([moved.clone()]).collect();
         for (start, goal, is_added) in [(&others[..], &all[..], true), (&all[..], &others[..], false)] {
-            let (world, pod, mut state) = (cluster(start), pod_info(&incoming), CycleState::new());
-            let (handle, nodes) = (world.handle(), world.snapshot.list());
+            let (fixture, pod, mut state) = (cluster(start), pod_info(&incoming), CycleState::new());
+            let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
             let (_, status) = plugin().pre_filter(&handle, &mut state, &pod, nodes);
             assert!(status.is_success(), "{incoming}");
             let untouched = state.clone();
@@ -215,8 +215,8 @@ fn add_pod_and_remove_pod_update_the_counts() {
 /// Returns the raw and normalized score of each node, or `None` if the plugin is skipped.
 fn scores(args: InterPodAffinityArgs, pod: &str, pods: &[String]) -> Option<Vec<(i64, i64)>> {
     let plugin = InterPodAffinity::new(args);
-    let (world, pod, mut state) = (cluster(pods), pod_info(pod), CycleState::new());
-    let (handle, nodes) = (world.handle(), world.snapshot.list());
+    let (fixture, pod, mut state) = (cluster(pods), pod_info(pod), CycleState::new());
+    let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
     let status = plugin.pre_score(&handle, &mut state, &pod, nodes);
     if status.is_skip() {
         return None;

@@ -34,7 +34,7 @@ pub struct Fit {
     options: RequestOptions,
     /// The options for computing the requests of assigned pods.
     pub(super) assigned_options: RequestOptions,
-    scorer: ResourceAllocationScorer,
+    pub(super) scorer: ResourceAllocationScorer,
     strategy: Strategy,
     gates: FeatureGates,
 }
@@ -123,15 +123,6 @@ impl Fit {
             *amount = (*amount).max(0);
         }
         requests
-    }
-
-    /// Returns the score of a pod group placement, with `pods` added to its `nodes`.
-    pub(super) fn placement_score<'a>(
-        &self,
-        pods: impl Iterator<Item = &'a Pod>,
-        nodes: &[Arc<NodeInfo>],
-    ) -> i64 {
-        Strategy::MostAllocated.score(self.scorer.amounts_of_all(pods, nodes).into_iter())
     }
 
     /// Whether DRA devices may back extended resources.

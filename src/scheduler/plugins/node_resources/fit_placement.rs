@@ -5,6 +5,7 @@
 //! Follows `ScorePlacement` of `plugins/noderesources/fit.go` and `resource_allocation.go`.
 
 use super::fit::Fit;
+use super::strategies::Strategy;
 use crate::framework::pod_group::{PodGroupAssignments, PodGroupInfo};
 use crate::framework::{Handle, PlacementScorePlugin, Status};
 
@@ -16,7 +17,8 @@ impl PlacementScorePlugin for Fit {
         assignments: &PodGroupAssignments,
     ) -> Result<i64, Status> {
         let pods = assignments.proposed.iter().map(|(pod, _)| pod.as_ref());
-        Ok(self.placement_score(pods, &assignments.placement.nodes))
+        let amounts = self.scorer.amounts_of_all(pods, &assignments.placement.nodes);
+        Ok(Strategy::MostAllocated.score(amounts.into_iter()))
     }
 }
 

@@ -19,7 +19,7 @@ use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
 
 /// The amounts of one resource on one node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Amounts {
     /// The requested amount, including the incoming pod.
     pub requested: i64,
@@ -27,14 +27,7 @@ pub(super) struct Amounts {
     pub allocated: i64,
     /// The allocatable amount. Never 0.
     pub allocatable: i64,
-    /// The resource's weight.
     pub weight: i64,
-}
-
-impl Amounts {
-    const fn none(weight: i64) -> Self {
-        Self { requested: 0, allocated: 0, allocatable: 0, weight }
-    }
 }
 
 /// The scored resources and the options for computing their amounts.
@@ -160,8 +153,11 @@ impl ResourceAllocationScorer {
         pods: impl Iterator<Item = &'a Pod>,
         nodes: &[Arc<NodeInfo>],
     ) -> Vec<Amounts> {
-        let mut sums: Vec<Amounts> =
-            self.resources.iter().map(|resource| Amounts::none(resource.weight)).collect();
+        let mut sums: Vec<Amounts> = self
+            .resources
+            .iter()
+            .map(|resource| Amounts { weight: resource.weight, ..Amounts::default() })
+            .collect();
         for pod in pods {
             for (sum, request) in sums.iter_mut().zip(self.requests_of(pod)) {
                 sum.requested = sum.requested.wrapping_add(request);

@@ -21,7 +21,6 @@ pub(super) struct NodeUsage {
     /// The pods from which the usage was computed. Holding them keeps their addresses from being reused, so
     /// pointer comparison is safe.
     pods: Vec<Arc<PodInfo>>,
-    /// The node's `CSINode`, if any.
     pub(super) csi_node: Option<Arc<CSINode>>,
     /// The volume limit of each driver. Drivers without a limit are omitted.
     pub(super) limits: BTreeMap<Str, i64>,
@@ -115,7 +114,6 @@ impl NodeUsage {
 /// The state that the plugin keeps across scheduling cycles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsageCache {
-    /// The attachments of each node.
     pub(super) attachments: Attachments,
     by_node: FxHashMap<Str, Arc<NodeUsage>>,
     /// The nodes whose cached usage depends on each claim or volume.

@@ -1,10 +1,9 @@
 //! Queueing hints of NodeVolumeLimits.
 
 use super::usage::{CountedVolume, translate_inline};
-
 use crate::plugins::helper::hints::{Event, Hint, has_node, queue_if};
 use crate::plugins::helper::{ephemeral, volumes};
-use schedscope_api::objects::{CSINode, PersistentVolumeClaim, Pod, VolumeAttachment};
+use schedscope_api::objects::{CSINode, CSINodeDriver, PersistentVolumeClaim, Pod, VolumeAttachment};
 
 /// Returns Queue if the deleted pod was assigned or nominated and had a volume that may count toward a limit.
 pub(super) fn after_pod_deleted(_: &Pod, event: Event<'_>) -> Hint {
@@ -47,19 +46,12 @@ pub(super) fn after_attachment_deleted(pod: &Pod, event: Event<'_>) -> Hint {
 /// Returns Queue if the limit of any driver increased. A missing limit counts as 0.
 pub(super) fn after_csi_node_updated(_: &Pod, event: Event<'_>) -> Hint {
     let (old, (_, new)) = (event.old::<CSINode>()?, event.changed::<CSINode>()?);
-    let limits = |node: &CSINode| -> Vec<_> {
-        let drivers = node.spec.drivers.iter();
-        drivers
-            .map(|driver| {
-                let count = driver.allocatable.and_then(|allocatable| allocatable.count);
-                (driver.name.clone(), count.unwrap_or_default())
-            })
-            .collect()
+    let limit = |driver: &CSINodeDriver| {
+        driver.allocatable.and_then(|allocatable| allocatable.count).unwrap_or_default()
     };
-    let before = limits(old);
-    let limit_before = |name| {
-        // If several entries have the same name, the last one wins.
-        before.iter().rev().find(|(other, _)| other == name).map_or(0, |(_, limit)| *limit)
+    // If several entries have the same name, the last one wins.
+    let old_limit = |driver: &CSINodeDriver| {
+        old.spec.drivers.iter().rfind(|other| other.name == driver.name).map_or(0, limit)
     };
-    queue_if(limits(new).iter().any(|(name, limit)| *limit > limit_before(name)))
+    queue_if(new.spec.drivers.iter().any(|driver| limit(driver) > old_limit(driver)))
 }

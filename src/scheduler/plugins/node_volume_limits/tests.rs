@@ -332,18 +332,18 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
     };
     let pods = [on_node("p", &[&claimed("data"), &claimed("late"), &claimed("gone")])];
     let objects = [limited(DRIVER, 3), pods.to_vec()].concat().join("\n---\n");
-    let mut world = super::super::fixtures::world_of(&objects);
-    NodeVolumeLimits::default().add_states(&mut world.states);
-    for object in world.objects.iter() {
-        world.states.object_changed(&world.objects, None, Some(&object));
+    let mut fixture = super::super::fixtures::fixture_from(&objects);
+    NodeVolumeLimits::default().add_states(&mut fixture.states);
+    for object in fixture.objects.iter() {
+        fixture.states.object_changed(&fixture.objects, None, Some(&object));
     }
-    let mut node = NodeInfo::clone(&world.snapshot.list()[0]);
-    let run = |world: &crate::framework::testing::TestWorld, node: &NodeInfo| {
-        let cached = node_usage(&world.handle(), node);
+    let mut node = NodeInfo::clone(&fixture.snapshot.list()[0]);
+    let run = |fixture: &crate::framework::testing::TestWorld, node: &NodeInfo| {
+        let cached = node_usage(&fixture.handle(), node);
         let attachments =
-            world.states.read(|cache: &UsageCache| cache.attachments.clone()).unwrap_or_default();
-        assert_eq!(*cached, NodeUsage::of(node, &world.objects, &attachments));
-        assert!(Arc::ptr_eq(&cached, &node_usage(&world.handle(), node)), "the usage is cached");
+            fixture.states.read(|cache: &UsageCache| cache.attachments.clone()).unwrap_or_default();
+        assert_eq!(*cached, NodeUsage::of(node, &fixture.objects, &attachments));
+        assert!(Arc::ptr_eq(&cached, &node_usage(&fixture.handle(), node)), "the usage is cached");
         cached
     };
     let names = |cached: &NodeUsage| {
@@ -353,38 +353,38 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
     };
     let list =
         |names: &[&str]| -> Vec<String> { names.iter().map(|name| format!("{DRIVER}/{name}")).collect() };
-    assert_eq!(names(&run(&world, &node)), (list(&[]), list(&[])));
-    world.put(object(&bound("data")[0]));
-    assert_eq!(names(&run(&world, &node)), (list(&[]), list(&[])), "a claim, and no volume yet");
-    world.put(object(&bound("data")[1]));
-    assert_eq!(names(&run(&world, &node)), (list(&["h-data"]), list(&[])), "the volume");
-    world.put(object(&unbound("late", DRIVER)[0]));
-    assert_eq!(names(&run(&world, &node)), (list(&["h-data"]), list(&[])), "a missing class");
-    world.put(object(&unbound("late", DRIVER)[1]));
-    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-data"]), "the class");
-    world.put(object(&attachment("other")));
-    assert_eq!(names(&run(&world, &node)).1, list(&[]), "an attachment of a missing volume");
-    world.put(object(&bound("other")[1]));
-    assert_eq!(names(&run(&world, &node)).1, list(&["h-other"]), "the attached volume");
-    let before = run(&world, &node);
-    world.put(object(&bound("strange")[0]));
-    world.put(object(&bound("strange")[1]));
-    assert!(Arc::ptr_eq(&before, &run(&world, &node)), "claims and volumes of others do not matter");
-    world.put(object(&bound_again("data", "other")));
-    assert_eq!(names(&run(&world, &node)), (list(&["<claim>-shop/late", "h-other"]), list(&[])));
-    world.put(object(&bound("gone")[0]));
-    world.put(object(&bound("gone")[1]));
-    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-gone", "h-other"]));
-    world.remove(Kind::PersistentVolumeClaim, &NamespacedName::new("shop", "gone"));
-    world.remove(Kind::VolumeAttachment, &NamespacedName::cluster("a"));
-    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
-    world.put(object(&limited(DRIVER, 1)[1]));
-    assert_eq!(run(&world, &node).limits.get(&Str::from(DRIVER)), Some(&1));
+    assert_eq!(names(&run(&fixture, &node)), (list(&[]), list(&[])));
+    fixture.put(object(&bound("data")[0]));
+    assert_eq!(names(&run(&fixture, &node)), (list(&[]), list(&[])), "a claim, and no volume yet");
+    fixture.put(object(&bound("data")[1]));
+    assert_eq!(names(&run(&fixture, &node)), (list(&["h-data"]), list(&[])), "the volume");
+    fixture.put(object(&unbound("late", DRIVER)[0]));
+    assert_eq!(names(&run(&fixture, &node)), (list(&["h-data"]), list(&[])), "a missing class");
+    fixture.put(object(&unbound("late", DRIVER)[1]));
+    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-data"]), "the class");
+    fixture.put(object(&attachment("other")));
+    assert_eq!(names(&run(&fixture, &node)).1, list(&[]), "an attachment of a missing volume");
+    fixture.put(object(&bound("other")[1]));
+    assert_eq!(names(&run(&fixture, &node)).1, list(&["h-other"]), "the attached volume");
+    let before = run(&fixture, &node);
+    fixture.put(object(&bound("strange")[0]));
+    fixture.put(object(&bound("strange")[1]));
+    assert!(Arc::ptr_eq(&before, &run(&fixture, &node)), "claims and volumes of others do not matter");
+    fixture.put(object(&bound_again("data", "other")));
+    assert_eq!(names(&run(&fixture, &node)), (list(&["<claim>-shop/late", "h-other"]), list(&[])));
+    fixture.put(object(&bound("gone")[0]));
+    fixture.put(object(&bound("gone")[1]));
+    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-gone", "h-other"]));
+    fixture.remove(Kind::PersistentVolumeClaim, &NamespacedName::new("shop", "gone"));
+    fixture.remove(Kind::VolumeAttachment, &NamespacedName::cluster("a"));
+    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-other"]));
+    fixture.put(object(&limited(DRIVER, 1)[1]));
+    assert_eq!(run(&fixture, &node).limits.get(&Str::from(DRIVER)), Some(&1));
     let pod = Arc::clone(&node.pods()[0]);
     node.remove_pod(&pod.pod);
-    assert_eq!(names(&run(&world, &node)).0, list(&[]), "the pod was removed");
+    assert_eq!(names(&run(&fixture, &node)).0, list(&[]), "the pod was removed");
     node.add_pod(pod);
-    assert_eq!(names(&run(&world, &node)).0, list(&["<claim>-shop/late", "h-other"]));
-    world.remove(Kind::CSINode, &NamespacedName::cluster("n1"));
-    assert_eq!(names(&run(&world, &node)).0, list(&[]), "volumes are not counted without limits");
+    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-other"]));
+    fixture.remove(Kind::CSINode, &NamespacedName::cluster("n1"));
+    assert_eq!(names(&run(&fixture, &node)).0, list(&[]), "volumes are not counted without limits");
 }

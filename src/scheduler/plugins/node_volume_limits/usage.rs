@@ -71,7 +71,6 @@ impl<'a> CountedVolume<'a> {
 /// The context for resolving volumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lookup<'a> {
-    /// The API objects.
     pub(super) objects: &'a ObjectStore,
     /// Whether the node has a `CSINode`. Without one, no in-tree volume is treated as migrated.
     pub(super) has_csi_node: bool,

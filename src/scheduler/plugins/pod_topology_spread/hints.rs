@@ -6,7 +6,7 @@ use super::PodTopologySpread;
 use super::constraints::{Constraint, ConstraintParser, DO_NOT_SCHEDULE, has_all_keys};
 use crate::framework::{ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, QueueingHint};
 use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
-use schedscope_api::Object;
+
 use schedscope_api::objects::{Labels, Node, Pod};
 
 impl EnqueueExtensions for PodTopologySpread {

@@ -211,11 +211,6 @@ fn not_found() -> Status {
 
 impl ScorePlugin for PodTopologySpread {
     /// Returns the weighted number of matching pods. Normalization inverts it, so fewer is better.
-    #[expect(
-        clippy::cast_precision_loss,
-        clippy::cast_possible_truncation,
-        reason = "the rounding is upstream's"
-    )]
     fn score(
         &self,
         handle: &Handle<'_>,
@@ -289,7 +284,6 @@ impl ScoreExtensions for PodTopologySpread {
 
 /// Returns the contribution of each `ScheduleAnyway` constraint to a node's score, or `None` if the plugin
 /// was skipped or the node is ignored because it lacks a topology key.
-#[expect(clippy::cast_precision_loss, reason = "as Score computes it")]
 pub fn explain_spread_score(
     state: &CycleState,
     snapshot: &Snapshot,

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::super::fixtures::{hint, node_object, pod, pod_info, pod_object, world};
+use super::super::fixtures::{fixture, hint, node_object, pod, pod_info, pod_object};
 use super::PodTopologySpread;
 use crate::config::topology_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
@@ -63,7 +63,7 @@ fn web(constraints: &[String]) -> String {
 
 fn cluster(nodes: &[&str], pods: &[String]) -> TestWorld {
     let pods: Vec<&str> = pods.iter().map(String::as_str).collect();
-    world(nodes, &pods)
+    fixture(nodes, &pods)
 }
 
 fn letter(status: &Status) -> char {
@@ -77,9 +77,9 @@ fn letter(status: &Status) -> char {
 
 /// Returns the Filter result of each node as a letter, or `skip`, or the PreFilter error message.
 fn verdicts_of(plugin: &PodTopologySpread, pod: &str, pods: &[String]) -> String {
-    let (world, pod, mut state) = (cluster(&NODES, pods), pod_info(pod), CycleState::new());
-    let handle = world.handle();
-    let nodes = world.snapshot.list();
+    let (fixture, pod, mut state) = (cluster(&NODES, pods), pod_info(pod), CycleState::new());
+    let handle = fixture.handle();
+    let nodes = fixture.snapshot.list();
     let (_, status) = plugin.pre_filter(&handle, &mut state, &pod, nodes);
     match status {
         status if status.is_skip() => "skip".to_owned(),
@@ -184,8 +184,8 @@ fn add_pod_and_remove_pod_update_the_counts() {
         let incoming = web(&constraints);
         let (few, all) = (webs(&["a1", "b1"]), webs(&["a1", "b1", "a2"]));
         for (start, goal, is_added) in [(&few, &all, true), (&all, &few, false)] {
-            let (world, pod, mut state) = (cluster(&NODES, start), pod_info(&incoming), CycleState::new());
-            let (handle, nodes) = (world.handle(), world.snapshot.list());
+            let (fixture, pod, mut state) = (cluster(&NODES, start), pod_info(&incoming), CycleState::new());
+            let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
             assert!(plugin().pre_filter(&handle, &mut state, &pod, nodes).1.is_success());
             let untouched = state.clone();
             let changed = pod_info(&all[2]);
@@ -205,9 +205,9 @@ fn add_pod_and_remove_pod_update_the_counts() {
 }
 
 /// Returns the raw and normalized score of each node, or `None` if the plugin is skipped.
-fn scores_of(plugin: &PodTopologySpread, world: &TestWorld, pod: &str) -> Option<Vec<(i64, i64)>> {
+fn scores_of(plugin: &PodTopologySpread, fixture: &TestWorld, pod: &str) -> Option<Vec<(i64, i64)>> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
-    let (handle, nodes) = (world.handle(), world.snapshot.list());
+    let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
     let status = plugin.pre_score(&handle, &mut state, &pod, nodes);
     if status.is_skip() {
         return None;
@@ -258,9 +258,9 @@ fn pod_weight_grows_with_the_number_of_domains() {
     // The well-known hostname key is counted per node.
     let nodes = well_known_nodes();
     let nodes: Vec<&str> = nodes.iter().map(String::as_str).collect();
-    let world = cluster(&nodes, &webs(&["a1", "a1", "a2"]));
+    let fixture = cluster(&nodes, &webs(&["a1", "a1", "a2"]));
     let host = web(&[soft(1, "kubernetes.io/hostname")]);
-    assert_eq!(scores_of(&plugin(), &world, &host), Some(vec![(4, 0), (2, 50), (0, 100), (0, 100)]));
+    assert_eq!(scores_of(&plugin(), &fixture, &host), Some(vec![(4, 0), (2, 50), (0, 100), (0, 100)]));
 }
 
 #[test]
@@ -268,15 +268,15 @@ fn pods_of_a_service_are_spread_by_default() {
     let plain = pod_with("p", "app: web", "");
     let nodes = well_known_nodes();
     let nodes: Vec<&str> = nodes.iter().map(String::as_str).collect();
-    let mut world = cluster(&nodes, &webs(&["a1", "a1", "b1", "bare"]));
-    assert_eq!(scores_of(&plugin(), &world, &plain), None, "the pod has no Service or controller");
+    let mut fixture = cluster(&nodes, &webs(&["a1", "a1", "b1", "bare"]));
+    assert_eq!(scores_of(&plugin(), &fixture, &plain), None, "the pod has no Service or controller");
     let service: Service = serde_json::from_value(
         json!({"metadata": {"name": "s", "namespace": "default"}, "spec": {"selector": {"app": "web"}}}),
     )
     .unwrap_or_default();
-    world.objects.insert(Object::from(service));
+    fixture.objects.insert(Object::from(service));
     // The system default constraints spread by hostname even on nodes without a zone.
-    assert_eq!(scores_of(&plugin(), &world, &plain), Some(vec![(13, 30), (9, 61), (9, 61), (4, 100)]));
+    assert_eq!(scores_of(&plugin(), &fixture, &plain), Some(vec![(13, 30), (9, 61), (9, 61), (4, 100)]));
     let listed = |constraints: serde_json::Value| {
         let args = json!({"defaultingType": "List", "defaultConstraints": constraints});
         let args = PodTopologySpreadArgs::from_value(Some(&args), "").unwrap_or_default();
@@ -284,10 +284,10 @@ fn pods_of_a_service_are_spread_by_default() {
     };
     let zone = json!([{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone",
         "whenUnsatisfiable": "ScheduleAnyway"}]);
-    assert_eq!(scores_of(&listed(zone), &world, &plain), Some(vec![(3, 33), (3, 33), (1, 100), (0, 0)]));
-    assert_eq!(scores_of(&listed(json!([])), &world, &plain), None);
+    assert_eq!(scores_of(&listed(zone), &fixture, &plain), Some(vec![(3, 33), (3, 33), (1, 100), (0, 0)]));
+    assert_eq!(scores_of(&listed(json!([])), &fixture, &plain), None);
     // The pod's own constraints replace all default ones.
-    assert_eq!(scores_of(&plugin(), &world, &web(&[hard(1, "zone", "")])), None);
+    assert_eq!(scores_of(&plugin(), &fixture, &web(&[hard(1, "zone", "")])), None);
 }
 
 #[test]

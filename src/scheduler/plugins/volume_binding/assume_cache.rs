@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::framework::{PluginState, QueueUpdate};
-use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
+use schedscope_api::objects::{ObjectMeta, PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, OfKind, Str};
 
 use super::annotations::SELECTED_NODE;
@@ -16,21 +16,19 @@ use super::error::VolumeError;
 use super::volumes::VolumeIndex;
 
 /// An object that can be assumed.
-trait Assumable: OfKind {
-    /// Returns `metadata.resourceVersion`.
-    fn version(&self) -> &str;
-    /// Returns the namespace and name.
-    fn object_key(&self) -> NamespacedName;
+pub(super) trait Assumable: OfKind {
+    fn metadata(&self) -> &ObjectMeta;
     /// Returns the object as last reported by the watch.
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>>;
+
+    fn version(&self) -> &str {
+        &self.metadata().resource_version
+    }
 }
 
 impl Assumable for PersistentVolume {
-    fn version(&self) -> &str {
-        &self.metadata.resource_version
-    }
-    fn object_key(&self) -> NamespacedName {
-        self.metadata.key()
+    fn metadata(&self) -> &ObjectMeta {
+        &self.metadata
     }
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>> {
         objects.persistent_volumes.get(key)
@@ -38,11 +36,8 @@ impl Assumable for PersistentVolume {
 }
 
 impl Assumable for PersistentVolumeClaim {
-    fn version(&self) -> &str {
-        &self.metadata.resource_version
-    }
-    fn object_key(&self) -> NamespacedName {
-        self.metadata.key()
+    fn metadata(&self) -> &ObjectMeta {
+        &self.metadata
     }
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>> {
         objects.persistent_volume_claims.get(key)
@@ -51,7 +46,7 @@ impl Assumable for PersistentVolumeClaim {
 
 /// Assumed objects of one kind by key.
 #[derive(Clone, Debug)]
-struct AssumeCache<T>(BTreeMap<NamespacedName, Arc<T>>);
+pub(super) struct AssumeCache<T>(BTreeMap<NamespacedName, Arc<T>>);
 
 impl<T> Default for AssumeCache<T> {
     fn default() -> Self {
@@ -65,12 +60,13 @@ impl<T: Assumable> AssumeCache<T> {
         if self.0.is_empty() {
             return reported;
         }
-        let assumed = self.0.get(&reported.object_key());
+        let assumed = self.0.get(&reported.metadata().key());
         assumed.filter(|assumed| assumed.version() == reported.version()).unwrap_or(reported)
     }
 
-    fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), VolumeError> {
-        let key = object.object_key();
+    /// Stores the object as assumed. Fails if it was deleted or its resource version changed.
+    pub(super) fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), VolumeError> {
+        let key = object.metadata().key();
         let reported = T::reported(objects, &key)
             .ok_or_else(|| VolumeError::NotFound { kind: T::KIND, key: key.clone() })?;
         if reported.version() != object.version() {
@@ -81,8 +77,9 @@ impl<T: Assumable> AssumeCache<T> {
         Ok(())
     }
 
-    fn restore(&mut self, object: &T) {
-        let key = object.object_key();
+    /// Drops the assumed object if it has the same resource version.
+    pub(super) fn restore(&mut self, object: &T) {
+        let key = object.metadata().key();
         if self.0.get(&key).is_some_and(|assumed| assumed.version() == object.version()) {
             self.0.remove(&key);
         }
@@ -91,7 +88,7 @@ impl<T: Assumable> AssumeCache<T> {
     /// Drops an assumed object if a watch event deleted it or changed its resource version.
     fn may_expire(&mut self, key: &NamespacedName, new: Option<&T>) {
         let is_current = |assumed: &Arc<T>| {
-            new.is_some_and(|new| new.object_key() == *key && new.version() == assumed.version())
+            new.is_some_and(|new| new.metadata().key() == *key && new.version() == assumed.version())
         };
         if self.0.get(key).is_some_and(|assumed| !is_current(assumed)) {
             self.0.remove(key);
@@ -110,8 +107,8 @@ impl<T: Assumable> AssumeCache<T> {
 /// The assumed volumes and claims of one profile.
 #[derive(Clone, Debug, Default)]
 pub struct Assumed {
-    volumes: AssumeCache<PersistentVolume>,
-    claims: AssumeCache<PersistentVolumeClaim>,
+    pub(super) volumes: AssumeCache<PersistentVolume>,
+    pub(super) claims: AssumeCache<PersistentVolumeClaim>,
 }
 
 impl Assumed {
@@ -128,40 +125,6 @@ impl Assumed {
         key: &NamespacedName,
     ) -> Option<&'a Arc<PersistentVolumeClaim>> {
         objects.persistent_volume_claims.get(key).map(|reported| self.claims.latest(reported))
-    }
-
-    /// Stores the volume as assumed.
-    ///
-    /// # Errors
-    /// Returns an error if the volume was deleted or its resource version changed.
-    pub(super) fn assume_volume(
-        &mut self,
-        objects: &ObjectStore,
-        volume: Arc<PersistentVolume>,
-    ) -> Result<(), VolumeError> {
-        self.volumes.assume(objects, volume)
-    }
-
-    /// Stores the claim as assumed.
-    ///
-    /// # Errors
-    /// Returns an error if the claim was deleted or its resource version changed.
-    pub(super) fn assume_claim(
-        &mut self,
-        objects: &ObjectStore,
-        claim: Arc<PersistentVolumeClaim>,
-    ) -> Result<(), VolumeError> {
-        self.claims.assume(objects, claim)
-    }
-
-    /// Drops the assumed volume if it has the same resource version.
-    pub fn restore_volume(&mut self, volume: &PersistentVolume) {
-        self.volumes.restore(volume);
-    }
-
-    /// Drops the assumed claim if it has the same resource version.
-    pub fn restore_claim(&mut self, claim: &PersistentVolumeClaim) {
-        self.claims.restore(claim);
     }
 
     /// Whether nothing is assumed.

@@ -52,7 +52,6 @@ impl Conflict {
 pub struct Binding {
     /// The volume. After Reserve, its `claimRef` refers to the claim.
     pub volume: Arc<PersistentVolume>,
-    /// The claim.
     pub claim: Arc<PersistentVolumeClaim>,
 }
 
@@ -181,7 +180,7 @@ impl Binding {
             let annotations = &mut volume.metadata.annotations;
             annotations.entry(Str::from(BOUND_BY_CONTROLLER)).or_insert_with(|| Str::from("yes"));
         }
-        assumed.assume_volume(objects, Arc::clone(&reserved.volume))?;
+        assumed.volumes.assume(objects, Arc::clone(&reserved.volume))?;
         Ok(reserved)
     }
 }
@@ -196,7 +195,7 @@ impl Provision {
     ) -> Result<Self, VolumeError> {
         let mut claim = Arc::clone(&self.claim);
         Arc::make_mut(&mut claim).metadata.annotations.insert(Str::from(SELECTED_NODE), node_name.clone());
-        assumed.assume_claim(objects, Arc::clone(&claim))?;
+        assumed.claims.assume(objects, Arc::clone(&claim))?;
         Ok(Self { claim, capacity: None })
     }
 }
@@ -233,10 +232,10 @@ impl PodVolumes {
     /// Removes the plan's volumes and claims from the assume cache.
     pub fn revert(&self, assumed: &mut Assumed) {
         for binding in &self.bindings {
-            assumed.restore_volume(&binding.volume);
+            assumed.volumes.restore(&binding.volume);
         }
         for provision in &self.provisions {
-            assumed.restore_claim(&provision.claim);
+            assumed.claims.restore(&provision.claim);
         }
     }
 }

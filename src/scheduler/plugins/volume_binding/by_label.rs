@@ -18,26 +18,25 @@ pub struct ByLabel {
 impl ByLabel {
     /// Indexes a list. `required` returns the label key and values that an element requires of a node, if any.
     pub fn of<'a, T: 'a>(list: &'a [T], required: impl Fn(&'a T) -> Option<(&'a str, &'a [Str])>) -> Self {
-        let mut found = Self::default();
+        let mut index = Self::default();
         for (position, element) in list.iter().enumerate() {
             let Some((key, values)) = required(element) else {
-                found.unlabeled.push(position);
+                index.unlabeled.push(position);
                 continue;
             };
-            if !found.labeled.contains_key(key) {
-                found.labeled.insert(Str::from(key), BTreeMap::new());
+            if !index.labeled.contains_key(key) {
+                index.labeled.insert(Str::from(key), BTreeMap::new());
             }
-            if let Some(by_value) = found.labeled.get_mut(key) {
-                for value in values {
-                    let positions = by_value.entry(value.clone()).or_default();
-                    // A value may be listed twice.
-                    if positions.last() != Some(&position) {
-                        positions.push(position);
-                    }
+            let Some(by_value) = index.labeled.get_mut(key) else { continue };
+            for value in values {
+                let positions = by_value.entry(value.clone()).or_default();
+                // A value may be listed twice.
+                if positions.last() != Some(&position) {
+                    positions.push(position);
                 }
             }
         }
-        found
+        index
     }
 
     /// Returns the first position that satisfies `accepts` for a node with these labels. Elements whose
@@ -62,14 +61,14 @@ mod tests {
             None,
             Some(("zone", value(&["a", "b", "b"]))),
         ];
-        let found = ByLabel::of(&list, |one| one.as_ref().map(|(key, values)| (*key, values.as_slice())));
+        let index = ByLabel::of(&list, |one| one.as_ref().map(|(key, values)| (*key, values.as_slice())));
         let labels: Labels =
             [("zone", "b"), ("host", "h1")].map(|(key, value)| (Str::from(key), Str::from(value))).into();
-        let first = |from: usize| found.first(&labels, |position| position >= from);
+        let first = |from: usize| index.first(&labels, |position| position >= from);
         assert_eq!(
             [first(0), first(1), first(2), first(3), first(4)],
             [Some(0), Some(1), Some(2), Some(3), None]
         );
-        assert_eq!(found.first(&Labels::new(), |_| true), Some(2));
+        assert_eq!(index.first(&Labels::new(), |_| true), Some(2));
     }
 }

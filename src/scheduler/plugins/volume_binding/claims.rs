@@ -86,7 +86,6 @@ pub fn are_all_bound(pod: &Pod, objects: &ObjectStore, assumed: &Assumed) -> boo
 /// A bound claim and its volume.
 #[derive(Clone)]
 pub struct BoundClaim {
-    /// The claim.
     pub claim: Arc<PersistentVolumeClaim>,
     /// The volume, or `None` if it does not exist.
     pub volume: Option<Arc<ParsedVolume>>,
@@ -95,7 +94,6 @@ pub struct BoundClaim {
 /// A claim with delayed binding, which is bound once its pod has a node.
 #[derive(Clone)]
 pub struct DelayedClaim {
-    /// The claim.
     pub claim: Arc<PersistentVolumeClaim>,
     /// The selected node, if provisioning has already started.
     pub selected_node: Option<Str>,
@@ -187,7 +185,6 @@ pub struct PodVolumeClaims {
     pub assumed: Assumed,
     /// The in-tree plugins that each node has migrated to CSI.
     pub migrated: MigratedPlugins,
-    /// The bound claims.
     pub bound: Vec<BoundClaim>,
     /// The claims with delayed binding, in the order of the pod's volumes.
     pub delayed: Vec<DelayedClaim>,

@@ -284,7 +284,7 @@ impl PreBindPlugin for VolumeBinding {
         let status = match state.read::<StateData>() {
             None => not_found(),
             Some(data) if data.all_bound => Status::skip(),
-            Some(data) if has_volumes(handle, data, node_name) => Status::SUCCESS,
+            Some(data) if matches!(plan_for(handle, data, node_name), Ok(Some(_))) => Status::SUCCESS,
             // The profile does not enable the plugin at Reserve.
             Some(_) => no_volumes_for(node_name),
         };
@@ -361,11 +361,6 @@ impl PreBindPlugin for VolumeBinding {
         handle.change_state(|state: &mut VolumeState| not_written.revert(state.assumed_mut(profile)));
         done(status)
     }
-}
-
-/// Whether there is a volume plan for the node.
-fn has_volumes(handle: &Handle<'_>, data: &StateData, node_name: &Str) -> bool {
-    plan_for(handle, data, node_name).is_ok_and(|found| found.is_some())
 }
 
 impl EnqueueExtensions for VolumeBinding {

@@ -112,15 +112,10 @@ impl Progress {
 
     /// Returns the part of the plan that was assumed but not written.
     pub fn not_written(&self, volumes: &PodVolumes) -> PodVolumes {
-        let n_bindings = volumes.bindings.len();
+        let n_provisioned = self.n_written.saturating_sub(volumes.bindings.len());
         PodVolumes {
             bindings: volumes.bindings.iter().skip(self.n_written).cloned().collect(),
-            provisions: volumes
-                .provisions
-                .iter()
-                .skip(self.n_written.saturating_sub(n_bindings))
-                .cloned()
-                .collect(),
+            provisions: volumes.provisions.iter().skip(n_provisioned).cloned().collect(),
         }
     }
 
@@ -157,9 +152,7 @@ impl Progress {
 /// The context for checking a pod's bindings.
 #[derive(Clone, Copy, Debug)]
 pub struct Checker<'a> {
-    /// The pod.
     pub pod: &'a NamespacedName,
-    /// The pod's node.
     pub node_name: &'a Str,
     /// The objects as reported by watches.
     pub objects: &'a ObjectStore,

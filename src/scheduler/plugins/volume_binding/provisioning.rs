@@ -26,12 +26,7 @@ pub enum Provisioning {
     /// The class has no provisioner.
     NotSupported,
     /// The class has a provisioner.
-    Supported {
-        /// The allowed topologies.
-        topologies: Topologies,
-        /// The storage capacity requirement.
-        capacity: CapacityRequirement,
-    },
+    Supported { topologies: Topologies, capacity: CapacityRequirement },
 }
 
 /// The parsed `allowedTopologies` of a class. `None` allows all nodes.

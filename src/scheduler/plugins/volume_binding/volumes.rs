@@ -74,7 +74,6 @@ impl ParsedVolume {
 /// A CSIStorageCapacity with its selector parsed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ParsedCapacity {
-    /// The CSIStorageCapacity object.
     pub capacity: Arc<CSIStorageCapacity>,
     /// The nodes that can access the storage. Matches no node if `nodeTopology` is unset or invalid.
     pub nodes: Selector,

@@ -25,12 +25,9 @@ pub fn volume_wait(state: &CycleState) -> Option<VolumeWait> {
     let data = state.read::<StateData>()?;
     let (_, volumes) = data.reserved.as_ref()?;
     let times = data.progress.as_ref().and_then(Progress::poll_times);
+    let bound = volumes.bindings.iter().map(|binding| (binding.claim.key(), binding.volume.name().clone()));
     Some(VolumeWait {
-        bound: volumes
-            .bindings
-            .iter()
-            .map(|binding| (binding.claim.key(), binding.volume.name().clone()))
-            .collect(),
+        bound: bound.collect(),
         provisioned: volumes.provisions.iter().map(|provision| provision.claim.key()).collect(),
         n_written: data.progress.as_ref().map_or(0, Progress::n_written),
         until: times.map(|(until, _)| until),

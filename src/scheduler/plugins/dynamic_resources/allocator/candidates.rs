@@ -5,20 +5,20 @@ use crate::plugins::helper::devices::{AllocatedState, ConsumedCapacity, DeviceId
 use schedscope_api::objects::{Device, DeviceTaint, DeviceToleration, ResourceSliceSpec};
 
 /// A device of a usable pool.
-pub(super) struct Candidate<'a> {
-    pub(super) pool: &'a Pool<'a>,
+pub struct Candidate<'a> {
+    pub pool: &'a Pool<'a>,
     /// The index of the pool among all pools of the node, including unusable ones.
-    pub(super) pool_index: usize,
-    pub(super) slice: &'a IndexedSlice,
-    pub(super) index_in_slice: usize,
-    pub(super) device: &'a Device,
+    pub pool_index: usize,
+    pub slice: &'a IndexedSlice,
+    pub index_in_slice: usize,
+    pub device: &'a Device,
     /// The usage of the pool by allocated claims and by in-flight claims.
     pool_use: [Option<&'a PoolUse>; 2],
 }
 
 impl<'a> Candidate<'a> {
     /// Lists the devices of the usable pools in order of preference. A device's index in this list is its *position*.
-    pub(super) fn list(pools: &'a [Pool<'a>], allocated: &'a AllocatedState) -> Vec<Self> {
+    pub fn list(pools: &'a [Pool<'a>], allocated: &'a AllocatedState) -> Vec<Self> {
         let mut candidates = Vec::new();
         for (pool_index, pool) in pools.iter().enumerate().filter(|(_, pool)| pool.is_usable()) {
             let pool_use = allocated.pool(&pool.id);
@@ -37,35 +37,32 @@ impl<'a> Candidate<'a> {
         candidates
     }
 
-    pub(super) fn id(&self) -> DeviceId {
+    pub fn id(&self) -> DeviceId {
         DeviceId { pool: self.pool.id.clone(), device: self.device.name.clone() }
     }
 
-    pub(super) fn slice_spec(&self) -> &'a ResourceSliceSpec {
+    pub fn slice_spec(&self) -> &'a ResourceSliceSpec {
         &self.slice.slice.spec
     }
 
     /// Whether the device, rather than its slice, specifies the nodes that can access it.
-    pub(super) fn has_own_node_selection(&self) -> bool {
+    pub fn has_own_node_selection(&self) -> bool {
         self.slice_spec().per_device_node_selection == Some(true)
     }
 
     /// Whether an allocated or in-flight claim has the whole device.
-    pub(super) fn is_allocated_exclusively(&self) -> bool {
+    pub fn is_allocated_exclusively(&self) -> bool {
         self.pool_use.iter().flatten().any(|used| used.devices.contains(&self.device.name))
     }
 
     /// Returns the capacity consumed by allocated claims and by in-flight claims.
-    pub(super) fn allocated_capacity(&self) -> [Option<&'a ConsumedCapacity>; 2] {
+    pub fn allocated_capacity(&self) -> [Option<&'a ConsumedCapacity>; 2] {
         self.pool_use.map(|used| used?.capacity.get(&self.device.name))
     }
 }
 
 /// Whether a `NoSchedule` or `NoExecute` taint is not tolerated (KEP-5055). Other effects are informational.
-pub(in super::super) fn has_untolerated_taint(
-    taints: &[DeviceTaint],
-    tolerations: &[DeviceToleration],
-) -> bool {
+pub fn has_untolerated_taint(taints: &[DeviceTaint], tolerations: &[DeviceToleration]) -> bool {
     taints.iter().any(|taint| {
         matches!(taint.effect.as_ref(), "NoSchedule" | "NoExecute")
             && !tolerations.iter().any(|toleration| tolerates(toleration, taint))

@@ -4,7 +4,6 @@ use crate::config::{FeatureGates, Gate};
 
 /// The enabled allocator features (`structured.Features`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "one for each gate")]
 pub struct Features {
     /// `DRAAdminAccess`.
     pub admin_access: bool,

@@ -3,7 +3,7 @@
 //! Results and error messages match `k8s.io/dynamic-resource-allocation/structured` v0.36.3. kube-scheduler selects one
 //! of several implementations by feature gate; [`Features::is_incubating`] covers the differences between them.
 //!
-//! An allocation has four steps: `pools` and `candidates` list the node's devices, `plan` validates the claims,
+//! An allocation has four phases: `pools` and `candidates` list the node's devices, `plan` validates the claims,
 //! `search` finds the first solution, and `result` converts it. The search is exhaustive. kube-scheduler limits it by
 //! time; the core has no clock, so the limit here is a number of steps ([`STEPS_PER_SECOND`]).
 
@@ -23,14 +23,13 @@ mod search;
 use std::fmt;
 use std::sync::Arc;
 
-pub(super) use candidates::has_untolerated_taint;
+pub use candidates::{Candidate, has_untolerated_taint};
 pub use error::{AllocateError, CelError, RequestError, SliceSelectionError};
 pub use features::Features;
 pub use pools::Pool;
 
 use crate::config::FeatureGates;
 use crate::plugins::helper::devices::{AllocatedState, DeviceClasses, DeviceSlices};
-use candidates::Candidate;
 use plan::{ClaimPlan, Context};
 use schedscope_api::Duration;
 use schedscope_api::objects::{AllocationResult, Node, ResourceClaim};
@@ -44,15 +43,11 @@ const MAX_STEPS: u64 = 200 * STEPS_PER_SECOND;
 /// Finds devices for claims. Results depend only on the allocator's fields and the arguments.
 #[derive(Clone)]
 pub struct Allocator {
-    /// The enabled features.
     pub features: Features,
     /// The devices and capacity that are already allocated.
     pub allocated: AllocatedState,
-    /// The ResourceSlices.
     pub slices: Arc<DeviceSlices>,
-    /// The DeviceClasses.
     pub classes: Arc<DeviceClasses>,
-    /// The compiled selectors.
     pub selectors: SelectorCache,
     /// Maximum number of steps per search.
     pub max_steps: u64,

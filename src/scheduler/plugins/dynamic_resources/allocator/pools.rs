@@ -21,7 +21,6 @@ pub(super) type SliceRef<'a> = &'a Arc<IndexedSlice>;
 /// A resource pool, as available to one node.
 #[derive(Clone, Debug)]
 pub struct Pool<'a> {
-    /// The driver and pool name.
     pub id: PoolId,
     /// Whether some of the pool's slices are missing.
     pub is_incomplete: bool,

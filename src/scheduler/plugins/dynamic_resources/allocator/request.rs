@@ -18,17 +18,14 @@ pub struct Request<'a> {
     pub name: &'a Str,
     /// The name of the parent request, for a subrequest.
     pub parent: Option<&'a Str>,
-    /// The DeviceClass name.
     pub class: &'a Str,
     /// The selectors that apply in addition to those of the class.
     pub selectors: &'a [DeviceSelector],
     /// [`EXACT_COUNT`] or [`ALL`].
     pub mode: &'a str,
-    /// The number of devices.
     pub count: i64,
     /// The `adminAccess` field, or `None` if it is unset.
     pub admin_access: Option<bool>,
-    /// The tolerations for device taints.
     pub tolerations: &'a [DeviceToleration],
     /// The capacity requested from each device.
     pub capacity: Option<&'a CapacityRequirements>,

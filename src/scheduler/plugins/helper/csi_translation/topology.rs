@@ -29,10 +29,7 @@ const fn driver_zone_key(plugin: InTreePlugin) -> Option<&'static str> {
         InTreePlugin::GcePersistentDisk => Some("topology.gke.io/zone"),
         InTreePlugin::AwsElasticBlockStore => Some("topology.ebs.csi.aws.com/zone"),
         InTreePlugin::Cinder => Some("topology.cinder.csi.openstack.org/zone"),
-        InTreePlugin::AzureDisk
-        | InTreePlugin::AzureFile
-        | InTreePlugin::Vsphere
-        | InTreePlugin::Portworx => None,
+        _ => None,
     }
 }
 

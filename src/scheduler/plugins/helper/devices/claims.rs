@@ -318,33 +318,33 @@ mod tests {
 
     #[test]
     fn an_assumed_claim_counts_until_a_watch_reports_a_newer_one() {
-        let mut world = Tracker::default();
-        world.report(Some(&claim(1, None)));
-        let queue_update = world.claims.assume(&world.objects, claim(3, Some("d0"))).unwrap();
+        let mut fixture = Tracker::default();
+        fixture.report(Some(&claim(1, None)));
+        let queue_update = fixture.claims.assume(&fixture.objects, claim(3, Some("d0"))).unwrap();
         assert!(queue_update.is_some());
-        assert!(world.is_allocated("d0"));
+        assert!(fixture.is_allocated("d0"));
         assert_eq!(
-            world.report(Some(&claim(2, None))),
+            fixture.report(Some(&claim(2, None))),
             QueueUpdate::Instead(Vec::new()),
             "older than the assumed version"
         );
-        assert!(world.is_allocated("d0"));
+        assert!(fixture.is_allocated("d0"));
         assert_eq!(
-            world.report(Some(&claim(3, Some("d0")))),
+            fixture.report(Some(&claim(3, Some("d0")))),
             QueueUpdate::Instead(Vec::new()),
             "already reported"
         );
-        let queue_update = world.report(Some(&claim(4, None)));
+        let queue_update = fixture.report(Some(&claim(4, None)));
         assert_eq!(queue_update, QueueUpdate::AsReported);
-        assert!(!world.is_allocated("d0"));
+        assert!(!fixture.is_allocated("d0"));
     }
 
     #[test]
     fn assume_fails_for_unknown_or_outdated_claims() {
-        let mut world = Tracker::default();
-        assert_eq!(world.claims.assume(&world.objects, claim(1, None)), Err(AssumeError::NotFound));
-        world.report(Some(&claim(2, None)));
-        assert_eq!(world.claims.assume(&world.objects, claim(1, None)), Err(AssumeError::OutOfSync));
+        let mut fixture = Tracker::default();
+        assert_eq!(fixture.claims.assume(&fixture.objects, claim(1, None)), Err(AssumeError::NotFound));
+        fixture.report(Some(&claim(2, None)));
+        assert_eq!(fixture.claims.assume(&fixture.objects, claim(1, None)), Err(AssumeError::OutOfSync));
     }
 
     #[derive(Clone, Debug)]
@@ -376,45 +376,45 @@ mod tests {
         /// tracker empty.
         #[test]
         fn assume_and_restore_leave_no_residual_state(operations in operations()) {
-            let mut world = Tracker::default();
+            let mut fixture = Tracker::default();
             let key = claim(0, None).metadata.key();
             let mut n_sharers = 0_usize;
             for (version, operation) in (1..).zip(operations) {
                 let with = |is_allocated: bool| claim(version, is_allocated.then_some("d0"));
                 match operation {
-                    Operation::Report(is_allocated) => drop(world.report(Some(&with(is_allocated)))),
-                    Operation::Gone => drop(world.report(None)),
+                    Operation::Report(is_allocated) => drop(fixture.report(Some(&with(is_allocated)))),
+                    Operation::Gone => drop(fixture.report(None)),
                     Operation::Assume(is_allocated) => {
-                        drop(world.claims.assume(&world.objects, with(is_allocated)));
+                        drop(fixture.claims.assume(&fixture.objects, with(is_allocated)));
                     }
-                    Operation::Restore => drop(world.claims.restore(&world.objects, &key)),
+                    Operation::Restore => drop(fixture.claims.restore(&fixture.objects, &key)),
                     Operation::Reserve => {
                         n_sharers += 1;
-                        world.claims.add_in_flight("c".into(), with(true), None);
+                        fixture.claims.add_in_flight("c".into(), with(true), None);
                     }
                     Operation::GiveBack => {
-                        let was_last = world.claims.remove_in_flight(&"c".into(), false);
+                        let was_last = fixture.claims.remove_in_flight(&"c".into(), false);
                         prop_assert_eq!(was_last, n_sharers == 1);
                         n_sharers = n_sharers.saturating_sub(1);
                     }
                     Operation::Written => {
-                        let was_in_flight = world.claims.remove_in_flight(&"c".into(), true);
+                        let was_in_flight = fixture.claims.remove_in_flight(&"c".into(), true);
                         prop_assert_eq!(was_in_flight, n_sharers > 0);
                         n_sharers = 0;
                     }
                 }
-                prop_assert_eq!(world.claims.pending_allocation(&"c".into()).is_some(), n_sharers > 0);
-                let stored = world.claims.get(&world.objects, &key);
+                prop_assert_eq!(fixture.claims.pending_allocation(&"c".into()).is_some(), n_sharers > 0);
+                let stored = fixture.claims.get(&fixture.objects, &key);
                 let has = stored.is_some_and(|claim| claim.status.allocation.is_some())
-                    || world.claims.pending_allocation(&"c".into()).is_some();
-                prop_assert_eq!(world.is_allocated("d0"), has);
+                    || fixture.claims.pending_allocation(&"c".into()).is_some();
+                prop_assert_eq!(fixture.is_allocated("d0"), has);
             }
-            world.claims.remove_in_flight(&"c".into(), true);
-            world.report(None);
+            fixture.claims.remove_in_flight(&"c".into(), true);
+            fixture.report(None);
             let mut clean = Digest::new();
             Claims::default().digest(&mut clean);
             let mut left = Digest::new();
-            world.claims.digest(&mut left);
+            fixture.claims.digest(&mut left);
             prop_assert_eq!(left.finish(), clean.finish());
         }
     }

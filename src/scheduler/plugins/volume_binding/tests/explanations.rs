@@ -5,7 +5,7 @@ use super::*;
 
 /// Returns one line for each claim's outcome on a node, and for each volume and capacity considered.
 fn explained(cluster: &Cluster, pod: &PodInfo, node: &str) -> Vec<String> {
-    let node = cluster.world.snapshot.get(node).and_then(|info| info.node()).unwrap();
+    let node = cluster.fixture.snapshot.get(node).and_then(|info| info.node()).unwrap();
     let explained = explain_match(&cluster.pre_filter(pod).unwrap(), node).unwrap();
     let mut lines = Vec::new();
     for claim in explained {
@@ -108,7 +108,7 @@ fn explanation_agrees_with_filter() {
     ));
     for claims in [&["data"][..], &["data", "more"], &["made"], &["data", "made"]] {
         for (node, reasons) in cluster.filter(&pod(claims)).unwrap() {
-            let found = cluster.world.snapshot.get(&node).and_then(|info| info.node()).unwrap();
+            let found = cluster.fixture.snapshot.get(&node).and_then(|info| info.node()).unwrap();
             let state = cluster.pre_filter(&pod(claims)).unwrap();
             let explained = explain_match(&state, found).unwrap();
             let is_fine = |claim: &ClaimExplanation| {

@@ -16,7 +16,7 @@ fn pod_without_claims_is_a_no_op_at_every_extension_point() {
     let pod = pod_info(
         "{metadata: {name: p}, spec: {volumes: [{name: tmp, emptyDir: {}}, {name: c, csi: {driver: d}}]}}",
     );
-    let (handle, plugin, mut state) = (cluster.world.handle(), &cluster.plugin, CycleState::new());
+    let (handle, plugin, mut state) = (cluster.fixture.handle(), &cluster.plugin, CycleState::new());
     let (_, status) = plugin.pre_filter(&handle, &mut state, &pod, &[]);
     assert_eq!((status.code(), status.message()), (Code::Skip, String::new()));
     assert_eq!(plugin.pre_score(&handle, &mut state, &pod, &[]).code(), Code::Skip);
@@ -29,14 +29,14 @@ fn pod_without_claims_is_a_no_op_at_every_extension_point() {
 #[test]
 fn later_extension_points_fail_if_pre_filter_did_not_run() {
     let cluster = Cluster::with_gates("", "StorageCapacityScoring=true");
-    let (handle, plugin, mut state) = (cluster.world.handle(), &cluster.plugin, CycleState::new());
-    let (pod, node) = (pod(&[]), Arc::clone(&cluster.world.snapshot.list()[0]));
-    let result = |status: Status| (status.code(), status.message());
+    let (handle, plugin, mut state) = (cluster.fixture.handle(), &cluster.plugin, CycleState::new());
+    let (pod, node) = (pod(&[]), Arc::clone(&cluster.fixture.snapshot.list()[0]));
+    let code_and_message = |status: Status| (status.code(), status.message());
     let not_found = (Code::Error, "not found".to_owned());
-    assert_eq!(result(plugin.filter(&handle, &state, &pod, &node)), not_found);
-    assert_eq!(result(plugin.pre_score(&handle, &mut state, &pod, &[])), not_found);
-    assert_eq!(result(plugin.score(&handle, &state, &pod, &node).unwrap_err()), not_found);
-    assert_eq!(result(plugin.reserve(&handle, &mut state, &pod, &"a".into())), not_found);
+    assert_eq!(code_and_message(plugin.filter(&handle, &state, &pod, &node)), not_found);
+    assert_eq!(code_and_message(plugin.pre_score(&handle, &mut state, &pod, &[])), not_found);
+    assert_eq!(code_and_message(plugin.score(&handle, &state, &pod, &node).unwrap_err()), not_found);
+    assert_eq!(code_and_message(plugin.reserve(&handle, &mut state, &pod, &"a".into())), not_found);
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn claims_of_one_pod_do_not_share_a_volume_and_the_smallest_comes_first() {
     assert_eq!(cluster.filter(&all), by_node(&[("a", BIND_CONFLICT), ("b", BIND_CONFLICT)]));
     cluster.reserve(&pod(&["large", "small"]), "a");
     let taken = |name: &str| {
-        cluster.world.states.read(|state: &VolumeState| {
+        cluster.fixture.states.read(|state: &VolumeState| {
             let assumed = state.assumed("default-scheduler");
             let volume = assumed.volume(&state.known.volume(name).unwrap().volume);
             volume.spec.claim_ref.as_ref().unwrap().name.to_string()

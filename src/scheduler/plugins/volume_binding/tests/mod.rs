@@ -11,7 +11,7 @@ mod scoring;
 
 use std::sync::Arc;
 
-use super::super::fixtures::{pod_info, world_of};
+use super::super::fixtures::{fixture_from, pod_info};
 use super::*;
 use crate::framework::ApiWrite;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
@@ -34,7 +34,7 @@ const CLUSTER: &str = "\
 
 /// The plugin with a small test cluster.
 struct Cluster {
-    world: TestWorld,
+    fixture: TestWorld,
     plugin: VolumeBinding,
     version: u64,
 }
@@ -52,12 +52,12 @@ impl Cluster {
         let gates = FeatureGates::parse(gates).unwrap();
         let args = VolumeBindingArgs::from_value(None, "", &gates).unwrap();
         let plugin = VolumeBinding::new(&args, &gates);
-        let mut world = world_of(&format!("{CLUSTER}---\n{objects}"));
-        world.framework.profile_name = Str::from("default-scheduler");
-        world.framework.plugins.filter.push(Arc::new(plugin.clone()));
-        plugin.add_states(&mut world.states);
-        let mut cluster = Self { world, plugin, version: 0 };
-        for object in cluster.world.objects.clone().iter() {
+        let mut fixture = fixture_from(&format!("{CLUSTER}---\n{objects}"));
+        fixture.framework.profile_name = Str::from("default-scheduler");
+        fixture.framework.plugins.filter.push(Arc::new(plugin.clone()));
+        plugin.add_states(&mut fixture.states);
+        let mut cluster = Self { fixture, plugin, version: 0 };
+        for object in cluster.fixture.objects.clone().iter() {
             cluster.put(object);
         }
         cluster
@@ -67,29 +67,29 @@ impl Cluster {
     fn put(&mut self, mut object: Object) {
         self.version += 1;
         object.metadata_mut().resource_version = self.version.to_string();
-        self.world.put(object);
+        self.fixture.put(object);
     }
 
     fn volume(&self, name: &str) -> PersistentVolume {
         let key = NamespacedName::cluster(name);
-        PersistentVolume::clone(&self.world.objects.persistent_volumes[&key])
+        PersistentVolume::clone(&self.fixture.objects.persistent_volumes[&key])
     }
 
     fn claim(&self, name: &str) -> PersistentVolumeClaim {
         let key = NamespacedName::new("default", name);
-        PersistentVolumeClaim::clone(&self.world.objects.persistent_volume_claims[&key])
+        PersistentVolumeClaim::clone(&self.fixture.objects.persistent_volume_claims[&key])
     }
 
     /// Applies a write as the API server would, and returns the stored object.
     fn apply(&mut self, write: &ApiWrite) -> Object {
         self.put(write.object.clone());
-        self.world.objects.get(write.object.kind(), &write.object.key()).unwrap()
+        self.fixture.objects.get(write.object.kind(), &write.object.key()).unwrap()
     }
 
     /// Runs PreFilter for the pod and returns the cycle state.
     fn pre_filter(&self, pod: &PodInfo) -> Result<CycleState, Status> {
         let mut state = CycleState::new();
-        let (_, status) = self.plugin.pre_filter(&self.world.handle(), &mut state, pod, &[]);
+        let (_, status) = self.plugin.pre_filter(&self.fixture.handle(), &mut state, pod, &[]);
         if status.is_success() || status.is_skip() { Ok(state) } else { Err(status) }
     }
 
@@ -97,22 +97,22 @@ impl Cluster {
     fn filter(&self, pod: &PodInfo) -> FilterResults {
         let state = self.pre_filter(pod)?;
         let result = |node: &Arc<NodeInfo>| {
-            let status = self.plugin.filter(&self.world.handle(), &state, pod, node);
+            let status = self.plugin.filter(&self.fixture.handle(), &state, pod, node);
             (node.name().to_string(), status.message())
         };
-        Ok(self.world.snapshot.list().iter().map(result).collect())
+        Ok(self.fixture.snapshot.list().iter().map(result).collect())
     }
 
     /// Runs PreFilter and Reserve, which must succeed, and returns the cycle state.
     fn reserve(&self, pod: &PodInfo, node: &str) -> CycleState {
         let mut state = self.pre_filter(pod).unwrap();
-        let status = self.plugin.reserve(&self.world.handle(), &mut state, pod, &node.into());
+        let status = self.plugin.reserve(&self.fixture.handle(), &mut state, pod, &node.into());
         assert!(status.is_success(), "{}", status.message());
         state
     }
 
     fn unreserve(&self, state: &mut CycleState, pod: &PodInfo, node: &str) {
-        self.plugin.unreserve(&self.world.handle(), state, pod, &node.into());
+        self.plugin.unreserve(&self.fixture.handle(), state, pod, &node.into());
     }
 
     /// Calls PreBind once and returns its progress and the writes that it requested.
@@ -122,8 +122,8 @@ impl Cluster {
         pod: &PodInfo,
         node: &str,
     ) -> (PreBindProgress, Vec<ApiWrite>) {
-        let progress = self.plugin.pre_bind(&self.world.handle(), state, pod, &node.into(), None);
-        let requests = std::mem::take(&mut *self.world.requests.borrow_mut());
+        let progress = self.plugin.pre_bind(&self.fixture.handle(), state, pod, &node.into(), None);
+        let requests = std::mem::take(&mut *self.fixture.requests.borrow_mut());
         let writes = requests.into_iter().filter_map(|request| match request {
             HandleRequest::Write { write, .. } => Some(write),
             _ => None,
@@ -134,7 +134,7 @@ impl Cluster {
     /// Returns the digest of the plugin's state.
     fn digest(&self) -> u64 {
         let mut digest = Digest::new();
-        self.world.states.digest(&mut digest);
+        self.fixture.states.digest(&mut digest);
         digest.finish()
     }
 
@@ -146,7 +146,7 @@ impl Cluster {
             let claims = assumed.claims().map(|claim| claim.metadata.name.to_string());
             (volumes.collect(), claims.collect())
         };
-        self.world.states.read(names).unwrap()
+        self.fixture.states.read(names).unwrap()
     }
 }
 

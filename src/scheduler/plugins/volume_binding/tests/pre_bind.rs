@@ -27,7 +27,7 @@ fn write_all(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> Ve
     loop {
         let (progress, writes) = cluster.pre_bind(state, pod, "a");
         let [write] = writes.as_slice() else {
-            let first_poll = cluster.world.now + Duration::from_secs(1);
+            let first_poll = cluster.fixture.now + Duration::from_secs(1);
             assert_eq!(progress, PreBindProgress::Pending { wake_at: Some(first_poll) });
             return written;
         };
@@ -42,12 +42,12 @@ fn write_all(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> Ve
 
 /// Advances the clock by one second and calls PreBind.
 fn poll(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> PreBindProgress {
-    cluster.world.now += Duration::from_secs(1);
+    cluster.fixture.now += Duration::from_secs(1);
     cluster.pre_bind(state, pod, "a").0
 }
 
 fn wait_for_another_second(cluster: &Cluster) -> PreBindProgress {
-    PreBindProgress::Pending { wake_at: Some(cluster.world.now + Duration::from_secs(1)) }
+    PreBindProgress::Pending { wake_at: Some(cluster.fixture.now + Duration::from_secs(1)) }
 }
 
 /// Binds a claim, as the PV controller does for `data` and the provisioner for `made`.
@@ -68,7 +68,7 @@ fn reserve_assumes_volumes_and_unreserve_reverts_them() {
     assert_eq!(cluster.assumed(), (vec!["v".to_owned()], vec!["made".to_owned()]));
     assert_ne!(cluster.digest(), before);
     let (result, status) =
-        cluster.plugin.pre_bind_pre_flight(&cluster.world.handle(), &mut state, &pod, &"a".into());
+        cluster.plugin.pre_bind_pre_flight(&cluster.fixture.handle(), &mut state, &pod, &"a".into());
     assert!(result.allow_parallel && status.is_success());
     cluster.unreserve(&mut state, &pod, "a");
     assert_eq!((cluster.assumed(), cluster.digest()), ((Vec::new(), Vec::new()), before));
@@ -153,11 +153,11 @@ fn a_volume_that_has_changed_since_filter_cannot_be_assumed() {
     let mut state = cluster.pre_filter(&pod).unwrap();
     let seen = cluster.volume("v");
     cluster.put(seen.clone().into());
-    let status = cluster.plugin.reserve(&cluster.world.handle(), &mut state, &pod, &"a".into());
+    let status = cluster.plugin.reserve(&cluster.fixture.handle(), &mut state, &pod, &"a".into());
     let (stored, seen) = (cluster.version, seen.metadata.resource_version);
     assert_eq!(status.message(), format!("\"v\" is out of sync (stored: {stored}, assume: {seen})"));
-    cluster.world.remove(Kind::PersistentVolume, &NamespacedName::cluster("v"));
-    let status = cluster.plugin.reserve(&cluster.world.handle(), &mut state, &pod, &"a".into());
+    cluster.fixture.remove(Kind::PersistentVolume, &NamespacedName::cluster("v"));
+    let status = cluster.plugin.reserve(&cluster.fixture.handle(), &mut state, &pod, &"a".into());
     assert_eq!(status.message(), "persistentvolumes \"v\" not found");
     assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
 }
@@ -180,7 +180,7 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
     };
     let (data, made) = (&["data"][..], &["made"][..]);
     let key = |name: &str| NamespacedName::new("default", name);
-    let gone = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.world.remove(kind, &key);
+    let gone = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.fixture.remove(kind, &key);
     for (claims, happens, expected) in [
         (
             data,
@@ -220,7 +220,7 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
             data,
             &|cluster| {
                 let mut node =
-                    schedscope_api::objects::Node::clone(cluster.world.objects.node(&"a".into()).unwrap());
+                    schedscope_api::objects::Node::clone(cluster.fixture.objects.node(&"a".into()).unwrap());
                 node.metadata.labels.clear();
                 cluster.put(node.into());
             },
@@ -297,7 +297,7 @@ fn preemption_cancels_pre_bind_with_its_reason() {
     let cluster = cluster();
     let pod = pod(&["data"]);
     let mut state = cluster.reserve(&pod, "a");
-    let (handle, node) = (cluster.world.handle(), "a".into());
+    let (handle, node) = (cluster.fixture.handle(), "a".into());
     let progress = cluster.plugin.pre_bind(&handle, &mut state, &pod, &node, Some("preempted"));
     assert_eq!(progress, done("preempted"));
     assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
@@ -307,12 +307,12 @@ fn preemption_cancels_pre_bind_with_its_reason() {
 fn each_profile_has_its_own_assume_cache() {
     let mut cluster = cluster();
     cluster.reserve(&pod(&["data"]), "a");
-    cluster.world.framework.profile_name = "other".into();
+    cluster.fixture.framework.profile_name = "other".into();
     assert_eq!(cluster.filter(&named_pod("q", &["data"])).unwrap()[0].1, "");
     let state = cluster.reserve(&named_pod("q", &["data"]), "a");
     assert_eq!(state.entries().count(), 1);
     let assumed = |profile: &str| {
-        cluster.world.states.read(|state: &VolumeState| state.assumed(profile).volumes().count()).unwrap()
+        cluster.fixture.states.read(|state: &VolumeState| state.assumed(profile).volumes().count()).unwrap()
     };
     assert_eq!((assumed("default-scheduler"), assumed("other")), (1, 1));
 }

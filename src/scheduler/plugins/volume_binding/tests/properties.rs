@@ -95,13 +95,13 @@ impl Model {
                     Kind::PersistentVolume => NamespacedName::cluster(format!("v{index}")),
                     _ => NamespacedName::new("default", format!("c{index}")),
                 };
-                if let Some(object) = self.cluster.world.objects.get(*kind, &key) {
+                if let Some(object) = self.cluster.fixture.objects.get(*kind, &key) {
                     self.cluster.put(object);
                 }
             }
             Op::Delete { volume } => {
                 let key = NamespacedName::cluster(format!("v{volume}"));
-                self.cluster.world.remove(Kind::PersistentVolume, &key);
+                self.cluster.fixture.remove(Kind::PersistentVolume, &key);
             }
         }
     }
@@ -126,7 +126,7 @@ impl Model {
         let (progress, writes) = self.cluster.pre_bind(&mut state, &pod, &node);
         for write in writes {
             // The API server rejects a write with a stale resource version.
-            let current = self.cluster.world.objects.get(write.object.kind(), &write.object.key());
+            let current = self.cluster.fixture.objects.get(write.object.kind(), &write.object.key());
             let is_current = current.is_some_and(|current| {
                 current.metadata().resource_version == write.object.metadata().resource_version
             });
@@ -151,7 +151,7 @@ impl Model {
         if is_fully_bound(&claim) {
             return;
         }
-        let mut volumes = self.cluster.world.objects.persistent_volumes.values();
+        let mut volumes = self.cluster.fixture.objects.persistent_volumes.values();
         let reserved = volumes.find(|volume| super::super::matching::is_bound_to(volume, &claim));
         let Some(volume) = reserved.map(|volume| volume.name().clone()) else { return };
         claim.spec.volume_name = volume;
@@ -189,7 +189,7 @@ impl Model {
                 }
             }
         };
-        self.cluster.world.states.read(claims_of);
+        self.cluster.fixture.states.read(claims_of);
     }
 }
 
@@ -217,8 +217,8 @@ proptest! {
         for op in &ops {
             model.apply(op);
         }
-        let objects = &model.cluster.world.objects;
-        model.cluster.world.states.read(|state: &VolumeState| {
+        let objects = &model.cluster.fixture.objects;
+        model.cluster.fixture.states.read(|state: &VolumeState| {
             for class in ["local", "fast", ""] {
                 let known: Vec<&str> = state.known.of_class(class).map(|known| &**known.volume.name()).collect();
                 let all = objects.persistent_volumes.values().filter(|volume| &**volume.class() == class);

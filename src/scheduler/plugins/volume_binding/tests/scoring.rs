@@ -3,11 +3,11 @@
 use super::*;
 
 fn scores(cluster: &Cluster, pod: &PodInfo) -> Vec<i64> {
-    let handle = cluster.world.handle();
+    let handle = cluster.fixture.handle();
     let mut state = cluster.pre_filter(pod).unwrap();
     assert!(cluster.plugin.pre_score(&handle, &mut state, pod, &[]).is_success());
     let score = |node: &Arc<NodeInfo>| cluster.plugin.score(&handle, &state, pod, node).unwrap();
-    cluster.world.snapshot.list().iter().map(score).collect()
+    cluster.fixture.snapshot.list().iter().map(score).collect()
 }
 
 const GATE: &str = "StorageCapacityScoring=true";
