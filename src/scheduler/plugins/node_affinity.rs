@@ -16,9 +16,9 @@ use crate::framework::{
     ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
+use schedscope_api::Str;
 use schedscope_api::node_selector::{METADATA_NAME, PreferredSchedulingTerms, RequiredNodeAffinity};
 use schedscope_api::objects::{self, Node, NodeSelectorTerm, Pod};
-use schedscope_api::{Object, Str};
 
 const REASON_POD: &str = "node(s) didn't match Pod's node affinity/selector";
 const REASON_ENFORCED: &str = "node(s) didn't match scheduler-enforced node affinity";
@@ -214,6 +214,7 @@ mod tests {
 
     use super::*;
     use crate::plugins::fixtures::{filter, fixture, hint, node_object, pod, pod_info, scores};
+    use schedscope_api::Object;
 
     const SSD: &str = "{metadata: {name: ssd, labels: {disk: ssd, gen: '7'}}}";
     const HDD: &str = "{metadata: {name: hdd, labels: {disk: hdd}}}";

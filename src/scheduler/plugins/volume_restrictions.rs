@@ -18,7 +18,7 @@ use crate::framework::{
 };
 use crate::plugins::helper::hints::{Event, Hint, after_own_claim_change, always, hinted, queue_if};
 use schedscope_api::NamespacedName;
-use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::objects::Pod;
 
 const DISK_REASON: &str = "node(s) had no available disk";
 const CLAIM_REASON: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \

@@ -2,7 +2,6 @@
 
 use super::counts::TopologyCounts;
 
-use crate::framework::CycleState;
 use schedscope_api::Str;
 
 /// The count of matching pods in a node's domain for one topology key.

@@ -9,7 +9,7 @@ use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeScore, Plugin, PodClass, PodInfo, PreScorePlugin,
-    ScoreExtensions, ScorePlugin, Status, WeightedAffinityTerm,
+    ScoreExtensions, ScorePlugin, Snapshot, Status, WeightedAffinityTerm,
 };
 use schedscope_api::objects::{Labels, Pod};
 

@@ -5,7 +5,7 @@
 //! quantity can cause a panic.
 
 use super::resource_allocation::Amounts;
-use crate::config::plugin_args::{MAX_CUSTOM_PRIORITY_SCORE, ScoringStrategy};
+use crate::config::plugin_args::ScoringStrategy;
 use crate::framework::MAX_NODE_SCORE;
 use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear, scale_shape};
 

@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use super::IncomingVolumes;
 use super::cache::{NodeUsage, UsageCache};
 use super::usage::of_claim;
-use crate::framework::{CycleState, Handle, NodeInfo};
+use crate::framework::{CycleState, NodeInfo};
 use schedscope_api::Str;
 
 /// The volume usage of the nodes that Filter evaluated.

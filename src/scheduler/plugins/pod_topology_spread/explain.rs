@@ -1,6 +1,5 @@
 //! The counts behind a Filter result or a score. For display only; they do not affect scheduling.
 
-use crate::framework::CycleState;
 use schedscope_api::Str;
 
 /// The Filter evaluation of one constraint for one node.

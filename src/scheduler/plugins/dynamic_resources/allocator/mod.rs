@@ -28,7 +28,6 @@ pub use error::{AllocateError, CelError, RequestError, SliceSelectionError};
 pub use features::Features;
 pub use pools::Pool;
 
-use crate::config::FeatureGates;
 use crate::plugins::helper::devices::{AllocatedState, DeviceClasses, DeviceSlices};
 use plan::{ClaimPlan, Context};
 use schedscope_api::Duration;
