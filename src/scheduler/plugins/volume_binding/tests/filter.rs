@@ -183,7 +183,7 @@ fn claims_of_one_pod_do_not_share_a_volume_and_the_smallest_comes_first() {
     let taken = |name: &str| {
         cluster.fixture.states.read(|state: &VolumeState| {
             let assumed = state.assumed("default-scheduler");
-            let volume = assumed.volume(&state.known.volume(name).unwrap().volume);
+            let volume = assumed.volume(&state.index.volume(name).unwrap().volume);
             volume.spec.claim_ref.as_ref().unwrap().name.to_string()
         })
     };

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::super::claims::is_fully_bound;
+use super::super::volumes::ParsedVolume;
 use super::*;
 use schedscope_api::Kind;
 
@@ -164,8 +165,8 @@ impl Model {
         let claims_of = |state: &VolumeState| {
             let assumed = state.assumed("default-scheduler");
             let mut volumes: BTreeMap<String, String> = BTreeMap::new();
-            for known in state.known.of_class("local") {
-                let latest = assumed.volume(&known.volume);
+            for parsed in state.index.of_class("local") {
+                let latest = assumed.volume(&parsed.volume);
                 if let Some(reference) = &latest.spec.claim_ref {
                     let before = volumes.insert(reference.name.to_string(), latest.name().to_string());
                     assert_eq!(before, None, "two volumes for {}", reference.name);
@@ -178,11 +179,11 @@ impl Model {
                     let (volume, claim) = (&binding.volume, binding.claim.metadata.name.to_string());
                     assert_eq!(*volume.spec.claim_ref.as_ref().unwrap().name, *claim);
                     // A volume that changed after Reserve is no longer held: its write would conflict.
-                    let known = state.known.volume(volume.name());
-                    let is_current = |known: &&Arc<KnownVolume>| {
-                        known.volume.metadata.resource_version == volume.metadata.resource_version
+                    let parsed = state.index.volume(volume.name());
+                    let is_current = |parsed: &&Arc<ParsedVolume>| {
+                        parsed.volume.metadata.resource_version == volume.metadata.resource_version
                     };
-                    if known.filter(is_current).is_some() {
+                    if parsed.filter(is_current).is_some() {
                         let before = holders.insert(volume.name().to_string(), claim.clone());
                         assert_eq!(before, None, "{} is held for {claim} too", volume.name());
                     }
@@ -220,9 +221,9 @@ proptest! {
         let objects = &model.cluster.fixture.objects;
         model.cluster.fixture.states.read(|state: &VolumeState| {
             for class in ["local", "fast", ""] {
-                let known: Vec<&str> = state.known.of_class(class).map(|known| &**known.volume.name()).collect();
+                let parsed: Vec<&str> = state.index.of_class(class).map(|parsed| &**parsed.volume.name()).collect();
                 let all = objects.persistent_volumes.values().filter(|volume| &**volume.class() == class);
-                assert_eq!(known, all.map(|volume| &**volume.name()).collect::<Vec<_>>());
+                assert_eq!(parsed, all.map(|volume| &**volume.name()).collect::<Vec<_>>());
             }
         });
     }
