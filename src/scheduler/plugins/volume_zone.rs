@@ -265,7 +265,7 @@ mod tests {
         )
     }
 
-    fn answers(objects: &[String]) -> Result<Vec<(Code, String)>, (Code, String)> {
+    fn filter_results(objects: &[String]) -> Result<Vec<(Code, String)>, (Code, String)> {
         let read = |status: Status| (status.code(), status.message());
         match filter_in(&VolumeZone, &objects.join("\n---\n"), POD) {
             Ok(statuses) => Ok(statuses.into_iter().map(read).collect()),
@@ -276,7 +276,7 @@ mod tests {
     /// Filters a node with the labels `node` for a pod whose bound volume has the labels `of_volume`.
     fn on_node(node: &str, of_volume: &str) -> Result<Vec<(Code, String)>, (Code, String)> {
         let node = format!("{{kind: Node, apiVersion: v1, metadata: {{name: n1, labels: {{{node}}}}}}}");
-        answers(&[node, volume(of_volume), claim("volumeName: pv")])
+        filter_results(&[node, volume(of_volume), claim("volumeName: pv")])
     }
 
     #[test]
@@ -304,7 +304,10 @@ mod tests {
         assert_eq!(on_node("topology.kubernetes.io/zone: a", "disk: ssd"), skip);
         assert_eq!(on_node("topology.kubernetes.io/zone: a", "topology.kubernetes.io/zone: a____b"), skip);
         assert_eq!(
-            answers(&[claim("storageClassName: fast"), class(", volumeBindingMode: WaitForFirstConsumer")]),
+            filter_results(&[
+                claim("storageClassName: fast"),
+                class(", volumeBindingMode: WaitForFirstConsumer")
+            ]),
             skip
         );
         let pod = POD.replace("persistentVolumeClaim: {claimName: data}", "ephemeral: {}");
@@ -314,7 +317,7 @@ mod tests {
 
     #[test]
     fn unbound_claim_is_rejected_unless_wait_for_first_consumer() {
-        let rejected = |objects: &[String]| match answers(objects) {
+        let rejected = |objects: &[String]| match filter_results(objects) {
             Err((Code::UnschedulableAndUnresolvable, text)) => text,
             other => format!("{other:?}"),
         };

@@ -158,7 +158,7 @@ impl DefaultPreemption {
         evidence.candidates = match call_extenders(handle, latest, evidence.candidates) {
             Some(Ok(remaining)) => remaining,
             Some(Err(status)) => return (None, status),
-            None => return (None, Status::error("an extender has not responded yet")),
+            None => return (None, Status::error("an extender has not answered yet")),
         };
         let picked = pick_candidate(&evidence.candidates, handle.now, handle.tie_break, handle.rng);
         let Some((index, criterion)) = picked else {

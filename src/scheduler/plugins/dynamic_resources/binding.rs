@@ -180,7 +180,7 @@ struct Binder<'a> {
 impl Binder<'_> {
     fn run(&mut self, step: Step, result: Option<WriteResult>) -> Next {
         let result = result.unwrap_or_else(|| {
-            let message = "the write has no result".to_owned();
+            let message = "no outcome".to_owned();
             Err(ApiFailure { reason: ApiFailureReason::Other, message })
         });
         match step {

@@ -96,8 +96,8 @@ fn attempt(
     let (_, status) = plugin.pre_filter(&fixture.handle(), &mut state, pod, &[]);
     let nodes = fixture.snapshot.list().iter();
     let nodes = nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node)));
-    let answers = if status.is_success() { nodes.collect() } else { Vec::new() };
-    (state, status, answers)
+    let node_results = if status.is_success() { nodes.collect() } else { Vec::new() };
+    (state, status, node_results)
 }
 
 /// Runs PreFilter and Filter in a pod group cycle. Returns the Filter results, or the PreFilter status if it
@@ -115,9 +115,9 @@ fn attempt_in_group(
         return (state, vec![code_and_message(&status)]);
     }
     let nodes = fixture.snapshot.list().iter();
-    let answers =
+    let node_results =
         nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node))).collect();
-    (state, answers)
+    (state, node_results)
 }
 
 #[test]

@@ -57,10 +57,10 @@ fn each_claim_of_a_pod_is_explained_separately() {
         bound("old", "b7"),
         claim("one", "local", "2Gi", ""),
         claim("two", "local", "3Gi", ""),
-        claim("made", "fast", "9Gi", "")
+        claim("provisioned", "fast", "9Gi", "")
     ));
     assert_eq!(
-        explained(&cluster, &pod(&["one", "two", "old", "made"]), "a"),
+        explained(&cluster, &pod(&["one", "two", "old", "provisioned"]), "a"),
         [
             "old is bound to b7, which is not accessible from the node: no matching NodeSelectorTerms",
             "one gets a5",
@@ -69,7 +69,7 @@ fn each_claim_of_a_pod_is_explained_separately() {
             "two gets no volume: no volume of its class matches, and the class has no provisioner",
             "  a5 is selected for another claim of the pod",
             "  b7 is not accessible from this node",
-            "made was not evaluated, because another claim of the pod gets no volume",
+            "provisioned was not evaluated, because another claim of the pod gets no volume",
         ]
     );
 }
@@ -104,9 +104,9 @@ fn explanation_agrees_with_filter() {
         volume("v5", "5Gi", "east", ""),
         claim("data", "local", "4Gi", ""),
         claim("more", "local", "4Gi", ""),
-        claim("made", "fast", "4Gi", "")
+        claim("provisioned", "fast", "4Gi", "")
     ));
-    for claims in [&["data"][..], &["data", "more"], &["made"], &["data", "made"]] {
+    for claims in [&["data"][..], &["data", "more"], &["provisioned"], &["data", "provisioned"]] {
         for (node, reasons) in cluster.filter(&pod(claims)).unwrap() {
             let found = cluster.fixture.snapshot.get(&node).and_then(|info| info.node()).unwrap();
             let state = cluster.pre_filter(&pod(claims)).unwrap();

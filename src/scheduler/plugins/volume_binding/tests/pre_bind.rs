@@ -10,13 +10,13 @@ fn done(text: &str) -> PreBindProgress {
     PreBindProgress::Done(if text.is_empty() { Status::SUCCESS } else { Status::error(text) })
 }
 
-/// Creates a cluster with a static volume for the claim `data` and dynamic provisioning for the claim `made`.
+/// Creates a cluster with a static volume for the claim `data` and dynamic provisioning for the claim `provisioned`.
 fn cluster() -> Cluster {
     Cluster::new(&format!(
         "---\n{{kind: Pod, apiVersion: v1, metadata: {{name: p}}}}\n{}{}{}",
         volume("v", "5Gi", "east", ""),
         claim("data", "local", "5Gi", ""),
-        claim("made", "fast", "5Gi", "")
+        claim("provisioned", "fast", "5Gi", "")
     ))
 }
 
@@ -50,7 +50,7 @@ fn wait_for_another_second(cluster: &Cluster) -> PreBindProgress {
     PreBindProgress::Pending { wake_at: Some(cluster.fixture.now + Duration::from_secs(1)) }
 }
 
-/// Binds a claim, as the PV controller does for `data` and the provisioner for `made`.
+/// Binds a claim, as the PV controller does for `data` and the provisioner for `provisioned`.
 fn bind(cluster: &mut Cluster, name: &str, volume: &str) {
     let mut claim = cluster.claim(name);
     claim.spec.volume_name = volume.into();
@@ -63,9 +63,9 @@ fn bind(cluster: &mut Cluster, name: &str, volume: &str) {
 fn reserve_assumes_volumes_and_unreserve_reverts_them() {
     let cluster = cluster();
     let before = cluster.digest();
-    let pod = pod(&["data", "made"]);
+    let pod = pod(&["data", "provisioned"]);
     let mut state = cluster.reserve(&pod, "a");
-    assert_eq!(cluster.assumed(), (vec!["v".to_owned()], vec!["made".to_owned()]));
+    assert_eq!(cluster.assumed(), (vec!["v".to_owned()], vec!["provisioned".to_owned()]));
     assert_ne!(cluster.digest(), before);
     let (result, status) =
         cluster.plugin.pre_bind_pre_flight(&cluster.fixture.handle(), &mut state, &pod, &"a".into());
@@ -95,7 +95,7 @@ fn assumed_volume_is_unavailable_to_other_claims() {
 #[test]
 fn volumes_are_written_before_claims_and_bindings_are_polled_every_second() {
     let mut cluster = cluster();
-    let pod = pod(&["made", "data"]);
+    let pod = pod(&["provisioned", "data"]);
     let mut state = cluster.reserve(&pod, "a");
     let written = write_all(&mut cluster, &mut state, &pod);
     let [Object::PersistentVolume(volume), Object::PersistentVolumeClaim(claim)] = written.as_slice() else {
@@ -115,19 +115,19 @@ fn volumes_are_written_before_claims_and_bindings_are_polled_every_second() {
     assert_eq!(progress, wait_for_another_second(&cluster));
     let progress = poll(&mut cluster, &mut state, &pod);
     assert_eq!(progress, wait_for_another_second(&cluster), "the other claim is not bound");
-    bind(&mut cluster, "made", "new");
+    bind(&mut cluster, "provisioned", "new");
     let progress = poll(&mut cluster, &mut state, &pod);
     assert_eq!(progress, wait_for_another_second(&cluster), "its volume has not been reported yet");
-    let mut made = cluster.volume("v");
-    made.metadata.name = "new".into();
-    cluster.put(made.into());
+    let mut provisioned = cluster.volume("v");
+    provisioned.metadata.name = "new".into();
+    cluster.put(provisioned.into());
     assert_eq!(poll(&mut cluster, &mut state, &pod), done(""));
 }
 
 #[test]
 fn failed_write_fails_pre_bind_and_reverts_remaining_assumptions() {
     let mut cluster = cluster();
-    let pod = pod(&["data", "made"]);
+    let pod = pod(&["data", "provisioned"]);
     let mut state = cluster.reserve(&pod, "a");
     let (_, writes) = cluster.pre_bind(&mut state, &pod, "a");
     let rejected = failure(ApiFailureReason::Conflict, "the object has been modified");
@@ -178,7 +178,7 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
         PreBindProgress::Done(status) => status.message(),
         PreBindProgress::Pending { .. } => String::new(),
     };
-    let (data, made) = (&["data"][..], &["made"][..]);
+    let (data, provisioned) = (&["data"][..], &["provisioned"][..]);
     let key = |name: &str| NamespacedName::new("default", name);
     let gone = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.fixture.remove(kind, &key);
     for (claims, happens, expected) in [
@@ -203,9 +203,9 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
             "binding volumes: failed to check binding: persistentvolumeclaims \"default/data\" not found",
         ),
         (
-            made,
-            &gone(Kind::PersistentVolumeClaim, key("made")),
-            "binding volumes: failed to check provisioning pvc: persistentvolumeclaims \"default/made\" not found",
+            provisioned,
+            &gone(Kind::PersistentVolumeClaim, key("provisioned")),
+            "binding volumes: failed to check provisioning pvc: persistentvolumeclaims \"default/provisioned\" not found",
         ),
         (
             data,
@@ -227,22 +227,22 @@ fn binding_check_reports_changes_that_invalidate_the_binding() {
             "binding volumes: pv \"v\" node affinity doesn't match node \"a\": no matching NodeSelectorTerms",
         ),
         (
-            made,
+            provisioned,
             &|cluster| {
-                let mut claim = cluster.claim("made");
+                let mut claim = cluster.claim("provisioned");
                 claim.metadata.annotations.clear();
                 cluster.put(claim.into());
             },
-            "binding volumes: selectedNode annotation reset for PVC \"made\"",
+            "binding volumes: selectedNode annotation reset for PVC \"provisioned\"",
         ),
         (
-            made,
+            provisioned,
             &|cluster| {
-                let mut claim = cluster.claim("made");
+                let mut claim = cluster.claim("provisioned");
                 claim.metadata.annotations.insert(SELECTED_NODE.into(), "b".into());
                 cluster.put(claim.into());
             },
-            "binding volumes: provisioning failed for PVC \"made\"",
+            "binding volumes: provisioning failed for PVC \"provisioned\"",
         ),
     ] {
         assert_eq!(text(claims, happens), expected);
