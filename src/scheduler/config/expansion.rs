@@ -4,6 +4,8 @@
 //! `pkg/scheduler/framework/runtime/framework.go`. The caller supplies the available plugins: configuration
 //! loading uses a catalog, and a framework uses its plugin instances.
 
+use serde_json::{Map, Value, json};
+
 use super::plugins::{ExtensionPoint, PluginRef, Plugins};
 use schedscope_api::go_text::quoted;
 
@@ -185,8 +187,8 @@ impl EffectivePlugins {
         let mut weights: Vec<(&str, i32)> = Vec::new();
         let mut total: i64 = 0;
         for plugin in plugins.at(point).enabled.iter().chain(&plugins.multi_point.enabled) {
-            let is_known = weights.iter().any(|(name, _)| *name == plugin.name);
-            if is_known || extends(&plugin.name, point) != Some(true) {
+            let is_counted = weights.iter().any(|(name, _)| *name == plugin.name);
+            if is_counted || extends(&plugin.name, point) != Some(true) {
                 continue;
             }
             let weight = if plugin.weight == 0 { 1 } else { plugin.weight };
@@ -204,6 +206,22 @@ impl EffectivePlugins {
                 weights.iter().find(|(name, _)| *name == plugin.name).map_or(1, |(_, weight)| *weight);
         }
         Ok(())
+    }
+
+    /// Returns this profile's part of the `effectivePlugins` document.
+    pub fn to_document(&self) -> Value {
+        let mut points = Map::new();
+        for point in ExtensionPoint::ALL {
+            let entry = |plugin: &PluginRef| match plugin.weight {
+                0 => json!({"name": plugin.name}),
+                weight => json!({"name": plugin.name, "weight": weight}),
+            };
+            let plugins: Vec<Value> = self.at(point).iter().map(entry).collect();
+            if !plugins.is_empty() {
+                points.insert(point.field_name().to_owned(), plugins.into());
+            }
+        }
+        points.into()
     }
 }
 

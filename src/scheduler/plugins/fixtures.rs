@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use crate::framework::{
     CycleState, ImageStateSummary, NodeInfo, NodeScore, Plugin, PodInfo, QueueingHint, Snapshot, Status,
 };
@@ -48,9 +48,9 @@ pub fn node_info(yaml: &str, pods: &[&str]) -> NodeInfo {
 }
 
 /// Builds a fixture from nodes and pods, placing each pod according to its `nodeName`.
-pub fn fixture(nodes: &[&str], pods: &[&str]) -> TestWorld {
+pub fn fixture(nodes: &[&str], pods: &[&str]) -> HandleFixture {
     let mut infos: Vec<NodeInfo> = nodes.iter().map(|yaml| node_info(yaml, &[])).collect();
-    let mut fixture = TestWorld::default();
+    let mut fixture = HandleFixture::default();
     for yaml in pods {
         let pod = pod(yaml);
         fixture.objects.insert(Object::Pod(Arc::clone(&pod)));
@@ -76,9 +76,9 @@ pub fn fixture(nodes: &[&str], pods: &[&str]) -> TestWorld {
 }
 
 /// Builds a fixture from a multi-document manifest. The snapshot contains its nodes and their assigned pods.
-pub fn fixture_from(manifest: &str) -> TestWorld {
+pub fn fixture_from(manifest: &str) -> HandleFixture {
     let source = Source { name: "test".to_owned(), text: manifest.to_owned() };
-    let mut fixture = TestWorld::default();
+    let mut fixture = HandleFixture::default();
     for object in load(&[source]).unwrap().objects {
         fixture.objects.insert(object);
     }
@@ -98,7 +98,7 @@ pub fn filter(plugin: &dyn Plugin, pod: &str, nodes: &[&str], pods: &[&str]) -> 
     run_filters(plugin, &fixture(nodes, pods), pod)
 }
 
-fn run_filters(plugin: &dyn Plugin, fixture: &TestWorld, pod: &str) -> Result<Vec<Status>, Status> {
+fn run_filters(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Result<Vec<Status>, Status> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     if let Some(pre_filter) = plugin.as_pre_filter() {
         let (_, status) = pre_filter.pre_filter(&fixture.handle(), &mut state, &pod, fixture.snapshot.list());
@@ -169,5 +169,5 @@ pub fn hint(
 ) -> Result<QueueingHint, String> {
     let events = plugin.as_enqueue_extensions().unwrap().events_to_register();
     let hint = events[index].queueing_hint_fn.clone().unwrap();
-    hint(&TestWorld::default().handle(), pod, old, new).map_err(|error| error.to_string())
+    hint(&HandleFixture::default().handle(), pod, old, new).map_err(|error| error.to_string())
 }

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::framework::QueueingHint;
     use crate::framework::runtime::waiting_pods::WaitingPod;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, pod};
     use schedscope_api::Object;
 
@@ -145,8 +145,8 @@ mod tests {
     }
 
     /// Builds a fixture with a gang of two, a gang of three, a basic group, and the given pods.
-    fn fixture(pods: &[&Arc<Pod>]) -> TestWorld {
-        let mut fixture = TestWorld::default();
+    fn fixture(pods: &[&Arc<Pod>]) -> HandleFixture {
+        let mut fixture = HandleFixture::default();
         fixture.objects.insert(group("pair", "{gang: {minCount: 2}}"));
         fixture.objects.insert(group("trio", "{gang: {minCount: 3}}"));
         fixture.objects.insert(group("loose", "{basic: {}}"));
@@ -191,7 +191,7 @@ mod tests {
     fn first_gang_member_waits_at_permit_and_the_last_allows_all() {
         let (first, second) = (member("a", "pair", ""), member("b", "pair", ""));
         let mut fixture = fixture(&[&first, &second]);
-        let permit = |fixture: &TestWorld, pod: &Arc<Pod>| {
+        let permit = |fixture: &HandleFixture, pod: &Arc<Pod>| {
             let info = PodInfo::new(Arc::clone(pod));
             GangScheduling.permit(&fixture.handle(), &mut CycleState::new(), &info, &"n".into())
         };

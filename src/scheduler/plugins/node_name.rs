@@ -50,12 +50,12 @@ impl SignPlugin for NodeName {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{node_info, pod_info};
 
     #[test]
     fn pod_with_a_node_name_fits_only_that_node() {
-        let fixture = TestWorld::default();
+        let fixture = HandleFixture::default();
         let node = node_info("{metadata: {name: foo}}", &[]);
         let run = |pod: &str| NodeName.filter(&fixture.handle(), &CycleState::new(), &pod_info(pod), &node);
         assert_eq!(run("{}"), Status::SUCCESS);

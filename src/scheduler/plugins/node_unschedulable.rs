@@ -75,7 +75,7 @@ impl SignPlugin for NodeUnschedulable {
 mod tests {
     use super::*;
     use crate::framework::QueueingHint;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, node_info, node_object, pod, pod_info, pod_object};
     use schedscope_api::Object;
 
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn cordoned_node_accepts_only_pods_with_the_toleration() {
-        let fixture = TestWorld::default();
+        let fixture = HandleFixture::default();
         let run = |pod: &str, node: &str| {
             let (pod, node) = (pod_info(pod), node_info(node, &[]));
             NodeUnschedulable::default().filter(&fixture.handle(), &CycleState::new(), &pod, &node)

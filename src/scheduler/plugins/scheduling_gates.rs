@@ -43,13 +43,13 @@ impl EnqueueExtensions for SchedulingGates {
 mod tests {
     use super::*;
     use crate::framework::QueueingHint;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{hint, pod};
     use schedscope_api::Object;
 
     #[test]
     fn gated_pod_is_rejected_with_its_gates_listed_in_order() {
-        let fixture = TestWorld::default();
+        let fixture = HandleFixture::default();
         let gated = pod("{spec: {schedulingGates: [{name: foo}, {name: bar}]}}");
         assert_eq!(
             SchedulingGates.pre_enqueue(&fixture.handle(), &gated),

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::tests::{cluster, pending, post_filter};
 use crate::framework::extender::{Extender, ExtenderAnswer};
-use crate::framework::{Answer, Code, HandleRequest, Question, Status};
+use crate::framework::{CallResult, Code, ExternalCall, HandleRequest, Status};
 
 fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
     Extender {
@@ -38,16 +38,16 @@ struct Outcome {
     sent: Vec<Value>,
 }
 
-/// Runs PostFilter with the given extenders, whose calls receive `answers` in order.
-fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
+/// Runs PostFilter with the given extenders, whose calls receive `responses` in order.
+fn attempt(extenders: Vec<Extender>, responses: &[ExtenderAnswer]) -> Outcome {
     let mut fixture = cluster();
     fixture.extenders = extenders;
     let mut sent: Vec<Value> = Vec::new();
     loop {
-        fixture.answers.borrow_mut().rewind();
+        fixture.call_results.borrow_mut().rewind();
         fixture.requests.borrow_mut().clear();
         let (_, status) = post_filter(&mut fixture, &pending(1000, 2, ""));
-        let missing = fixture.answers.borrow_mut().take_missing();
+        let missing = fixture.call_results.borrow_mut().take_missing();
         if missing.is_empty() {
             let taken = fixture.requests.borrow().first().map(|request| {
                 let HandleRequest::Preempt { candidate, .. } = request else { unreachable!("{request:?}") };
@@ -56,11 +56,11 @@ fn attempt(extenders: Vec<Extender>, answers: &[ExtenderAnswer]) -> Outcome {
             });
             return Outcome { status, taken, sent };
         }
-        for question in missing {
-            let Question::Extender(call) = &question else { unreachable!("{question:?}") };
-            let result = answers[sent.len()].clone();
+        for external_call in missing {
+            let ExternalCall::Extender(call) = &external_call else { unreachable!("{external_call:?}") };
+            let result = responses[sent.len()].clone();
             sent.push(serde_json::from_str(&call.body).unwrap());
-            fixture.answers.borrow_mut().add([(question, Answer::Extender(result))]);
+            fixture.call_results.borrow_mut().add([(external_call, CallResult::Extender(result))]);
         }
     }
 }
@@ -87,8 +87,9 @@ fn message(status: &Status) -> String {
 
 #[test]
 fn each_extender_receives_the_candidates_of_the_previous_one() {
-    let answers = [responds(&json!({ "b": victims(&["b1"]) })), responds(&json!({ "b": victims(&["b1"]) }))];
-    let outcome = attempt(vec![extender("one", false, false), extender("two", true, false)], &answers);
+    let responses =
+        [responds(&json!({ "b": victims(&["b1"]) })), responds(&json!({ "b": victims(&["b1"]) }))];
+    let outcome = attempt(vec![extender("one", false, false), extender("two", true, false)], &responses);
     assert_eq!(outcome.taken, taken("b", &["b1"]));
     let [first, second] = outcome.sent.as_slice() else { unreachable!("{:?}", outcome.sent) };
     assert_eq!(first["Pod"]["metadata"]["name"], "new");

@@ -93,7 +93,7 @@ fn release_in_flight(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
         devices.claims.restore(handle.objects, key)
     });
     if let Some(change) = restored.flatten() {
-        handle.request(HandleRequest::TellOf(change));
+        handle.request(HandleRequest::NotifyQueue(change));
     }
 }
 

@@ -28,7 +28,7 @@ pub use scoring::explain_affinity_score;
 
 use super::helper::signers;
 use super::names;
-use crate::config::topology_args::InterPodAffinityArgs;
+use crate::config::plugin_args::InterPodAffinityArgs;
 use crate::framework::{
     AffinityTerm, Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin,
     ScorePlugin, SignFragment, SignPlugin, Status,

@@ -338,7 +338,7 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
         fixture.states.object_changed(&fixture.objects, None, Some(&object));
     }
     let mut node = NodeInfo::clone(&fixture.snapshot.list()[0]);
-    let run = |fixture: &crate::framework::testing::TestWorld, node: &NodeInfo| {
+    let run = |fixture: &crate::framework::testing::HandleFixture, node: &NodeInfo| {
         let cached = node_usage(&fixture.handle(), node);
         let attachments =
             fixture.states.read(|cache: &UsageCache| cache.attachments.clone()).unwrap_or_default();

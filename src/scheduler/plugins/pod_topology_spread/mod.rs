@@ -24,7 +24,7 @@ pub use scoring::explain_spread_score;
 
 use self::constraints::ConstraintParser;
 use super::names;
-use crate::config::topology_args::PodTopologySpreadArgs;
+use crate::config::plugin_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
     Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin, ScorePlugin,

@@ -15,7 +15,7 @@ use super::super::fixtures::{fixture_from, pod_info};
 use super::*;
 use crate::framework::ApiWrite;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
-use crate::framework::testing::TestWorld;
+use crate::framework::testing::HandleFixture;
 use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, NamespacedName, Object};
 
@@ -34,7 +34,7 @@ const CLUSTER: &str = "\
 
 /// The plugin with a small test cluster.
 struct Cluster {
-    fixture: TestWorld,
+    fixture: HandleFixture,
     plugin: VolumeBinding,
     version: u64,
 }
