@@ -12,8 +12,8 @@ use schedscope::api::{Duration, Object, Str};
 use schedscope::cli::Main;
 use schedscope::framework::{
     About, ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions,
-    EventResource, ExplainPlugin, Handle, HandleRequest, PermitPlugin, Plugin, PluginError, PodInfo, QueueingHint,
-    ReservePlugin, Status,
+    EventResource, ExplainPlugin, Handle, HandleRequest, PermitPlugin, Plugin, PluginError, PodInfo,
+    QueueingHint, ReservePlugin, Status,
 };
 
 const NAME: &str = "LabelGang";

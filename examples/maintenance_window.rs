@@ -15,8 +15,8 @@ use schedscope::cli::Main;
 use schedscope::framework::runtime::PluginDefinition;
 use schedscope::framework::{
     About, ActionType, Asked, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions,
-    EventResource, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginError, PluginWords,
-    PodInfo, QueueingHint, ScorePlugin, Status,
+    EventResource, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginError,
+    PluginWords, PodInfo, QueueingHint, ScorePlugin, Status,
 };
 
 const NAME: &str = "MaintenanceWindow";
