@@ -16,10 +16,11 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str, Uid};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::plugins::helper::ephemeral;
-use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, source};
+use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, name as volume_name, source};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
+use crate::store::writes;
 
 const EPHEMERAL_VOLUME: &str = "ephemeral-volume";
 const RESOURCE_CLAIM: &str = "resourceclaim";
@@ -68,11 +69,6 @@ fn in_namespace<'a, T>(
 ) -> impl Iterator<Item = &'a T> {
     let first = NamespacedName::new(namespace.clone(), "");
     objects.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
-}
-
-/// Returns the name of a pod's volume.
-pub(super) fn volume_name(volume: &Volume) -> &str {
-    volume.get("name").and_then(Value::as_str).unwrap_or_default()
 }
 
 /// Whether the pod may need claims of its own, or a reservation.
@@ -229,7 +225,8 @@ fn find_or_create(
         spec: template.spec.spec.clone(),
         ..ResourceClaim::default()
     };
-    match cx.api.execute_write(&ApiWrite { verb: WriteVerb::Create, object: claim.into() }, cx.now) {
+    let write = ApiWrite { verb: WriteVerb::Create, object: claim.into() };
+    match writes::execute(cx.api, &write, cx.now) {
         Ok(claim) => {
             let name = claim.metadata().name.to_string();
             let note = format!("is created for pod {} from template {}", pod.metadata.name, key.name);

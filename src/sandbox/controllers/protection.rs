@@ -6,11 +6,10 @@ use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{NamespacedName, Object};
 use schedscope_scheduler::plugins::helper::ephemeral;
-use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, has};
+use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, has, name as volume_name};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use super::pod_claims::volume_name;
 use crate::store::admission::CLAIM_PROTECTION;
 
 const NAME: &str = "pvc-protection-controller";

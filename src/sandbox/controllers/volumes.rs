@@ -144,7 +144,7 @@ fn sync_unbound(
 ) -> Outcome {
     let key = claim.key();
     let is_delayed = is_delayed(cx, claim);
-    match ClaimRequirements::by(claim).map(|requirements| best_match(cx, &requirements, is_delayed)) {
+    match ClaimRequirements::new(claim).map(|requirements| best_match(cx, &requirements, is_delayed)) {
         Ok(Some(volume)) => {
             bind(cx, &volume, claim);
             return Outcome::Settled;
@@ -256,7 +256,7 @@ fn best_match(
     let volumes = cx.api.objects().persistent_volumes.values();
     let mut best: Option<(Rank, &Arc<PersistentVolume>)> = None;
     for volume in volumes {
-        let rank = match requirements.judge(volume) {
+        let rank = match requirements.check(volume) {
             Ok(Match::Reserved) => return Some(Arc::clone(volume)),
             Ok(Match::Available) if !is_delayed => {
                 (volume.spec.access_modes.len(), volume.size().unwrap_or_default())

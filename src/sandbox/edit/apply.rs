@@ -1,7 +1,7 @@
 //! Applies an [`Edit`] to a sandbox.
 
 use schedscope_api::manifest::{Source, load};
-use schedscope_api::workloads::{Living, WorkloadKind};
+use schedscope_api::workloads::{ControllerObject, WorkloadKind};
 use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::input::{Command, Input};
 
@@ -144,14 +144,14 @@ fn apply_with_workloads(
     if loaded.controller_object_errors.total > 0 {
         return Err(loaded.controller_object_errors.into());
     }
-    if loaded.objects.is_empty() && loaded.living.is_empty() {
+    if loaded.objects.is_empty() && loaded.controller_objects.is_empty() {
         return Err(EditError::NoObjects(source.to_owned()));
     }
-    api.quota.record(api.quota.limit.check_all(&loaded.living)).map_err(ApiError::from)?;
+    api.quota.record(api.quota.limit.check_all(&loaded.controller_objects)).map_err(ApiError::from)?;
     // Workloads that the scheduler also reads are reported once, by the workload controller.
-    let labels: Vec<String> = loaded.living.iter().map(Living::label).collect();
+    let labels: Vec<String> = loaded.controller_objects.iter().map(ControllerObject::label).collect();
     let mut summary = kubectl::apply_objects(api, loaded.objects, &labels, now)?;
-    for (label, object) in labels.iter().zip(loaded.living) {
+    for (label, object) in labels.iter().zip(loaded.controller_objects) {
         summary.add(label, controllers.apply(api, now, object));
     }
     Ok(EditOutcome::Applied(summary))

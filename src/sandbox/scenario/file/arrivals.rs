@@ -182,10 +182,10 @@ fn template(table: &Table<'_>, is_recorded: bool, sources: ExternalSources<'_>) 
         Ok(loaded) if loaded.controller_object_errors.total > 0 => {
             field.invalid(loaded.controller_object_errors.to_string())
         }
-        Ok(loaded) if !loaded.living.is_empty() && !text.contains("${n}") => {
+        Ok(loaded) if !loaded.controller_objects.is_empty() && !text.contains("${n}") => {
             field.invalid("the manifest contains a workload: put ${n} in its name to make each copy unique")
         }
-        Ok(loaded) if loaded.objects.is_empty() && loaded.living.is_empty() => {
+        Ok(loaded) if loaded.objects.is_empty() && loaded.controller_objects.is_empty() => {
             field.invalid("the manifest contains no supported objects")
         }
         Ok(_) => Some(text),

@@ -3,15 +3,14 @@
 use schedscope_api::objects::PodDisruptionBudgetStatus;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName};
-use schedscope_sandbox::controllers::manager::ControllerCommand;
-use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::edit::cluster::Change;
+use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::apply;
 
 use super::fixture::{
-    SECOND, controller_events, deployment, is_ready, living, nodes, order, pods, run_checked, run_for,
+    SECOND, controller_events, deployment, edit, is_ready, nodes, pods, run_checked, run_for,
+    with_all_controllers,
 };
 
 fn budget(spec: &str) -> String {
@@ -46,7 +45,8 @@ fn allowed_disruptions_are_computed_from_the_owner_scale() {
         ("maxUnavailable: 0", 3, (0, 3, 3, 3)),
         ("minAvailable: 100%", 3, (0, 3, 3, 3)),
     ] {
-        let mut simulator = living(&(nodes(2) + &budget(spec) + &deployment(replicas, "nginx:1", "")));
+        let mut simulator =
+            with_all_controllers(&(nodes(2) + &budget(spec) + &deployment(replicas, "nginx:1", "")));
         run_for(&mut simulator, 60 * SECOND);
         assert_eq!(status(&simulator), expected, "{spec}");
     }
@@ -54,13 +54,15 @@ fn allowed_disruptions_are_computed_from_the_owner_scale() {
 
 #[test]
 fn pods_that_are_not_ready_do_not_count_as_healthy() {
-    let mut simulator = living(&(nodes(1) + &budget("minAvailable: 2") + &deployment(3, "nginx:1", "")));
+    let mut simulator =
+        with_all_controllers(&(nodes(1) + &budget("minAvailable: 2") + &deployment(3, "nginx:1", "")));
     assert_eq!(status(&simulator), (0, 0, 2, 3));
     run_for(&mut simulator, 60 * SECOND);
     assert_eq!(status(&simulator), (1, 3, 2, 3));
     let key = NamespacedName::new("default", "nginx-deployment");
-    let to_five = ControllerCommand::Scale { kind: WorkloadKind::Deployment, key, replicas: 5 };
-    assert_eq!(order(&mut simulator, to_five).unwrap(), "deployment/nginx-deployment scaled");
+    let to_five =
+        Edit::Scale { workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key), replicas: 5 };
+    assert_eq!(edit(&mut simulator, &to_five).unwrap(), "deployment/nginx-deployment scaled");
     assert_eq!(status(&simulator), (1, 3, 2, 5));
 }
 
@@ -68,7 +70,7 @@ fn pods_that_are_not_ready_do_not_count_as_healthy() {
 fn budget_is_recomputed_when_a_covered_pod_is_relabeled_or_deleted() {
     let other = "{apiVersion: v1, kind: Pod, metadata: {name: other, labels: {app: nginx}}, spec: {containers: [{name: c, \
                  image: i}]}}\n---\n";
-    let mut simulator = living(&(nodes(1) + &budget("minAvailable: 1") + other));
+    let mut simulator = with_all_controllers(&(nodes(1) + &budget("minAvailable: 1") + other));
     run_for(&mut simulator, 60 * SECOND);
     assert_eq!(status(&simulator), (0, 1, 1, 1));
     apply(&mut simulator, &other.replace("nginx", "apache"));
@@ -84,11 +86,11 @@ fn budget_is_recomputed_when_a_covered_pod_is_relabeled_or_deleted() {
 #[test]
 fn drain_never_evicts_more_than_a_budget_allows() {
     let manifest = nodes(3) + &budget("maxUnavailable: 1") + &deployment(6, "nginx:1", "");
-    let mut simulator = living(&manifest);
+    let mut simulator = with_all_controllers(&manifest);
     run_for(&mut simulator, 60 * SECOND);
-    let said =
-        order(&mut simulator, ControllerCommand::Drain { node: "n-1".into(), is_forced: false }).unwrap();
-    assert_eq!(said, "node/n-1 cordoned; evicting 2 pods as their budgets allow");
+    let message =
+        edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
+    assert_eq!(message, "node/n-1 cordoned; evicting 2 pods as their budgets allow");
     run_checked(&mut simulator, Duration::from_secs(120), |simulator| {
         let healthy =
             pods(simulator, "nginx").iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count();
@@ -104,24 +106,24 @@ fn drain_never_evicts_more_than_a_budget_allows() {
 #[test]
 fn drain_requires_force_for_pods_without_a_controller() {
     let bare = "{apiVersion: v1, kind: Pod, metadata: {name: alone}, spec: {nodeName: n-1, containers: [{name: c, image: i}]}}";
-    let mut simulator = living(&(nodes(1) + bare));
-    let drain = |is_forced| ControllerCommand::Drain { node: "n-1".into(), is_forced };
+    let mut simulator = with_all_controllers(&(nodes(1) + bare));
+    let drain = |mode| Edit::Drain { node: "n-1".into(), mode };
     assert_eq!(
-        order(&mut simulator, drain(false)).unwrap_err(),
+        edit(&mut simulator, &drain(DrainMode::Default)).unwrap_err(),
         "cannot drain n-1: these pods have no controller: default/alone; `:drain n-1 --force` deletes them"
     );
     assert!(!simulator.api().objects().node(&"n-1".into()).unwrap().spec.unschedulable);
-    order(&mut simulator, drain(true)).unwrap();
+    edit(&mut simulator, &drain(DrainMode::Force)).unwrap();
     run_for(&mut simulator, 10 * SECOND);
-    assert!(super::pod(&simulator, "alone").is_none());
+    assert!(super::fixture::pod(&simulator, "alone").is_none());
 }
 
 #[test]
 fn run_does_not_wait_for_a_drain_that_a_budget_blocks_forever() {
     let manifest = nodes(2) + &budget("maxUnavailable: 0") + &deployment(4, "nginx:1", "");
-    let mut simulator = living(&manifest);
+    let mut simulator = with_all_controllers(&manifest);
     run_for(&mut simulator, 60 * SECOND);
-    order(&mut simulator, ControllerCommand::Drain { node: "n-1".into(), is_forced: false }).unwrap();
+    edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
     run_until_idle(&mut simulator);
     assert_eq!(pods(&simulator, "nginx").iter().filter(|pod| &*pod.spec.node_name == "n-1").count(), 2);
     simulator
@@ -138,19 +140,19 @@ fn drained_pod_with_a_missing_controller_is_rescheduled() {
     let owned = "{apiVersion: v1, kind: Pod, metadata: {name: shop-1, labels: {app: nginx}, ownerReferences: [{apiVersion: \
                  apps/v1, kind: ReplicaSet, name: shop, uid: u, controller: true}]}, spec: {nodeName: n-1, containers: \
                  [{name: c, image: i}]}, status: {phase: Running, conditions: [{type: Ready, status: 'True'}]}}\n---\n";
-    let drain = Edit::Change(Change::Drain("n-1".into()));
-    let mut simulator = living(&(nodes(2) + owned));
+    let drain = Edit::Drain { node: "n-1".into(), mode: DrainMode::ForceAndReplace };
+    let mut simulator = with_all_controllers(&(nodes(2) + owned));
     simulator.edit(&drain).unwrap();
     run_for(&mut simulator, 60 * SECOND);
-    let there = pods(&simulator, "shop");
-    let places: Vec<&str> = there.iter().map(|pod| &*pod.spec.node_name).collect();
-    assert_eq!(places, ["n-2"]);
-    let mut simulator = living(&(nodes(2) + &budget("minAvailable: 1") + owned));
+    let found = pods(&simulator, "shop");
+    let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
+    assert_eq!(node_names, ["n-2"]);
+    let mut simulator = with_all_controllers(&(nodes(2) + &budget("minAvailable: 1") + owned));
     simulator.edit(&drain).unwrap();
     run_for(&mut simulator, 60 * SECOND);
-    let there = pods(&simulator, "shop");
-    let places: Vec<&str> = there.iter().map(|pod| &*pod.spec.node_name).collect();
-    assert_eq!(places, ["n-1"]);
+    let found = pods(&simulator, "shop");
+    let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
+    assert_eq!(node_names, ["n-1"]);
 }
 
 /// `unhealthyPodEvictionPolicy`: "AlwaysAllow ... pods that are running, but not yet healthy are considered
@@ -158,13 +160,14 @@ fn drained_pod_with_a_missing_controller_is_rescheduled() {
 /// evicted only if enough other pods are healthy.
 #[test]
 fn eviction_of_an_unready_pod_follows_the_unhealthy_pod_eviction_policy() {
-    let sick = "{apiVersion: v1, kind: Pod, metadata: {name: sick, labels: {app: nginx}, annotations: \
+    let unready = "{apiVersion: v1, kind: Pod, metadata: {name: sick, labels: {app: nginx}, annotations: \
                 {sandbox.schedscope.dev/ready-time: 10h}}, spec: {containers: [{name: c, image: i}]}}\n---\n";
     for (policy, is_gone) in [("", false), (", unhealthyPodEvictionPolicy: AlwaysAllow", true)] {
-        let mut simulator = living(&(nodes(1) + &budget(&format!("minAvailable: 1{policy}")) + sick));
+        let mut simulator =
+            with_all_controllers(&(nodes(1) + &budget(&format!("minAvailable: 1{policy}")) + unready));
         run_for(&mut simulator, 60 * SECOND);
-        order(&mut simulator, ControllerCommand::Drain { node: "n-1".into(), is_forced: true }).unwrap();
+        edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Force }).unwrap();
         run_for(&mut simulator, 60 * SECOND);
-        assert_eq!(super::pod(&simulator, "sick").is_none(), is_gone, "{policy}");
+        assert_eq!(super::fixture::pod(&simulator, "sick").is_none(), is_gone, "{policy}");
     }
 }

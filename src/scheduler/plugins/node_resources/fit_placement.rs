@@ -5,6 +5,7 @@
 //! Follows `ScorePlacement` of `plugins/noderesources/fit.go` and `resource_allocation.go`.
 
 use super::fit::Fit;
+use super::strategies::Strategy;
 use crate::framework::pod_group::{PodGroupAssignments, PodGroupInfo};
 use crate::framework::{Handle, PlacementScorePlugin, Status};
 
@@ -16,7 +17,8 @@ impl PlacementScorePlugin for Fit {
         assignments: &PodGroupAssignments,
     ) -> Result<i64, Status> {
         let pods = assignments.proposed.iter().map(|(pod, _)| pod.as_ref());
-        Ok(self.placement_score(pods, &assignments.placement.nodes))
+        let amounts = self.scorer.amounts_of_all(pods, &assignments.placement.nodes);
+        Ok(Strategy::MostAllocated.score(amounts.into_iter()))
     }
 }
 
@@ -32,7 +34,7 @@ mod tests {
     use crate::config::FeatureGates;
     use crate::config::plugin_args::NodeResourcesFitArgs;
     use crate::framework::pod_group::Placement;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::{node_info, pod};
 
     fn requests(list: &str) -> String {
@@ -56,7 +58,9 @@ mod tests {
         let group =
             PodGroupInfo { namespace: "default".into(), name: "g".into(), unscheduled_pods: Vec::new() };
         let assignments = PodGroupAssignments { placement, proposed };
-        Fit::new(args, &gates).score_placement(&TestWorld::default().handle(), &group, &assignments).unwrap()
+        Fit::new(args, &gates)
+            .score_placement(&HandleFixture::default().handle(), &group, &assignments)
+            .unwrap()
     }
 
     /// The expected scores are those of kube-scheduler v1.36.3.
