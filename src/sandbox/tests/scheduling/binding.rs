@@ -195,12 +195,12 @@ fn manual_allow_applies_to_every_pending_permit_plugin() {
     let (mut simulator, _) = one_pod(&[("permit-a", "wait=60s"), ("permit-b", "wait=90s")]);
     simulator.step_cycle();
     let said = simulator.edit(&Edit::Allow(NamespacedName::new("default", "web"))).unwrap();
-    assert_eq!(said, "pod default/web was allowed on behalf of TestPermitA, TestPermitB");
+    assert_eq!(said.to_string(), "pod default/web was allowed on behalf of TestPermitA, TestPermitB");
     drain(&mut simulator);
     assert_eq!(node_of(&simulator, "web"), "a");
     let again = simulator.edit(&Edit::Allow(NamespacedName::new("default", "web")));
     assert_eq!(
-        again.unwrap_err(),
+        again.unwrap_err().to_string(),
         "pod default/web is not waiting at Permit: there is nothing to allow or reject"
     );
 }
