@@ -6,7 +6,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use schedscope_api::workloads::{Living, NodeGroup, Workload, WorkloadSpec};
+use schedscope_api::workloads::{ControllerObject, NodeGroup, Workload, WorkloadSpec};
 
 /// The value of `--max-objects`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,10 +74,10 @@ impl ObjectLimit {
     ///
     /// # Errors
     /// Returns an error for the first one that exceeds the limit.
-    pub fn check_all(self, objects: &[Living]) -> Result<(), TooManyObjects> {
+    pub fn check_all(self, objects: &[ControllerObject]) -> Result<(), TooManyObjects> {
         objects.iter().try_for_each(|object| match object {
-            Living::Workload(workload) => self.check_workload(workload),
-            Living::NodeGroup(group) => self.check_node_group(group),
+            ControllerObject::Workload(workload) => self.check_workload(workload),
+            ControllerObject::NodeGroup(group) => self.check_node_group(group),
         })
     }
 }

@@ -46,7 +46,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Object, Str, Time};
-use schedscope_scheduler::framework::testing::TestWorld;
+use schedscope_scheduler::framework::testing::HandleFixture;
 use schedscope_scheduler::framework::{
     ClusterEvent, CycleState, NodeInfo, NodeScore, Plugin, PodInfo, PreFilterResult, QueueingHint, Snapshot,
     Status,
@@ -107,7 +107,7 @@ impl<const N: usize> PartialEq<[(&str, i64); N]> for Table<i64> {
 /// A test cluster of nodes, pods and other objects for calling a plugin's extension points directly.
 #[derive(Default)]
 pub struct World {
-    world: TestWorld,
+    world: HandleFixture,
     nodes: Vec<Arc<NodeInfo>>,
 }
 
@@ -156,7 +156,7 @@ impl World {
     }
 
     /// Returns the underlying fixture, for cases that this kit does not cover.
-    pub fn inside(&self) -> &TestWorld {
+    pub fn inside(&self) -> &HandleFixture {
         &self.world
     }
 

@@ -9,14 +9,14 @@ use schedscope_sandbox::testkit::sandboxes::{
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::turns::{BackgroundTask, TaskMode};
+use schedscope_scheduler::tasks::{BackgroundTask, TaskMode};
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
 /// Returns a scheduler for the objects in `manifest` whose concurrent tasks advance only on command.
 fn scheduler(manifest: &str, gates: &str) -> Scheduler {
     let gates = FeatureGates::parse(gates).unwrap();
     let options =
-        SchedulerOptions { turns: TaskMode::OnCommand, parallelism: 1, gates, ..Default::default() };
+        SchedulerOptions { task_mode: TaskMode::OnCommand, parallelism: 1, gates, ..Default::default() };
     let profiles = frameworks_with_test_plugins(&Calls::default(), &gates);
     let mut scheduler = Scheduler::new(profiles, options).unwrap();
     for object in api_of(manifest).objects().iter() {
@@ -60,7 +60,7 @@ fn binding(name: &str) -> BackgroundTask {
 }
 
 fn strands(scheduler: &Scheduler) -> Vec<BackgroundTask> {
-    scheduler.turns().into_iter().map(|turn| turn.strand).collect()
+    scheduler.ready_tasks().into_iter().map(|turn| turn.task).collect()
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn binding_cycles_advance_in_the_order_that_the_driver_chooses() {
     assert!(effects(&mut scheduler).is_empty(), "nothing goes on by itself");
     assert_eq!(strands(&scheduler), [binding("one"), binding("two")], "the first attempt is first in line");
     for name in ["two", "one"] {
-        command(&mut scheduler, Command::GoOn(binding(name)));
+        command(&mut scheduler, Command::ResumeTask(binding(name)));
         let cluster_effects = cluster_effects(&effects(&mut scheduler));
         assert_eq!(cluster_effects, [format!("bind {name} to a")]);
     }
@@ -84,16 +84,16 @@ fn waiting_pod_times_out_only_on_a_timeout_input() {
     let waits = annotations(&[("permit-a", "wait=5s")]);
     let mut scheduler = scheduler(&(node("a", "4") + &pod("web", "1", &waits, "")), "");
     command(&mut scheduler, Command::ScheduleOne);
-    command(&mut scheduler, Command::GoOn(binding("web")));
+    command(&mut scheduler, Command::ResumeTask(binding("web")));
     let nomination = effects(&mut scheduler);
     assert_eq!(cluster_effects(&nomination), ["patch web"], "it tells where it is about to go");
     answer(&mut scheduler, nomination);
-    command(&mut scheduler, Command::GoOn(binding("web")));
+    command(&mut scheduler, Command::ResumeTask(binding("web")));
     let late = START + Duration::from_secs(6);
     scheduler.handle(late, Input::Command(Command::Activate(Vec::new())));
     assert!(strands(&scheduler).is_empty());
     scheduler.handle(late, Input::Timeout);
-    let turns = scheduler.turns();
+    let turns = scheduler.ready_tasks();
     assert_eq!(turns.len(), 1);
     assert_eq!((turns[0].since, turns[0].has_waited), (START + Duration::from_secs(5), true));
 }
@@ -110,7 +110,7 @@ fn victims_are_evicted_one_at_a_time_and_before_bindings() {
     let preemption = BackgroundTask::Preemption(Uid::from("pod/default/high"));
     for victim in ["v1", "v2"] {
         assert_eq!(strands(&scheduler), std::slice::from_ref(&preemption));
-        command(&mut scheduler, Command::GoOn(preemption.clone()));
+        command(&mut scheduler, Command::ResumeTask(preemption.clone()));
         let condition = effects(&mut scheduler);
         assert_eq!(cluster_effects(&condition), [format!("patch {victim}")]);
         assert!(strands(&scheduler).is_empty(), "one victim at a time");
