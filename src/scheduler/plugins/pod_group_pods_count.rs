@@ -17,9 +17,7 @@ impl Plugin for PodGroupPodsCount {
     fn name(&self) -> &'static str {
         names::POD_GROUP_PODS_COUNT
     }
-    fn as_placement_score(&self) -> Option<&dyn PlacementScorePlugin> {
-        Some(self)
-    }
+    implements! { as_placement_score: PlacementScorePlugin }
 }
 
 impl PlacementScorePlugin for PodGroupPodsCount {
@@ -68,7 +66,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::framework::testing::TestWorld;
+    use crate::framework::testing::HandleFixture;
     use crate::plugins::fixtures::pod;
 
     fn group() -> PodGroupInfo {
@@ -83,14 +81,15 @@ mod tests {
                  {{podGroupName: train}}}}}}"
             ))
         };
-        let mut world = TestWorld::default();
-        world.pod_groups.put(&member("a", "n1"));
-        world.pod_groups.put(&member("b", ""));
+        let mut fixture = HandleFixture::default();
+        fixture.pod_groups.put(&member("a", "n1"));
+        fixture.pod_groups.put(&member("b", ""));
         let proposed = vec![(member("b", ""), "n2".into())];
         let assignments = PodGroupAssignments { proposed, ..PodGroupAssignments::default() };
-        assert_eq!(PodGroupPodsCount.score_placement(&world.handle(), &group(), &assignments).unwrap(), 2);
+        assert_eq!(PodGroupPodsCount.score_placement(&fixture.handle(), &group(), &assignments).unwrap(), 2);
         let no_pods = PodGroupInfo { name: "none".into(), ..group() };
-        let status = PodGroupPodsCount.score_placement(&world.handle(), &no_pods, &assignments).unwrap_err();
+        let status =
+            PodGroupPodsCount.score_placement(&fixture.handle(), &no_pods, &assignments).unwrap_err();
         assert_eq!(status.message(), "pod group state not found for pod group default/none");
         assert_eq!(Arc::strong_count(&assignments.proposed[0].0), 1);
     }
@@ -99,7 +98,7 @@ mod tests {
         let mut scores: Vec<PlacementScore> =
             counts.iter().map(|count| PlacementScore { name: "rack".into(), score: *count }).collect();
         let status = PodGroupPodsCount.normalize_placement_score(
-            &TestWorld::default().handle(),
+            &HandleFixture::default().handle(),
             &group(),
             &mut scores,
         );

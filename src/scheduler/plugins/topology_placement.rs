@@ -20,13 +20,22 @@ impl Plugin for TopologyPlacement {
     fn name(&self) -> &'static str {
         names::TOPOLOGY_PLACEMENT_GENERATOR
     }
-    fn as_placement_generate(&self) -> Option<&dyn PlacementGeneratePlugin> {
-        Some(self)
-    }
+    implements! { as_placement_generate: PlacementGeneratePlugin }
 }
 
 fn domain<'a>(node: &'a NodeInfo, topology_key: &str) -> Option<&'a Str> {
     node.node()?.metadata.labels.get(topology_key)
+}
+
+/// The reason why the scheduled pods of a group have no common domain.
+#[derive(Debug, thiserror::Error)]
+enum DomainError {
+    #[error("getting node for pod {pod}: nodeinfo not found for node name {node:?}")]
+    NodeNotFound { pod: NamespacedName, node: Str },
+    #[error("no topology domain found for pod {0}")]
+    NoDomain(NamespacedName),
+    #[error("more than 1 domain found for pod group: {0}, {1}")]
+    SeveralDomains(Str, Str),
 }
 
 /// Returns the single domain that contains all the pods, or `None` if there are no pods.
@@ -34,17 +43,14 @@ fn domain_of_pods<'a>(
     handle: &Handle<'a>,
     topology_key: &str,
     pods: impl Iterator<Item = &'a Arc<Pod>>,
-) -> Result<Option<&'a Str>, String> {
+) -> Result<Option<&'a Str>, DomainError> {
     let mut found: Option<&Str> = None;
     for pod in pods {
-        let node_name = &pod.spec.node_name;
-        let node = handle.snapshot.get(node_name).ok_or_else(|| {
-            format!("getting node for pod {}: nodeinfo not found for node name {node_name:?}", pod.key())
-        })?;
-        let domain = domain(node, topology_key)
-            .ok_or_else(|| format!("no topology domain found for pod {}", pod.key()))?;
+        let not_found = || DomainError::NodeNotFound { pod: pod.key(), node: pod.spec.node_name.clone() };
+        let node = handle.snapshot.get(&pod.spec.node_name).ok_or_else(not_found)?;
+        let domain = domain(node, topology_key).ok_or_else(|| DomainError::NoDomain(pod.key()))?;
         if let Some(other) = found.filter(|other| *other != domain) {
-            return Err(format!("more than 1 domain found for pod group: {other}, {domain}"));
+            return Err(DomainError::SeveralDomains(other.clone(), domain.clone()));
         }
         found = Some(domain);
     }
@@ -84,7 +90,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::plugins::fixtures::world;
+    use crate::plugins::fixtures::fixture;
     use schedscope_api::Object;
     use schedscope_api::objects::PodGroup;
 
@@ -107,25 +113,25 @@ mod tests {
                 )
             })
             .collect();
-        let mut world = world(&nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>());
+        let mut fixture = fixture(&nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>());
         let group: PodGroup = serde_saphyr::from_str(&format!(
             "{{metadata: {{name: train, namespace: default}}, spec: {{schedulingConstraints: {constraints}}}}}"
         ))
         .unwrap();
-        world.objects.insert(Object::from(group));
-        let members: Vec<Arc<Pod>> = world.objects.pods.values().cloned().collect();
+        fixture.objects.insert(Object::from(group));
+        let members: Vec<Arc<Pod>> = fixture.objects.pods.values().cloned().collect();
         for pod in &members {
-            world.pod_groups.put(pod);
+            fixture.pod_groups.put(pod);
         }
         if members.is_empty() {
             let waiting =
                 "{metadata: {name: w, namespace: default}, spec: {schedulingGroup: {podGroupName: train}}}";
-            world.pod_groups.put(&crate::plugins::fixtures::pod(waiting));
+            fixture.pod_groups.put(&crate::plugins::fixtures::pod(waiting));
         }
         let info =
             PodGroupInfo { namespace: "default".into(), name: "train".into(), unscheduled_pods: Vec::new() };
-        let parent = Placement { name: "all".into(), nodes: world.snapshot.list().to_vec() };
-        let found = TopologyPlacement.generate_placements(&world.handle(), &info, &parent);
+        let parent = Placement { name: "all".into(), nodes: fixture.snapshot.list().to_vec() };
+        let found = TopologyPlacement.generate_placements(&fixture.handle(), &info, &parent);
         let found = found.map_err(|status| status.message())?;
         let text = |placement: &Placement| {
             let nodes: Vec<&str> = placement.nodes.iter().map(|node| node.name().as_ref()).collect();

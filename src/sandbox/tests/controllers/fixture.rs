@@ -7,7 +7,7 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_sandbox::controllers::Controllers;
-use schedscope_sandbox::controllers::manager::{ControllerCommand, ControllerSettings, WorkloadRow};
+use schedscope_sandbox::controllers::manager::{ControllerSettings, WorkloadRow};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::store::SandboxApi;
@@ -19,20 +19,20 @@ pub const START: Time = Time::from_secs(1_767_225_600);
 pub const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns a sandbox for `manifest` with all simulated controllers enabled.
-pub fn living(manifest: &str) -> Simulator {
-    living_with(manifest, "all", 1)
+pub fn with_all_controllers(manifest: &str) -> Simulator {
+    with_controllers(manifest, "all", 1)
 }
 
-pub fn living_with(manifest: &str, parts: &str, seed: u64) -> Simulator {
+pub fn with_controllers(manifest: &str, enabled: &str, seed: u64) -> Simulator {
     let sources = [Source { name: "test.yaml".to_owned(), text: manifest.to_owned() }];
     let mut loaded = load(&sources).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(loaded.controller_object_errors.total, 0, "{}", loaded.controller_object_errors);
-    let living = std::mem::take(&mut loaded.living);
+    let objects = std::mem::take(&mut loaded.controller_objects);
     let (mut api, _) =
         SandboxApi::from_manifests(loaded, &sources, START).expect("objects that are admitted");
     api.enable_controllers();
-    let settings = ControllerSettings::default().with_parts(parts).unwrap();
-    let controllers = Controllers::new(seed).with_manager(settings, living);
+    let settings = ControllerSettings::default().with_enabled(enabled).unwrap();
+    let controllers = Controllers::new(seed).with_manager(settings, objects);
     let options = SchedulerOptions { seed, ..SchedulerOptions::default() };
     let mut simulator =
         Simulator::new(frameworks(None, &Calls::default(), &options.gates), options, api, START)
@@ -85,27 +85,21 @@ pub fn row(simulator: &Simulator, name: &str) -> WorkloadRow {
     view.workloads.into_iter().find(|row| *row.key.name == *name).unwrap()
 }
 
-pub fn order(simulator: &mut Simulator, order: ControllerCommand) -> Result<String, String> {
-    let said = simulator.edit(&Edit::World(order));
+/// Applies an edit, runs all pending cycles and returns the edit's message.
+pub fn edit(simulator: &mut Simulator, edit: &Edit) -> Result<String, String> {
+    let result = simulator.edit(edit);
     drain(simulator);
-    said
+    result.map(|outcome| outcome.to_string()).map_err(|error| error.to_string())
 }
 
 pub fn apply(simulator: &mut Simulator, text: &str) -> Result<String, String> {
-    let edit = Edit::Apply { source: "test".to_owned(), text: text.to_owned() };
-    let said = simulator.edit(&edit);
-    drain(simulator);
-    said
+    edit(simulator, &Edit::Apply { source: "test".to_owned(), text: text.to_owned() })
 }
 
 /// Returns the controllers' events, each as `reason object`.
 pub fn controller_events(simulator: &Simulator) -> Vec<String> {
-    let journal = simulator.controllers().unwrap();
-    journal
-        .controller_events()
-        .iter()
-        .map(|event| format!("{} {}", event.reason, event.object.name))
-        .collect()
+    let log = simulator.controllers().unwrap();
+    log.events().iter().map(|event| format!("{} {}", event.reason, event.object.name)).collect()
 }
 
 /// Returns nodes `n-1` to `n-COUNT`, with 4 CPUs each.

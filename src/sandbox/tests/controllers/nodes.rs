@@ -1,11 +1,11 @@
 //! Tests for the node lifecycle: unreachable nodes, taints from conditions and taint-based eviction.
 
 use schedscope_api::Duration;
-use schedscope_sandbox::controllers::manager::ControllerCommand;
 use schedscope_sandbox::edit::Edit;
 
 use super::fixture::{
-    SECOND, apply, controller_events, deployment, is_ready, living, nodes, order, pod, pods, run_for,
+    SECOND, apply, controller_events, deployment, edit, is_ready, nodes, pod, pods, run_for,
+    with_all_controllers,
 };
 
 fn taints(simulator: &schedscope_sandbox::simulator::Simulator, node: &str) -> Vec<String> {
@@ -15,7 +15,7 @@ fn taints(simulator: &schedscope_sandbox::simulator::Simulator, node: &str) -> V
 
 #[test]
 fn conditions_and_cordons_add_taints() {
-    let mut simulator = living(&nodes(1));
+    let mut simulator = with_all_controllers(&nodes(1));
     assert!(taints(&simulator, "n-1").is_empty());
     simulator.edit(&Edit::Cordon("n-1".into())).unwrap();
     assert_eq!(taints(&simulator, "n-1"), ["node.kubernetes.io/unschedulable:NoSchedule"]);
@@ -43,7 +43,7 @@ fn conditions_and_cordons_add_taints() {
 /// tolerationSeconds=300, unless you, or a controller, set those tolerations explicitly."
 #[test]
 fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
-    let mut simulator = living(&(nodes(2) + &deployment(4, "nginx:1.14.2", "")));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1.14.2", "")));
     run_for(&mut simulator, 30 * SECOND);
     let lost: Vec<_> =
         pods(&simulator, "nginx").into_iter().filter(|pod| &*pod.spec.node_name == "n-1").collect();
@@ -55,7 +55,7 @@ fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
         [("node.kubernetes.io/not-ready", Some(300)), ("node.kubernetes.io/unreachable", Some(300))]
     );
     assert_eq!(
-        order(&mut simulator, ControllerCommand::NodeDown("n-1".into())).unwrap(),
+        edit(&mut simulator, &Edit::NodeDown("n-1".into())).unwrap(),
         "node n-1 is down; the cluster will notice in 50s"
     );
     run_for(&mut simulator, 49 * SECOND);
@@ -74,7 +74,7 @@ fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
     assert!(pod(&simulator, &name).unwrap().is_terminating());
     let running = pods(&simulator, "nginx").iter().filter(|pod| is_ready(pod)).count();
     assert_eq!(running, 4);
-    order(&mut simulator, ControllerCommand::NodeUp("n-1".into())).unwrap();
+    edit(&mut simulator, &Edit::NodeUp("n-1".into())).unwrap();
     run_for(&mut simulator, 5 * SECOND);
     assert!(pod(&simulator, &name).is_none());
     assert!(taints(&simulator, "n-1").is_empty());
@@ -83,21 +83,17 @@ fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
 
 #[test]
 fn node_that_recovers_in_time_keeps_its_pods() {
-    let mut simulator = living(&(nodes(1) + &deployment(2, "nginx:1.14.2", "")));
+    let mut simulator = with_all_controllers(&(nodes(1) + &deployment(2, "nginx:1.14.2", "")));
     run_for(&mut simulator, 30 * SECOND);
-    order(&mut simulator, ControllerCommand::NodeDown("n-1".into())).unwrap();
-    assert!(
-        order(&mut simulator, ControllerCommand::NodeDown("n-1".into()))
-            .unwrap_err()
-            .contains("already down")
-    );
+    edit(&mut simulator, &Edit::NodeDown("n-1".into())).unwrap();
+    assert!(edit(&mut simulator, &Edit::NodeDown("n-1".into())).unwrap_err().contains("already down"));
     run_for(&mut simulator, 100 * SECOND);
     assert!(pods(&simulator, "nginx").iter().all(|pod| !is_ready(pod)));
-    order(&mut simulator, ControllerCommand::NodeUp("n-1".into())).unwrap();
+    edit(&mut simulator, &Edit::NodeUp("n-1".into())).unwrap();
     run_for(&mut simulator, Duration::from_secs(600));
-    let there = pods(&simulator, "nginx");
-    assert_eq!(there.len(), 2);
-    assert!(there.iter().all(|pod| is_ready(pod) && !pod.is_terminating()));
+    let found = pods(&simulator, "nginx");
+    assert_eq!(found.len(), 2);
+    assert!(found.iter().all(|pod| is_ready(pod) && !pod.is_terminating()));
 }
 
 #[test]
@@ -117,16 +113,16 @@ fn no_execute_taint_evicts_immediately_or_after_toleration_seconds() {
             "first",
             "{key: gpu, operator: Exists}, {key: gpu, operator: Exists, effect: NoExecute, tolerationSeconds: 60}",
         );
-    let mut simulator = living(&manifest);
+    let mut simulator = with_all_controllers(&manifest);
     run_for(&mut simulator, SECOND);
     simulator.edit(&Edit::Taint { node: "n-1".into(), taint: "gpu=broken:NoExecute".to_owned() }).unwrap();
-    let there = |simulator: &_| ["none", "short", "long", "first"].map(|name| pod(simulator, name).is_some());
+    let found = |simulator: &_| ["none", "short", "long", "first"].map(|name| pod(simulator, name).is_some());
     run_for(&mut simulator, 5 * SECOND);
-    assert_eq!(there(&simulator), [false, true, true, true]);
+    assert_eq!(found(&simulator), [false, true, true, true]);
     run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(there(&simulator), [false, false, true, true]);
+    assert_eq!(found(&simulator), [false, false, true, true]);
     run_for(&mut simulator, Duration::from_secs(3_600));
-    assert_eq!(there(&simulator), [false, false, true, true]);
+    assert_eq!(found(&simulator), [false, false, true, true]);
 }
 
 /// As in `gcOrphaned` of the pod garbage collector, the pods of a node that has been missing for 40 s are
@@ -134,22 +130,22 @@ fn no_execute_taint_evicts_immediately_or_after_toleration_seconds() {
 #[test]
 fn pods_of_a_node_that_does_not_exist_are_collected_and_replaced() {
     let cluster = nodes(3) + &deployment(6, "nginx:1.14.2", "");
-    let mut simulator = living(&cluster);
+    let mut simulator = with_all_controllers(&cluster);
     run_for(&mut simulator, 30 * SECOND);
     let on = |simulator: &_, node: &str| {
         pods(simulator, "nginx").iter().filter(|pod| &*pod.spec.node_name == node).count()
     };
     assert_eq!(on(&simulator, "n-2"), 2);
     assert_eq!(
-        simulator.edit(&Edit::DeleteNode("n-2".into())).unwrap(),
+        simulator.edit(&Edit::DeleteNode("n-2".into())).unwrap().to_string(),
         "node \"n-2\" deleted; pod garbage collection deletes its 2 pods in 40s"
     );
     run_for(&mut simulator, 39 * SECOND);
     assert_eq!((on(&simulator, "n-2"), pods(&simulator, "nginx").len()), (2, 6));
     run_for(&mut simulator, 15 * SECOND);
     assert_eq!(on(&simulator, "n-2"), 0);
-    let there = pods(&simulator, "nginx");
-    assert_eq!((there.len(), there.iter().filter(|pod| is_ready(pod)).count()), (6, 6));
+    let found = pods(&simulator, "nginx");
+    assert_eq!((found.len(), found.iter().filter(|pod| is_ready(pod)).count()), (6, 6));
     assert_eq!(
         controller_events(&simulator).iter().filter(|event| event.starts_with("DeletionByPodGC")).count(),
         2

@@ -1,0 +1,114 @@
+//! Timers of the simulated controllers.
+//!
+//! Each timer key has at most one deadline; setting it again moves it. Timers with the same deadline fire in
+//! key order, which keeps the simulation deterministic.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{NamespacedName, Str, Time, Uid};
+
+/// The key of a timer.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Timer {
+    /// An attempt to provision a volume for the claim with this UID and key completes.
+    Provision(Uid, NamespacedName),
+    /// A node of a node group finishes booting.
+    Boot(Str),
+    /// The kubelet advances a pod to its next state.
+    Pod(NamespacedName),
+    /// A node reports its images.
+    Report(Str),
+    /// A node's monitor grace period expires.
+    NodeMonitorGrace(Str),
+    /// A deleted node's quarantine expires and its pods are garbage collected.
+    Orphans(Str),
+    /// A pod's `tolerationSeconds` expire.
+    Evict(NamespacedName),
+    /// A drain retries its evictions.
+    Drain(Str),
+    /// A workload is requeued.
+    Workload((WorkloadKind, NamespacedName)),
+    /// The autoscaler runs a scan.
+    Scan,
+}
+
+impl Timer {
+    /// Returns the description that is shown for the next timer.
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Self::Provision(_, claim) => format!("a volume for claim {claim} is provisioned"),
+            Self::Boot(node) => format!("node {node} joins"),
+            Self::Pod(pod) => format!("kubelet: pod {pod}"),
+            Self::Report(node) => format!("kubelet: images of {node}"),
+            Self::NodeMonitorGrace(node) => format!("heartbeat timeout of node {node}"),
+            Self::Orphans(node) => format!("pods of the lost node {node}"),
+            Self::Evict(pod) => format!("taint eviction of {pod}"),
+            Self::Drain(node) => format!("drain of {node}"),
+            Self::Workload((kind, key)) => format!("{kind} {key}"),
+            Self::Scan => "autoscaler scan".to_owned(),
+        }
+    }
+}
+
+/// The set of pending timers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Timers {
+    by_time: BTreeSet<(Time, Timer)>,
+    times: BTreeMap<Timer, Time>,
+}
+
+impl Timers {
+    /// Sets a timer, replacing any with the same key.
+    pub(super) fn set(&mut self, timer: Timer, at: Time) {
+        self.cancel(&timer);
+        self.times.insert(timer.clone(), at);
+        self.by_time.insert((at, timer));
+    }
+
+    /// Sets a timer unless it is already set to an earlier time.
+    pub(super) fn set_at_latest(&mut self, timer: Timer, at: Time) {
+        if self.times.get(&timer).is_none_or(|deadline| *deadline > at) {
+            self.set(timer, at);
+        }
+    }
+
+    pub(super) fn is_set(&self, timer: &Timer) -> bool {
+        self.times.contains_key(timer)
+    }
+
+    pub(super) fn cancel(&mut self, timer: &Timer) {
+        if let Some(at) = self.times.remove(timer) {
+            self.by_time.remove(&(at, timer.clone()));
+        }
+    }
+
+    /// Returns the earliest timer.
+    pub(super) fn first(&self) -> Option<&(Time, Timer)> {
+        self.by_time.first()
+    }
+
+    /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.
+    pub(super) fn pop_due(&mut self, now: Time) -> Option<Timer> {
+        let provisioning = self.times.iter().take_while(|(timer, _)| matches!(timer, Timer::Provision(..)));
+        let provisioning = provisioning.map(|(timer, at)| (*at, timer)).min();
+        let earliest = self.first().map(|(at, timer)| (*at, timer));
+        let timer = provisioning.into_iter().chain(earliest).find(|(at, _)| *at <= now)?.1.clone();
+        self.cancel(&timer);
+        Some(timer)
+    }
+
+    /// Whether a node or workload timer is set that completes finite work, unlike a CronJob's schedule.
+    pub(super) fn has_pending_work(&self) -> bool {
+        self.times.keys().any(|timer| match timer {
+            Timer::Boot(_) | Timer::NodeMonitorGrace(_) | Timer::Orphans(_) | Timer::Evict(_) => true,
+            Timer::Workload((kind, _)) => *kind != WorkloadKind::CronJob,
+            _ => false,
+        })
+    }
+}
+
+/// Returns the first multiple of `interval` seconds after `time`.
+pub(super) fn next_multiple(time: Time, interval: u64) -> Time {
+    Time::from_secs((time.as_nanos() / 1_000_000_000 / interval + 1) * interval)
+}

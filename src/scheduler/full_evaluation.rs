@@ -1,0 +1,331 @@
+//! Full evaluation of a pod: runs every plugin regardless of the results of the others.
+//!
+//! A scheduling cycle stops at the first Filter plugin that rejects a node. Running all of them shows which
+//! nodes are one change away from feasible. kube-scheduler has no equivalent. The evaluation works on a clone
+//! and makes no decisions.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
+use crate::framework::{CycleState, Framework, Handle, NodeInfo, PodInfo, Status};
+use schedscope_api::Str;
+use schedscope_api::objects::Pod;
+
+use super::Scheduler;
+use super::cycle::framework_of;
+use super::trace::CycleTrace;
+
+/// The results of all plugins of a profile for a pod on the current cluster state.
+#[derive(Clone, Debug)]
+pub struct PodEvaluation {
+    /// The trace of a dry-run cycle, with the cycle state from the full evaluation.
+    pub trace: CycleTrace,
+    /// The node that the pod is assigned to, if any. The pod is evaluated as if it were unassigned.
+    pub assigned_to: Option<Str>,
+    /// The result of each PreFilter plugin.
+    pub pre_filter: Vec<PluginVerdict>,
+    /// The Filter plugins in the profile's order.
+    pub plugins: Vec<&'static str>,
+    /// The Filter plugins that are skipped for this pod.
+    pub skipped: BTreeSet<&'static str>,
+    /// The results for all nodes in snapshot order, or only for the requested node.
+    pub nodes: Vec<NodeEvaluation>,
+    /// Number of feasible nodes in the whole cluster.
+    pub n_feasible: usize,
+    /// If a node was requested, its scores alongside all feasible nodes, or the scoring error.
+    pub scores: Option<Result<PairScores, Status>>,
+}
+
+/// The rejections of one node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct NodeEvaluation {
+    /// The node.
+    pub node: Str,
+    /// All rejections, in the profile's plugin order. Empty if the pod fits.
+    pub rejections: Vec<Rejection>,
+}
+
+/// A plugin's rejection of a node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Rejection {
+    /// The plugin.
+    pub plugin: &'static str,
+    /// The plugin's status.
+    pub status: Status,
+    /// Whether the rejection occurs only with the node's nominated pods of equal or higher priority added.
+    pub is_for_nominated: bool,
+}
+
+/// The scores of a node, computed as if it were feasible.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PairScores {
+    /// The scored nodes: all feasible nodes and the requested node.
+    pub nodes: Vec<Str>,
+    /// Index of the requested node in `nodes`.
+    pub at: usize,
+    /// The scores.
+    pub outcome: ScoreOutcome,
+    /// The Score plugins that are skipped for this pod.
+    pub skipped: BTreeSet<&'static str>,
+}
+
+impl Scheduler {
+    /// Runs every plugin for the pod on all nodes. If `node` is given, reports only that node and also scores
+    /// it.
+    ///
+    /// The evaluation is deterministic and leaves the scheduler unchanged. Returns `None` if no profile is
+    /// responsible for the pod or the node does not exist.
+    ///
+    /// Costs one clone of the scheduler, which shares all objects, and one call per plugin and node.
+    pub fn evaluate_fully(&self, pod: &Arc<Pod>, node: Option<&Str>) -> Option<PodEvaluation> {
+        self.run_full_evaluation(pod, node, false, &mut |_, _| true)
+    }
+
+    /// Evaluates all nodes like `evaluate_fully`, and also runs PostFilter if no node is feasible.
+    pub fn evaluate_fully_with_post_filter(&self, pod: &Arc<Pod>) -> Option<PodEvaluation> {
+        self.run_full_evaluation(pod, None, true, &mut |_, _| true)
+    }
+
+    /// Like [`Self::evaluate_fully`], but cancelable. `on_progress` receives the number of nodes evaluated and the total;
+    /// if it returns `false`, the result is `None`.
+    pub fn evaluate_fully_cancelable(
+        &self,
+        pod: &Arc<Pod>,
+        node: Option<&Str>,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
+    ) -> Option<PodEvaluation> {
+        self.run_full_evaluation(pod, node, false, on_progress)
+    }
+
+    fn run_full_evaluation(
+        &self,
+        pod: &Arc<Pod>,
+        node: Option<&Str>,
+        has_post_filter: bool,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
+    ) -> Option<PodEvaluation> {
+        let assigned_to = (!pod.spec.node_name.is_empty()).then(|| pod.spec.node_name.clone());
+        let (mut scheduler, pod) = self.without_pod(pod);
+        let profiles = Arc::clone(&scheduler.shared.profiles);
+        let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
+        let trace = scheduler.dry_run_in_place(&pod, has_post_filter)?;
+        scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);
+        let handle = scheduler.shared.handle(framework);
+        let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
+        evaluator.pre_filter();
+        let listed = handle.snapshot.list();
+        let mut all: Vec<NodeEvaluation> = Vec::with_capacity(listed.len());
+        for (at, node) in listed.iter().enumerate() {
+            if !on_progress(at, listed.len()) {
+                return None;
+            }
+            all.push(evaluator.node(node));
+        }
+        let n_feasible = all.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
+        let (nodes, scores) = match node {
+            None => (all, None),
+            Some(name) => {
+                let at = all.iter().position(|evaluation| evaluation.node == *name)?;
+                let scores = evaluator.scores(&all, at);
+                (all.into_iter().nth(at).into_iter().collect(), Some(scores))
+            }
+        };
+        Some(PodEvaluation {
+            assigned_to,
+            plugins: framework.plugins.filter.iter().map(|plugin| plugin.name()).collect(),
+            skipped: evaluator.state.skip_filter_plugins.clone(),
+            pre_filter: evaluator.pre_filter,
+            nodes,
+            n_feasible,
+            scores,
+            trace: CycleTrace {
+                filter_state: evaluator.state.clone(),
+                cycle_state: evaluator.state,
+                ..trace
+            },
+        })
+    }
+
+    /// Returns a clone of the scheduler in which the pod is unassigned, and the unassigned pod.
+    fn without_pod(&self, pod: &Arc<Pod>) -> (Self, Arc<Pod>) {
+        let mut scheduler = self.clone();
+        scheduler.disable_metrics();
+        let pod = match scheduler.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {
+            Ok(cached) => {
+                // A removal error is harmless: the pod is then not in the cache.
+                scheduler.cache.remove_pod(&cached).ok();
+                let mut unassigned = Pod::clone(pod);
+                unassigned.spec.node_name = Str::from("");
+                let unassigned = Arc::new(unassigned);
+                scheduler.shared.objects.pods.insert(unassigned.key(), Arc::clone(&unassigned));
+                unassigned
+            }
+            Err(_) => Arc::clone(pod),
+        };
+        (scheduler, pod)
+    }
+
+    /// Returns a clone for repeatedly evaluating a pod, or variants of it, against single nodes.
+    pub fn probe(&self, pod: &Arc<Pod>) -> Probe {
+        let (mut scheduler, _) = self.without_pod(pod);
+        scheduler.shared.extenders = Arc::default();
+        scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);
+        Probe { scheduler }
+    }
+}
+
+/// A read-only clone of the scheduler that evaluates a pod against a node.
+#[derive(Debug)]
+pub struct Probe {
+    scheduler: Scheduler,
+}
+
+impl Probe {
+    /// Returns all rejections of the node for this version of the pod, or `None` if no profile is responsible
+    /// for the pod or the node does not exist.
+    ///
+    /// Runs every PreFilter plugin on the cluster and every Filter plugin on the node.
+    pub fn rejections(&self, pod: &Arc<Pod>, node: &str) -> Option<Vec<Rejection>> {
+        let shared = &self.scheduler.shared;
+        let framework = framework_of(&shared.profiles, &pod.spec.scheduler_name)?;
+        let handle = shared.handle(framework);
+        let info = handle.snapshot.get(node)?;
+        let pod = shared.pod_info(Arc::clone(pod));
+        let mut evaluator = Evaluator::new(framework, handle, pod);
+        evaluator.pre_filter();
+        Some(evaluator.node(info).rejections)
+    }
+
+    /// Dry-runs a cycle for this version of the pod, including PostFilter.
+    pub fn attempt(&self, pod: &Arc<Pod>) -> Option<CycleTrace> {
+        self.scheduler.evaluate_with_post_filter(pod)
+    }
+}
+
+struct Evaluator<'a> {
+    framework: &'a Framework,
+    handle: Handle<'a>,
+    pod: Arc<PodInfo>,
+    state: CycleState,
+    pre_filter: Vec<PluginVerdict>,
+}
+
+impl<'a> Evaluator<'a> {
+    fn new(framework: &'a Framework, handle: Handle<'a>, pod: Arc<PodInfo>) -> Self {
+        Self { framework, handle, pod, state: CycleState::new(), pre_filter: Vec::new() }
+    }
+
+    /// Runs every PreFilter plugin, even after one rejects the pod.
+    fn pre_filter(&mut self) {
+        let nodes = self.handle.snapshot.list();
+        for plugin in &self.framework.plugins.pre_filter {
+            let Some(pre_filter) = plugin.as_pre_filter() else { continue };
+            let plugin = plugin.name();
+            let (result, status) = pre_filter.pre_filter(&self.handle, &mut self.state, &self.pod, nodes);
+            if status.is_skip() {
+                self.state.skip_filter_plugins.insert(plugin);
+            }
+            let node_names = result.map(|result| result.node_names);
+            self.pre_filter.push(PluginVerdict { plugin, status, node_names });
+        }
+    }
+
+    /// Returns the plugin's status if it rejected the pod at PreFilter, which applies to every node.
+    fn pre_filter_rejection(&self, plugin: &str) -> Option<&Status> {
+        let verdict = self.pre_filter.iter().find(|verdict| verdict.plugin == plugin)?;
+        (!verdict.status.is_success() && !verdict.status.is_skip()).then_some(&verdict.status)
+    }
+
+    fn node(&self, node: &NodeInfo) -> NodeEvaluation {
+        let mut rejections = Vec::new();
+        let with_nominated = self.with_nominated(node);
+        for plugin in &self.framework.plugins.filter {
+            let name = plugin.name();
+            let Some(filter) = plugin.as_filter() else { continue };
+            if self.state.skip_filter_plugins.contains(name) || self.pre_filter_rejection(name).is_some() {
+                continue;
+            }
+            let mut status = filter.filter(&self.handle, &self.state, &self.pod, node);
+            let mut is_for_nominated = false;
+            if let (true, Some((state, node))) = (status.is_success(), &with_nominated) {
+                status = filter.filter(&self.handle, state, &self.pod, node);
+                is_for_nominated = true;
+            }
+            if !status.is_success() {
+                rejections.push(Rejection {
+                    plugin: name,
+                    status: status.with_plugin(name),
+                    is_for_nominated,
+                });
+            }
+        }
+        for verdict in &self.pre_filter {
+            let is_excluded = verdict.node_names.as_ref().is_some_and(|names| !names.contains(node.name()));
+            let status = match self.pre_filter_rejection(verdict.plugin) {
+                Some(status) => status.clone(),
+                None if is_excluded
+                    && rejections.iter().all(|rejection| rejection.plugin != verdict.plugin) =>
+                {
+                    Status::unresolvable(format!("node(s) didn't satisfy plugin(s) [{}]", verdict.plugin))
+                }
+                None => continue,
+            };
+            rejections.push(Rejection {
+                plugin: verdict.plugin,
+                status: status.with_plugin(verdict.plugin),
+                is_for_nominated: false,
+            });
+        }
+        NodeEvaluation { node: node.name().clone(), rejections }
+    }
+
+    /// Returns the cycle state and the node with its nominated pods of equal or higher priority added, or
+    /// `None` if there are none.
+    fn with_nominated(&self, node: &NodeInfo) -> Option<(CycleState, NodeInfo)> {
+        let nominated = self.handle.nominator.nominated_pods_for_node(node.name());
+        let ahead = |other: &&Arc<PodInfo>| {
+            other.pod.priority() >= self.pod.pod.priority() && other.uid() != self.pod.uid()
+        };
+        if !nominated.iter().any(|other| ahead(&other)) {
+            return None;
+        }
+        let (mut state, mut node) = (self.state.clone(), node.clone());
+        for other in nominated.iter().filter(ahead) {
+            node.add_pod(Arc::clone(other));
+            let run = |state: &mut CycleState| {
+                self.framework.run_pre_filter_extension_add_pod(&self.handle, state, &self.pod, other, &node)
+            };
+            if !run(&mut state).is_success() {
+                return None;
+            }
+        }
+        Some((state, node))
+    }
+
+    /// Scores the node at index `at` together with all feasible nodes.
+    fn scores(&mut self, all: &[NodeEvaluation], at: usize) -> Result<PairScores, Status> {
+        let list = self.handle.snapshot.list();
+        let scored: Vec<(usize, &Arc<NodeInfo>)> = list
+            .iter()
+            .enumerate()
+            .filter(|(i, _)| {
+                *i == at || all.get(*i).is_some_and(|evaluation| evaluation.rejections.is_empty())
+            })
+            .collect();
+        let index = scored.iter().position(|(i, _)| *i == at).unwrap_or_default();
+        let nodes: Vec<Arc<NodeInfo>> = scored.into_iter().map(|(_, node)| Arc::clone(node)).collect();
+        let (status, _) =
+            self.framework.run_pre_score_plugins(&self.handle, &mut self.state, &self.pod, &nodes);
+        if !status.is_success() {
+            return Err(status);
+        }
+        let outcome = self.framework.run_score_plugins(&self.handle, &self.state, &self.pod, &nodes)?;
+        Ok(PairScores {
+            nodes: nodes.iter().map(|node| node.name().clone()).collect(),
+            at: index,
+            outcome,
+            skipped: self.state.skip_score_plugins.clone(),
+        })
+    }
+}
