@@ -8,18 +8,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::{Duration, NamespacedName, Str};
-use schedscope_recording::{NodeScoreSummary, Reason, Standing, reason_of};
-use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::job::JobControl;
-use schedscope_sandbox::operation::SimulatorOp;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_recording::{CycleResult, NodeResult, NodeScoreSummary};
 use schedscope_scheduler::trace::{CycleTrace, SelectionReason};
 
 use crate::history::{BranchId, History};
-use crate::phases::{each_attempt, in_phases};
+use crate::operation::Operation;
+use crate::phases::{group_stepping_copy, visit_traces};
+use crate::target::Target;
 
 /// Maximum number of scheduling cycles run past the end of a branch.
-const ATTEMPTS_MAX: usize = 2_000;
+const CYCLES_MAX: usize = 2_000;
 /// Maximum number of differences explained. The rest are only counted.
 const EXPLAINED_MAX: usize = 200;
 
@@ -52,29 +50,29 @@ pub struct Difference {
     /// The pod's first attempt that differs, counted from 1.
     pub attempt: usize,
     /// The decision of that attempt in each branch. `None` if the branch has no such attempt.
-    pub decided: [Option<Decided>; 2],
+    pub decisions: [Option<Decision>; 2],
 }
 
 /// A pod's final state in a branch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PodFinalState {
     /// Bound to this node.
-    On(Str),
+    Bound(Str),
     /// Not bound to a node.
     Pending,
     /// The pod does not exist.
-    Gone,
+    Deleted,
 }
 
 /// The decision of one scheduling cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decided {
+pub struct Decision {
     /// The cycle number.
     pub cycle: u64,
     /// The selected node, if any.
     pub node: Option<Str>,
     /// The plugin results for this node and for the node selected in the other branch.
-    pub reason: Option<Reason>,
+    pub result: Option<CycleResult>,
 }
 
 /// A comparison of two branches.
@@ -96,12 +94,12 @@ pub struct BranchComparison {
     pub failed: [u64; 2],
 }
 
-/// Returns a summary of every branch.
-pub fn views(history: &History<Simulator>) -> Vec<BranchView> {
+/// Returns a summary of every branch. `is_live` is whether the first branch is a live cluster.
+pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView> {
     let start = history.machine().start();
     let parents: Vec<Option<(BranchId, usize)>> = history.branches().map(|(_, parent, _)| parent).collect();
     // A branch that forks at the start of another branch is shown with that branch's parent.
-    let left = |mut parent: BranchId, at: usize| loop {
+    let shown_parent = |mut parent: BranchId, at: usize| loop {
         match parents.get(parent.0).copied().flatten() {
             Some((before, first)) if at <= first => parent = before,
             Some(_) | None => return parent,
@@ -111,26 +109,27 @@ pub fn views(history: &History<Simulator>) -> Vec<BranchView> {
         .branches()
         .map(|(id, parent, end)| {
             let from = parent.map_or(history.start(), |(_, at)| at);
-            let before = from.checked_sub(1).and_then(|position| history.entry_in(id, position));
-            let last = end.checked_sub(1).and_then(|position| history.entry_in(id, position));
+            let before = from.checked_sub(1).and_then(|position| history.entry_of(id, position));
+            let last = end.checked_sub(1).and_then(|position| history.entry_of(id, position));
             // A branch forked mid-cycle starts with the phase steps up to that point, so prefer its first
             // edit.
-            let own = || (from..end).filter_map(|position| history.entry_in(id, position));
-            let change = own().map(|entry| &entry.op).find(|op| matches!(op, SimulatorOp::Edit(_)));
+            let own = || (from..end).filter_map(|position| history.entry_of(id, position));
+            let change = own().map(|entry| &entry.op).find(|op| matches!(op, Operation::Edit(_)));
             let change = match (parent, change.or_else(|| own().map(|entry| &entry.op).next())) {
+                (None, _) if is_live && id.0 == 0 => "the live cluster".to_owned(),
                 (None, _) if history.is_recorded_branch(id) => "the recording".to_owned(),
                 (None, _) => "the session".to_owned(),
                 (Some(_), op) => op.map(change_text).unwrap_or_default(),
             };
             BranchView {
                 number: id.0,
-                parent: parent.map(|(parent, at)| left(parent, at).0),
+                parent: parent.map(|(parent, at)| shown_parent(parent, at).0),
                 from: from - history.start().min(from),
-                from_elapsed: before.map_or(Duration::ZERO, |entry| entry.fact.at - start),
+                from_elapsed: before.map_or(Duration::ZERO, |entry| entry.summary.at - start),
                 change,
                 n_ops: end - from.min(end),
                 totals: last
-                    .map(|entry| (entry.fact.bound, entry.fact.failed, entry.fact.cycles))
+                    .map(|entry| (entry.summary.bound, entry.summary.failed, entry.summary.cycles))
                     .unwrap_or_default(),
             }
         })
@@ -138,101 +137,77 @@ pub fn views(history: &History<Simulator>) -> Vec<BranchView> {
 }
 
 /// Returns a short description of an operation.
-fn change_text(op: &SimulatorOp) -> String {
+fn change_text(op: &Operation) -> String {
     match op {
-        SimulatorOp::Recorded(_) => "continued as recorded".to_owned(),
-        SimulatorOp::Leave(_) => "forked the recording".to_owned(),
-        SimulatorOp::Restart(_) => "restarted the scheduler".to_owned(),
-        SimulatorOp::StepPhase => "stepped by phases".to_owned(),
-        SimulatorOp::StepCycle => "ran a scheduling cycle".to_owned(),
-        SimulatorOp::NextTimeout | SimulatorOp::TimeTo(_) => "advanced the clock".to_owned(),
-        SimulatorOp::Request(request) => request.text(),
-        SimulatorOp::Edit(edit) => match edit {
-            Edit::Apply { source, .. } => format!("applied {source}"),
-            Edit::DeletePod(pod) => format!("deleted pod {pod}"),
-            Edit::Delete { kind, key } => format!("deleted {} {key}", kind.as_str().to_lowercase()),
-            Edit::DeleteNode(node) => format!("deleted node {node}"),
-            Edit::Cordon(node) => format!("cordoned {node}"),
-            Edit::Uncordon(node) => format!("uncordoned {node}"),
-            Edit::Taint { node, taint } => format!("tainted {node} {taint}"),
-            Edit::Label { node, label } => format!("labeled {node} {label}"),
-            Edit::Change(change) => change.past(),
-            Edit::Weight { plugin, weight } => format!("set {plugin} weight to {weight}"),
-            Edit::Configure { source, .. } => format!("applied configuration {source}"),
-            Edit::Allow(pod) => format!("allowed {pod}"),
-            Edit::Reject(pod) => format!("rejected {pod}"),
-            Edit::Activate(pod) => format!("activated {pod}"),
-            Edit::Several { what, .. } => what.clone(),
-            Edit::World(order) => order.describe(),
-        },
+        Operation::Recorded(_) => "continued as recorded".to_owned(),
+        Operation::Fork(_) => "forked the recording".to_owned(),
+        Operation::Restart(_) => "restarted the scheduler".to_owned(),
+        Operation::StepPhase => "stepped by phases".to_owned(),
+        Operation::StepCycle => "ran a scheduling cycle".to_owned(),
+        Operation::NextTimeout | Operation::TimeTo(_) => "advanced the clock".to_owned(),
+        Operation::Request(request) => request.text(),
+        Operation::Edit(edit) => edit.past_tense(),
     }
 }
 
 /// Compares two branches. Returns `None` if either does not exist or the job was canceled.
-pub fn compare(
-    history: &History<Simulator>,
-    branches: [usize; 2],
-    work: &JobControl,
-) -> Option<BranchComparison> {
+pub(crate) fn compare(history: &History<Target>, branches: [usize; 2]) -> Option<BranchComparison> {
     let ids = branches.map(BranchId);
     let diverged_at = diverged_at(history, ids)?;
-    let ways = [
-        BranchRun::take(history, ids[0], diverged_at, work)?,
-        BranchRun::take(history, ids[1], diverged_at, work)?,
-    ];
+    let runs = [BranchRun::new(history, ids[0], diverged_at)?, BranchRun::new(history, ids[1], diverged_at)?];
     let mut comparison = BranchComparison {
         branches,
         diverged_at: diverged_at - history.start().min(diverged_at),
-        beyond: [ways[0].beyond, ways[1].beyond],
+        beyond: [runs[0].beyond, runs[1].beyond],
         n_equal: 0,
         differences: Vec::new(),
-        bound: [ways[0].bound, ways[1].bound],
-        failed: [ways[0].failed, ways[1].failed],
+        bound: [runs[0].bound, runs[1].bound],
+        failed: [runs[0].failed, runs[1].failed],
     };
-    let pods: BTreeSet<&NamespacedName> = ways.iter().flat_map(|way| way.ends.keys()).collect();
+    let pods: BTreeSet<&NamespacedName> = runs.iter().flat_map(|run| run.ends.keys()).collect();
     for pod in pods {
-        let ends = [ways[0].end(pod), ways[1].end(pod)];
+        let ends = [runs[0].end(pod), runs[1].end(pod)];
         if ends[0] == ends[1] {
             comparison.n_equal += 1;
             continue;
         }
-        let attempts = [ways[0].attempts_of(pod), ways[1].attempts_of(pod)];
+        let attempts = [runs[0].attempts_of(pod), runs[1].attempts_of(pod)];
         let same = attempts[0].iter().zip(attempts[1]).take_while(|(a, b)| a.1 == b.1).count();
-        let decided = attempts.map(|attempts| {
-            attempts.get(same).map(|(cycle, node)| Decided {
+        let decisions = attempts.map(|attempts| {
+            attempts.get(same).map(|(cycle, node)| Decision {
                 cycle: *cycle,
                 node: node.clone(),
-                reason: None,
+                result: None,
             })
         });
-        comparison.differences.push(Difference { pod: pod.clone(), ends, attempt: same + 1, decided });
+        comparison.differences.push(Difference { pod: pod.clone(), ends, attempt: same + 1, decisions });
     }
     for side in [0, 1] {
-        explain(history, ids[side], diverged_at, side, &mut comparison.differences, work)?;
+        explain(history, ids[side], diverged_at, side, &mut comparison.differences)?;
     }
     Some(comparison)
 }
 
 /// Returns the number of operations that two branches share.
-fn diverged_at(history: &History<Simulator>, [a, b]: [BranchId; 2]) -> Option<usize> {
+fn diverged_at(history: &History<Target>, [a, b]: [BranchId; 2]) -> Option<usize> {
     let parents: BTreeMap<BranchId, (Option<(BranchId, usize)>, usize)> =
         history.branches().map(|(id, parent, end)| (id, (parent, end))).collect();
     // Maps a branch and each of its ancestors to the position where the lineage leaves it.
-    let line = |mut id: BranchId| {
-        let mut line = BTreeMap::new();
+    let lineage = |mut id: BranchId| {
+        let mut lineage = BTreeMap::new();
         let mut until = parents.get(&id)?.1;
         loop {
-            line.insert(id, until);
+            lineage.insert(id, until);
             match parents.get(&id)?.0 {
                 Some((parent, at)) => {
                     until = until.min(at);
                     id = parent;
                 }
-                None => return Some(line),
+                None => return Some(lineage),
             }
         }
     };
-    let (a, b) = (line(a)?, line(b)?);
+    let (a, b) = (lineage(a)?, lineage(b)?);
     a.iter().filter_map(|(id, until)| Some((*until).min(*b.get(id)?))).max()
 }
 
@@ -249,32 +224,32 @@ struct BranchRun {
 }
 
 impl BranchRun {
-    fn take(history: &History<Simulator>, branch: BranchId, from: usize, work: &JobControl) -> Option<Self> {
+    fn new(history: &History<Target>, branch: BranchId, from: usize) -> Option<Self> {
         let mut attempts: BTreeMap<NamespacedName, Vec<Attempt>> = BTreeMap::new();
-        let (simulator, beyond) = walk(history, branch, from, work, |trace| {
+        let (mut target, beyond) = walk(history, branch, from, |trace| {
             let node = trace.selection.as_ref().map(|selection| selection.host.clone());
-            let known = attempts.entry(trace.pod_key()).or_default();
-            match known.last_mut() {
+            let earlier = attempts.entry(trace.pod_key()).or_default();
+            match earlier.last_mut() {
                 Some(last) if last.0 == trace.number => last.1 = node.or_else(|| last.1.take()),
-                _ => known.push((trace.number, node)),
+                _ => earlier.push((trace.number, node)),
             }
             true
         })?;
-        let objects = simulator.api().objects();
+        let counts = target.scheduler().counts();
+        let objects = target.fork().api().objects();
         let ends = objects.pods.iter().map(|(key, pod)| {
             let end = if pod.is_assigned() {
-                PodFinalState::On(pod.spec.node_name.clone())
+                PodFinalState::Bound(pod.spec.node_name.clone())
             } else {
                 PodFinalState::Pending
             };
             (key.clone(), end)
         });
-        let counts = simulator.scheduler().counts();
         Some(Self { attempts, ends: ends.collect(), beyond, bound: counts.bound, failed: counts.failed })
     }
 
     fn end(&self, pod: &NamespacedName) -> PodFinalState {
-        self.ends.get(pod).cloned().unwrap_or(PodFinalState::Gone)
+        self.ends.get(pod).cloned().unwrap_or(PodFinalState::Deleted)
     }
 
     fn attempts_of(&self, pod: &NamespacedName) -> &[Attempt] {
@@ -282,60 +257,55 @@ impl BranchRun {
     }
 }
 
-/// Re-executes a branch on a clone from position `from`, then runs past its end until it is idle. Calls `see`
+/// Re-executes a branch on a clone from position `from`, then runs past its end until it is idle. Calls `visit`
 /// with the latest trace after each step and stops if it returns `false`. Returns the clone and the number of
 /// cycles run past the end, or `None` if the job was canceled.
 fn walk(
-    history: &History<Simulator>,
+    history: &History<Target>,
     branch: BranchId,
     from: usize,
-    work: &JobControl,
-    mut see: impl FnMut(&CycleTrace) -> bool,
-) -> Option<(Simulator, usize)> {
+    mut visit: impl FnMut(&CycleTrace) -> bool,
+) -> Option<(Target, usize)> {
     let (start, mut copy) = history.copy_before(branch, from)?;
     copy.scheduler_mut().set_tracing(true);
     let mut position = start;
     loop {
         // The total is unknown, because it includes the cycles past the end.
-        if !work.goes_on(position - start, 0) {
-            return None;
-        }
-        let next = history.entry_in(branch, position).filter(|_| position >= from);
-        let in_phases = next.and_then(|entry| in_phases(&copy, entry));
+        history.job().report(position - start, 0).ok()?;
+        let next = history.entry_of(branch, position).filter(|_| position >= from);
+        let group_copy = next.and_then(|entry| group_stepping_copy(&copy, entry));
         let n_before = copy.scheduler().counts().cycles;
-        let Some(entry) = history.redo(&mut copy, branch, position) else { break };
+        let Some(entry) = history.reexecute(&mut copy, branch, position) else { break };
         let is_step = entry.op.is_step();
         position += 1;
         if position <= from || !is_step {
             continue;
         }
         // All members of a pod group are scheduled in one step.
-        let goes_on = match in_phases.filter(|_| copy.scheduler().counts().cycles > n_before + 1) {
-            Some(mut alone) => each_attempt(&mut alone, &mut see),
-            None => copy.scheduler().newest_trace().is_none_or(&mut see),
+        let should_continue = match group_copy.filter(|_| copy.scheduler().counts().cycles > n_before + 1) {
+            Some(mut sandbox) => visit_traces(&mut sandbox, &mut visit),
+            None => copy.scheduler().newest_trace().is_none_or(&mut visit),
         };
-        if !goes_on {
+        if !should_continue {
             return Some((copy, 0));
         }
     }
     // Past the end of a recording, continue as a sandbox.
-    copy.fork_recording();
-    let has_groups = !copy.scheduler().objects().pod_groups.is_empty();
+    let sandbox = copy.fork();
+    let has_groups = !sandbox.scheduler().objects().pod_groups.is_empty();
     let mut beyond = 0;
-    while beyond < ATTEMPTS_MAX {
-        if !work.goes_on(position - start + beyond, 0) {
-            return None;
-        }
-        let goes_on = if copy.can_step() && has_groups {
+    while beyond < CYCLES_MAX {
+        history.job().report(position - start + beyond, 0).ok()?;
+        let should_continue = if sandbox.can_step() && has_groups {
             beyond += 1;
-            each_attempt(&mut copy, &mut see)
-        } else if copy.step_cycle() {
+            visit_traces(sandbox, &mut visit)
+        } else if sandbox.step_cycle() {
             beyond += 1;
-            copy.scheduler().newest_trace().is_none_or(&mut see)
+            sandbox.scheduler().newest_trace().is_none_or(&mut visit)
         } else {
-            !copy.is_settled() && copy.go_to_next_timeout()
+            !sandbox.is_settled() && sandbox.go_to_next_timeout()
         };
-        if !goes_on {
+        if !should_continue {
             break;
         }
     }
@@ -344,53 +314,52 @@ fn walk(
 
 /// Re-executes one branch and stores the plugin results of the attempts that differ.
 fn explain(
-    history: &History<Simulator>,
+    history: &History<Target>,
     branch: BranchId,
     from: usize,
     side: usize,
     differences: &mut [Difference],
-    work: &JobControl,
 ) -> Option<()> {
     // The members of a pod group share a cycle number.
-    let mut wanted: BTreeMap<(u64, NamespacedName), usize> = differences
+    let mut unexplained: BTreeMap<(u64, NamespacedName), usize> = differences
         .iter()
         .enumerate()
         .filter_map(|(index, difference)| {
-            let cycle = difference.decided.get(side)?.as_ref()?.cycle;
+            let cycle = difference.decisions.get(side)?.as_ref()?.cycle;
             Some(((cycle, difference.pod.clone()), index))
         })
         .take(EXPLAINED_MAX)
         .collect();
-    if wanted.is_empty() {
+    if unexplained.is_empty() {
         return Some(());
     }
-    let walked = walk(history, branch, from, work, |trace| {
+    let walked = walk(history, branch, from, |trace| {
         let key = (trace.number, trace.pod_key());
         let host = trace.selection.as_ref().map(|selection| &selection.host);
-        if let Some(index) = wanted.get(&key).copied()
+        if let Some(index) = unexplained.get(&key).copied()
             && let Some(difference) = differences.get_mut(index)
             && difference
-                .decided
+                .decisions
                 .get(side)
                 .and_then(Option::as_ref)
-                .is_some_and(|it| it.node.as_ref() == host)
+                .is_some_and(|decision| decision.node.as_ref() == host)
         {
-            wanted.remove(&key);
+            unexplained.remove(&key);
             let node = |side: usize| {
-                let decided = difference.decided.get(side).and_then(Option::as_ref);
-                let chosen = decided.and_then(|decided| decided.node.clone());
+                let decision = difference.decisions.get(side).and_then(Option::as_ref);
+                let chosen = decision.and_then(|decision| decision.node.clone());
                 chosen.or_else(|| match difference.ends.get(side) {
-                    Some(PodFinalState::On(node)) => Some(node.clone()),
+                    Some(PodFinalState::Bound(node)) => Some(node.clone()),
                     _ => None,
                 })
             };
-            let (here, there) = (node(side), node(1 - side));
-            let reason = reason_of(trace, here.as_ref(), there.as_ref());
-            if let Some(Some(decided)) = difference.decided.get_mut(side) {
-                decided.reason = Some(reason);
+            let (own_node, other_node) = (node(side), node(1 - side));
+            let result = CycleResult::new(trace, own_node.as_ref(), other_node.as_ref());
+            if let Some(Some(decision)) = difference.decisions.get_mut(side) {
+                decision.result = Some(result);
             }
         }
-        !wanted.is_empty()
+        !unexplained.is_empty()
     });
     walked.map(drop)
 }
@@ -398,31 +367,31 @@ fn explain(
 impl Difference {
     /// Explains the difference: which plugin rejected a node in one branch, or whose score changed the
     /// selected node. Returns one sentence per cause, most significant first.
-    pub fn why(&self, names: [&str; 2]) -> Vec<String> {
+    pub fn causes(&self, names: [&str; 2]) -> Vec<String> {
         let mut lines = Vec::new();
-        let reasons = self.decided.each_ref().map(|decided| decided.as_ref()?.reason.as_ref());
+        let results = self.decisions.each_ref().map(|decision| decision.as_ref()?.result.as_ref());
         let nodes = [self.node(0), self.node(1)];
         for side in [0, 1] {
-            let (Some(reason), Some(other)) = (reasons[side], nodes[1 - side]) else { continue };
+            let (Some(result), Some(other)) = (results[side], nodes[1 - side]) else { continue };
             let name = names[side];
-            match &reason.there {
-                Some(Standing::Rejected { plugin, reason }) => {
+            match &result.other_node {
+                Some(NodeResult::Rejected { plugin, reason }) => {
                     lines.push(format!("{name}: {plugin} rejects {other}: {reason}"));
                 }
-                Some(Standing::NodeAbsent) => lines.push(format!("{name}: {other} does not exist")),
-                Some(Standing::Excluded) => lines.push(format!("{name}: PreFilter excludes {other}")),
-                Some(Standing::NotLookedAt) => {
+                Some(NodeResult::NodeAbsent) => lines.push(format!("{name}: {other} does not exist")),
+                Some(NodeResult::Excluded) => lines.push(format!("{name}: PreFilter excludes {other}")),
+                Some(NodeResult::NotEvaluated) => {
                     lines
                         .push(format!("{name}: {other} was not evaluated, enough feasible nodes were found"));
                 }
-                Some(Standing::Feasible(_)) | None => {}
+                Some(NodeResult::Feasible(_)) | None => {}
             }
         }
-        if let (Some((a, b)), Some(a_node), Some(b_node)) = (self.points(), nodes[0], nodes[1]) {
+        if let (Some((a, b)), Some(a_node), Some(b_node)) = (self.scores(), nodes[0], nodes[1]) {
             lines.extend(deciding_plugins_by_score(a, b, [a_node, b_node], names));
         }
         for side in [0, 1] {
-            if self.decided[side].is_none() {
+            if self.decisions[side].is_none() {
                 lines.push(format!("{}: the pod is not retried", names[side]));
             }
         }
@@ -431,18 +400,18 @@ impl Difference {
 
     /// Returns the plugins that caused the difference, most significant first.
     pub fn deciding_plugins(&self) -> Vec<String> {
-        let rejecting = self.decided.iter().flatten().filter_map(|decided| {
-            match decided.reason.as_ref()?.there.as_ref()? {
-                Standing::Rejected { plugin, .. } => Some(plugin.clone()),
-                Standing::NodeAbsent => Some("node does not exist".to_owned()),
+        let rejecting = self.decisions.iter().flatten().filter_map(|decision| {
+            match decision.result.as_ref()?.other_node.as_ref()? {
+                NodeResult::Rejected { plugin, .. } => Some(plugin.clone()),
+                NodeResult::NodeAbsent => Some("node does not exist".to_owned()),
                 _ => None,
             }
         });
         let mut names: Vec<String> = rejecting.collect();
         if names.is_empty() {
-            let points = self.points();
+            let scores = self.scores();
             names.extend(
-                points.iter().flat_map(|(a, b)| turned(*a, *b)).map(|(plugin, ..)| plugin.to_owned()),
+                scores.iter().flat_map(|(a, b)| score_shifts(*a, *b)).map(|(plugin, ..)| plugin.to_owned()),
             );
         }
         names.dedup();
@@ -451,52 +420,52 @@ impl Difference {
 
     /// Returns whether a tie was broken at random in either branch.
     pub fn is_random(&self) -> bool {
-        let mut reasons = self.decided.iter().flatten().filter_map(|decided| decided.reason.as_ref());
-        reasons.any(|reason| reason.selection == Some(SelectionReason::Tie))
+        let mut results = self.decisions.iter().flatten().filter_map(|decision| decision.result.as_ref());
+        results.any(|result| result.selection == Some(SelectionReason::Tie))
     }
 
     /// Returns the scores of both selected nodes in each branch, if both nodes were feasible in both.
-    fn points(&self) -> Option<([&NodeScoreSummary; 2], [&NodeScoreSummary; 2])> {
-        let [Some(a), Some(b)] = self.decided.each_ref().map(|decided| decided.as_ref()?.reason.as_ref())
+    fn scores(&self) -> Option<([&NodeScoreSummary; 2], [&NodeScoreSummary; 2])> {
+        let [Some(a), Some(b)] = self.decisions.each_ref().map(|decision| decision.as_ref()?.result.as_ref())
         else {
             return None;
         };
-        match (&a.here, &a.there, &b.there, &b.here) {
+        match (&a.own_node, &a.other_node, &b.other_node, &b.own_node) {
             (
-                Some(Standing::Feasible(a_here)),
-                Some(Standing::Feasible(a_there)),
-                Some(Standing::Feasible(b_there)),
-                Some(Standing::Feasible(b_here)),
-            ) => Some(([a_here, a_there], [b_there, b_here])),
+                Some(NodeResult::Feasible(a_own)),
+                Some(NodeResult::Feasible(a_other)),
+                Some(NodeResult::Feasible(b_other)),
+                Some(NodeResult::Feasible(b_own)),
+            ) => Some(([a_own, a_other], [b_other, b_own])),
             _ => None,
         }
     }
 
     fn node(&self, side: usize) -> Option<&str> {
-        let decided = self.decided.get(side)?.as_ref().and_then(|decided| decided.node.as_deref());
-        decided.or(match self.ends.get(side)? {
-            PodFinalState::On(node) => Some(node),
-            PodFinalState::Pending | PodFinalState::Gone => None,
+        let decision = self.decisions.get(side)?.as_ref().and_then(|decision| decision.node.as_deref());
+        decision.or(match self.ends.get(side)? {
+            PodFinalState::Bound(node) => Some(node),
+            PodFinalState::Pending | PodFinalState::Deleted => None,
         })
     }
 }
 
 /// Returns the plugins that favor the second node more in the second branch than in the first, with the first
-/// node's lead in each branch. The largest shift comes first.
-fn turned<'p>(a: [&'p NodeScoreSummary; 2], b: [&'p NodeScoreSummary; 2]) -> Vec<(&'p str, i64, i64)> {
-    let lead = |points: [&NodeScoreSummary; 2], plugin: &str| {
-        let of = |points: &NodeScoreSummary| {
-            points.plugins.iter().find(|(name, _)| name == plugin).map_or(0, |(_, points)| *points)
+/// node's margin in each branch. The largest shift comes first.
+fn score_shifts<'p>(a: [&'p NodeScoreSummary; 2], b: [&'p NodeScoreSummary; 2]) -> Vec<(&'p str, i64, i64)> {
+    let margin = |scores: [&NodeScoreSummary; 2], plugin: &str| {
+        let score = |scores: &NodeScoreSummary| {
+            scores.plugins.iter().find(|(name, _)| name == plugin).map_or(0, |(_, score)| *score)
         };
-        of(points[0]).saturating_sub(of(points[1]))
+        score(scores[0]).saturating_sub(score(scores[1]))
     };
     let plugins: BTreeSet<&str> =
-        a.into_iter().chain(b).flat_map(|points| &points.plugins).map(|(name, _)| name.as_str()).collect();
-    let mut turned: Vec<(&str, i64, i64)> =
-        plugins.into_iter().map(|plugin| (plugin, lead(a, plugin), lead(b, plugin))).collect();
-    turned.retain(|(_, in_a, in_b)| in_b < in_a);
-    turned.sort_by_key(|(plugin, in_a, in_b)| (in_b.saturating_sub(*in_a), *plugin));
-    turned
+        a.into_iter().chain(b).flat_map(|scores| &scores.plugins).map(|(name, _)| name.as_str()).collect();
+    let mut shifts: Vec<(&str, i64, i64)> =
+        plugins.into_iter().map(|plugin| (plugin, margin(a, plugin), margin(b, plugin))).collect();
+    shifts.retain(|(_, in_a, in_b)| in_b < in_a);
+    shifts.sort_by_key(|(plugin, in_a, in_b)| (in_b.saturating_sub(*in_a), *plugin));
+    shifts
 }
 
 fn deciding_plugins_by_score(
@@ -505,7 +474,7 @@ fn deciding_plugins_by_score(
     nodes: [&str; 2],
     names: [&str; 2],
 ) -> Vec<String> {
-    let mut lines: Vec<String> = turned(a, b)
+    let mut lines: Vec<String> = score_shifts(a, b)
         .iter()
         .take(3)
         .map(|(plugin, in_a, in_b)| {
@@ -515,7 +484,7 @@ fn deciding_plugins_by_score(
             )
         })
         .collect();
-    let total = |points: [&NodeScoreSummary; 2]| Some((points[0].total?, points[1].total?));
+    let total = |scores: [&NodeScoreSummary; 2]| Some((scores[0].total?, scores[1].total?));
     if let (Some(in_a), Some(in_b)) = (total(a), total(b)) {
         lines.push(format!(
             "totals of {} and {}: {} and {} in {}, {} and {} in {}",

@@ -12,15 +12,53 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "what it costs to do something again is measured; only the spacing of checkpoints depends on it"
+    reason = "measures execution time, which only affects the spacing of checkpoints"
 )]
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
+use std::ops::Range;
 use std::time::{Duration as Elapsed, Instant};
 
-use schedscope_sandbox::job::JobControl;
-use schedscope_sandbox::machine::Machine;
+use schedscope_sandbox::job::JobHandle;
+
+/// A deterministic state machine that changes only through operations.
+pub trait Machine: Clone {
+    /// An operation on the machine.
+    type Op: Clone + PartialEq + Debug;
+    /// External input received during an operation, such as extender responses.
+    type External: Clone + Debug;
+    /// A summary of an operation, stored for searching the history.
+    type Summary: Clone + Debug;
+    /// The result returned to the caller of an operation.
+    type Output;
+
+    /// Applies an operation. If `external` is set, the operation is re-executed and uses that input instead of
+    /// making external calls.
+    fn apply(&mut self, op: &Self::Op, external: Option<&Self::External>) -> Applied<Self>;
+
+    /// Returns the approximate number of bytes that a clone retains exclusively once the machine has changed.
+    fn estimated_bytes(&self) -> usize;
+
+    /// Sets whether subsequent operations skip collecting data for display, which makes them faster. Does not
+    /// affect their results.
+    fn set_lean(&mut self, _is_lean: bool) {}
+
+    /// Returns whether this operation produces data that is displayed at later positions.
+    fn is_displayed(_op: &Self::Op) -> bool {
+        false
+    }
+}
+
+/// The result of an operation.
+pub struct Applied<M: Machine> {
+    /// The external input received.
+    pub external: M::External,
+    /// The summary to store in the history.
+    pub summary: M::Summary,
+    /// The result for the caller.
+    pub output: M::Output,
+}
 
 /// An operation in the history.
 #[derive(Clone, Debug)]
@@ -28,9 +66,9 @@ pub struct Entry<M: Machine> {
     /// The operation.
     pub op: M::Op,
     /// The external input received.
-    pub outside: M::External,
+    pub external: M::External,
     /// The operation's summary.
-    pub fact: M::Summary,
+    pub summary: M::Summary,
 }
 
 /// The ID of a branch.
@@ -46,9 +84,9 @@ struct Branch<M: Machine> {
     first: usize,
     entries: VecDeque<Entry<M>>,
     /// Whether the branch is recorded, that is, supplied in advance. `apply` never appends to it.
-    is_given: bool,
+    is_recorded: bool,
     /// Whether the branch has been discarded. Its ID is not reused.
-    is_forgotten: bool,
+    is_discarded: bool,
 }
 
 impl<M: Machine> Branch<M> {
@@ -79,7 +117,7 @@ pub struct HistoryLimits {
 }
 
 /// Default memory limit for checkpoints: 256 MiB.
-pub const CHECKPOINT_BYTES_MAX: usize = 256 << 20;
+const CHECKPOINT_BYTES_MAX: usize = 256 << 20;
 
 /// Maximum number of retained branches.
 const BRANCHES_MAX: usize = 256;
@@ -91,10 +129,15 @@ impl Default for HistoryLimits {
 }
 
 /// Minimum execution time between two checkpoints.
-pub const CHECKPOINT_COST_MIN: Elapsed = Elapsed::from_millis(20);
+const CHECKPOINT_COST_MIN: Elapsed = Elapsed::from_millis(20);
 /// A checkpoint is taken once the execution time since the last one reaches this multiple of the time to
 /// clone.
-pub const COPY_COST_FACTOR: u32 = 4;
+const COPY_COST_FACTOR: u32 = 4;
+
+/// Returns whether to take a checkpoint, given the execution time since the last one and the time to clone it.
+pub(crate) fn is_checkpoint_due(cost: Elapsed, copy_cost: Elapsed) -> bool {
+    cost >= CHECKPOINT_COST_MIN.max(copy_cost * COPY_COST_FACTOR)
+}
 
 /// Number of operations before the last displayed one that also collect display data, because its cycle may
 /// have started in them.
@@ -116,7 +159,7 @@ pub struct History<M: Machine> {
     cost: Elapsed,
     copy_cost: Elapsed,
     limits: HistoryLimits,
-    work: JobControl,
+    job: JobHandle,
     /// Number of times that the machine was restored from a checkpoint.
     n_restores: u64,
 }
@@ -124,8 +167,13 @@ pub struct History<M: Machine> {
 impl<M: Machine> History<M> {
     /// Creates an empty history for a machine.
     pub fn new(machine: M, limits: HistoryLimits) -> Self {
-        let root =
-            Branch { parent: None, first: 0, entries: VecDeque::new(), is_given: false, is_forgotten: false };
+        let root = Branch {
+            parent: None,
+            first: 0,
+            entries: VecDeque::new(),
+            is_recorded: false,
+            is_discarded: false,
+        };
         let branch = BranchId(0);
         let mut history = Self {
             machine,
@@ -137,22 +185,22 @@ impl<M: Machine> History<M> {
             cost: Elapsed::ZERO,
             copy_cost: Elapsed::ZERO,
             limits,
-            work: JobControl::default(),
+            job: JobHandle::default(),
             n_restores: 0,
         };
-        history.keep(branch, 0, history.machine.clone(), Elapsed::ZERO);
+        history.store_checkpoint(branch, 0, history.machine.clone(), Elapsed::ZERO);
         history
     }
 
     /// Adds a recorded branch, to which `apply` never appends. Without a parent, it replaces the root branch.
-    pub fn give(
+    pub fn add_recorded_branch(
         &mut self,
         parent: Option<(BranchId, usize)>,
         entries: impl IntoIterator<Item = Entry<M>>,
     ) -> BranchId {
         let first = parent.map_or(0, |(_, at)| at);
         let entries = entries.into_iter().collect();
-        let branch = Branch { parent, first, entries, is_given: true, is_forgotten: false };
+        let branch = Branch { parent, first, entries, is_recorded: true, is_discarded: false };
         match self.branches.first_mut() {
             Some(root) if parent.is_none() => {
                 *root = branch;
@@ -166,8 +214,13 @@ impl<M: Machine> History<M> {
     }
 
     /// Sets the job handle through which long seeks report progress and are canceled.
-    pub fn set_work(&mut self, work: JobControl) {
-        self.work = work;
+    pub fn set_job(&mut self, job: JobHandle) {
+        self.job = job;
+    }
+
+    /// Returns the job handle.
+    pub const fn job(&self) -> &JobHandle {
+        &self.job
     }
 
     /// Returns the machine at the current position.
@@ -192,7 +245,7 @@ impl<M: Machine> History<M> {
 
     /// Returns the end position of the current branch, which counts its ancestors' operations too.
     pub fn end(&self) -> usize {
-        self.branches.get(self.branch.0).map_or(0, Branch::end)
+        self.end_of(self.branch)
     }
 
     /// Returns the earliest reachable position of the current branch.
@@ -212,19 +265,19 @@ impl<M: Machine> History<M> {
     }
 
     /// Returns whether the current branch is recorded.
-    pub fn is_given(&self) -> bool {
+    pub fn is_recorded(&self) -> bool {
         self.is_recorded_branch(self.branch)
     }
 
     /// Returns whether a branch is recorded.
     pub fn is_recorded_branch(&self, id: BranchId) -> bool {
-        self.branches.get(id.0).is_some_and(|branch| branch.is_given)
+        self.branches.get(id.0).is_some_and(|branch| branch.is_recorded)
     }
 
     /// Returns each retained branch with its parent and fork position, and its end position.
     pub fn branches(&self) -> impl Iterator<Item = (BranchId, Option<(BranchId, usize)>, usize)> + '_ {
-        let kept = self.branches.iter().enumerate().filter(|(_, branch)| !branch.is_forgotten);
-        kept.map(|(index, branch)| (BranchId(index), branch.parent, branch.end()))
+        let retained = self.branches.iter().enumerate().filter(|(_, branch)| !branch.is_discarded);
+        retained.map(|(index, branch)| (BranchId(index), branch.parent, branch.end()))
     }
 
     /// Returns the number of branches ever created.
@@ -251,6 +304,16 @@ impl<M: Machine> History<M> {
     pub fn entry_of(&self, branch: BranchId, position: usize) -> Option<&Entry<M>> {
         let branch = self.branches.get(self.owner(branch, position)?.0)?;
         branch.entries.get(position.checked_sub(branch.first)?)
+    }
+
+    /// Returns the entry that leads from the current position to the next one.
+    pub fn next_entry(&self) -> Option<&Entry<M>> {
+        self.entry(self.position)
+    }
+
+    /// Returns whether the current branch continues after the current position.
+    pub fn is_past(&self) -> bool {
+        self.position < self.end()
     }
 
     fn entry_mut(&mut self, branch: BranchId, position: usize) -> Option<&mut Entry<M>> {
@@ -282,27 +345,29 @@ impl<M: Machine> History<M> {
     }
 
     /// Finds the nearest matching entry before `from` and returns the position before it.
-    pub fn find_back(&self, from: usize, mut is_it: impl FnMut(&Entry<M>) -> bool) -> Option<usize> {
-        (self.start()..from).rev().find(|position| self.entry(*position).is_some_and(&mut is_it))
+    pub fn find_back(&self, from: usize, mut predicate: impl FnMut(&Entry<M>) -> bool) -> Option<usize> {
+        (self.start()..from).rev().find(|position| self.entry(*position).is_some_and(&mut predicate))
     }
 
     /// Finds the nearest matching entry at or after `from` and returns the position after it.
-    pub fn find_on(&self, from: usize, mut is_it: impl FnMut(&Entry<M>) -> bool) -> Option<usize> {
-        let found = (from..self.end()).find(|position| self.entry(*position).is_some_and(&mut is_it))?;
+    pub fn find_forward(&self, from: usize, mut predicate: impl FnMut(&Entry<M>) -> bool) -> Option<usize> {
+        let found = (from..self.end()).find(|position| self.entry(*position).is_some_and(&mut predicate))?;
         Some(found + 1)
     }
 
     /// Applies an operation at the current position. If it equals the next stored operation, advances along
     /// the current branch; if it differs, starts a new branch.
     pub fn apply(&mut self, op: M::Op) -> M::Output {
-        let known =
-            self.entry(self.position).filter(|entry| entry.op == op).map(|entry| entry.outside.clone());
+        let stored =
+            self.entry(self.position).filter(|entry| entry.op == op).map(|entry| entry.external.clone());
         let started = Instant::now();
-        let done = self.machine.apply(&op, known.as_ref());
+        let applied = self.machine.apply(&op, stored.as_ref());
         self.cost += started.elapsed();
-        if known.is_none() {
-            self.begin_branch_if_needed();
-            let entry = Entry { op, outside: done.outside, fact: done.fact };
+        if stored.is_none() {
+            if self.is_past() || self.is_recorded() {
+                self.begin_branch();
+            }
+            let entry = Entry { op, external: applied.external, summary: applied.summary };
             if let Some(branch) = self.branches.get_mut(self.branch.0) {
                 branch.entries.push_back(entry);
             }
@@ -312,7 +377,7 @@ impl<M: Machine> History<M> {
             self.position += 1;
         }
         self.make_checkpoint_if_due();
-        done.said
+        applied.output
     }
 
     /// Seeks to a position on the current branch. Returns `false` if the position is unavailable or the job
@@ -323,26 +388,26 @@ impl<M: Machine> History<M> {
 
     /// Seeks to a position on the current branch, ignoring cancellation.
     pub fn seek_uncancelable(&mut self, position: usize) -> bool {
-        let work = std::mem::take(&mut self.work);
+        let job = std::mem::take(&mut self.job);
         let has_moved = self.seek(position);
-        self.work = work;
+        self.job = job;
         has_moved
     }
 
     /// Seeks to a position on a branch. Returns `false` and leaves the machine unchanged if the position is
     /// unavailable or the job is canceled.
     pub fn seek_in(&mut self, branch: BranchId, position: usize) -> bool {
-        let Some(found) = self.branches.get(branch.0).filter(|branch| !branch.is_forgotten) else {
+        let Some(found) = self.branches.get(branch.0).filter(|branch| !branch.is_discarded) else {
             return false;
         };
-        if position > found.end() || position < self.start_of(branch) || self.work.is_canceled() {
+        if position > found.end() || position < self.start_of(branch) || self.job.check().is_err() {
             return false;
         }
         let tracing_start = self.tracing_start(branch, position);
         let Some((owner, from)) = self.nearest_checkpoint(branch, tracing_start) else { return false };
         let is_ahead = branch == self.branch && (from..=position).contains(&self.position);
-        let here =
-            self.work.is_running().then(|| (self.machine.clone(), self.position, self.branch, self.cost));
+        let origin =
+            self.job.is_running().then(|| (self.machine.clone(), self.position, self.branch, self.cost));
         if !is_ahead {
             let Some(checkpoint) = self.checkpoints.get(&(owner, from)) else { return false };
             self.machine = checkpoint.machine.clone();
@@ -353,21 +418,21 @@ impl<M: Machine> History<M> {
         self.branch = branch;
         let first = self.position;
         while self.position < position {
-            if !self.work.goes_on(self.position - first, position - first)
-                && let Some(here) = here
+            if self.job.report(self.position - first, position - first).is_err()
+                && let Some(origin) = origin
             {
-                (self.machine, self.position, self.branch, self.cost) = here;
+                (self.machine, self.position, self.branch, self.cost) = origin;
                 return false;
             }
             let is_lean = self.position < tracing_start;
             self.machine.set_lean(is_lean);
             let Some(entry) = self.entry(self.position) else { break };
-            let (op, outside) = (entry.op.clone(), entry.outside.clone());
+            let (op, external) = (entry.op.clone(), entry.external.clone());
             let started = Instant::now();
-            let done = self.machine.apply(&op, Some(&outside));
+            let applied = self.machine.apply(&op, Some(&external));
             self.cost += started.elapsed();
             // The summaries of a recorded branch are computed by executing its operations.
-            self.learn(branch, self.position, done.fact);
+            self.set_summary(branch, self.position, applied.summary);
             self.position += 1;
             self.make_checkpoint_if_due();
         }
@@ -380,38 +445,34 @@ impl<M: Machine> History<M> {
     fn tracing_start(&self, branch: BranchId, position: usize) -> usize {
         let start = self.start_of(branch);
         let first = position.saturating_sub(TRACED_OPS_LOOKBACK).max(start);
-        let is_seen = |at: &usize| self.entry_of(branch, *at).is_some_and(|entry| M::is_seen(&entry.op));
-        let seen = (first..position).rev().find(is_seen).unwrap_or(position);
+        let is_displayed =
+            |at: &usize| self.entry_of(branch, *at).is_some_and(|entry| M::is_displayed(&entry.op));
+        let seen = (first..position).rev().find(is_displayed).unwrap_or(position);
         seen.saturating_sub(TRACED_OPS).max(start)
     }
 
     /// Stores the computed summary of an operation on a recorded branch.
-    pub fn learn(&mut self, branch: BranchId, position: usize, fact: M::Summary) {
+    pub fn set_summary(&mut self, branch: BranchId, position: usize, summary: M::Summary) {
         if let Some(entry) = self.entry_mut(branch, position) {
-            entry.fact = fact;
+            entry.summary = summary;
         }
     }
 
     /// Stores a checkpoint for a position on a recorded branch. `cost` is the execution time since the
     /// previous checkpoint.
-    pub fn take_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
-        let is_kept = self.branches.get(branch.0).is_some_and(|branch| !branch.is_forgotten);
-        if is_kept && position >= self.start_of(branch) {
-            self.keep(branch, position, machine, cost);
+    pub fn insert_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
+        let is_retained = self.branches.get(branch.0).is_some_and(|branch| !branch.is_discarded);
+        if is_retained && position >= self.start_of(branch) {
+            self.store_checkpoint(branch, position, machine, cost);
         }
     }
 
     /// Truncates a recorded branch at `position`, discarding later entries and checkpoints.
-    pub fn end_branch_at(&mut self, branch: BranchId, position: usize) {
+    pub fn truncate(&mut self, branch: BranchId, position: usize) {
         if let Some(branch) = self.branches.get_mut(branch.0) {
             branch.entries.truncate(position.saturating_sub(branch.first));
         }
-        let end = self.branches.get(branch.0).map_or(0, Branch::end);
-        let behind = (branch, end + 1)..=(branch, usize::MAX);
-        let gone: Vec<_> = self.checkpoints.range(behind).map(|(key, _)| *key).collect();
-        for key in gone {
-            self.drop_checkpoint(key);
-        }
+        self.drop_checkpoints(branch, self.end_of(branch) + 1..usize::MAX);
     }
 
     /// Returns the last checkpoint at or before a position, searching ancestors too.
@@ -425,8 +486,8 @@ impl<M: Machine> History<M> {
                     return Some(*key);
                 }
             }
-            let (left, at) = parent?;
-            (branch, position) = (left, position.min(at));
+            let (parent, at) = parent?;
+            (branch, position) = (parent, position.min(at));
         }
     }
 
@@ -439,43 +500,116 @@ impl<M: Machine> History<M> {
         Some((from, self.checkpoints.get(&(owner, from))?.machine.clone()))
     }
 
+    /// Returns a clone of the machine at a position of a branch.
+    pub fn copy_at(&self, branch: BranchId, position: usize) -> Option<M> {
+        let (from, mut copy) = self.copy_before(branch, position)?;
+        for position in from..position {
+            self.reexecute(&mut copy, branch, position)?;
+        }
+        Some(copy)
+    }
+
     /// Re-executes the entry at a position of a branch on `copy`. Returns the entry, or `None` if there is
     /// none.
-    pub fn redo(&self, copy: &mut M, branch: BranchId, position: usize) -> Option<&Entry<M>> {
+    pub fn reexecute(&self, copy: &mut M, branch: BranchId, position: usize) -> Option<&Entry<M>> {
         let entry = self.entry_of(branch, position)?;
-        copy.apply(&entry.op, Some(&entry.outside));
+        copy.apply(&entry.op, Some(&entry.external));
         Some(entry)
     }
 
-    /// Returns the entry that leads from `position` to the next position on `branch`.
-    pub fn entry_in(&self, branch: BranchId, position: usize) -> Option<&Entry<M>> {
-        self.entry_of(branch, position)
+    /// Appends an entry to a recorded branch without changing the current position.
+    pub fn append(&mut self, branch: BranchId, entry: Entry<M>) {
+        if let Some(branch) = self.branches.get_mut(branch.0).filter(|branch| branch.is_recorded) {
+            branch.entries.push_back(entry);
+        }
     }
 
-    fn begin_branch_if_needed(&mut self) {
-        if self.position < self.end() || self.is_given() {
-            self.begin_branch();
+    /// Returns the end position of a branch.
+    pub fn end_of(&self, branch: BranchId) -> usize {
+        self.branches.get(branch.0).map_or(0, Branch::end)
+    }
+
+    /// Returns the first retained position of a branch, excluding its ancestors.
+    pub fn first_of(&self, branch: BranchId) -> usize {
+        self.branches.get(branch.0).map_or(0, |branch| branch.first)
+    }
+
+    /// Trims a recorded branch up to its first checkpoint at or after `target`, creating one at `target` if
+    /// there is none. Branches that forked before the cut are kept and start at their fork position. If the
+    /// current position is trimmed, seeks to the cut and returns `true`.
+    pub fn trim_before(&mut self, recorded: BranchId, target: usize) -> bool {
+        let (first, end) = (self.first_of(recorded), self.end_of(recorded));
+        let target = target.clamp(first, end);
+        let existing =
+            self.checkpoints.range((recorded, target)..=(recorded, end)).next().map(|((_, at), _)| *at);
+        if existing.is_none() {
+            self.store_initial_checkpoint(recorded, recorded, target);
         }
+        let new_first = existing.unwrap_or(target);
+        if !self.checkpoints.contains_key(&(recorded, new_first)) {
+            // The new checkpoint was dropped because of the limits; a later call will retry.
+            return false;
+        }
+        // Branches that forked before the cut lose their prefix, so each gets a checkpoint at its fork
+        // position.
+        let forks: Vec<(BranchId, usize)> = self
+            .branches
+            .iter()
+            .enumerate()
+            .filter(|(_, branch)| !branch.is_discarded)
+            .filter_map(|(index, branch)| Some((BranchId(index), branch.parent?)))
+            .filter(|(_, (parent, at))| *parent == recorded && *at < new_first)
+            .map(|(id, (_, at))| (id, at))
+            .collect();
+        for (id, at) in forks {
+            self.store_initial_checkpoint(recorded, id, at);
+        }
+        let has_moved = self.branch == recorded && self.position < new_first;
+        if has_moved {
+            self.seek_uncancelable(new_first);
+        }
+        if let Some(branch) = self.branches.get_mut(recorded.0) {
+            branch.entries.drain(..(new_first - first).min(branch.entries.len()));
+            branch.first = new_first;
+        }
+        self.drop_checkpoints(recorded, 0..new_first);
+        has_moved
+    }
+
+    /// Stores the state of `source` at position `at` as the initial checkpoint of `branch`.
+    fn store_initial_checkpoint(&mut self, source: BranchId, branch: BranchId, at: usize) {
+        let Some(copy) = self.copy_at(source, at) else { return };
+        if branch != source
+            && let Some(branch) = self.branches.get_mut(branch.0)
+        {
+            branch.parent = None;
+        }
+        self.store_checkpoint(branch, at, copy, Elapsed::ZERO);
+    }
+
+    /// Returns whether a checkpoint starts a parentless branch, so that it cannot be recomputed.
+    fn is_root_checkpoint(&self, id: BranchId, at: usize) -> bool {
+        self.branches.get(id.0).is_some_and(|branch| branch.parent.is_none() && branch.first == at)
     }
 
     /// Starts a new branch at the current position, even at the end of the current branch.
     pub fn begin_branch(&mut self) {
         // If the current branch forked at or after this position, fork from its parent instead.
-        let mut left = self.branch;
-        while let Some((parent, at)) = self.branches.get(left.0).and_then(|branch| branch.parent)
+        let mut base = self.branch;
+        while let Some((parent, at)) = self.branches.get(base.0).and_then(|branch| branch.parent)
             && at >= self.position
         {
-            left = parent;
+            base = parent;
         }
-        let parent = Some((left, self.position));
+        let parent = Some((base, self.position));
         let first = self.position;
         let entries = VecDeque::new();
-        self.branches.push(Branch { parent, first, entries, is_given: false, is_forgotten: false });
+        self.branches.push(Branch { parent, first, entries, is_recorded: false, is_discarded: false });
         self.branch = BranchId(self.branches.len() - 1);
     }
 
     fn make_checkpoint_if_due(&mut self) {
-        if self.cost < CHECKPOINT_COST_MIN.max(self.copy_cost * COPY_COST_FACTOR) {
+        if !is_checkpoint_due(self.cost, self.copy_cost) {
             return;
         }
         let cost = std::mem::take(&mut self.cost);
@@ -484,13 +618,13 @@ impl<M: Machine> History<M> {
         }
         let started = Instant::now();
         let copy = self.machine.clone();
-        self.keep(self.branch, self.position, copy, cost);
+        self.store_checkpoint(self.branch, self.position, copy, cost);
         // Dropping other checkpoints counts toward the cost, and dominates it when clones share their tables.
         self.copy_cost = started.elapsed();
     }
 
     /// Stores a checkpoint and drops others if a limit is exceeded.
-    fn keep(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
+    fn store_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
         let bytes = machine.estimated_bytes();
         self.drop_checkpoint((branch, position));
         self.checkpoint_bytes += bytes;
@@ -509,9 +643,16 @@ impl<M: Machine> History<M> {
     fn drop_checkpoint(&mut self, key: (BranchId, usize)) {
         let Some(dropped) = self.checkpoints.remove(&key) else { return };
         self.checkpoint_bytes -= dropped.bytes;
-        let mut behind = self.checkpoints.range_mut((key.0, key.1 + 1)..=(key.0, usize::MAX));
-        if let Some((_, next)) = behind.next() {
+        let mut later = self.checkpoints.range_mut((key.0, key.1 + 1)..=(key.0, usize::MAX));
+        if let Some((_, next)) = later.next() {
             next.cost += dropped.cost;
+        }
+    }
+
+    fn drop_checkpoints(&mut self, branch: BranchId, positions: Range<usize>) {
+        let range = self.checkpoints.range((branch, positions.start)..(branch, positions.end));
+        for key in range.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.drop_checkpoint(key);
         }
     }
 
@@ -521,26 +662,26 @@ impl<M: Machine> History<M> {
     fn evict_checkpoint(&mut self) -> bool {
         let keys: Vec<(BranchId, usize, Elapsed)> =
             self.checkpoints.iter().map(|((branch, at), copy)| (*branch, *at, copy.cost)).collect();
-        let ways = keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at)).map(
-            |(i, this)| {
-                let next = keys.get(i + 1).filter(|next| next.0 == this.0);
-                // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
-                let cost = this.2 + next.map_or(this.2, |next| next.2);
-                let is_given = self.branches.get(this.0.0).is_some_and(|branch| branch.is_given);
-                let way = if is_given {
-                    // Count operations rather than time, so that load on the host does not cause large gaps.
-                    let before =
-                        i.checked_sub(1).and_then(|i| keys.get(i)).filter(|before| before.0 == this.0);
-                    let before = before.map_or(0, |before| before.1);
-                    (next.map_or(this.1 * 2 - before, |next| next.1) - before) as u128
-                } else {
-                    let age = self.position.abs_diff(this.1) + 1;
-                    cost.as_nanos() * u128::from(u32::MAX) / age as u128
-                };
-                (way, (this.0, this.1))
-            },
-        );
-        let Some((_, least)) = ways.min() else { return false };
+        let candidates =
+            keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at)).map(
+                |(i, this)| {
+                    let next = keys.get(i + 1).filter(|next| next.0 == this.0);
+                    // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
+                    let cost = this.2 + next.map_or(this.2, |next| next.2);
+                    let gap = if self.is_recorded_branch(this.0) {
+                        // Count operations rather than time, so that load on the host does not cause large gaps.
+                        let before =
+                            i.checked_sub(1).and_then(|i| keys.get(i)).filter(|before| before.0 == this.0);
+                        let before = before.map_or(0, |before| before.1);
+                        (next.map_or(this.1 * 2 - before, |next| next.1) - before) as u128
+                    } else {
+                        let age = self.position.abs_diff(this.1) + 1;
+                        cost.as_nanos() * u128::from(u32::MAX) / age as u128
+                    };
+                    (gap, (this.0, this.1))
+                },
+            );
+        let Some((_, least)) = candidates.min() else { return false };
         self.drop_checkpoint(least);
         true
     }
@@ -549,67 +690,67 @@ impl<M: Machine> History<M> {
     /// current lineage up to a checkpoint. Recorded branches are kept.
     fn enforce_retention(&mut self) {
         let total: usize = self.branches.iter().map(|branch| branch.entries.len()).sum();
-        let is_given = self.branches.iter().any(|branch| branch.is_given);
-        let n_kept = self.branches.iter().filter(|branch| !branch.is_forgotten).count();
-        if total <= self.limits.entries_max && n_kept <= BRANCHES_MAX {
+        let is_recorded = self.branches.iter().any(|branch| branch.is_recorded);
+        let n_retained = self.branches.iter().filter(|branch| !branch.is_discarded).count();
+        if total <= self.limits.entries_max && n_retained <= BRANCHES_MAX {
             return;
         }
-        let way = self.way();
-        let left = (0..self.branches.len()).map(BranchId).find(|id| {
+        let lineage = self.lineage();
+        let inactive = (0..self.branches.len()).map(BranchId).find(|id| {
             let branch = self.branches.get(id.0);
-            !way.contains(id) && branch.is_some_and(|branch| !branch.is_forgotten && !branch.is_given)
+            !lineage.contains(id) && branch.is_some_and(|branch| !branch.is_discarded && !branch.is_recorded)
         });
-        if let Some(left) = left {
-            self.discard_branch(left);
-        } else if !is_given && total > self.limits.entries_max {
+        if let Some(inactive) = inactive {
+            self.discard_branch(inactive);
+        } else if !is_recorded && total > self.limits.entries_max {
             self.trim_start();
         }
     }
 
     /// Returns the current branch followed by its ancestors.
-    fn way(&self) -> Vec<BranchId> {
-        let mut way = vec![self.branch];
+    fn lineage(&self) -> Vec<BranchId> {
+        let mut lineage = vec![self.branch];
         let parent = |id: BranchId| self.branches.get(id.0).and_then(|branch| branch.parent);
-        while let Some((parent, _)) = way.last().and_then(|id| parent(*id)) {
-            way.push(parent);
+        while let Some((parent, _)) = lineage.last().and_then(|id| parent(*id)) {
+            lineage.push(parent);
         }
-        way
+        lineage
     }
 
     /// Discards a branch and its descendants.
     fn discard_branch(&mut self, id: BranchId) {
-        let mut gone = vec![id];
-        while let Some(id) = gone.pop() {
+        let mut pending = vec![id];
+        while let Some(id) = pending.pop() {
             self.discard_single_branch(id);
-            let left = |branch: &Branch<M>| branch.parent.is_some_and(|(parent, _)| parent == id);
+            let is_child = |branch: &Branch<M>| branch.parent.is_some_and(|(parent, _)| parent == id);
             let children =
-                (0..self.branches.len()).filter(|index| self.branches.get(*index).is_some_and(left));
-            gone.extend(children.map(BranchId));
+                (0..self.branches.len()).filter(|index| self.branches.get(*index).is_some_and(is_child));
+            pending.extend(children.map(BranchId));
         }
     }
 
     /// Discards at least a tenth of `entries_max` operations from the start of the current lineage, up to a
     /// checkpoint, along with the ancestor branches before it.
     fn trim_start(&mut self) {
-        let wanted = self.start() + self.limits.entries_max / 10;
-        let way = self.way();
+        let target = self.start() + self.limits.entries_max / 10;
+        let lineage = self.lineage();
         let is_on_lineage = |(id, at): &(BranchId, usize)| {
             // Positions of an ancestor after the fork are not on the lineage.
-            way.contains(id) && self.owner(self.branch, at.saturating_sub(1)) == Some(*id)
+            lineage.contains(id) && self.owner(self.branch, at.saturating_sub(1)) == Some(*id)
         };
         let first = self
             .checkpoints
             .keys()
-            .filter(|key| (wanted..=self.position).contains(&key.1) && is_on_lineage(key))
+            .filter(|key| (target..=self.position).contains(&key.1) && is_on_lineage(key))
             .map(|(_, at)| *at)
             .min();
         let Some(first) = first else { return };
-        let cut = self.owner(self.branch, first.saturating_sub(1)).unwrap_or(self.branch);
+        let root = self.owner(self.branch, first.saturating_sub(1)).unwrap_or(self.branch);
         // Inactive branches have already been discarded, so only ancestors remain.
-        for id in way.into_iter().filter(|id| *id < cut) {
+        for id in lineage.into_iter().filter(|id| *id < root) {
             self.discard_single_branch(id);
         }
-        if let Some(branch) = self.branches.get_mut(cut.0) {
+        if let Some(branch) = self.branches.get_mut(root.0) {
             branch.entries.drain(..(first - branch.first).min(branch.entries.len()));
             branch.first = first;
             branch.parent = None;
@@ -624,17 +765,13 @@ impl<M: Machine> History<M> {
     fn discard_single_branch(&mut self, id: BranchId) {
         if let Some(branch) = self.branches.get_mut(id.0) {
             branch.entries = VecDeque::new();
-            branch.is_forgotten = true;
+            branch.is_discarded = true;
             branch.parent = None;
         }
-        let keys: Vec<_> = self.checkpoints.range((id, 0)..=(id, usize::MAX)).map(|(key, _)| *key).collect();
-        for key in keys {
-            self.drop_checkpoint(key);
-        }
+        self.drop_checkpoints(id, 0..usize::MAX);
     }
 }
 
-mod append;
 #[cfg(test)]
 #[expect(clippy::expect_used, reason = "tests")]
 mod tests;

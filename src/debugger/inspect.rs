@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use schedscope_api::store::{Kind, ObjectStore};
 use schedscope_api::{NamespacedName, Str, Time};
-use schedscope_sandbox::job::JobControl;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::internals::Internals;
 use schedscope_scheduler::reading::PodEvaluation;
 
-use crate::cursor::Moment;
+use crate::cursor::Position;
 use crate::related::related;
 
 /// An inspection query.
@@ -33,98 +33,98 @@ pub enum Inspect {
 #[derive(Clone, Debug)]
 pub struct Inspected {
     /// The query.
-    pub of: Inspect,
+    pub query: Inspect,
     /// The scheduler's time when the query ran.
     pub at: Time,
     /// The result.
-    pub found: Found,
+    pub result: InspectResult,
 }
 
 /// The result of an inspection query.
 #[derive(Clone, Debug)]
-pub enum Found {
+pub enum InspectResult {
     /// The plugins' results.
-    Reading(Box<PodEvaluation>),
+    Evaluation(Box<PodEvaluation>),
     /// The object, the objects that it references, and those that reference it.
     Object(Box<ObjectStore>),
     /// The scheduler's internal state.
     Internals(Box<Internals>),
     /// No result, with the reason.
-    Nothing(String),
+    Unavailable(String),
 }
 
 /// Runs an inspection query against the scheduler.
-pub fn inspect(scheduler: &Scheduler, of: &Inspect) -> Inspected {
-    inspect_in(scheduler, of, &JobControl::default())
+pub fn inspect(scheduler: &Scheduler, query: &Inspect) -> Inspected {
+    run_query(scheduler, query, &JobHandle::default())
 }
 
-fn inspect_in(scheduler: &Scheduler, of: &Inspect, work: &JobControl) -> Inspected {
-    let what = match of {
+fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspected {
+    let label = match query {
         Inspect::Pod(pod) => format!("running every plugin for {pod}"),
         Inspect::Pair(pod, node) => format!("running every plugin for {pod} and {node}"),
-        Inspect::Object(kind, key) => format!("looking for {kind} {key}"),
+        Inspect::Object(kind, key) => format!("finding {kind} {key}"),
         Inspect::Internals => "inspecting the scheduler".to_owned(),
     };
-    let task = work.begin(what);
-    let read = |pod: &NamespacedName, node: Option<&Str>| {
+    let guard = job.begin(label);
+    let evaluate = |pod: &NamespacedName, node: Option<&Str>| {
         let Some(object) = scheduler.objects().pods.get(pod) else {
-            return Found::Nothing(format!("Pod {pod} not found."));
+            return InspectResult::Unavailable(format!("Pod {pod} not found."));
         };
         if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
-            return Found::Nothing(format!("Node {node} not found."));
+            return InspectResult::Unavailable(format!("Node {node} not found."));
         }
-        match scheduler.read_cancelable(object, node, &mut |done, total| work.goes_on(done, total)) {
-            Some(reading) => Found::Reading(Box::new(reading)),
-            None if task.is_canceled() => {
-                Found::Nothing(format!("Canceled before every node was evaluated. Run :why {pod} to retry."))
-            }
-            None => Found::Nothing(format!(
+        match scheduler.read_cancelable(object, node, &mut |done, total| job.report(done, total).is_ok()) {
+            Some(evaluation) => InspectResult::Evaluation(Box::new(evaluation)),
+            None if guard.is_canceled() => InspectResult::Unavailable(format!(
+                "Canceled before every node was evaluated. Run :why {pod} to retry."
+            )),
+            None => InspectResult::Unavailable(format!(
                 "No profile of this scheduler is responsible for pod {pod}: its schedulerName is {}.",
                 object.spec.scheduler_name
             )),
         }
     };
-    let found = match of {
-        Inspect::Pod(pod) => read(pod, None),
-        Inspect::Pair(pod, node) => read(pod, Some(node)),
+    let result = match query {
+        Inspect::Pod(pod) => evaluate(pod, None),
+        Inspect::Pair(pod, node) => evaluate(pod, Some(node)),
         Inspect::Object(kind, key) => match related(scheduler.objects(), *kind, key) {
-            Some(store) => Found::Object(Box::new(store)),
-            None => Found::Nothing(format!("{kind} {key} not found.")),
+            Some(store) => InspectResult::Object(Box::new(store)),
+            None => InspectResult::Unavailable(format!("{kind} {key} not found.")),
         },
-        Inspect::Internals => Found::Internals(Box::new(scheduler.internals())),
+        Inspect::Internals => InspectResult::Internals(Box::new(scheduler.internals())),
     };
-    Inspected { of: of.clone(), at: scheduler.now(), found }
+    Inspected { query: query.clone(), at: scheduler.now(), result }
 }
 
 /// A session's current inspection query and its latest result.
 #[derive(Debug, Default)]
 pub struct Inspector {
-    question: Option<Inspect>,
-    answer: Option<Arc<Inspected>>,
+    query: Option<Inspect>,
+    inspected: Option<Arc<Inspected>>,
     /// The history position of the result, if the session has positions.
-    moment: Option<Moment>,
+    position: Option<Position>,
 }
 
 impl Inspector {
     /// Sets the query. The next [`Inspector::view`] returns its result.
-    pub fn ask(&mut self, question: Inspect) {
-        self.question = Some(question);
-        self.answer = None;
+    pub fn set_query(&mut self, query: Inspect) {
+        self.query = Some(query);
+        self.inspected = None;
     }
 
     /// Returns the result, recomputing it if there is none or if it belongs to a position other than
-    /// `wanted`.
+    /// `position`.
     pub fn view(
         &mut self,
         scheduler: &Scheduler,
-        wanted: Option<Moment>,
-        work: &JobControl,
+        position: Option<Position>,
+        job: &JobHandle,
     ) -> Option<Arc<Inspected>> {
-        let question = self.question.as_ref()?;
-        if self.answer.is_none() || (wanted.is_some() && wanted != self.moment) {
-            self.answer = Some(Arc::new(inspect_in(scheduler, question, work)));
-            self.moment = wanted;
+        let query = self.query.as_ref()?;
+        if self.inspected.is_none() || (position.is_some() && position != self.position) {
+            self.inspected = Some(Arc::new(run_query(scheduler, query, job)));
+            self.position = position;
         }
-        self.answer.clone()
+        self.inspected.clone()
     }
 }

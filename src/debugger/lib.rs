@@ -1,14 +1,30 @@
 //! Time-travel debugging of a sandbox or a recording: history, seeking, branches, breakpoints and the timeline.
+//!
+//! Start at [`Debugger`], which applies [`Operation`]s to a [`Target`] and stores them in a [`history`].
 
 pub mod branches;
 pub mod breakpoints;
-pub mod cursor;
-mod fork_log;
+mod cursor;
+mod debugger;
+mod extender_cache;
 pub mod history;
 pub mod inspect;
-pub mod live_tail;
+pub mod live;
+pub mod marks;
+pub mod operation;
 mod phases;
+pub mod recorded;
 pub mod related;
-pub mod replay;
+mod replay;
+pub mod restart;
 pub mod search;
+mod shadow;
+mod target;
 pub mod timeline;
+
+pub use cursor::{Position, Step};
+pub use debugger::{Debugger, MoveStart, StepOutcome};
+pub use history::Machine;
+pub use operation::{Operation, OperationResult, OperationSummary};
+pub use replay::Replay;
+pub use target::Target;

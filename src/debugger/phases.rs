@@ -1,88 +1,85 @@
-//! Re-executes a scheduling cycle phase by phase on a copy of the simulator.
+//! Re-executes a scheduling cycle phase by phase on a copy of the target.
 //!
 //! The members of a pod group are scheduled one after another in a single operation, which keeps only the
 //! last member's trace. Stepping through the phases again recovers the other traces.
 
-use schedscope_sandbox::operation::SimulatorOp;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::Sandbox;
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use crate::breakpoints::Condition;
-use crate::breakpoints::look::{Before, Found, place_in, places};
+use crate::breakpoints::matching::{Match, Progress, find_matches};
 use crate::history::Entry;
+use crate::target::Target;
 
 /// Returns a copy in which the next cycle can be stepped phase by phase, or `None` if there is no cycle to
 /// run. `entry` is the next history entry; its extender responses are reused.
-pub fn alone(machine: &Simulator, entry: Option<&Entry<Simulator>>) -> Option<Simulator> {
-    let mut simulator = machine.clone();
-    simulator.forget_events();
-    match entry {
-        Some(Entry { op: SimulatorOp::Recorded(chunk), .. }) => {
-            simulator.queue_extender_responses(chunk.answers().cloned());
-            simulator.fork_replay_without_controllers();
+pub fn stepping_copy(target: &Target, entry: &Entry<Target>) -> Option<Sandbox> {
+    let recorded = entry.op.segment().into_iter().flat_map(|segment| segment.extender_responses());
+    let responses = recorded.chain(entry.external.responses.iter().map(|stored| &stored.response)).cloned();
+    let sandbox = match target {
+        Target::Replay(replay) => replay.fork(false, |sandbox| sandbox.begin_capture(responses)),
+        Target::Sandbox(sandbox) => {
+            let mut sandbox = sandbox.clone();
+            sandbox.begin_capture(responses);
+            sandbox
         }
-        Some(entry) => simulator
-            .queue_extender_responses(entry.outside.answers().iter().map(|answered| answered.answer.clone())),
-        None => {}
-    }
-    simulator.can_step().then_some(simulator)
+    };
+    sandbox.can_step().then_some(sandbox)
 }
 
-/// Like `alone`, but only if `entry` is a whole cycle that may belong to a pod group.
-pub(crate) fn in_phases(machine: &Simulator, entry: &Entry<Simulator>) -> Option<Simulator> {
-    let has_groups = !machine.scheduler().objects().pod_groups.is_empty();
-    if has_groups && entry.op.is_cycle() { alone(machine, Some(entry)) } else { None }
+/// Like `stepping_copy`, but only if `entry` is a whole cycle that may belong to a pod group.
+pub fn group_stepping_copy(target: &Target, entry: &Entry<Target>) -> Option<Sandbox> {
+    let has_groups = !target.scheduler().objects().pod_groups.is_empty();
+    if has_groups && entry.op.is_cycle() { stepping_copy(target, entry) } else { None }
 }
 
 /// Whether the scheduling cycle and any stepped binding cycle have finished.
-pub fn is_over(simulator: &Simulator) -> bool {
-    let scheduler = simulator.scheduler();
+pub fn is_cycle_over(scheduler: &Scheduler) -> bool {
     !scheduler.is_in_cycle() && !scheduler.has_stepped_binding_cycle()
 }
 
-/// Returns the last phase of the next cycle at which `condition` holds. If `is_present`, the cycle's final
-/// phase is excluded.
-pub(crate) fn last_in_phases(
-    mut simulator: Simulator,
-    condition: &Condition,
-    is_present: bool,
-) -> Option<Found> {
-    let mut last = None;
+/// Runs phases until the cycle is over or `should_stop` returns true. It is called after each phase, with the
+/// progress before that phase. Returns the number of phases and whether `should_stop` returned true.
+pub fn step_until(
+    sandbox: &mut Sandbox,
+    mut should_stop: impl FnMut(&Progress, &Scheduler) -> bool,
+) -> (usize, bool) {
+    let mut n_phases = 0;
     loop {
-        let before = Before::of(&simulator);
-        if !simulator.step_phase() {
-            break;
+        let before = Progress::of(sandbox.scheduler());
+        if !sandbox.step_phase() {
+            return (n_phases, false);
         }
-        let is_over = is_over(&simulator);
-        let found = places(&[condition], &before, simulator.scheduler(), simulator.last_events());
-        if let Some(found) = found.into_iter().next_back().filter(|_| !(is_over && is_present)) {
-            last = Some(Found { is_last: is_over, ..found });
-        }
-        if is_over {
-            break;
+        n_phases += 1;
+        let is_stopped = should_stop(&before, sandbox.scheduler());
+        if is_stopped || is_cycle_over(sandbox.scheduler()) {
+            return (n_phases, is_stopped);
         }
     }
+}
+
+/// Returns the last phase of the next cycle at which `condition` holds.
+pub fn last_match(mut sandbox: Sandbox, condition: &Condition, skips_final_phase: bool) -> Option<Match> {
+    let mut last = None;
+    step_until(&mut sandbox, |before, scheduler| {
+        let is_last = is_cycle_over(scheduler);
+        let found = find_matches(&[condition], before, scheduler, &[]).pop();
+        if let Some(found) = found.filter(|_| !(is_last && skips_final_phase)) {
+            last = Some(Match { is_last, ..found });
+        }
+        false
+    });
     last
 }
 
-/// Calls `see` with the trace of each cycle that completes in the next step of a copy, until `see` returns
-/// false. Returns true if it never did. A pod group member that is tried in several placements has several
-/// traces.
-pub(crate) fn each_attempt(simulator: &mut Simulator, see: &mut impl FnMut(&CycleTrace) -> bool) -> bool {
-    let mut before = place_in(simulator.scheduler());
-    let mut goes_on = true;
-    while simulator.step_phase() {
-        let place = place_in(simulator.scheduler());
-        if let Some(trace) = simulator.scheduler().newest_trace()
-            && place != before
-            && trace.outcome != CycleOutcome::InProgress
-        {
-            goes_on &= see(trace);
-        }
-        before = place;
-        if is_over(simulator) || !goes_on {
-            break;
-        }
-    }
-    goes_on
+/// Calls `visit` with the trace of each cycle that completes in the next step, until `visit` returns false.
+/// Returns true if it never did. A pod group member that is tried in several placements has several traces.
+pub fn visit_traces(sandbox: &mut Sandbox, visit: &mut impl FnMut(&CycleTrace) -> bool) -> bool {
+    let (_, is_stopped) = step_until(sandbox, |before, scheduler| {
+        let has_advanced = Progress::of(scheduler).phase != before.phase;
+        let finished = scheduler.newest_trace().filter(|trace| trace.outcome != CycleOutcome::InProgress);
+        has_advanced && finished.is_some_and(|trace| !visit(trace))
+    });
+    !is_stopped
 }

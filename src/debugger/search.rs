@@ -1,15 +1,19 @@
 //! Searches the history for a marker, a pod's next scheduling cycle, a failure, a preemption or a text.
 
 use schedscope_api::NamespacedName;
-use schedscope_sandbox::operation::OperationSummary;
+use schedscope_recording::MarkKind;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::CycleSummary;
 
-use crate::cursor::Rewind;
+use crate::cursor::Cursor;
+use crate::history::History;
+use crate::marks::Marks;
+use crate::operation::OperationSummary;
+use crate::target::Target;
 
-/// A search target.
+/// What to search for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum SearchQuery {
     /// A marker or a note.
     Mark,
     /// The end of a scheduling cycle for the pod.
@@ -27,9 +31,9 @@ pub enum Wanted {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SeekTo {
     /// The next match.
-    Next(Wanted),
+    Next(SearchQuery),
     /// The previous match.
-    Previous(Wanted),
+    Previous(SearchQuery),
     /// The marker with this name, anywhere on the current branch.
     Marker(String),
     /// The position after this many retained operations.
@@ -40,125 +44,101 @@ pub enum SeekTo {
 
 /// The result of a seek.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum SeekResult {
     /// The seek succeeded. Contains a description of the match, if there is one.
-    There(Option<String>),
+    Found(Option<String>),
     /// No match.
-    Nothing,
+    NotFound,
     /// No match in the part scanned so far, which is given in percent.
-    NotYet(u8),
+    Pending(u8),
 }
 
-impl Rewind {
-    /// Seeks to a destination. Does not move if it is not found.
-    pub fn seek_to(&mut self, to: &SeekTo) -> Found {
-        match to {
-            SeekTo::Next(wanted) => self.seek_next(wanted),
-            SeekTo::Previous(wanted) => self.seek_previous(wanted),
-            SeekTo::Marker(name) => {
-                let found = self
-                    .marks_on_branch()
-                    .find(|mark| !mark.is_note && mark.text.eq_ignore_ascii_case(name))
-                    .map(|mark| mark.position);
-                self.arrive(found)
-            }
-            SeekTo::Position(position) => {
-                let to = self.start() + position;
-                let to = to.min(self.end());
-                self.arrive(Some(to))
-            }
-            SeekTo::Percent(percent) => {
-                let whole = self.end() - self.start();
-                let to = self.start() + whole * usize::from(*percent.min(&100)) / 100;
-                self.arrive(Some(to))
-            }
-        }
-    }
-
-    fn seek_next(&mut self, wanted: &Wanted) -> Found {
-        let from = self.position();
-        let mark = self
-            .marks_on_branch()
-            .filter(|mark| is_mark(wanted, &mark.text) && mark.position > from)
+/// Returns the position of a destination. Forward searches end at `scanned_to`.
+pub(crate) fn find(cursor: &Cursor, marks: &Marks, scanned_to: usize, to: &SeekTo) -> Option<usize> {
+    let history = &cursor.history;
+    let (start, current, end) = (history.start(), history.position(), history.end());
+    let marked = |query: &SearchQuery| -> Vec<usize> {
+        marks
+            .on_branch(history)
+            .filter(|mark| mark_matches(query, &mark.text))
             .map(|mark| mark.position)
-            .min();
-        let known = self.scanned_to().max(from);
-        let n = known - from;
-        let found = (from..known)
-            .find(|position| !self.work.goes_on(position - from, n) || self.is_wanted(wanted, *position));
-        let entry = found.map(|found| found + 1);
-        let found = match (mark, entry) {
-            (Some(mark), Some(entry)) => Some(mark.min(entry)),
-            (mark, entry) => mark.or(entry),
-        };
-        if found.is_none() && known < self.end() && *wanted != Wanted::Mark {
-            return Found::NotYet(self.percent_scanned());
-        }
-        self.arrive(found)
-    }
-
-    fn seek_previous(&mut self, wanted: &Wanted) -> Found {
-        // Skip the previous match, which is the operation just before the current position.
-        let from = if self.is_inside() { self.position() } else { self.position().saturating_sub(1) };
-        let mark = self
-            .marks_on_branch()
-            .filter(|mark| is_mark(wanted, &mark.text) && mark.position < self.position())
-            .map(|mark| mark.position)
-            .max();
-        let n = from.saturating_sub(self.start());
-        let entry = (self.start()..from)
-            .rev()
-            .find(|position| !self.work.goes_on(from - position, n) || self.is_wanted(wanted, *position));
-        self.arrive(mark.max(entry.map(|found| found + 1)))
-    }
-
-    fn arrive(&mut self, found: Option<usize>) -> Found {
-        let Some(position) = found else { return Found::Nothing };
-        if self.work.is_canceled() || !self.go_to_position(position) {
-            return Found::Nothing;
-        }
-        let fact = position.checked_sub(1).and_then(|before| self.fact(before));
-        Found::There(fact.and_then(|fact| fact.attempt.as_deref()).map(attempt_text))
-    }
-
-    fn is_wanted(&self, wanted: &Wanted, position: usize) -> bool {
-        let Some(fact) = self.fact(position) else { return false };
-        let before = |count: fn(&OperationSummary) -> u64| {
-            position.checked_sub(1).and_then(|before| self.fact(before)).map_or(0, count)
-        };
-        match wanted {
-            Wanted::Mark => false,
-            Wanted::CycleOf(pod) => fact.attempt.as_ref().is_some_and(|attempt| attempt.pod == *pod),
-            Wanted::Preemption => fact.preempted > before(|fact| fact.preempted),
-            Wanted::Failure => fact.failed > before(|fact| fact.failed),
-            Wanted::Text(text) => mentions(fact, text),
-        }
-    }
-}
-
-fn is_mark(wanted: &Wanted, text: &str) -> bool {
-    match wanted {
-        Wanted::Mark => true,
-        Wanted::Text(wanted) => holds(text, wanted),
-        Wanted::CycleOf(_) | Wanted::Preemption | Wanted::Failure => false,
-    }
-}
-
-fn mentions(fact: &OperationSummary, wanted: &str) -> bool {
-    let in_attempt = |attempt: &CycleSummary| {
-        holds(&attempt.pod.to_string(), wanted) || holds(&outcome_text(&attempt.outcome), wanted)
+            .collect()
     };
-    fact.attempt.as_deref().is_some_and(in_attempt)
-        || fact.changed.iter().any(|(_, key)| holds(&key.to_string(), wanted))
+    // Cancellation ends a search like a match, and `go_to` does not move then.
+    let is_canceled = |done: usize, total: usize| history.job().report(done, total).is_err();
+    match to {
+        SeekTo::Next(query) => {
+            let total = scanned_to.saturating_sub(current);
+            let entry = (current..scanned_to)
+                .find(|at| is_canceled(at - current, total) || operation_matches(history, query, *at));
+            marked(query).into_iter().filter(|at| *at > current).chain(entry.map(|at| at + 1)).min()
+        }
+        SeekTo::Previous(query) => {
+            let from = cursor.search_back_from();
+            let total = from.saturating_sub(start);
+            let entry = (start..from)
+                .rfind(|at| is_canceled(from - at, total) || operation_matches(history, query, *at));
+            marked(query).into_iter().filter(|at| *at < current).chain(entry.map(|at| at + 1)).max()
+        }
+        SeekTo::Marker(name) => marks
+            .on_branch(history)
+            .find(|mark| mark.kind == MarkKind::Marker && mark.text.eq_ignore_ascii_case(name))
+            .map(|mark| mark.position),
+        SeekTo::Position(index) => Some(start.saturating_add(*index).min(end)),
+        SeekTo::Percent(percent) => Some(start + (end - start) * usize::from(*percent.min(&100)) / 100),
+    }
 }
 
-/// Whether `text` contains `wanted`, ignoring case.
-fn holds(text: &str, wanted: &str) -> bool {
-    text.to_lowercase().contains(&wanted.to_lowercase())
+/// Seeks to a position that `find` returned.
+pub(crate) fn go_to(cursor: &mut Cursor, position: usize) -> SeekResult {
+    if cursor.history.job().check().is_err() || !cursor.go_to_position(position) {
+        return SeekResult::NotFound;
+    }
+    let summary = summary_before(&cursor.history, position);
+    SeekResult::Found(summary.and_then(|summary| summary.attempt.as_deref()).map(cycle_text))
+}
+
+fn summary_before(history: &History<Target>, position: usize) -> Option<&OperationSummary> {
+    Some(&history.entry(position.checked_sub(1)?)?.summary)
+}
+
+/// Whether the operation that follows `position` matches.
+fn operation_matches(history: &History<Target>, query: &SearchQuery, position: usize) -> bool {
+    let Some(summary) = summary_before(history, position + 1) else { return false };
+    let before = || summary_before(history, position);
+    match query {
+        SearchQuery::Mark => false,
+        SearchQuery::CycleOf(pod) => summary.attempt.as_ref().is_some_and(|attempt| attempt.pod == *pod),
+        SearchQuery::Preemption => summary.preempted > before().map_or(0, |before| before.preempted),
+        SearchQuery::Failure => summary.failed > before().map_or(0, |before| before.failed),
+        SearchQuery::Text(text) => mentions(summary, text),
+    }
+}
+
+fn mark_matches(query: &SearchQuery, text: &str) -> bool {
+    match query {
+        SearchQuery::Mark => true,
+        SearchQuery::Text(query) => contains_ignoring_case(text, query),
+        SearchQuery::CycleOf(_) | SearchQuery::Preemption | SearchQuery::Failure => false,
+    }
+}
+
+fn mentions(summary: &OperationSummary, query: &str) -> bool {
+    let in_cycle = |attempt: &CycleSummary| {
+        contains_ignoring_case(&attempt.pod.to_string(), query)
+            || contains_ignoring_case(&outcome_text(&attempt.outcome), query)
+    };
+    summary.attempt.as_deref().is_some_and(in_cycle)
+        || summary.changed.iter().any(|(_, key)| contains_ignoring_case(&key.to_string(), query))
+}
+
+/// Whether `text` contains `query`, ignoring case.
+fn contains_ignoring_case(text: &str, query: &str) -> bool {
+    text.to_lowercase().contains(&query.to_lowercase())
 }
 
 /// Describes a scheduling cycle in one line.
-pub fn attempt_text(attempt: &CycleSummary) -> String {
+fn cycle_text(attempt: &CycleSummary) -> String {
     format!("cycle {}: {} {}", attempt.number, attempt.pod, outcome_text(&attempt.outcome))
 }
 

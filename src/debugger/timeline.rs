@@ -6,10 +6,15 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Str, Time};
-use schedscope_sandbox::operation::OperationSummary;
+use schedscope_recording::MarkKind;
+
+use crate::history::{BranchId, History};
+use crate::marks::Marks;
+use crate::operation::OperationSummary;
+use crate::target::Target;
 
 /// Maximum number of bins.
-pub const BINS_MAX: usize = 1_024;
+const BINS_MAX: usize = 1_024;
 /// Initial width of a time bin.
 const BIN_WIDTH_MIN: Duration = Duration::from_micros(1);
 
@@ -28,7 +33,8 @@ pub struct Bin {
 
 impl Bin {
     /// Returns the saturating sum of two bins.
-    pub fn and(self, other: Self) -> Self {
+    #[must_use]
+    pub fn saturating_add(self, other: Self) -> Self {
         Self {
             attempts: self.attempts.saturating_add(other.attempts),
             failed: self.failed.saturating_add(other.failed),
@@ -67,16 +73,61 @@ pub struct Timeline {
     /// End of the timeline, relative to the start of the session.
     pub end: Duration,
     /// Total number of operations.
-    pub n: usize,
+    pub n_operations: usize,
     /// Number of operations counted so far.
-    pub n_known: usize,
+    pub n_scanned: usize,
     /// Markers and notes on the branch, in order.
     pub marks: Arc<Vec<TimelineMark>>,
 }
 
-/// Accumulates the timeline of a branch.
-#[derive(Clone, Debug)]
-pub struct Counter {
+/// Maintains the timeline of a history's current branch.
+#[derive(Debug, Default)]
+pub(crate) struct TimelineCache {
+    counter: Counter,
+    /// The branch and the first position that `counter` covers.
+    counted: Option<(BranchId, usize)>,
+    /// The branch and the version of the marks in `timeline`.
+    marks_key: Option<(BranchId, u64)>,
+    timeline: Arc<Timeline>,
+}
+
+impl TimelineCache {
+    /// Counts the new operations up to position `scanned_to` and returns the timeline.
+    pub fn update(&mut self, history: &History<Target>, scanned_to: usize, marks: &Marks) -> Arc<Timeline> {
+        let (branch, start, begin) = (history.branch(), history.start(), history.machine().start());
+        let mut has_changed = self.timeline.n_operations != history.end() - start;
+        if self.counted != Some((branch, start)) || self.counter.n > scanned_to.saturating_sub(start) {
+            (self.counter, self.counted, has_changed) = (Counter::default(), Some((branch, start)), true);
+        }
+        for entry in (start + self.counter.n..scanned_to).map_while(|position| history.entry(position)) {
+            self.counter.add(&entry.summary);
+            has_changed = true;
+        }
+        let mut shown = Arc::clone(&self.timeline.marks);
+        if self.marks_key != Some((branch, marks.version)) {
+            (self.marks_key, has_changed) = (Some((branch, marks.version)), true);
+            let marks = marks.on_branch(history).map(|mark| TimelineMark {
+                position: mark.position - start,
+                elapsed: mark.at - begin,
+                text: mark.text.clone(),
+                is_note: mark.kind == MarkKind::Note,
+            });
+            let mut marks: Vec<TimelineMark> = marks.collect();
+            marks.sort_by_key(|mark| mark.position);
+            shown = Arc::new(marks);
+        }
+        if has_changed {
+            let last = history.end().checked_sub(1).and_then(|last| history.entry(last));
+            let end = last.map_or(begin, |entry| entry.summary.at);
+            self.timeline = Arc::new(self.counter.timeline(begin, history.end() - start, end, shown));
+        }
+        Arc::clone(&self.timeline)
+    }
+}
+
+/// Accumulates the bins of a branch.
+#[derive(Debug)]
+struct Counter {
     by_order: Vec<Bin>,
     per_bin: usize,
     by_time: Vec<Bin>,
@@ -104,51 +155,46 @@ impl Default for Counter {
 }
 
 impl Counter {
-    /// Returns the number of operations counted.
-    pub const fn n(&self) -> usize {
-        self.n
-    }
-
     /// Counts the next operation.
-    pub fn add(&mut self, fact: &OperationSummary) {
-        let totals = (fact.cycles, fact.failed, fact.preempted, fact.bound);
-        let grown = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
-        // Activity before the oldest retained operation is not counted.
-        let before =
-            if self.begin.is_none() && self.n == 0 { self.first_totals(totals) } else { self.totals };
+    fn add(&mut self, summary: &OperationSummary) {
+        let totals = (summary.cycles, summary.failed, summary.preempted, summary.bound);
+        let increase = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
+        // One operation starts at most one cycle, so a higher first total belongs to discarded history.
+        let before = if self.n == 0 && summary.cycles > 1 { totals } else { self.totals };
         let bin = Bin {
-            attempts: grown(totals.0, before.0),
-            failed: grown(totals.1, before.1),
-            preempted: grown(totals.2, before.2),
-            bound: grown(totals.3, before.3),
+            attempts: increase(totals.0, before.0),
+            failed: increase(totals.1, before.1),
+            preempted: increase(totals.2, before.2),
+            bound: increase(totals.3, before.3),
         };
         self.totals = totals;
-        let begin = *self.begin.get_or_insert(fact.at);
-        self.last = self.last.max(fact.at);
+        let begin = *self.begin.get_or_insert(summary.at);
+        self.last = self.last.max(summary.at);
         while self.n / self.per_bin >= BINS_MAX {
             halve(&mut self.by_order);
             self.per_bin *= 2;
         }
         add_at(&mut self.by_order, self.n / self.per_bin, bin);
-        let place = |width: Duration| {
+        let index = |width: Duration| {
             let width = width.as_nanos().max(1);
-            usize::try_from((fact.at - begin).as_nanos() / width).unwrap_or(usize::MAX)
+            usize::try_from((summary.at - begin).as_nanos() / width).unwrap_or(usize::MAX)
         };
-        while place(self.time_per_bin) >= BINS_MAX {
+        while index(self.time_per_bin) >= BINS_MAX {
             halve(&mut self.by_time);
             self.time_per_bin = self.time_per_bin.saturating_mul(2);
         }
-        add_at(&mut self.by_time, place(self.time_per_bin), bin);
+        add_at(&mut self.by_time, index(self.time_per_bin), bin);
         self.n += 1;
     }
 
-    const fn first_totals(&self, totals: (u64, u64, u64, u64)) -> (u64, u64, u64, u64) {
-        // One operation starts at most one cycle, so a higher total means that older history was dropped.
-        if totals.0 > 1 { totals } else { (0, 0, 0, 0) }
-    }
-
     /// Builds the timeline from the counts and the branch's length, end time and marks.
-    pub fn timeline(&self, start: Time, n: usize, end: Time, marks: Arc<Vec<TimelineMark>>) -> Timeline {
+    fn timeline(
+        &self,
+        start: Time,
+        n_operations: usize,
+        end: Time,
+        marks: Arc<Vec<TimelineMark>>,
+    ) -> Timeline {
         Timeline {
             by_order: self.by_order.clone(),
             per_bin: self.per_bin,
@@ -156,24 +202,25 @@ impl Counter {
             time_per_bin: self.time_per_bin,
             begin: self.begin.unwrap_or(start) - start,
             end: end.max(self.last) - start,
-            n,
-            n_known: self.n,
+            n_operations,
+            n_scanned: self.n,
             marks,
         }
     }
 }
 
-fn add_at(bins: &mut Vec<Bin>, place: usize, bin: Bin) {
-    if bins.len() <= place {
-        bins.resize(place + 1, Bin::default());
+fn add_at(bins: &mut Vec<Bin>, index: usize, bin: Bin) {
+    if bins.len() <= index {
+        bins.resize(index + 1, Bin::default());
     }
-    if let Some(at) = bins.get_mut(place) {
-        *at = at.and(bin);
+    if let Some(at) = bins.get_mut(index) {
+        *at = at.saturating_add(bin);
     }
 }
 
 fn halve(bins: &mut Vec<Bin>) {
-    let halves = bins.chunks(2).map(|pair| pair.iter().copied().fold(Bin::default(), Bin::and)).collect();
+    let halves =
+        bins.chunks(2).map(|pair| pair.iter().copied().fold(Bin::default(), Bin::saturating_add)).collect();
     *bins = halves;
 }
 
@@ -181,16 +228,13 @@ fn halve(bins: &mut Vec<Bin>) {
 mod tests {
     use super::*;
 
-    fn fact(at_ms: u64, cycles: u64, failed: u64) -> OperationSummary {
+    fn summary(at_ms: u64, cycles: u64, failed: u64) -> OperationSummary {
         OperationSummary {
             at: Time::from_secs(100) + Duration::from_millis(at_ms),
             cycles,
             bound: cycles - failed,
-            preempted: 0,
             failed,
-            is_in_cycle: false,
-            attempt: None,
-            changed: Box::default(),
+            ..OperationSummary::default()
         }
     }
 
@@ -198,15 +242,15 @@ mod tests {
     fn every_operation_is_counted_once_in_a_bounded_number_of_bins() {
         let mut counter = Counter::default();
         for i in 0..10_000_u64 {
-            counter.add(&fact(i * 7, i + 1, i / 10));
+            counter.add(&summary(i * 7, i + 1, i / 10));
         }
         let timeline = counter.timeline(Time::from_secs(100), 10_000, Time::ZERO, Arc::default());
         for bins in [&timeline.by_order, &timeline.by_time] {
             assert!(bins.len() <= BINS_MAX && bins.len() > BINS_MAX / 4, "{}", bins.len());
-            let all = bins.iter().copied().fold(Bin::default(), Bin::and);
+            let all = bins.iter().copied().fold(Bin::default(), Bin::saturating_add);
             assert_eq!((all.attempts, all.failed, all.bound), (10_000, 999, 9_001));
         }
-        assert_eq!((timeline.n, timeline.n_known), (10_000, 10_000));
+        assert_eq!((timeline.n_operations, timeline.n_scanned), (10_000, 10_000));
         assert_eq!(timeline.end, Duration::from_millis(9_999 * 7));
     }
 }

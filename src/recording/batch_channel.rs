@@ -4,16 +4,16 @@
 //! therefore waits briefly for more to accumulate and then takes them all at once. The sender blocks while
 //! the queue is full.
 
-#![expect(clippy::disallowed_methods, reason = "a queue between threads has a clock")]
+#![expect(clippy::disallowed_methods, reason = "timeouts and waits are wall-clock time")]
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Creates a queue with capacity `len_max`. The receiver lets a batch accumulate for up to `gathering`.
-pub(crate) fn batch_queue<T>(len_max: usize, gathering: Duration) -> (BatchSender<T>, BatchReceiver<T>) {
+/// Creates a queue with capacity `len_max`. The receiver lets a batch accumulate for up to `delay`.
+pub(crate) fn batch_channel<T>(len_max: usize, delay: Duration) -> (BatchSender<T>, BatchReceiver<T>) {
     let state = State {
         items: Vec::with_capacity(len_max),
-        is_awaited: false,
+        is_receiver_waiting: false,
         is_urgent: false,
         is_sender_blocked: false,
         has_sender: true,
@@ -25,7 +25,7 @@ pub(crate) fn batch_queue<T>(len_max: usize, gathering: Duration) -> (BatchSende
         for_receiver: Condvar::new(),
         for_sender: Condvar::new(),
     });
-    (BatchSender { shared: Arc::clone(&shared) }, BatchReceiver { shared, gathering })
+    (BatchSender { shared: Arc::clone(&shared) }, BatchReceiver { shared, delay })
 }
 
 #[derive(Debug)]
@@ -40,7 +40,7 @@ struct Shared<T> {
 struct State<T> {
     items: Vec<T>,
     /// Whether the receiver is blocked waiting for an item.
-    is_awaited: bool,
+    is_receiver_waiting: bool,
     /// Whether an urgent item is queued, which ends the batching delay.
     is_urgent: bool,
     /// Whether the sender is blocked on a full queue.
@@ -65,11 +65,11 @@ pub(crate) struct BatchSender<T> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sent {
     /// Enqueued without blocking.
-    AtOnce,
+    Immediately,
     /// Enqueued after blocking this long on a full queue.
     After(Duration),
     /// Discarded because the receiver was dropped.
-    Lost,
+    Discarded,
 }
 
 impl<T> BatchSender<T> {
@@ -85,17 +85,17 @@ impl<T> BatchSender<T> {
             state = shared.for_sender.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
         if !state.has_receiver {
-            return Sent::Lost;
+            return Sent::Discarded;
         }
         state.items.push(item);
         state.is_urgent |= is_urgent;
-        let is_due = state.is_awaited || is_urgent || state.items.len() == shared.len_max / 2;
-        state.is_awaited = false;
+        let is_due = state.is_receiver_waiting || is_urgent || state.items.len() == shared.len_max / 2;
+        state.is_receiver_waiting = false;
         drop(state);
         if is_due {
             shared.for_receiver.notify_one();
         }
-        waited.map_or(Sent::AtOnce, |start| Sent::After(start.elapsed()))
+        waited.map_or(Sent::Immediately, |start| Sent::After(start.elapsed()))
     }
 }
 
@@ -110,37 +110,37 @@ impl<T> Drop for BatchSender<T> {
 #[derive(Debug)]
 pub(crate) struct BatchReceiver<T> {
     shared: Arc<Shared<T>>,
-    gathering: Duration,
+    delay: Duration,
 }
 
 impl<T> BatchReceiver<T> {
-    /// Waits up to `longest` for the first item, lets more accumulate, and moves them all into `batch`, which
+    /// Waits up to `timeout` for the first item, lets more accumulate, and moves them all into `batch`, which
     /// must be empty and stays empty on timeout. Returns `false` if the queue is closed and drained.
-    pub fn take(&self, batch: &mut Vec<T>, longest: Option<Duration>) -> bool {
+    pub fn take(&self, batch: &mut Vec<T>, timeout: Option<Duration>) -> bool {
         let shared = &*self.shared;
         let start = Instant::now();
         let mut state = shared.lock();
         while state.items.is_empty() && state.has_sender {
-            state.is_awaited = true;
-            state = match longest {
+            state.is_receiver_waiting = true;
+            state = match timeout {
                 None => shared.for_receiver.wait(state).unwrap_or_else(PoisonError::into_inner),
-                Some(longest) => {
-                    let left = longest.saturating_sub(start.elapsed());
-                    if left.is_zero() {
-                        state.is_awaited = false;
+                Some(timeout) => {
+                    let remaining = timeout.saturating_sub(start.elapsed());
+                    if remaining.is_zero() {
+                        state.is_receiver_waiting = false;
                         return true;
                     }
-                    let woken = shared.for_receiver.wait_timeout(state, left);
-                    woken.unwrap_or_else(PoisonError::into_inner).0
+                    let result = shared.for_receiver.wait_timeout(state, remaining);
+                    result.unwrap_or_else(PoisonError::into_inner).0
                 }
             };
         }
-        state.is_awaited = false;
-        let gathering = |state: &mut State<T>| {
+        state.is_receiver_waiting = false;
+        let is_batching = |state: &mut State<T>| {
             state.has_sender && !state.is_urgent && state.items.len() < shared.len_max / 2
         };
-        let gathered = shared.for_receiver.wait_timeout_while(state, self.gathering, gathering);
-        let mut state = gathered.unwrap_or_else(PoisonError::into_inner).0;
+        let result = shared.for_receiver.wait_timeout_while(state, self.delay, is_batching);
+        let mut state = result.unwrap_or_else(PoisonError::into_inner).0;
         Self::swap(shared, &mut state, batch)
     }
 
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn items_arrive_in_order_under_backpressure() {
-        let (sender, receiver) = batch_queue(8, Duration::from_micros(10));
+        let (sender, receiver) = batch_channel(8, Duration::from_micros(10));
         let reader = thread::spawn(move || {
             let (mut all, mut batch) = (Vec::new(), Vec::new());
             while receiver.take(&mut batch, None) {
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn urgent_item_skips_the_batching_delay() {
-        let (sender, receiver) = batch_queue(8, Duration::from_secs(3600));
+        let (sender, receiver) = batch_channel(8, Duration::from_secs(3600));
         let reader = thread::spawn(move || {
             let mut batch = Vec::new();
             receiver.take(&mut batch, None);
@@ -210,7 +210,7 @@ mod tests {
 
     #[test]
     fn take_times_out_with_an_empty_batch() {
-        let (sender, receiver) = batch_queue::<u32>(8, Duration::ZERO);
+        let (sender, receiver) = batch_channel::<u32>(8, Duration::ZERO);
         let mut batch = Vec::new();
         assert!(receiver.take(&mut batch, Some(Duration::from_millis(1))));
         assert!(batch.is_empty());
@@ -220,9 +220,9 @@ mod tests {
 
     #[test]
     fn send_does_not_block_after_receiver_is_dropped() {
-        let (sender, receiver) = batch_queue(2, Duration::ZERO);
+        let (sender, receiver) = batch_channel(2, Duration::ZERO);
         let sent = thread::spawn(move || (0..10).map(|n| sender.send(n, false)).collect::<Vec<_>>());
         drop(receiver);
-        assert!(sent.join().is_ok_and(|sent| sent.last() == Some(&Sent::Lost)));
+        assert!(sent.join().is_ok_and(|sent| sent.last() == Some(&Sent::Discarded)));
     }
 }

@@ -21,7 +21,7 @@ pub(super) struct Chain(u32);
 
 /// The cause of a checksum mismatch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Break {
+pub(super) enum Mismatch {
     /// A single flipped bit at this byte offset in the line. An offset equal to the line's length refers to
     /// the line feed.
     Flipped(usize),
@@ -57,7 +57,7 @@ impl Chain {
     }
 
     /// Verifies a line without its line feed and returns the running checksum after it.
-    pub(super) fn check(self, line: &[u8]) -> Result<Self, Break> {
+    pub(super) fn check(self, line: &[u8]) -> Result<Self, Mismatch> {
         let next = split(line).map(|(text, seal)| (self.extend(text), seal));
         match next {
             Some((next, seal)) if seal == next.seal_bytes() => Ok(next),
@@ -74,29 +74,29 @@ impl Chain {
     }
 
     /// Searches for a single flipped bit that explains a checksum mismatch.
-    fn locate(self, line: &[u8]) -> Break {
+    fn locate(self, line: &[u8]) -> Mismatch {
         if let Some(at) = self.flipped_line_feed(line) {
-            return Break::Flipped(at);
+            return Mismatch::Flipped(at);
         }
-        let Some((text, seal)) = split(line) else { return Break::Flipped(line.len()) };
+        let Some((text, seal)) = split(line) else { return Mismatch::Flipped(line.len()) };
         let next = self.extend(text);
         let expected = next.seal_bytes();
-        let wrong: Vec<(usize, u32)> = seal
+        let differences: Vec<(usize, u32)> = seal
             .iter()
             .zip(expected)
             .enumerate()
-            .filter(|(_, (is, should))| **is != *should)
-            .map(|(i, (is, should))| (i, (is ^ should).count_ones()))
+            .filter(|(_, (actual, expected))| **actual != *expected)
+            .map(|(i, (actual, expected))| (i, (actual ^ expected).count_ones()))
             .collect();
-        if let [(at, 1)] = wrong.as_slice() {
-            return Break::Flipped(text.len() + at);
+        if let [(at, 1)] = differences.as_slice() {
+            return Mismatch::Flipped(text.len() + at);
         }
         if let Some(checksum) = checksum_of(seal) {
-            return flipped_byte(text, next.0 ^ checksum).map_or(Break::Unknown, Break::Flipped);
+            return flipped_byte(text, next.0 ^ checksum).map_or(Mismatch::Unknown, Mismatch::Flipped);
         }
         // The line does not end with a checksum suffix: a flipped bit turned a character into a line feed.
         let could_be_line_feed = !seal.ends_with(CHECKSUM_SUFFIX);
-        if could_be_line_feed { Break::Flipped(line.len()) } else { Break::Unknown }
+        if could_be_line_feed { Mismatch::Flipped(line.len()) } else { Mismatch::Unknown }
     }
 
     /// Returns the offset of a corrupted line feed: a byte that follows a valid line and differs from a line
@@ -176,9 +176,9 @@ mod tests {
         assert_eq!(first, format!("{{\"a\":1,\"crc\":\"{:08x}\"}}", crc32fast::hash(b"{\"a\":1")).as_bytes());
         let second = sealed(&mut chain, "{\"a\":1");
         assert_ne!(first, second);
-        let behind = Chain::default().check(&first).and_then(|behind| behind.check(&second));
-        assert_eq!(behind, Ok(chain));
-        assert_eq!(Chain::default().check(&second), Err(Break::Unknown), "a line is missing");
+        let after = Chain::default().check(&first).and_then(|after| after.check(&second));
+        assert_eq!(after, Ok(chain));
+        assert_eq!(Chain::default().check(&second), Err(Mismatch::Unknown), "a line is missing");
     }
 
     #[test]
@@ -188,14 +188,14 @@ mod tests {
             sealed(&mut before.clone(), "{\"t\":\"1.000000001\",\"in\":\"deleted\",\"name\":\"some-pod\"");
         for at in 0..line.len() {
             for bit in 0..8 {
-                let mut damaged = line.clone();
-                damaged[at] ^= 1 << bit;
-                if damaged[at] == b'\n' {
+                let mut corrupted = line.clone();
+                corrupted[at] ^= 1 << bit;
+                if corrupted[at] == b'\n' {
                     // The reader splits the line at the new line feed.
-                    damaged.truncate(at);
+                    corrupted.truncate(at);
                 }
-                let found = before.check(&damaged);
-                assert_eq!(found, Err(Break::Flipped(at)), "bit {bit} of byte {at}");
+                let found = before.check(&corrupted);
+                assert_eq!(found, Err(Mismatch::Flipped(at)), "bit {bit} of byte {at}");
             }
         }
     }
@@ -207,8 +207,8 @@ mod tests {
         let mut line = sealed(&mut chain, "{\"a\":1");
         let end = line.len();
         line.push(b'\n' ^ 4);
-        assert_eq!(before.check(&line), Err(Break::Flipped(end)));
+        assert_eq!(before.check(&line), Err(Mismatch::Flipped(end)));
         line.extend(sealed(&mut chain, "{\"b\":2"));
-        assert_eq!(before.check(&line), Err(Break::Flipped(end)));
+        assert_eq!(before.check(&line), Err(Mismatch::Flipped(end)));
     }
 }

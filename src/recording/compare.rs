@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 use std::sync::Arc;
 
-use super::check::{Replay, ReplayError};
-use super::reader::{ReadError, RecordingReader, read_rewind_targets};
+use super::reader::{Open, ReadError, RecordingReader, read_rewind_targets};
 use super::record::Record;
+use super::replay::{ReplayError, Replayer};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::framework::PodInfo;
@@ -20,11 +20,11 @@ use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, SelectionReason};
 
 /// The final state of a pod that was pending in a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ending {
+pub struct PodOutcome {
     /// The node that the pod was bound to, if any.
     pub node: Option<Str>,
     /// Whether the pod was deleted.
-    pub is_gone: bool,
+    pub is_deleted: bool,
     /// Time spent pending, until the pod was bound or deleted or the recording ended.
     pub waited: Duration,
     /// The last message of the `PodScheduled` condition. Empty if the pod was bound.
@@ -42,7 +42,7 @@ pub struct NodeScoreSummary {
 
 /// The result for one node in a scheduling cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum NodeResult {
     /// The node passed the filters.
     Feasible(NodeScoreSummary),
     /// A plugin rejected the node.
@@ -53,7 +53,7 @@ pub enum Standing {
         reason: String,
     },
     /// The cycle ended before the node was evaluated.
-    NotLookedAt,
+    NotEvaluated,
     /// PreFilter excluded the node.
     Excluded,
     /// The node did not exist.
@@ -62,30 +62,43 @@ pub enum Standing {
 
 /// The scheduling cycle that placed a pod, or its last failed cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reason {
+pub struct CycleResult {
     /// The cycle number.
     pub cycle: u64,
     /// Why the node was selected, or `None` if no node was selected.
     pub selection: Option<SelectionReason>,
     /// The result for the node that was selected in this recording.
-    pub here: Option<Standing>,
+    pub own_node: Option<NodeResult>,
     /// The result for the node that was selected in the other recording.
-    pub there: Option<Standing>,
+    pub other_node: Option<NodeResult>,
+}
+
+impl CycleResult {
+    /// Summarizes a cycle with the results for two nodes: `own_node` for this side of a comparison, `other_node` for the
+    /// other.
+    pub fn new(trace: &CycleTrace, own_node: Option<&Str>, other_node: Option<&Str>) -> Self {
+        Self {
+            cycle: trace.number,
+            selection: trace.selection.as_ref().map(|selection| selection.reason),
+            own_node: own_node.map(|node| node_result(trace, node)),
+            other_node: other_node.map(|node| node_result(trace, node)),
+        }
+    }
 }
 
 /// A pod that was placed differently in the two recordings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Moved {
+pub struct MovedPod {
     /// The pod.
     pub pod: NamespacedName,
     /// The final state in the first recording, or `None` if the pod was never pending there.
-    pub a: Option<Ending>,
+    pub a: Option<PodOutcome>,
     /// The final state in the second recording, or `None` if the pod was never pending there.
-    pub b: Option<Ending>,
+    pub b: Option<PodOutcome>,
     /// The deciding cycle in the first recording, if available.
-    pub why_a: Option<Reason>,
+    pub cycle_a: Option<CycleResult>,
     /// The deciding cycle in the second recording, if available.
-    pub why_b: Option<Reason>,
+    pub cycle_b: Option<CycleResult>,
 }
 
 /// The load of a node at the end of a recording.
@@ -101,7 +114,7 @@ pub struct NodeLoad {
 
 /// Statistics of the time that bound pods spent pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct Waits {
+pub struct WaitStats {
     /// Number of pods that were bound.
     pub n: usize,
     /// The median wait.
@@ -111,7 +124,7 @@ pub struct Waits {
     /// The longest wait.
     pub max: Duration,
     /// Number of pods that are still pending at the end.
-    pub n_without: usize,
+    pub n_pending: usize,
 }
 
 /// The differences between two recordings.
@@ -120,15 +133,12 @@ pub struct Comparison {
     /// Number of pods with the same placement.
     pub n_equal: usize,
     /// The pods that were placed differently, sorted by name.
-    pub moved: Vec<Moved>,
+    pub moved: Vec<MovedPod>,
     /// The nodes whose final load differs, sorted by name.
     pub nodes: Vec<(Str, NodeLoad, NodeLoad)>,
     /// The wait statistics of each recording.
-    pub waits: (Waits, Waits),
+    pub waits: (WaitStats, WaitStats),
 }
-
-/// A function that opens a recording from its start.
-pub type Open<'a, R> = &'a mut dyn FnMut() -> Result<R, ReadError>;
 
 /// Compares two recordings. A truncated recording is read up to the truncation.
 ///
@@ -139,18 +149,19 @@ pub fn compare<R: BufRead>(
     open_b: Open<'_, R>,
     registry: &Registry,
 ) -> Result<Comparison, ReplayError> {
-    let (a, b) = (Course::read(open_a)?, Course::read(open_b)?);
+    let (a, b) = (ClusterHistory::read(open_a)?, ClusterHistory::read(open_b)?);
     let mut comparison = Comparison { waits: (a.waits(), b.waits()), ..Comparison::default() };
     let pods: BTreeSet<&NamespacedName> = a.pods.keys().chain(b.pods.keys()).collect();
     for pod in pods {
-        let ending = |course: &Course| course.pods.get(pod).map(|pod| pod.ending(course.last));
-        let (ending_a, ending_b) = (ending(&a), ending(&b));
-        let place = |ending: &Option<Ending>| ending.as_ref().map(|ending| ending.node.clone());
-        if place(&ending_a) == place(&ending_b) {
+        let outcome =
+            |cluster: &ClusterHistory| cluster.pods.get(pod).map(|history| history.outcome(cluster.last));
+        let (outcome_a, outcome_b) = (outcome(&a), outcome(&b));
+        let placement = |outcome: &Option<PodOutcome>| outcome.as_ref().map(|outcome| outcome.node.clone());
+        if placement(&outcome_a) == placement(&outcome_b) {
             comparison.n_equal += 1;
         } else {
             let pod = (*pod).clone();
-            comparison.moved.push(Moved { pod, a: ending_a, b: ending_b, why_a: None, why_b: None });
+            comparison.moved.push(MovedPod { pod, a: outcome_a, b: outcome_b, cycle_a: None, cycle_b: None });
         }
     }
     let (loads_a, loads_b) = (a.loads(), b.loads());
@@ -162,18 +173,18 @@ pub fn compare<R: BufRead>(
         }
     }
     if !comparison.moved.is_empty() {
-        let node = |ending: &Option<Ending>| ending.as_ref().and_then(|ending| ending.node.clone());
-        let here: BTreeMap<NamespacedName, (Option<Str>, Option<Str>)> = comparison
+        let node = |outcome: &Option<PodOutcome>| outcome.as_ref().and_then(|outcome| outcome.node.clone());
+        let nodes_a: BTreeMap<NamespacedName, (Option<Str>, Option<Str>)> = comparison
             .moved
             .iter()
             .map(|moved| (moved.pod.clone(), (node(&moved.a), node(&moved.b))))
             .collect();
-        let there = here.iter().map(|(pod, (a, b))| (pod.clone(), (b.clone(), a.clone()))).collect();
-        let mut reasons_a = reasons(open_a, registry, &here)?;
-        let mut reasons_b = reasons(open_b, registry, &there)?;
+        let nodes_b = nodes_a.iter().map(|(pod, (a, b))| (pod.clone(), (b.clone(), a.clone()))).collect();
+        let mut results_a = cycle_results(open_a, registry, &nodes_a)?;
+        let mut results_b = cycle_results(open_b, registry, &nodes_b)?;
         for moved in &mut comparison.moved {
-            moved.why_a = reasons_a.remove(&moved.pod);
-            moved.why_b = reasons_b.remove(&moved.pod);
+            moved.cycle_a = results_a.remove(&moved.pod);
+            moved.cycle_b = results_b.remove(&moved.pod);
         }
     }
     Ok(comparison)
@@ -181,19 +192,19 @@ pub fn compare<R: BufRead>(
 
 /// The history of a pending pod, derived from the inputs of a recording.
 #[derive(Clone, Debug)]
-struct Waited {
+struct PodHistory {
     since: Time,
     node: Option<(Str, Time)>,
-    gone_at: Option<Time>,
+    deleted_at: Option<Time>,
     message: String,
 }
 
-impl Waited {
-    fn ending(&self, last: Time) -> Ending {
-        let until = self.node.as_ref().map(|(_, at)| *at).or(self.gone_at).unwrap_or(last);
-        Ending {
+impl PodHistory {
+    fn outcome(&self, last: Time) -> PodOutcome {
+        let until = self.node.as_ref().map(|(_, at)| *at).or(self.deleted_at).unwrap_or(last);
+        PodOutcome {
             node: self.node.as_ref().map(|(node, _)| node.clone()),
-            is_gone: self.gone_at.is_some(),
+            is_deleted: self.deleted_at.is_some(),
             waited: until - self.since,
             message: self.message.clone(),
         }
@@ -202,35 +213,34 @@ impl Waited {
 
 /// The cluster state and pod histories derived from the inputs of a recording.
 #[derive(Clone, Debug, Default)]
-struct Course {
-    pods: BTreeMap<NamespacedName, Waited>,
+struct ClusterHistory {
+    pods: BTreeMap<NamespacedName, PodHistory>,
     objects: ObjectStore,
     last: Time,
 }
 
-impl Course {
+impl ClusterHistory {
     /// Reads a recording, discarding the inputs that a rewind undoes.
     fn read<R: BufRead>(open: Open<'_, R>) -> Result<Self, ReadError> {
-        let places = read_rewind_targets(open()?)?;
+        let rewind_targets = read_rewind_targets(open()?)?;
         let mut reader = RecordingReader::new(open()?)?;
-        let mut course = Self::default();
-        let mut kept = BTreeMap::new();
+        let mut cluster = Self::default();
+        let mut checkpoints = BTreeMap::new();
         let mut number = 0;
         loop {
-            if places.contains(&number) {
-                kept.entry(number).or_insert_with(|| course.clone());
+            if rewind_targets.contains(&number) {
+                checkpoints.entry(number).or_insert_with(|| cluster.clone());
             }
-            match reader.next_entry() {
-                Ok(Some(entry)) => match entry.record {
-                    Record::Input { at, input, .. } => {
-                        number += 1;
-                        course.input(at, *input);
-                    }
-                    Record::Rewind { input } => course = kept.get(&input).cloned().unwrap_or_default(),
-                    _ => {}
-                },
-                Ok(None) | Err(ReadError::Cut { .. }) => return Ok(course),
-                Err(error) => return Err(error),
+            match reader.next_record()? {
+                Some(Record::Input { at, input, .. }) => {
+                    number += 1;
+                    cluster.input(at, *input);
+                }
+                Some(Record::Rewind { input }) => {
+                    cluster = checkpoints.get(&input).cloned().unwrap_or_default()
+                }
+                Some(_) => {}
+                None => return Ok(cluster),
             }
         }
     }
@@ -238,11 +248,11 @@ impl Course {
     fn input(&mut self, at: Time, input: Input) {
         self.last = at;
         match input {
-            Input::Added(object) | Input::Updated { new: object, .. } => self.is_now(at, object),
+            Input::Added(object) | Input::Updated { new: object, .. } => self.update(at, object),
             Input::Deleted(object) => {
                 let key = object.key();
                 if let (Kind::Pod, Some(pod)) = (object.kind(), self.pods.get_mut(&key)) {
-                    pod.gone_at = Some(at);
+                    pod.deleted_at = Some(at);
                 }
                 self.objects.remove(object.kind(), &key);
             }
@@ -250,24 +260,24 @@ impl Course {
         }
     }
 
-    fn is_now(&mut self, at: Time, object: Object) {
+    fn update(&mut self, at: Time, object: Object) {
         if let Object::Pod(pod) = &object {
-            let waits = !pod.is_assigned() && !pod.is_terminal();
-            let new = || Waited { since: at, node: None, gone_at: None, message: String::new() };
-            if waits {
-                let waited = self.pods.entry(pod.key()).or_insert_with(new);
-                if waited.gone_at.is_some() {
-                    *waited = new();
+            let is_pending = !pod.is_assigned() && !pod.is_terminal();
+            let new = || PodHistory { since: at, node: None, deleted_at: None, message: String::new() };
+            if is_pending {
+                let history = self.pods.entry(pod.key()).or_insert_with(new);
+                if history.deleted_at.is_some() {
+                    *history = new();
                 }
                 if let Some(condition) = pod.condition("PodScheduled") {
-                    waited.message.clone_from(&condition.message);
+                    history.message.clone_from(&condition.message);
                 }
-            } else if let Some(waited) = self.pods.get_mut(&pod.key())
-                && waited.node.is_none()
+            } else if let Some(history) = self.pods.get_mut(&pod.key())
+                && history.node.is_none()
                 && pod.is_assigned()
             {
-                waited.node = Some((pod.spec.node_name.clone(), at));
-                waited.message.clear();
+                history.node = Some((pod.spec.node_name.clone(), at));
+                history.message.clear();
             }
         }
         self.objects.insert(object);
@@ -286,107 +296,99 @@ impl Course {
         loads
     }
 
-    fn waits(&self) -> Waits {
+    fn waits(&self) -> WaitStats {
         let mut waits: Vec<Duration> =
             self.pods.values().filter_map(|pod| pod.node.as_ref().map(|(_, at)| *at - pod.since)).collect();
         waits.sort_unstable();
-        let at = |percent: usize| {
+        let percentile = |percent: usize| {
             let rank = (waits.len() * percent).div_ceil(100).saturating_sub(1);
             waits.get(rank).copied().unwrap_or_default()
         };
-        let n_without = self.pods.values().filter(|pod| pod.node.is_none() && pod.gone_at.is_none()).count();
-        Waits { n: waits.len(), median: at(50), p95: at(95), max: at(100), n_without }
+        let n_pending =
+            self.pods.values().filter(|pod| pod.node.is_none() && pod.deleted_at.is_none()).count();
+        WaitStats {
+            n: waits.len(),
+            median: percentile(50),
+            p95: percentile(95),
+            max: percentile(100),
+            n_pending,
+        }
     }
 }
 
 /// Replays a recording with tracing and summarizes the last cycle of each pod in `pods`, with the results for
 /// two nodes: the pod's node in this recording and in the other one.
-fn reasons<R: BufRead>(
+fn cycle_results<R: BufRead>(
     open: Open<'_, R>,
     registry: &Registry,
     pods: &BTreeMap<NamespacedName, (Option<Str>, Option<Str>)>,
-) -> Result<BTreeMap<NamespacedName, Reason>, ReplayError> {
-    let places = read_rewind_targets(open()?)?;
+) -> Result<BTreeMap<NamespacedName, CycleResult>, ReplayError> {
+    let rewind_targets = read_rewind_targets(open()?)?;
     let mut reader = RecordingReader::new(open()?)?;
-    let mut replay = Replay::new(reader.header(), registry, true)?;
-    let mut reasons = BTreeMap::new();
-    let mut kept = BTreeMap::new();
+    let mut replayer = Replayer::new(reader.header(), registry, true)?;
+    let mut results = BTreeMap::new();
+    let mut checkpoints = BTreeMap::new();
     let mut number = 0;
     loop {
-        if places.contains(&number) {
-            kept.entry(number).or_insert_with(|| (replay.clone(), reasons.clone()));
+        if rewind_targets.contains(&number) {
+            checkpoints.entry(number).or_insert_with(|| (replayer.clone(), results.clone()));
         }
-        let (at, input) = match reader.next_entry() {
-            Ok(Some(entry)) => match entry.record {
-                Record::Input { at, input, .. } => (at, input),
-                Record::Rewind { input } => {
-                    if let Some((then, known)) = kept.get(&input) {
-                        replay = then.clone();
-                        reasons = known.clone();
-                    }
-                    continue;
+        let (at, input) = match reader.next_record()? {
+            Some(Record::Input { at, input, .. }) => (at, input),
+            Some(Record::Rewind { input }) => {
+                if let Some(checkpoint) = checkpoints.get(&input) {
+                    (replayer, results) = checkpoint.clone();
                 }
-                _ => continue,
-            },
-            Ok(None) | Err(ReadError::Cut { .. }) => return Ok(reasons),
-            Err(error) => return Err(error.into()),
+                continue;
+            }
+            Some(_) => continue,
+            None => return Ok(results),
         };
         number += 1;
-        replay.input(at, *input);
-        let decided = replay.effects().iter().filter_map(|effect| match &effect.kind {
+        replayer.input(at, *input);
+        let decided = replayer.effects().iter().filter_map(|effect| match &effect.kind {
             EffectKind::Bind { pod, .. } | EffectKind::PatchPodStatus { pod, .. } => Some(pod),
             _ => None,
         });
         for pod in decided {
-            let Some((here, there)) = pods.get(pod) else { continue };
-            if let Some(trace) = replay.scheduler().trace_of(pod) {
-                reasons.insert(pod.clone(), reason_of(trace, here.as_ref(), there.as_ref()));
+            let Some((own_node, other_node)) = pods.get(pod) else { continue };
+            if let Some(trace) = replayer.scheduler().trace_of(pod) {
+                results.insert(pod.clone(), CycleResult::new(trace, own_node.as_ref(), other_node.as_ref()));
             }
         }
     }
 }
 
-/// Summarizes a cycle with the results for two nodes: `here` for this side of a comparison, `there` for the
-/// other.
-pub fn reason_of(trace: &CycleTrace, here: Option<&Str>, there: Option<&Str>) -> Reason {
-    Reason {
-        cycle: trace.number,
-        selection: trace.selection.as_ref().map(|selection| selection.reason),
-        here: here.map(|node| standing(trace, node)),
-        there: there.map(|node| standing(trace, node)),
-    }
-}
-
-fn standing(trace: &CycleTrace, node: &Str) -> Standing {
+fn node_result(trace: &CycleTrace, node: &Str) -> NodeResult {
     let Some(index) = trace.nodes().iter().position(|info| info.name() == node) else {
-        return Standing::NodeAbsent;
+        return NodeResult::NodeAbsent;
     };
     let by_extenders = trace.filter.as_ref().and_then(|filter| filter.by_extenders.get(node));
     if let Some(status) = by_extenders {
-        return Standing::Rejected {
+        return NodeResult::Rejected {
             plugin: status.plugin().to_owned(),
             reason: status.reasons().join("; "),
         };
     }
     match trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index)) {
-        Some(NodeVerdict::Feasible) => Standing::Feasible(points(trace, node)),
+        Some(NodeVerdict::Feasible) => NodeResult::Feasible(score_summary(trace, node)),
         Some(NodeVerdict::Rejected(status)) => {
-            Standing::Rejected { plugin: status.plugin().to_owned(), reason: status.reasons().join("; ") }
+            NodeResult::Rejected { plugin: status.plugin().to_owned(), reason: status.reasons().join("; ") }
         }
-        Some(NodeVerdict::Excluded) => Standing::Excluded,
-        Some(NodeVerdict::NotEvaluated) | None => Standing::NotLookedAt,
+        Some(NodeVerdict::Excluded) => NodeResult::Excluded,
+        Some(NodeVerdict::NotEvaluated) | None => NodeResult::NotEvaluated,
     }
 }
 
-fn points(trace: &CycleTrace, node: &Str) -> NodeScoreSummary {
+fn score_summary(trace: &CycleTrace, node: &Str) -> NodeScoreSummary {
     let scored = trace.score.as_ref().and_then(|score| {
         let index = score.nodes.iter().position(|name| name == node)?;
         let plugins = score.scores.plugins.iter().filter_map(|plugin| {
-            let points = plugin.normalized.get(index)?.saturating_mul(plugin.weight);
-            Some((plugin.plugin.to_owned(), points))
+            let weighted = plugin.normalized.get(index)?.saturating_mul(plugin.weight);
+            Some((plugin.plugin.to_owned(), weighted))
         });
         let extenders =
-            score.extenders.iter().filter_map(|(name, points)| Some((name.to_string(), *points.get(index)?)));
+            score.extenders.iter().filter_map(|(name, scores)| Some((name.to_string(), *scores.get(index)?)));
         Some(NodeScoreSummary {
             total: score.scores.totals.get(index).copied(),
             plugins: plugins.chain(extenders).collect(),

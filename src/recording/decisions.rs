@@ -8,7 +8,7 @@ use crc32fast::Hasher;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 
 /// Returns the checksum of an input's effects, or `None` if there are none. Events are ignored.
-pub fn decisions_check<'a>(effects: impl IntoIterator<Item = &'a Effect>) -> Option<u32> {
+pub fn decisions_checksum(effects: &[Effect]) -> Option<u32> {
     let mut hasher = Hasher::new();
     let mut is_empty = true;
     for effect in effects {
@@ -56,8 +56,14 @@ pub fn decisions_check<'a>(effects: impl IntoIterator<Item = &'a Effect>) -> Opt
     (!is_empty).then(|| hasher.finalize())
 }
 
+/// Returns a human-readable description of the effects.
+pub(super) fn describe_all(effects: &[Effect]) -> String {
+    let descriptions: Vec<String> = effects.iter().filter_map(describe).collect();
+    if descriptions.is_empty() { "no effects".to_owned() } else { descriptions.join("; ") }
+}
+
 /// Returns a human-readable description of an effect, or `None` for an Event.
-pub(super) fn describe(effect: &Effect) -> Option<String> {
+fn describe(effect: &Effect) -> Option<String> {
     Some(match &effect.kind {
         EffectKind::Bind { pod, node, .. } => format!("{pod} is bound to {node}"),
         EffectKind::PatchPodStatus { pod, condition, nominated_node_name, .. } => {

@@ -17,6 +17,23 @@ use schedscope_scheduler::turns::BackgroundTask;
 use super::header::time_text;
 use super::record::Record;
 
+/// A line with a valid checksum that is not a valid record.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DecodeError {
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    #[error("{0} is missing")]
+    MissingField(&'static str),
+    #[error("{value:?} is not {expected}")]
+    InvalidValue { value: String, expected: &'static str },
+    #[error("{kind} {key} does not exist")]
+    UnknownObject { kind: Kind, key: NamespacedName },
+    #[error("{0} found where a pod was expected")]
+    NotAPod(Kind),
+    #[error("unknown line type")]
+    UnknownLineType,
+}
+
 /// All fields that a line may have.
 #[derive(Deserialize)]
 struct Fields<'a> {
@@ -72,20 +89,20 @@ struct KindOf<'a> {
     kind: Cow<'a, str>,
 }
 
-/// Decodes a line whose checksum was verified. `known` holds the last recorded version of each object and is
+/// Decodes a line whose checksum was verified. `store` holds the last recorded version of each object and is
 /// updated by inputs.
-pub(super) fn record(line: &[u8], known: &mut ObjectStore) -> Result<Record, String> {
-    let fields: Fields<'_> = serde_json::from_slice(line).map_err(|error| error.to_string())?;
-    let inputs = || fields.inputs.ok_or("inputs is missing");
+pub(super) fn record(line: &[u8], store: &mut ObjectStore) -> Result<Record, DecodeError> {
+    let fields: Fields<'_> = serde_json::from_slice(line)?;
+    let inputs = || required(fields.inputs, "inputs");
     if fields.input.is_some() {
         let at = fields.time()?;
         let decided = fields.decided.as_deref().map(checksum).transpose()?;
-        let input = Box::new(fields.into_input(known)?);
+        let input = Box::new(fields.into_input(store)?);
         return Ok(Record::Input { at, input, decided });
     }
     if let Some(digest) = &fields.digest {
         let parts = digest.iter().map(|(name, text)| Ok((name.clone(), digest_number(text)?)));
-        return Ok(Record::Digest { inputs: inputs()?, parts: parts.collect::<Result<_, String>>()? });
+        return Ok(Record::Digest { inputs: inputs()?, parts: parts.collect::<Result<_, DecodeError>>()? });
     }
     if let Some(name) = &fields.marker {
         return Ok(Record::Marker { at: fields.time()?, name: name.clone().into_owned() });
@@ -94,82 +111,92 @@ pub(super) fn record(line: &[u8], known: &mut ObjectStore) -> Result<Record, Str
         return Ok(Record::Note { at: fields.time()?, text: text.clone().into_owned() });
     }
     if let Some(input) = fields.rewind {
-        *known = ObjectStore::default();
+        *store = ObjectStore::default();
         return Ok(Record::Rewind { input });
     }
     match &fields.end {
         Some(reason) => Ok(Record::End { inputs: inputs()?, reason: reason.clone().into_owned() }),
-        None => Err("unknown line type".to_owned()),
+        None => Err(DecodeError::UnknownLineType),
     }
 }
 
-fn checksum(text: &str) -> Result<u32, String> {
-    u32::from_str_radix(text, 16).map_err(|_| format!("{text:?} is not a checksum"))
+fn checksum(text: &str) -> Result<u32, DecodeError> {
+    u32::from_str_radix(text, 16).map_err(|_| invalid(text, "a checksum"))
 }
 
-fn digest_number(text: &str) -> Result<u64, String> {
-    u64::from_str_radix(text, 16).map_err(|_| format!("{text:?} is not a digest"))
+fn digest_number(text: &str) -> Result<u64, DecodeError> {
+    u64::from_str_radix(text, 16).map_err(|_| invalid(text, "a digest"))
 }
 
-fn text(field: Option<Cow<'_, str>>, name: &str) -> Result<String, String> {
-    field.map(Cow::into_owned).ok_or_else(|| format!("{name} is missing"))
+fn invalid(value: &str, expected: &'static str) -> DecodeError {
+    DecodeError::InvalidValue { value: value.to_owned(), expected }
 }
 
-fn object(raw: &RawValue) -> Result<Object, String> {
-    let KindOf { kind } = serde_json::from_str(raw.get()).map_err(|error| error.to_string())?;
+fn required<T>(field: Option<T>, name: &'static str) -> Result<T, DecodeError> {
+    field.ok_or(DecodeError::MissingField(name))
+}
+
+fn text(field: Option<Cow<'_, str>>, name: &'static str) -> Result<String, DecodeError> {
+    required(field, name).map(Cow::into_owned)
+}
+
+fn last_recorded(store: &ObjectStore, kind: Kind, key: NamespacedName) -> Result<Object, DecodeError> {
+    store.get(kind, &key).ok_or(DecodeError::UnknownObject { kind, key })
+}
+
+fn object(raw: &RawValue) -> Result<Object, DecodeError> {
+    let KindOf { kind } = serde_json::from_str(raw.get())?;
     let kind = kind_named(&kind)?;
     let mut deserializer = serde_json::Deserializer::from_str(raw.get());
-    Object::deserialize_kind(kind, &mut deserializer).map_err(|error| error.to_string())
+    Ok(Object::deserialize_kind(kind, &mut deserializer)?)
 }
 
-fn kind_named(name: &str) -> Result<Kind, String> {
+fn kind_named(name: &str) -> Result<Kind, DecodeError> {
     let kind = Kind::ALL.iter().find(|kind| kind.as_str() == name);
-    kind.copied().ok_or_else(|| format!("{name:?} is not a supported kind"))
+    kind.copied().ok_or_else(|| invalid(name, "a supported kind"))
 }
 
 impl Fields<'_> {
-    fn time(&self) -> Result<Time, String> {
-        let text = self.t.as_deref().ok_or("t is missing")?;
-        time_text::parse(text).ok_or_else(|| format!("{text:?} is not a time"))
+    fn time(&self) -> Result<Time, DecodeError> {
+        let text = required(self.t.as_deref(), "t")?;
+        time_text::parse(text).ok_or_else(|| invalid(text, "a time"))
     }
 
-    fn object(&self) -> Result<Object, String> {
-        object(self.object.ok_or("object is missing")?)
+    fn object(&self) -> Result<Object, DecodeError> {
+        object(required(self.object, "object")?)
     }
 
-    fn effect_id(&self) -> Result<EffectId, String> {
-        self.id.map(EffectId).ok_or_else(|| "id is missing".to_owned())
+    fn effect_id(&self) -> Result<EffectId, DecodeError> {
+        required(self.id, "id").map(EffectId)
     }
 
-    fn failure(self) -> Result<ApiFailure, String> {
-        let reason = match self.failure.as_deref() {
-            Some("NotFound") => ApiFailureReason::NotFound,
-            Some("Conflict") => ApiFailureReason::Conflict,
-            Some("Other") => ApiFailureReason::Other,
-            other => return Err(format!("{other:?} is not a valid failure reason")),
+    fn failure(self) -> Result<ApiFailure, DecodeError> {
+        let reason = match required(self.failure.as_deref(), "failure")? {
+            "NotFound" => ApiFailureReason::NotFound,
+            "Conflict" => ApiFailureReason::Conflict,
+            "Other" => ApiFailureReason::Other,
+            other => return Err(invalid(other, "a valid failure reason")),
         };
         Ok(ApiFailure { reason, message: text(self.message, "message")? })
     }
 
-    fn into_input(self, known: &mut ObjectStore) -> Result<Input, String> {
+    fn into_input(self, store: &mut ObjectStore) -> Result<Input, DecodeError> {
         let input = match self.input.as_deref().unwrap_or_default() {
             "added" => {
                 let object = self.object()?;
-                known.insert(object.clone());
+                store.insert(object.clone());
                 Input::Added(object)
             }
             "updated" => {
                 let new = self.object()?;
                 let old = match self.old {
                     Some(old) => object(old)?,
-                    None => known
-                        .get(new.kind(), &new.key())
-                        .ok_or_else(|| format!("{} {} does not exist", new.kind(), new.key()))?,
+                    None => last_recorded(store, new.kind(), new.key())?,
                 };
-                known.insert(new.clone());
+                store.insert(new.clone());
                 Input::Updated { old, new }
             }
-            "deleted" => Input::Deleted(self.deleted(known)?),
+            "deleted" => Input::Deleted(self.deleted(store)?),
             "done" => {
                 let id = self.effect_id()?;
                 let result = if self.failure.is_some() { Err(self.failure()?) } else { Ok(()) };
@@ -191,11 +218,11 @@ impl Fields<'_> {
             "timeout" => Input::Timeout,
             "scheduleOne" => Input::Command(Command::ScheduleOne),
             "nextPhase" => Input::Command(Command::NextPhase),
-            "goOn" => Input::Command(Command::GoOn(self.strand()?)),
+            "goOn" => Input::Command(Command::GoOn(self.background_task()?)),
             "activate" => Input::Command(Command::Activate(self.pods()?)),
             "setWeight" => Input::Command(Command::SetWeight {
                 plugin: text(self.plugin, "plugin")?,
-                weight: self.weight.ok_or("weight is missing")?,
+                weight: required(self.weight, "weight")?,
             }),
             "configure" => Input::Command(Command::Configure {
                 configuration: text(self.configuration, "configuration")?,
@@ -209,42 +236,41 @@ impl Fields<'_> {
                 plugin: text(self.plugin, "plugin")?,
                 message: text(self.message, "message")?,
             }),
-            other => return Err(format!("{other:?} is not a supported input")),
+            other => return Err(invalid(other, "a supported input")),
         };
         Ok(input)
     }
 
-    fn strand(self) -> Result<BackgroundTask, String> {
+    fn background_task(self) -> Result<BackgroundTask, DecodeError> {
         let uid = |uid: Option<Cow<'_, str>>| text(uid, "uid").map(Str::from);
-        match self.strand.as_deref() {
-            Some("preemption") => Ok(BackgroundTask::Preemption(uid(self.uid)?)),
-            Some("binding") => Ok(BackgroundTask::Binding(uid(self.uid)?)),
-            Some("backoffFlush") => Ok(BackgroundTask::BackoffFlush),
-            Some("leftoverFlush") => Ok(BackgroundTask::LeftoverFlush),
-            other => Err(format!("{other:?} is not a supported operation")),
+        match required(self.strand.as_deref(), "strand")? {
+            "preemption" => Ok(BackgroundTask::Preemption(uid(self.uid)?)),
+            "binding" => Ok(BackgroundTask::Binding(uid(self.uid)?)),
+            "backoffFlush" => Ok(BackgroundTask::BackoffFlush),
+            "leftoverFlush" => Ok(BackgroundTask::LeftoverFlush),
+            other => Err(invalid(other, "a supported operation")),
         }
     }
 
-    fn deleted(self, known: &mut ObjectStore) -> Result<Object, String> {
+    fn deleted(self, store: &mut ObjectStore) -> Result<Object, DecodeError> {
         let object = match self.object {
             Some(raw) => object(raw)?,
             None => {
                 let kind = kind_named(self.kind.as_deref().unwrap_or_default())?;
                 let namespace = self.namespace.as_deref().unwrap_or_default();
                 let key = NamespacedName::new(namespace, self.name.as_deref().unwrap_or_default());
-                let object = known.get(kind, &key);
-                object.ok_or_else(|| format!("{kind} {key} does not exist"))?
+                last_recorded(store, kind, key)?
             }
         };
-        known.remove(object.kind(), &object.key());
+        store.remove(object.kind(), &object.key());
         Ok(object)
     }
 
-    fn pods(&self) -> Result<Vec<std::sync::Arc<Pod>>, String> {
-        let objects = self.objects.as_ref().ok_or("objects is missing")?;
+    fn pods(&self) -> Result<Vec<std::sync::Arc<Pod>>, DecodeError> {
+        let objects = required(self.objects.as_ref(), "objects")?;
         let pod = |raw: &&RawValue| match object(raw)? {
             Object::Pod(pod) => Ok(pod),
-            other => Err(format!("{} found where a pod was expected", other.kind())),
+            other => Err(DecodeError::NotAPod(other.kind())),
         };
         objects.iter().map(pod).collect()
     }

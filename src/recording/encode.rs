@@ -13,7 +13,7 @@ use schedscope_scheduler::turns::BackgroundTask;
 
 use super::exact::Exact;
 use super::header::time_text;
-use super::slim::Slim;
+use super::mask::Masking;
 
 /// A line under construction: a JSON object without its closing brace.
 #[derive(Debug, Default)]
@@ -53,8 +53,8 @@ impl Line {
         self.field("t", &time_text::text(at))
     }
 
-    fn object(&mut self, object: &Object, slim: &Slim) -> &mut Self {
-        let object = slim.object(object);
+    fn object(&mut self, object: &Object, masking: &Masking) -> &mut Self {
+        let object = masking.object(object);
         let kind = object.kind();
         self.bytes.extend_from_slice(b"{\"apiVersion\":\"");
         self.bytes.extend_from_slice(kind.api_version().as_bytes());
@@ -72,38 +72,38 @@ impl Line {
         self
     }
 
-    /// Encodes an input. `known` holds the last recorded version of each object and is updated by the input.
+    /// Encodes an input. `objects` holds the last recorded version of each object and is updated by the input.
     pub(super) fn input(
         &mut self,
         at: Time,
         input: &Input,
         decided: Option<u32>,
-        known: &mut ObjectStore,
-        slim: &Slim,
+        objects: &mut ObjectStore,
+        masking: &Masking,
     ) -> &mut Self {
         self.begin().time(at).key("in");
         match input {
             Input::Added(object) => {
-                self.value("added").key("object").object(object, slim);
-                known.insert(object.clone());
+                self.value("added").key("object").object(object, masking);
+                objects.insert(object.clone());
             }
             Input::Updated { old, new } => {
-                self.value("updated").key("object").object(new, slim);
-                if !is_known(known, old) || old.key() != new.key() || old.kind() != new.kind() {
-                    self.key("old").object(old, slim);
+                self.value("updated").key("object").object(new, masking);
+                if !is_last_recorded(objects, old) || old.key() != new.key() || old.kind() != new.kind() {
+                    self.key("old").object(old, masking);
                 }
-                known.insert(new.clone());
+                objects.insert(new.clone());
             }
             Input::Deleted(object) => {
                 self.value("deleted");
-                if is_known(known, object) {
+                if is_last_recorded(objects, object) {
                     let metadata = object.metadata();
                     self.field("kind", object.kind().as_str());
                     self.field("namespace", &*metadata.namespace).field("name", &*metadata.name);
                 } else {
-                    self.key("object").object(object, slim);
+                    self.key("object").object(object, masking);
                 }
-                known.remove(object.kind(), &object.key());
+                objects.remove(object.kind(), &object.key());
             }
             Input::EffectDone { id, result } => {
                 self.value("done").field("id", &id.0);
@@ -121,14 +121,14 @@ impl Line {
             Input::Written { id, result } => {
                 self.value("written").field("id", &id.0);
                 match result {
-                    Ok(object) => self.key("object").object(object, slim),
+                    Ok(object) => self.key("object").object(object, masking),
                     Err(failure) => self.failure(failure),
                 };
             }
             Input::Timeout => {
                 self.value("timeout");
             }
-            Input::Command(command) => self.command(command, slim),
+            Input::Command(command) => self.command(command, masking),
         }
         if let Some(decided) = decided {
             self.field("decided", &format!("{decided:08x}"));
@@ -145,7 +145,7 @@ impl Line {
         self.field("failure", reason).field("message", &failure.message)
     }
 
-    fn command(&mut self, command: &Command, slim: &Slim) {
+    fn command(&mut self, command: &Command, masking: &Masking) {
         match command {
             Command::ScheduleOne => {
                 self.value("scheduleOne");
@@ -153,8 +153,8 @@ impl Line {
             Command::NextPhase => {
                 self.value("nextPhase");
             }
-            Command::GoOn(strand) => {
-                let (name, uid) = match strand {
+            Command::GoOn(task) => {
+                let (name, uid) = match task {
                     BackgroundTask::Preemption(uid) => ("preemption", Some(uid)),
                     BackgroundTask::Binding(uid) => ("binding", Some(uid)),
                     BackgroundTask::BackoffFlush => ("backoffFlush", None),
@@ -169,7 +169,7 @@ impl Line {
                 self.value("activate").key("objects");
                 for (i, pod) in pods.iter().enumerate() {
                     self.bytes.push(if i == 0 { b'[' } else { b',' });
-                    self.object(&Object::Pod(Arc::clone(pod)), slim);
+                    self.object(&Object::Pod(Arc::clone(pod)), masking);
                 }
                 self.bytes.extend_from_slice(if pods.is_empty() { b"[]" } else { b"]" });
             }
@@ -212,8 +212,8 @@ impl Line {
 }
 
 /// Returns whether the object equals the last version recorded under its key.
-fn is_known(known: &ObjectStore, object: &Object) -> bool {
-    known.get(object.kind(), &object.key()).is_some_and(|last| last == *object)
+fn is_last_recorded(objects: &ObjectStore, object: &Object) -> bool {
+    objects.get(object.kind(), &object.key()).is_some_and(|last| last == *object)
 }
 
 /// Serializes an object without `apiVersion` and `kind`.

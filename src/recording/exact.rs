@@ -23,7 +23,7 @@ impl<T: Serialize + ?Sized> Serialize for Exact<'_, T> {
 struct Lossless<S>(S);
 
 /// Generates methods that forward their arguments unchanged.
-macro_rules! pass_on {
+macro_rules! forward {
     ($($method:ident($($arg:ident: $ty:ty),*) -> $output:ty;)+) => {
         $(fn $method(self $(, $arg: $ty)*) -> Result<$output, S::Error> {
             self.0.$method($($arg),*)
@@ -32,7 +32,7 @@ macro_rules! pass_on {
 }
 
 /// Generates methods that start a sequence, map or struct.
-macro_rules! open {
+macro_rules! compound {
     ($($method:ident($($arg:ident: $ty:ty),*) -> $output:ident;)+) => {
         $(fn $method(self $(, $arg: $ty)*) -> Result<Self::$output, S::Error> {
             self.0.$method($($arg),*).map(Lossless)
@@ -55,7 +55,7 @@ impl<S: Serializer> Serializer for Lossless<S> {
         false
     }
 
-    pass_on! {
+    forward! {
         serialize_bool(value: bool) -> S::Ok;
         serialize_i8(value: i8) -> S::Ok;
         serialize_i16(value: i16) -> S::Ok;
@@ -78,7 +78,7 @@ impl<S: Serializer> Serializer for Lossless<S> {
         serialize_unit_variant(name: &'static str, index: u32, variant: &'static str) -> S::Ok;
     }
 
-    open! {
+    compound! {
         serialize_seq(len: Option<usize>) -> SerializeSeq;
         serialize_tuple(len: usize) -> SerializeTuple;
         serialize_tuple_struct(name: &'static str, len: usize) -> SerializeTupleStruct;

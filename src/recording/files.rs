@@ -149,7 +149,7 @@ impl BaseDirectory {
     pub fn resolve(&self, name: impl AsRef<Path>) -> io::Result<PathBuf> {
         let name = name.as_ref();
         let base = self.0.canonicalize()?;
-        let outside = || {
+        let denied = || {
             let message = format!(
                 "only files below {} can be read; copy the file there and use a relative path",
                 base.display()
@@ -157,11 +157,11 @@ impl BaseDirectory {
             io::Error::new(io::ErrorKind::PermissionDenied, message)
         };
         if !name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
-            return Err(outside());
+            return Err(denied());
         }
         let path = base.join(name).canonicalize()?;
         if !path.starts_with(&base) {
-            return Err(outside());
+            return Err(denied());
         }
         require_regular_file(&path)?;
         Ok(path)

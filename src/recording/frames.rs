@@ -30,14 +30,14 @@ struct Checked<T> {
     inner: T,
     hasher: Hasher,
     /// The bytes read from the current frame, for locating a flipped bit. An oversized frame is not searched.
-    kept: Vec<u8>,
+    frame_bytes: Vec<u8>,
     /// The current byte offset in the file.
     offset: u64,
 }
 
 impl<T> Checked<T> {
     fn new(inner: T) -> Self {
-        Self { inner, hasher: Hasher::new(), kept: Vec::new(), offset: 0 }
+        Self { inner, hasher: Hasher::new(), frame_bytes: Vec::new(), offset: 0 }
     }
 }
 
@@ -73,10 +73,10 @@ impl<R: BufRead> BufRead for Checked<R> {
 
     fn consume(&mut self, n: usize) {
         if let Ok(buffered) = self.inner.fill_buf() {
-            let taken = buffered.get(..n).unwrap_or_default();
-            self.hasher.update(taken);
-            let room = SEARCHED_BYTES_MAX.saturating_sub(self.kept.len());
-            self.kept.extend_from_slice(taken.get(..n.min(room)).unwrap_or_default());
+            let consumed = buffered.get(..n).unwrap_or_default();
+            self.hasher.update(consumed);
+            let capacity = SEARCHED_BYTES_MAX.saturating_sub(self.frame_bytes.len());
+            self.frame_bytes.extend_from_slice(consumed.get(..n.min(capacity)).unwrap_or_default());
         }
         self.inner.consume(n);
         self.offset += n as u64;
@@ -90,64 +90,64 @@ pub(super) struct FrameWriter<W: Write> {
 }
 
 enum WriterState<W: Write> {
-    Between(W),
-    Within(Box<Encoder<'static, Checked<W>>>),
+    BetweenFrames(W),
+    InFrame(Box<Encoder<'static, Checked<W>>>),
 }
 
 impl<W: Write> FrameWriter<W> {
     pub(super) fn new(inner: W) -> Self {
-        Self { state: Some(WriterState::Between(inner)), in_frame: 0 }
+        Self { state: Some(WriterState::BetweenFrames(inner)), in_frame: 0 }
     }
 
     /// Writes a line.
     pub(super) fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
         let mut encoder = match self.state.take() {
-            Some(WriterState::Within(encoder)) => encoder,
-            Some(WriterState::Between(inner)) => {
+            Some(WriterState::InFrame(encoder)) => encoder,
+            Some(WriterState::BetweenFrames(inner)) => {
                 let checked = Checked::new(inner);
                 let mut encoder = Encoder::new(checked, LEVEL)?;
                 encoder.include_checksum(true)?;
                 Box::new(encoder)
             }
-            None => return Err(broken()),
+            None => return Err(earlier_failure()),
         };
         encoder.write_all(line)?;
         self.in_frame += line.len() as u64;
-        self.state = Some(WriterState::Within(encoder));
+        self.state = Some(WriterState::InFrame(encoder));
         if self.in_frame >= FRAME_BYTES { self.end_frame() } else { Ok(()) }
     }
 
     pub(super) fn flush(&mut self) -> io::Result<()> {
         match &mut self.state {
-            Some(WriterState::Within(encoder)) => encoder.flush(),
-            Some(WriterState::Between(inner)) => inner.flush(),
-            None => Err(broken()),
+            Some(WriterState::InFrame(encoder)) => encoder.flush(),
+            Some(WriterState::BetweenFrames(inner)) => inner.flush(),
+            None => Err(earlier_failure()),
         }
     }
 
     /// Finishes the frame and writes its checksum.
     pub(super) fn end_frame(&mut self) -> io::Result<()> {
         match self.state.take() {
-            Some(WriterState::Within(encoder)) => {
+            Some(WriterState::InFrame(encoder)) => {
                 let Checked { mut inner, hasher, .. } = encoder.finish()?;
                 inner.write_all(&CHECKSUM_FRAME_HEADER)?;
                 inner.write_all(&hasher.finalize().to_le_bytes())?;
                 inner.flush()?;
                 self.in_frame = 0;
-                self.state = Some(WriterState::Between(inner));
+                self.state = Some(WriterState::BetweenFrames(inner));
                 Ok(())
             }
             Some(state) => {
                 self.state = Some(state);
                 self.flush()
             }
-            None => Err(broken()),
+            None => Err(earlier_failure()),
         }
     }
 }
 
 /// Returns the error for writes that follow a partially failed write.
-fn broken() -> io::Error {
+fn earlier_failure() -> io::Error {
     io::Error::other("an earlier write failed")
 }
 
@@ -157,12 +157,12 @@ pub(super) enum FrameError {
     /// An I/O error.
     Io(io::Error),
     /// The file ends in the middle of a frame, or of its checksum.
-    Cut {
+    Truncated {
         /// The file size in bytes.
         at: u64,
     },
     /// A frame is corrupt.
-    Damaged {
+    Corrupt {
         /// File offset of the start of the frame.
         from: u64,
         /// File offset up to which the frame was read.
@@ -183,14 +183,14 @@ pub(super) struct FrameReader<R: BufRead> {
 }
 
 enum ReaderState<R: BufRead> {
-    Between(Checked<R>),
-    Within(Box<Decoder<'static, Checked<R>>>),
+    BetweenFrames(Checked<R>),
+    InFrame(Box<Decoder<'static, Checked<R>>>),
 }
 
 impl<R: BufRead> FrameReader<R> {
     pub(super) fn new(inner: R) -> Self {
         let checked = Checked::new(inner);
-        Self { state: Some(ReaderState::Between(checked)), frame_start: 0, end: 0 }
+        Self { state: Some(ReaderState::BetweenFrames(checked)), frame_start: 0, end: 0 }
     }
 
     /// Reads decompressed bytes. Returns 0 at the end of the file and after any error.
@@ -198,37 +198,37 @@ impl<R: BufRead> FrameReader<R> {
         loop {
             match self.state.take() {
                 None => return Ok(0),
-                Some(ReaderState::Between(mut inner)) => {
+                Some(ReaderState::BetweenFrames(mut inner)) => {
                     if inner.fill_buf().map_err(FrameError::Io)?.is_empty() {
                         return Ok(0);
                     }
                     self.frame_start = inner.offset;
                     inner.hasher = Hasher::new();
-                    inner.kept.clear();
+                    inner.frame_bytes.clear();
                     let mut decoder = Decoder::with_buffer(inner).map_err(FrameError::Io)?.single_frame();
                     decoder.window_log_max(WINDOW_LOG_MAX).map_err(FrameError::Io)?;
-                    self.state = Some(ReaderState::Within(Box::new(decoder)));
+                    self.state = Some(ReaderState::InFrame(Box::new(decoder)));
                 }
-                Some(ReaderState::Within(mut decoder)) => match decoder.read(buffer) {
+                Some(ReaderState::InFrame(mut decoder)) => match decoder.read(buffer) {
                     Ok(0) => {
                         let mut inner = decoder.finish();
                         self.check_frame(&mut inner)?;
                         self.end = inner.offset;
-                        self.state = Some(ReaderState::Between(inner));
+                        self.state = Some(ReaderState::BetweenFrames(inner));
                     }
                     Ok(n) => {
                         self.end = decoder.get_ref().offset;
-                        self.state = Some(ReaderState::Within(decoder));
+                        self.state = Some(ReaderState::InFrame(decoder));
                         return Ok(n);
                     }
                     Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                        return Err(FrameError::Cut { at: decoder.get_ref().offset });
+                        return Err(FrameError::Truncated { at: decoder.get_ref().offset });
                     }
                     Err(error) => {
                         let (from, to) = (self.frame_start, decoder.get_ref().offset);
                         let flipped = find_flipped(decoder.get_mut(), from);
                         let reason = error.to_string();
-                        return Err(FrameError::Damaged { from, to, flipped, reason });
+                        return Err(FrameError::Corrupt { from, to, flipped, reason });
                     }
                 },
             }
@@ -244,38 +244,40 @@ impl<R: BufRead> FrameReader<R> {
     /// reading.
     pub(super) fn flipped(&mut self) -> Option<u64> {
         match self.state.take()? {
-            ReaderState::Within(mut decoder) => find_flipped(decoder.get_mut(), self.frame_start),
-            ReaderState::Between(_) => None,
+            ReaderState::InFrame(mut decoder) => find_flipped(decoder.get_mut(), self.frame_start),
+            ReaderState::BetweenFrames(_) => None,
         }
     }
 
     /// Reads and verifies the checksum that follows a frame.
     fn check_frame(&self, inner: &mut Checked<R>) -> Result<(), FrameError> {
         let found = std::mem::take(&mut inner.hasher).finalize();
-        let n_frame = inner.kept.len();
+        let n_frame = inner.frame_bytes.len();
         let expected: Vec<u8> = CHECKSUM_FRAME_HEADER.into_iter().chain(found.to_le_bytes()).collect();
         for (i, expected) in expected.into_iter().enumerate() {
             let Some(byte) = inner.fill_buf().map_err(FrameError::Io)?.first().copied() else {
-                return Err(FrameError::Cut { at: inner.offset });
+                return Err(FrameError::Truncated { at: inner.offset });
             };
             if byte != expected {
                 let (from, to) = (self.frame_start, inner.offset + 1);
-                let is_in_lead = i < CHECKSUM_FRAME_HEADER.len();
-                let flipped = if is_in_lead {
+                let is_in_header = i < CHECKSUM_FRAME_HEADER.len();
+                let flipped = if is_in_header {
                     ((byte ^ expected).count_ones() == 1).then_some(inner.offset)
                 } else {
-                    inner.kept.truncate(n_frame);
+                    inner.frame_bytes.truncate(n_frame);
                     // Restore the checksum bytes that were consumed, so that the search can read the rest.
-                    inner.kept.extend(CHECKSUM_FRAME_HEADER);
-                    inner.kept.extend(found.to_le_bytes().into_iter().take(i - CHECKSUM_FRAME_HEADER.len()));
+                    inner.frame_bytes.extend(CHECKSUM_FRAME_HEADER);
+                    inner
+                        .frame_bytes
+                        .extend(found.to_le_bytes().into_iter().take(i - CHECKSUM_FRAME_HEADER.len()));
                     find_flipped(inner, from)
                 };
-                let reason = if is_in_lead {
+                let reason = if is_in_header {
                     "the frame checksum is missing"
                 } else {
                     "the frame checksum does not match"
                 };
-                return Err(FrameError::Damaged { from, to, flipped, reason: reason.to_owned() });
+                return Err(FrameError::Corrupt { from, to, flipped, reason: reason.to_owned() });
             }
             inner.consume(1);
         }
@@ -288,7 +290,7 @@ impl<R: BufRead> FrameReader<R> {
 fn find_flipped<R: BufRead>(inner: &mut Checked<R>, start: u64) -> Option<u64> {
     let mut from = 0;
     loop {
-        let bytes = &inner.kept;
+        let bytes = &inner.frame_bytes;
         let at = bytes
             .get(from..)?
             .windows(CHECKSUM_FRAME_HEADER.len())
@@ -310,7 +312,7 @@ fn find_flipped<R: BufRead>(inner: &mut Checked<R>, start: u64) -> Option<u64> {
         }
         from = from.max(bytes.len().saturating_sub(CHECKSUM_FRAME_HEADER.len() + 4));
         let n = inner.fill_buf().ok()?.len();
-        if n == 0 || inner.kept.len() >= SEARCHED_BYTES_MAX {
+        if n == 0 || inner.frame_bytes.len() >= SEARCHED_BYTES_MAX {
             return None;
         }
         inner.consume(n);

@@ -129,10 +129,10 @@ impl Header {
             },
             gates: config.gates.changed().map(|(gate, on)| (gate.to_string(), on)).collect(),
             left_out: config.left_out.clone(),
-            configuration: without_keys(config.document.to_document()),
+            configuration: without_connection_settings(config.document.to_document()),
         };
-        let read = header.configuration(&|_| true)?;
-        if read.profiles == config.profiles && read.gates == config.gates {
+        let reloaded = header.configuration(&|_| true)?;
+        if reloaded.profiles == config.profiles && reloaded.gates == config.gates {
             Ok(header)
         } else {
             Err(HeaderError::RoundTripMismatch)
@@ -154,7 +154,7 @@ impl Header {
     /// Returns an error if this build cannot read the gates or the configuration.
     pub fn configuration(&self, has_plugin: &dyn Fn(&str) -> bool) -> Result<SchedulerConfig, HeaderError> {
         let gates = self.feature_gates()?;
-        let has_plugin = |name: &str| has_plugin(name) && self.left_out.iter().all(|out| out != name);
+        let has_plugin = |name: &str| has_plugin(name) && self.left_out.iter().all(|omitted| omitted != name);
         let text = self.configuration.to_string();
         SchedulerConfig::load(&text, LoadOptions { gates: &gates, has_plugin: &has_plugin })
             .map_err(|diagnostics| HeaderError::Configuration(diagnostics.to_string()))
@@ -253,7 +253,7 @@ const fn turns_text(turns: TaskMode) -> &'static str {
 
 /// Removes the API server connection, leader election and extender TLS settings from a configuration. A
 /// replay makes no network calls.
-pub fn without_keys(mut document: Value) -> Value {
+pub fn without_connection_settings(mut document: Value) -> Value {
     if let Value::Object(fields) = &mut document {
         fields.shift_remove("clientConnection");
         fields.shift_remove("leaderElection");

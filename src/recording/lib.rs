@@ -10,7 +10,7 @@
 //! [`std::io::BufRead`].
 
 mod batch_channel;
-mod check;
+mod branch;
 mod checksum;
 mod compare;
 mod decisions;
@@ -20,22 +20,29 @@ mod exact;
 pub mod files;
 mod frames;
 mod header;
+mod mask;
 mod reader;
 mod record;
 pub mod recorder;
 mod redact;
+mod replay;
 pub mod secret_file;
-mod slim;
+pub mod segment;
+mod sink;
 mod writer;
 
-pub use check::{CheckReport, Divergence, Replay, ReplayError, ReplayVerifier, check, final_branch};
+pub use branch::{BranchReader, final_branch};
 pub use compare::{
-    Comparison, Ending, Moved, NodeLoad, NodeScoreSummary, Open, Reason, Standing, Waits, compare, reason_of,
+    Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, WaitStats, compare,
 };
-pub use decisions::decisions_check;
-pub use header::{DIGEST_VERSION, FORMAT_VERSION, Header, HeaderError, QueueHeader, without_keys};
-pub use reader::{Entry, LINE_BYTES_MAX, Place, ReadError, RecordingReader};
+pub use decisions::decisions_checksum;
+pub use header::{
+    DIGEST_VERSION, FORMAT_VERSION, Header, HeaderError, QueueHeader, without_connection_settings,
+};
+pub use mask::{Masking, READ_ANNOTATIONS};
+pub use reader::{Location, Open, ReadError, RecordLine, RecordingReader};
 pub use record::Record;
-pub use redact::{LiveRedaction, REDACTION_NOTICE, RedactError, RedactReport, Redactor, Shadow, redact};
-pub use slim::{READ_ANNOTATIONS, Slim};
+pub use redact::{REDACTION_NOTICE, RedactError, RedactReport, redact};
+pub use replay::{CheckReport, Divergence, ReplayError, Replayer, check};
+pub use sink::{InputSink, MarkKind, handle_input};
 pub use writer::{Compression, RecordingWriter};

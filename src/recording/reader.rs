@@ -9,16 +9,19 @@ use std::ops::Range;
 
 use schedscope_api::ObjectStore;
 
-use super::checksum::{Break, Chain};
+use super::checksum::{Chain, Mismatch};
 use super::decode;
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
 use super::header::{FORMAT_VERSION, Header, MAGIC};
 use super::record::Record;
 
 /// Maximum length of a line in bytes.
-pub const LINE_BYTES_MAX: usize = 64 << 20;
+const LINE_BYTES_MAX: usize = 64 << 20;
 /// Number of bytes read at a time.
-const CHUNK: usize = 1 << 16;
+const READ_BYTES: usize = 1 << 16;
+
+/// A function that opens a recording from its start.
+pub type Open<'a, R> = &'a mut dyn FnMut() -> Result<R, ReadError>;
 
 /// An error from reading a recording.
 #[derive(Debug, thiserror::Error)]
@@ -37,19 +40,19 @@ pub enum ReadError {
     },
     /// The file is truncated. All records before the truncation were read.
     #[error("it is truncated at byte {at}, after line {lines}")]
-    Cut {
+    Truncated {
         /// Number of complete lines.
         lines: u64,
         /// File offset of the truncation, in bytes.
         at: u64,
     },
     /// The file is corrupt.
-    #[error("line {line} is damaged {place}: {reason}")]
-    Damaged {
+    #[error("line {line} is damaged {location}: {reason}")]
+    Corrupt {
         /// The line number, starting at 1.
         line: u64,
         /// The location of the corruption.
-        place: Place,
+        location: Location,
         /// A description of the problem.
         reason: String,
     },
@@ -57,14 +60,14 @@ pub enum ReadError {
 
 /// The location of corrupt data in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum Location {
     /// The offset of the byte in which a single flipped bit explains the corruption.
     Byte(u64),
     /// A range of offsets that contains the corruption.
     Bytes(u64, u64),
 }
 
-impl std::fmt::Display for Place {
+impl std::fmt::Display for Location {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Byte(at) => write!(f, "at byte {at}"),
@@ -75,7 +78,7 @@ impl std::fmt::Display for Place {
 
 /// A record with its line number.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub struct RecordLine {
     /// The line number, starting at 1 for the header.
     pub line: u64,
     /// The record.
@@ -90,9 +93,9 @@ enum Source<R: BufRead> {
 /// An undecoded line, as a range in the buffer.
 enum RawLine {
     /// A line that is terminated by a line feed.
-    Whole(Range<usize>),
+    Terminated(Range<usize>),
     /// The unterminated remainder at the end of the file.
-    Rest(Range<usize>),
+    Unterminated(Range<usize>),
 }
 
 /// Reads lines and tracks their position and running checksum.
@@ -116,7 +119,7 @@ impl<R: BufRead> Lines<R> {
         loop {
             let unread = self.buffer.get(searched..).unwrap_or_default();
             if let Some(found) = unread.iter().position(|byte| *byte == b'\n') {
-                return Ok(RawLine::Whole(self.at..searched + found));
+                return Ok(RawLine::Terminated(self.at..searched + found));
             }
             searched = self.buffer.len();
             if searched - self.at > LINE_BYTES_MAX {
@@ -128,15 +131,15 @@ impl<R: BufRead> Lines<R> {
             searched -= self.at;
             self.at = 0;
             let old_len = self.buffer.len();
-            self.buffer.resize(old_len + CHUNK, 0);
-            let room = self.buffer.get_mut(old_len..).unwrap_or_default();
+            self.buffer.resize(old_len + READ_BYTES, 0);
+            let free = self.buffer.get_mut(old_len..).unwrap_or_default();
             let read = match &mut self.source {
-                Source::Plain(reader) => read_some(reader, room).map_err(ReadError::Io),
-                Source::Zstd(frames) => frames.read(room).map_err(|problem| frame_error(problem, self.count)),
+                Source::Plain(reader) => read_some(reader, free).map_err(ReadError::Io),
+                Source::Zstd(frames) => frames.read(free).map_err(|error| frame_error(error, self.count)),
             };
             self.buffer.truncate(old_len + read.as_ref().copied().unwrap_or(0));
             if read? == 0 {
-                return Ok(RawLine::Rest(self.at..self.buffer.len()));
+                return Ok(RawLine::Unterminated(self.at..self.buffer.len()));
             }
         }
     }
@@ -153,34 +156,34 @@ impl<R: BufRead> Lines<R> {
     }
 
     /// Returns the error for a file that ends `n_bytes` into the next line.
-    fn cut(&self, n_bytes: usize) -> ReadError {
+    fn truncated(&self, n_bytes: usize) -> ReadError {
         let at = match &self.source {
             Source::Plain(_) => self.offset + n_bytes as u64,
             Source::Zstd(frames) => frames.span().1,
         };
-        ReadError::Cut { lines: self.count, at }
+        ReadError::Truncated { lines: self.count, at }
     }
 
     /// Returns the error for corruption at an unknown position in the next line, which is `n_bytes` long.
     fn corrupt_at_unknown_offset(&self, n_bytes: usize, reason: String) -> ReadError {
-        let place = match &self.source {
-            Source::Plain(_) => Place::Bytes(self.offset, self.offset + n_bytes as u64),
-            Source::Zstd(frames) => Place::Bytes(frames.span().0, frames.span().1),
+        let location = match &self.source {
+            Source::Plain(_) => Location::Bytes(self.offset, self.offset + n_bytes as u64),
+            Source::Zstd(frames) => Location::Bytes(frames.span().0, frames.span().1),
         };
-        ReadError::Damaged { line: self.count + 1, place, reason }
+        ReadError::Corrupt { line: self.count + 1, location, reason }
     }
 
     /// Returns the error for a checksum mismatch in the next line, which is `n_bytes` long.
-    fn damaged(&mut self, n_bytes: usize, broken: Break) -> ReadError {
-        let flipped = match (broken, &mut self.source) {
-            (Break::Flipped(at), Source::Plain(_)) => Some(self.offset + at as u64),
-            (Break::Unknown, Source::Plain(_)) => None,
+    fn checksum_error(&mut self, n_bytes: usize, mismatch: Mismatch) -> ReadError {
+        let flipped = match (mismatch, &mut self.source) {
+            (Mismatch::Flipped(at), Source::Plain(_)) => Some(self.offset + at as u64),
+            (Mismatch::Unknown, Source::Plain(_)) => None,
             (_, Source::Zstd(frames)) => frames.flipped(),
         };
         match flipped {
-            Some(at) => ReadError::Damaged {
+            Some(at) => ReadError::Corrupt {
                 line: self.count + 1,
-                place: Place::Byte(at),
+                location: Location::Byte(at),
                 reason: "one bit of it was flipped".to_owned(),
             },
             None => {
@@ -195,7 +198,7 @@ impl<R: BufRead> Lines<R> {
 pub struct RecordingReader<R: BufRead> {
     lines: Lines<R>,
     header: Header,
-    known: ObjectStore,
+    objects: ObjectStore,
     state: State,
 }
 
@@ -222,18 +225,18 @@ impl<R: BufRead> RecordingReader<R> {
     /// Returns an error if the file is not a recording, has another format version, or has a corrupt or
     /// truncated header.
     pub fn new(mut reader: R) -> Result<Self, ReadError> {
-        let beginning = reader.fill_buf()?;
-        if let Some(at) = corrupt_magic_offset(beginning) {
+        let prefix = reader.fill_buf()?;
+        if let Some(at) = corrupt_magic_offset(prefix) {
             let reason = "one bit of the zstd frame header is corrupted".to_owned();
-            return Err(ReadError::Damaged { line: 1, place: Place::Byte(at), reason });
+            return Err(ReadError::Corrupt { line: 1, location: Location::Byte(at), reason });
         }
         let is_zstd =
-            !beginning.is_empty() && beginning.iter().zip(ZSTD_MAGIC).all(|(is, should)| *is == should);
+            !prefix.is_empty() && prefix.iter().zip(ZSTD_MAGIC).all(|(actual, expected)| *actual == expected);
         let source = if is_zstd { Source::Zstd(FrameReader::new(reader)) } else { Source::Plain(reader) };
         let mut lines =
             Lines { source, buffer: Vec::new(), at: 0, offset: 0, count: 0, chain: Chain::default() };
         let header = read_header(&mut lines)?;
-        Ok(Self { lines, header, known: ObjectStore::default(), state: State::Reading })
+        Ok(Self { lines, header, objects: ObjectStore::default(), state: State::Reading })
     }
 
     /// Returns the header.
@@ -250,7 +253,7 @@ impl<R: BufRead> RecordingReader<R> {
     ///
     /// # Errors
     /// Returns an error if the recording is truncated or corrupt at this point. Later calls return `None`.
-    pub fn next_entry(&mut self) -> Result<Option<Entry>, ReadError> {
+    pub fn next_entry(&mut self) -> Result<Option<RecordLine>, ReadError> {
         if self.state == State::Done {
             return Ok(None);
         }
@@ -261,15 +264,26 @@ impl<R: BufRead> RecordingReader<R> {
         entry
     }
 
-    fn read_entry(&mut self) -> Result<Option<Entry>, ReadError> {
-        let (line, is_whole) = match self.lines.next()? {
-            RawLine::Whole(line) => (line, true),
-            RawLine::Rest(line) => (line, false),
+    /// Like `next_entry`, but treats a truncation as the end of the recording.
+    ///
+    /// # Errors
+    /// Returns an error if the recording cannot be read or is corrupt at this point.
+    pub fn next_record(&mut self) -> Result<Option<Record>, ReadError> {
+        match self.next_entry() {
+            Err(ReadError::Truncated { .. }) => Ok(None),
+            result => Ok(result?.map(|entry| entry.record)),
+        }
+    }
+
+    fn read_entry(&mut self) -> Result<Option<RecordLine>, ReadError> {
+        let (line, is_terminated) = match self.lines.next()? {
+            RawLine::Terminated(line) => (line, true),
+            RawLine::Unterminated(line) => (line, false),
         };
         let chain = self.lines.chain;
         let text = self.lines.text(line.clone());
         if self.state == State::Ended {
-            if text.is_empty() && !is_whole {
+            if text.is_empty() && !is_terminated {
                 return Ok(None);
             }
             let reason = "unexpected data after the end of the recording".to_owned();
@@ -277,33 +291,36 @@ impl<R: BufRead> RecordingReader<R> {
         }
         let chain = match chain.check(text) {
             Ok(chain) => chain,
-            Err(Break::Flipped(at)) if is_whole || at < text.len() => {
-                return Err(self.lines.damaged(line.len(), Break::Flipped(at)));
+            Err(Mismatch::Flipped(at)) if is_terminated || at < text.len() => {
+                return Err(self.lines.checksum_error(line.len(), Mismatch::Flipped(at)));
             }
-            Err(Break::Unknown) if is_whole => return Err(self.lines.damaged(line.len(), Break::Unknown)),
-            Err(_) => return Err(self.lines.cut(text.len())),
+            Err(Mismatch::Unknown) if is_terminated => {
+                return Err(self.lines.checksum_error(line.len(), Mismatch::Unknown));
+            }
+            Err(_) => return Err(self.lines.truncated(text.len())),
         };
-        let record = decode::record(text, &mut self.known)
-            .map_err(|reason| self.lines.corrupt_at_unknown_offset(text.len(), reason))?;
+        let record = decode::record(text, &mut self.objects)
+            .map_err(|error| self.lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
         self.lines.chain = chain;
         // Accept a line that lacks only its line feed. The next call reports the truncation.
-        self.lines.advance(if is_whole { line.end + 1 } else { line.end });
-        if is_whole && matches!(record, Record::End { .. }) {
+        self.lines.advance(if is_terminated { line.end + 1 } else { line.end });
+        if is_terminated && matches!(record, Record::End { .. }) {
             self.state = State::Ended;
         }
-        Ok(Some(Entry { line: self.lines.count, record }))
+        Ok(Some(RecordLine { line: self.lines.count, record }))
     }
 }
 
 fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
     let line = match lines.next()? {
-        RawLine::Whole(line) => line,
-        RawLine::Rest(rest) => {
+        RawLine::Terminated(line) => line,
+        RawLine::Unterminated(rest) => {
             let text = lines.text(rest);
-            let begins_alike = text.iter().zip(MAGIC.as_bytes()).all(|(is, should)| is == should);
-            return Err(match (text.is_empty(), begins_alike) {
+            let has_magic_prefix =
+                text.iter().zip(MAGIC.as_bytes()).all(|(actual, expected)| actual == expected);
+            return Err(match (text.is_empty(), has_magic_prefix) {
                 (true, _) => ReadError::NotARecording("it is empty".to_owned()),
-                (false, true) => lines.cut(text.len()),
+                (false, true) => lines.truncated(text.len()),
                 (false, false) => unknown_format_error(text),
             });
         }
@@ -312,12 +329,12 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
     let format = format_of(text);
     let chain = match (lines.chain.check(text), format) {
         (Ok(chain), Some(FORMAT_VERSION)) => chain,
-        (Ok(_) | Err(Break::Unknown), Some(found)) if found != FORMAT_VERSION => {
+        (Ok(_) | Err(Mismatch::Unknown), Some(found)) if found != FORMAT_VERSION => {
             return Err(ReadError::Format { found });
         }
-        (Err(Break::Flipped(at)), None) if at == text.len() => return Err(unknown_format_error(text)),
-        (Ok(_) | Err(Break::Unknown), None) => return Err(unknown_format_error(text)),
-        (Err(broken), _) => return Err(lines.damaged(line.len(), broken)),
+        (Err(Mismatch::Flipped(at)), None) if at == text.len() => return Err(unknown_format_error(text)),
+        (Ok(_) | Err(Mismatch::Unknown), None) => return Err(unknown_format_error(text)),
+        (Err(mismatch), _) => return Err(lines.checksum_error(line.len(), mismatch)),
         (Ok(_), Some(found)) => return Err(ReadError::Format { found }),
     };
     let header = serde_json::from_slice(text)
@@ -328,36 +345,37 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
 }
 
 fn unknown_format_error(text: &[u8]) -> ReadError {
-    let shown: String = String::from_utf8_lossy(text).chars().take(40).collect();
-    ReadError::NotARecording(format!("its first line begins with {shown:?}"))
+    let excerpt: String = String::from_utf8_lossy(text).chars().take(40).collect();
+    ReadError::NotARecording(format!("its first line begins with {excerpt:?}"))
 }
 
-fn read_some(reader: &mut impl BufRead, room: &mut [u8]) -> io::Result<usize> {
+fn read_some(reader: &mut impl BufRead, free: &mut [u8]) -> io::Result<usize> {
     loop {
-        match reader.read(room) {
+        match reader.read(free) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             other => return other,
         }
     }
 }
 
-fn frame_error(problem: FrameError, lines: u64) -> ReadError {
-    match problem {
+fn frame_error(error: FrameError, lines: u64) -> ReadError {
+    match error {
         FrameError::Io(error) => ReadError::Io(error),
-        FrameError::Cut { at } => ReadError::Cut { lines, at },
-        FrameError::Damaged { from, to, flipped, reason } => {
-            let place = flipped.map_or(Place::Bytes(from, to), Place::Byte);
-            ReadError::Damaged { line: lines + 1, place, reason }
+        FrameError::Truncated { at } => ReadError::Truncated { lines, at },
+        FrameError::Corrupt { from, to, flipped, reason } => {
+            let location = flipped.map_or(Location::Bytes(from, to), Location::Byte);
+            ReadError::Corrupt { line: lines + 1, location, reason }
         }
     }
 }
 
 /// Returns the offset of the corrupt byte if the file starts with the zstd magic number with one bit flipped.
-fn corrupt_magic_offset(beginning: &[u8]) -> Option<u64> {
-    let beginning = beginning.get(..ZSTD_MAGIC.len())?;
-    let mut wrong = beginning.iter().zip(ZSTD_MAGIC).enumerate().filter(|(_, (is, should))| **is != *should);
-    let (at, (is, should)) = wrong.next()?;
-    (wrong.next().is_none() && (is ^ should).count_ones() == 1).then_some(at as u64)
+fn corrupt_magic_offset(prefix: &[u8]) -> Option<u64> {
+    let prefix = prefix.get(..ZSTD_MAGIC.len())?;
+    let mut differences =
+        prefix.iter().zip(ZSTD_MAGIC).enumerate().filter(|(_, (actual, expected))| **actual != *expected);
+    let (at, (actual, expected)) = differences.next()?;
+    (differences.next().is_none() && (actual ^ expected).count_ones() == 1).then_some(at as u64)
 }
 
 /// Parses the format version from the first line.
@@ -370,16 +388,11 @@ fn format_of(line: &[u8]) -> Option<u64> {
 /// Returns the input numbers that a recording rewinds to. A truncated recording is read up to the truncation.
 pub(super) fn read_rewind_targets<R: BufRead>(reader: R) -> Result<BTreeSet<u64>, ReadError> {
     let mut reader = RecordingReader::new(reader)?;
-    let mut places = BTreeSet::new();
-    loop {
-        match reader.next_entry() {
-            Ok(Some(entry)) => {
-                if let Record::Rewind { input } = entry.record {
-                    places.insert(input);
-                }
-            }
-            Ok(None) | Err(ReadError::Cut { .. }) => return Ok(places),
-            Err(error) => return Err(error),
+    let mut targets = BTreeSet::new();
+    while let Some(record) = reader.next_record()? {
+        if let Record::Rewind { input } = record {
+            targets.insert(input);
         }
     }
+    Ok(targets)
 }

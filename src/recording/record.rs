@@ -15,7 +15,7 @@ pub enum Record {
         /// The input. Boxed because it is much larger than the other variants.
         input: Box<Input>,
         /// The checksum of the resulting effects, or `None` if there were none. See
-        /// [`decisions_check`](super::decisions_check).
+        /// [`decisions_checksum`](super::decisions_checksum).
         decided: Option<u32>,
     },
     /// The state of the scheduler after the inputs so far, component by component.

@@ -9,7 +9,7 @@ use super::checksum::Chain;
 use super::encode::Line;
 use super::frames::FrameWriter;
 use super::header::Header;
-use super::slim::Slim;
+use super::mask::Masking;
 
 /// The compression of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -39,8 +39,8 @@ pub struct RecordingWriter<W: Write> {
     chain: Chain,
     line: Line,
     /// The last recorded version of each object, which allows updates to omit the old version.
-    known: ObjectStore,
-    slim: Slim,
+    objects: ObjectStore,
+    masking: Masking,
     inputs: u64,
     bytes: u64,
 }
@@ -56,7 +56,7 @@ impl<W: Write> RecordingWriter<W> {
     ///
     /// # Errors
     /// Returns an error if writing to the sink fails.
-    pub fn new(sink: W, compression: Compression, header: &Header, slim: Slim) -> io::Result<Self> {
+    pub fn new(sink: W, compression: Compression, header: &Header, masking: Masking) -> io::Result<Self> {
         let sink = match compression {
             Compression::None => Sink::Plain(sink),
             Compression::Zstd => Sink::Zstd(FrameWriter::new(sink)),
@@ -65,8 +65,8 @@ impl<W: Write> RecordingWriter<W> {
             sink,
             chain: Chain::default(),
             line: Line::default(),
-            known: ObjectStore::default(),
-            slim,
+            objects: ObjectStore::default(),
+            masking,
             inputs: 0,
             bytes: 0,
         };
@@ -91,7 +91,7 @@ impl<W: Write> RecordingWriter<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn input(&mut self, at: Time, input: &Input, decided: Option<u32>) -> io::Result<()> {
-        self.line.input(at, input, decided, &mut self.known, &self.slim);
+        self.line.input(at, input, decided, &mut self.objects, &self.masking);
         self.write_line()?;
         self.inputs += 1;
         Ok(())
@@ -131,7 +131,7 @@ impl<W: Write> RecordingWriter<W> {
     pub fn rewind(&mut self, input: u64) -> io::Result<()> {
         self.line.rewind(input);
         self.write_line()?;
-        self.known = ObjectStore::default();
+        self.objects = ObjectStore::default();
         Ok(())
     }
 

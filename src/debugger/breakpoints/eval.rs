@@ -4,14 +4,14 @@
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
 
+use super::context::{EvalContext, Row, Value};
 use super::expr::{Expr, Field, Op, Operand};
-use super::scene::{EvalContext, Row, Value};
 
 /// The location and field values at which a condition matched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hit {
     /// A description of the location.
-    pub place: String,
+    pub location: String,
     /// The fields that the condition references, with their values.
     pub values: Vec<(String, String)>,
 }
@@ -25,7 +25,7 @@ impl Hit {
 
 impl std::fmt::Display for Hit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.place)?;
+        f.write_str(&self.location)?;
         for (i, (field, value)) in self.values.iter().enumerate() {
             write!(f, "{} {field} {value}", if i == 0 { ":" } else { "," })?;
         }
@@ -33,41 +33,40 @@ impl std::fmt::Display for Hit {
     }
 }
 
-/// Returns whether `expr` is true in `scene` or in any of its rows.
-pub(super) fn is_true(expr: &Expr, scene: &EvalContext<'_>) -> bool {
-    match eval(expr, scene, None) {
+/// Returns whether `expr` is true in `context` or in any of its rows.
+pub(super) fn is_true(expr: &Expr, context: &EvalContext<'_>) -> bool {
+    match eval(expr, context, None) {
         Some(is_true) => is_true,
         // A row may provide the missing fields.
-        None => scene.rows(&mut |row| eval(expr, scene, Some(row)) == Some(true)),
+        None => context.rows(&mut |row| eval(expr, context, Some(row)) == Some(true)),
     }
 }
 
 /// Returns the hit for the context itself, or else for its first matching row.
-pub(super) fn hit(expr: &Expr, scene: &EvalContext<'_>) -> Option<Hit> {
-    match eval(expr, scene, None) {
-        Some(true) => return Some(hit_with_values(expr, scene, None)),
+pub(super) fn hit(expr: &Expr, context: &EvalContext<'_>) -> Option<Hit> {
+    match eval(expr, context, None) {
+        Some(true) => return Some(hit_with_values(expr, context, None)),
         Some(false) => return None,
         None => {}
     }
     let mut found = None;
-    scene.rows(&mut |row| {
-        let is_it = eval(expr, scene, Some(row)) == Some(true);
-        if is_it {
-            found = Some(hit_with_values(expr, scene, Some(row)));
+    context.rows(&mut |row| {
+        let is_match = eval(expr, context, Some(row)) == Some(true);
+        if is_match {
+            found = Some(hit_with_values(expr, context, Some(row)));
         }
-        is_it
+        is_match
     });
     found
 }
 
-fn hit_with_values(expr: &Expr, scene: &EvalContext<'_>, row: Option<&Row<'_>>) -> Hit {
+fn hit_with_values(expr: &Expr, context: &EvalContext<'_>, row: Option<&Row<'_>>) -> Hit {
     let mut values: Vec<(String, String)> = Vec::new();
     expr.fields(&mut |operand| {
-        let is_field = matches!(operand, Operand::Field(_) | Operand::Label(_) | Operand::Score(..));
         let name = operand.to_string();
-        if is_field
-            && values.iter().all(|(known, _)| *known != name)
-            && let Some(value) = value(operand, scene, row)
+        if operand.is_variable()
+            && values.iter().all(|(listed, _)| *listed != name)
+            && let Some(value) = value(operand, context, row)
         {
             values.push((name, text(&value)));
         }
@@ -75,57 +74,57 @@ fn hit_with_values(expr: &Expr, scene: &EvalContext<'_>, row: Option<&Row<'_>>) 
     // Include the row's plugin, node and reason even if the condition does not reference them.
     for field in [Field::Plugin, Field::Node, Field::Reason] {
         let operand = Operand::Field(field);
-        let is_listed = values.iter().any(|(known, _)| *known == field.name());
+        let is_listed = values.iter().any(|(listed, _)| *listed == field.name());
         if row.is_some()
             && !is_listed
-            && let Some(value) = value(&operand, scene, row)
+            && let Some(value) = value(&operand, context, row)
         {
             values.push((field.name().to_owned(), text(&value)));
         }
     }
     values.retain(|(_, value)| !value.is_empty());
-    Hit { place: scene.place(), values }
+    Hit { location: context.location(), values }
 }
 
 /// Formats a field from the latest context that provides it: one value, or one per node.
-pub(super) fn show(operand: &Operand, scenes: &[EvalContext<'_>]) -> String {
+pub(super) fn format_watch(operand: &Operand, contexts: &[EvalContext<'_>]) -> String {
     const SHOWN: usize = 6;
-    for scene in scenes.iter().rev() {
-        if let Some(value) = value(operand, scene, None) {
+    for context in contexts.iter().rev() {
+        if let Some(value) = value(operand, context, None) {
             return text(&value);
         }
-        let mut known: Vec<String> = Vec::new();
+        let mut shown: Vec<String> = Vec::new();
         let mut n = 0;
-        scene.rows(&mut |row| {
-            let Some(found) = value(operand, scene, Some(row)) else { return false };
-            let node = scene.field(Field::Node, Some(row)).map(|node| text(&node));
+        context.rows(&mut |row| {
+            let Some(found) = value(operand, context, Some(row)) else { return false };
+            let node = context.field(Field::Node, Some(row)).map(|node| text(&node));
             let found = match node {
                 Some(node) if *operand != Operand::Field(Field::Node) => {
                     format!("{node} {}", text(&found))
                 }
                 _ => text(&found),
             };
-            if !known.contains(&found) {
+            if !shown.contains(&found) {
                 n += 1;
-                if known.len() < SHOWN {
-                    known.push(found);
+                if shown.len() < SHOWN {
+                    shown.push(found);
                 }
             }
             n > SHOWN
         });
-        if !known.is_empty() {
-            let more = if n > known.len() { ", …" } else { "" };
-            return known.join(", ") + more;
+        if !shown.is_empty() {
+            let more = if n > shown.len() { ", …" } else { "" };
+            return shown.join(", ") + more;
         }
     }
     "-".to_owned()
 }
 
-fn value<'a>(operand: &'a Operand, scene: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<Value<'a>> {
+fn value<'a>(operand: &'a Operand, context: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<Value<'a>> {
     Some(match operand {
-        Operand::Field(field) => return scene.field(*field, row),
-        Operand::Label(key) => return scene.label(key),
-        Operand::Score(kind, plugin) => return scene.score(*kind, plugin, row),
+        Operand::Field(field) => return context.field(*field, row),
+        Operand::Label(key) => return context.label(key),
+        Operand::Score(kind, plugin) => return context.score(*kind, plugin, row),
         Operand::Text(text) => Value::Text(text),
         Operand::Number(number) => Value::Number(*number),
         Operand::Millis(millis) => Value::Millis(*millis),
@@ -148,29 +147,29 @@ fn text(value: &Value<'_>) -> String {
     }
 }
 
-fn eval<'a>(expr: &'a Expr, scene: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<bool> {
+fn eval<'a>(expr: &'a Expr, context: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<bool> {
     match expr {
-        Expr::Not(inner) => eval(inner, scene, row).map(|is_true| !is_true),
-        Expr::And(left, right) => match eval(left, scene, row) {
+        Expr::Not(inner) => eval(inner, context, row).map(|is_true| !is_true),
+        Expr::And(left, right) => match eval(left, context, row) {
             Some(false) => Some(false),
-            left => match (left, eval(right, scene, row)) {
+            left => match (left, eval(right, context, row)) {
                 (_, Some(false)) => Some(false),
                 (Some(true), Some(true)) => Some(true),
                 _ => None,
             },
         },
-        Expr::Or(left, right) => match eval(left, scene, row) {
+        Expr::Or(left, right) => match eval(left, context, row) {
             Some(true) => Some(true),
-            left => match (left, eval(right, scene, row)) {
+            left => match (left, eval(right, context, row)) {
                 (_, Some(true)) => Some(true),
                 (Some(false), Some(false)) => Some(false),
                 _ => None,
             },
         },
         Expr::Compare { left, op, right } => {
-            compare(&value(left, scene, row)?, *op, &value(right, scene, row)?)
+            compare(&value(left, context, row)?, *op, &value(right, context, row)?)
         }
-        Expr::Is(operand) => Some(match value(operand, scene, row)? {
+        Expr::Is(operand) => Some(match value(operand, context, row)? {
             Value::Flag(flag) => flag,
             Value::Number(number) | Value::Millis(number) => number != 0,
             other => !text(&other).is_empty(),
@@ -201,7 +200,9 @@ fn number(value: &Value<'_>) -> Option<i64> {
 fn is_equal(left: &Value<'_>, right: &Value<'_>) -> bool {
     match (left, right) {
         (Value::Name(namespace, name), Value::Text(text)) => match text.split_once('/') {
-            Some((wanted_namespace, wanted)) => *namespace == wanted_namespace && *name == wanted,
+            Some((expected_namespace, expected_name)) => {
+                *namespace == expected_namespace && *name == expected_name
+            }
             None => name == text,
         },
         (Value::Event(event), Value::Text(text)) => event.matches_pattern(text),
@@ -245,9 +246,9 @@ fn matches(pattern: &str, text: &str) -> bool {
                 t += 1;
             }
             _ => match star {
-                Some((at, taken)) => {
-                    star = Some((at, taken + 1));
-                    (p, t) = (at + 1, taken + 1);
+                Some((at, consumed)) => {
+                    star = Some((at, consumed + 1));
+                    (p, t) = (at + 1, consumed + 1);
                 }
                 None => return false,
             },

@@ -37,9 +37,7 @@ impl Expr {
             Self::Is(operand) => visit(operand),
         }
     }
-}
 
-impl Expr {
     /// Returns the plugin names that the expression references.
     pub fn plugins(&self) -> Vec<&str> {
         match self {
@@ -57,6 +55,11 @@ impl Expr {
 }
 
 impl Operand {
+    /// Whether the value depends on the evaluation context.
+    pub const fn is_variable(&self) -> bool {
+        matches!(self, Self::Field(_) | Self::Label(_) | Self::Score(..))
+    }
+
     /// Returns the plugin name if this is a score operand.
     pub fn plugin(&self) -> Option<&str> {
         match self {
@@ -120,7 +123,7 @@ impl fmt::Display for Operand {
     }
 }
 
-/// The stage of a Score plugin's result.
+/// The form of a Score plugin's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ScoreKind {
     /// After NormalizeScore, 0 to 100.
@@ -165,7 +168,7 @@ macro_rules! fields {
             }
 
             /// Returns a short description of the field.
-            pub const fn meaning(self) -> &'static str {
+            pub const fn description(self) -> &'static str {
                 match self { $(Self::$variant => $doc),+ }
             }
 

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use schedscope_api::watch::WatchEvent;
 use schedscope_scheduler::Scheduler;
 
-use super::look::{Before, Found, current_contexts, places};
-use super::{Condition, Hit, ParseError, Watched};
+use super::condition::{Condition, WatchExpression};
+use super::eval::Hit;
+use super::matching::{Match, Progress, current_contexts, find_matches};
 
 /// A user command for breakpoints and watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +22,7 @@ pub enum DebugCommand {
         n_ignored: u64,
     },
     /// Adds a watch expression.
-    Watch(Watched),
+    Watch(WatchExpression),
     /// Enables or disables a breakpoint.
     Enable(u32, bool),
     /// Toggles a breakpoint between enabled and disabled.
@@ -34,6 +35,67 @@ pub enum DebugCommand {
     RunTo(Condition),
     /// Rewinds to the latest earlier position at which a condition was true.
     RunBackTo(Condition),
+}
+
+/// The result of a command that changes breakpoints or watches. Displays as a confirmation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BreakpointChange {
+    /// A breakpoint or a watch was added.
+    Added {
+        /// Its number.
+        number: u32,
+        /// Whether it is a watch.
+        is_watch: bool,
+        /// Whether the breakpoint is disabled after its first stop.
+        is_once: bool,
+        /// The source text.
+        text: String,
+        /// A plugin that the text references and no profile runs.
+        unknown_plugin: Option<String>,
+    },
+    /// A breakpoint was enabled or disabled.
+    Switched {
+        /// Its number.
+        number: u32,
+        /// Its new state.
+        is_enabled: bool,
+    },
+    /// The breakpoint or watch with this number was deleted.
+    Deleted(u32),
+    /// This many breakpoints and watches were deleted.
+    DeletedAll(usize),
+    /// The command does not change the list.
+    Unchanged,
+}
+
+impl std::fmt::Display for BreakpointChange {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Added { number, is_watch, is_once, text, unknown_plugin } => {
+                let kind = if *is_watch { "watch" } else { "breakpoint" };
+                write!(f, "{kind} {number}{}: {text}", if *is_once { ", once" } else { "" })?;
+                let warn = |name| write!(f, " (no profile runs a plugin {name}, so this may never be true)");
+                unknown_plugin.iter().try_for_each(warn)
+            }
+            Self::Switched { number, is_enabled } => {
+                write!(f, "breakpoint {number} is {}", if *is_enabled { "on" } else { "off" })
+            }
+            Self::Deleted(number) => write!(f, "deleted {number}"),
+            Self::DeletedAll(n) => write!(f, "{n} breakpoints and watches deleted"),
+            Self::Unchanged => Ok(()),
+        }
+    }
+}
+
+/// A command refers to a number that does not exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BreakpointError {
+    /// No breakpoint has this number.
+    #[error("breakpoint {0} not found")]
+    NoBreakpoint(u32),
+    /// No breakpoint and no watch has this number.
+    #[error("breakpoint or watch {0} not found")]
+    NoBreakpointOrWatch(u32),
 }
 
 /// A breakpoint.
@@ -51,9 +113,9 @@ struct Breakpoint {
 #[derive(Clone, Debug)]
 struct Watch {
     number: u32,
-    watched: Watched,
+    expression: WatchExpression,
     value: String,
-    before: Option<String>,
+    previous: Option<String>,
     changed_in: u64,
 }
 
@@ -82,11 +144,11 @@ pub struct WatchView {
     /// The watch number. Watches and breakpoints share one sequence.
     pub number: u32,
     /// The watched expression.
-    pub what: String,
+    pub expression: String,
     /// The current value.
     pub value: String,
     /// The previous value.
-    pub before: Option<String>,
+    pub previous: Option<String>,
     /// The scheduling cycle in which the value last changed.
     pub changed_in: u64,
 }
@@ -95,7 +157,7 @@ pub struct WatchView {
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct DebugView {
     /// The breakpoints, sorted by number.
-    pub breaks: Vec<BreakpointView>,
+    pub breakpoints: Vec<BreakpointView>,
     /// The watches, sorted by number.
     pub watches: Vec<WatchView>,
     /// A description of the last stop, while the session is still at that position.
@@ -127,72 +189,16 @@ impl std::fmt::Display for Stop {
 /// The breakpoints and watches of a session.
 #[derive(Clone, Debug, Default)]
 pub struct Breakpoints {
-    breaks: Vec<Breakpoint>,
+    breakpoints: Vec<Breakpoint>,
     watches: Vec<Watch>,
-    n_made: u32,
+    last_number: u32,
     run_to: Option<Condition>,
 }
 
 impl Breakpoints {
     /// Returns whether there is no enabled breakpoint and no `run to` condition.
     pub fn is_idle(&self) -> bool {
-        self.run_to.is_none() && self.breaks.iter().all(|known| !known.is_enabled)
-    }
-
-    /// Sets a breakpoint and returns its number.
-    pub fn add(&mut self, condition: Condition, is_once: bool, n_ignored: u64) -> u32 {
-        self.n_made += 1;
-        let number = self.n_made;
-        self.breaks.push(Breakpoint {
-            number,
-            condition,
-            is_enabled: true,
-            is_once,
-            n_ignored,
-            n_hits: 0,
-            last_hit: None,
-        });
-        number
-    }
-
-    /// Parses a condition, sets a breakpoint on it, and returns the breakpoint's number.
-    ///
-    /// # Errors
-    /// Returns an error if `text` is not a valid condition.
-    pub fn add_text(&mut self, text: &str) -> Result<u32, ParseError> {
-        Ok(self.add(Condition::parse(text)?, false, 0))
-    }
-
-    /// Adds a watch and returns its number.
-    pub fn watch(&mut self, watched: Watched) -> u32 {
-        self.n_made += 1;
-        let (number, value) = (self.n_made, String::new());
-        self.watches.push(Watch { number, watched, value, before: None, changed_in: 0 });
-        number
-    }
-
-    /// Enables or disables a breakpoint, or toggles it if `on` is `None`. Returns the new state, or `None` if
-    /// there is no such breakpoint.
-    pub fn enable(&mut self, number: u32, on: Option<bool>) -> Option<bool> {
-        let known = self.breaks.iter_mut().find(|known| known.number == number)?;
-        known.is_enabled = on.unwrap_or(!known.is_enabled);
-        Some(known.is_enabled)
-    }
-
-    /// Deletes a breakpoint or a watch. Returns `false` if the number does not exist.
-    pub fn delete(&mut self, number: u32) -> bool {
-        let n = self.breaks.len() + self.watches.len();
-        self.breaks.retain(|known| known.number != number);
-        self.watches.retain(|known| known.number != number);
-        self.breaks.len() + self.watches.len() < n
-    }
-
-    /// Deletes all breakpoints and watches and returns how many there were.
-    pub fn delete_all(&mut self) -> usize {
-        let n = self.breaks.len() + self.watches.len();
-        self.breaks.clear();
-        self.watches.clear();
-        n
+        self.run_to.is_none() && self.breakpoints.iter().all(|breakpoint| !breakpoint.is_enabled)
     }
 
     /// Sets a one-time stop condition in addition to the breakpoints, or clears it with `None`.
@@ -205,56 +211,101 @@ impl Breakpoints {
         self.run_to.is_some()
     }
 
-    /// Applies a command that sets, toggles or deletes breakpoints and watches, and returns a confirmation
-    /// message. Commands that run or rewind the session are ignored.
+    /// Applies a command that sets, toggles or deletes breakpoints and watches. Commands that run or rewind the
+    /// session are ignored.
     ///
     /// # Errors
-    /// Returns a one-sentence message if the number does not exist.
-    pub fn change(&mut self, command: DebugCommand, scheduler: &Scheduler) -> Result<String, String> {
-        let switched = |number: u32, on: Option<bool>| match on {
-            Some(on) => Ok(format!("breakpoint {number} is {}", if on { "on" } else { "off" })),
-            None => Err(format!("breakpoint {number} not found")),
-        };
+    /// Returns an error if the command's number does not exist.
+    pub fn change(
+        &mut self,
+        command: DebugCommand,
+        scheduler: &Scheduler,
+    ) -> Result<BreakpointChange, BreakpointError> {
+        let n_before = self.breakpoints.len() + self.watches.len();
         match command {
             DebugCommand::Break { condition, is_once, n_ignored } => {
-                let text = condition.text().to_owned() + &unknown_plugins(&condition.plugins(), scheduler);
-                let number = self.add(condition, is_once, n_ignored);
-                let once = if is_once { ", once" } else { "" };
-                Ok(format!("breakpoint {number}{once}: {text}"))
+                self.last_number += 1;
+                let (number, text) = (self.last_number, condition.text().to_owned());
+                let unknown_plugin = unknown_plugin(&condition.plugins(), scheduler);
+                let (is_enabled, n_hits, last_hit) = (true, 0, None);
+                self.breakpoints.push(Breakpoint {
+                    number,
+                    condition,
+                    is_enabled,
+                    is_once,
+                    n_ignored,
+                    n_hits,
+                    last_hit,
+                });
+                Ok(BreakpointChange::Added { number, is_watch: false, is_once, text, unknown_plugin })
             }
-            DebugCommand::Watch(watched) => {
-                let text = watched.text().to_owned() + &unknown_plugins(&watched.plugins(), scheduler);
-                Ok(format!("watch {}: {text}", self.watch(watched)))
+            DebugCommand::Watch(expression) => {
+                self.last_number += 1;
+                let (number, text) = (self.last_number, expression.text().to_owned());
+                let unknown_plugin = unknown_plugin(&expression.plugins(), scheduler);
+                self.watches.push(Watch {
+                    number,
+                    expression,
+                    value: String::new(),
+                    previous: None,
+                    changed_in: 0,
+                });
+                Ok(BreakpointChange::Added { number, is_watch: true, is_once: false, text, unknown_plugin })
             }
-            DebugCommand::Enable(number, on) => switched(number, self.enable(number, Some(on))),
-            DebugCommand::Toggle(number) => switched(number, self.enable(number, None)),
-            DebugCommand::Delete(number) if self.delete(number) => Ok(format!("deleted {number}")),
-            DebugCommand::Delete(number) => Err(format!("breakpoint or watch {number} not found")),
-            DebugCommand::DeleteAll => Ok(format!("{} breakpoints and watches deleted", self.delete_all())),
-            DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_) => Ok(String::new()),
+            DebugCommand::Enable(number, is_enabled) => self.switch(number, |_| is_enabled),
+            DebugCommand::Toggle(number) => self.switch(number, |is_enabled| !is_enabled),
+            DebugCommand::Delete(number) => {
+                self.breakpoints.retain(|breakpoint| breakpoint.number != number);
+                self.watches.retain(|watch| watch.number != number);
+                let is_deleted = self.breakpoints.len() + self.watches.len() < n_before;
+                is_deleted
+                    .then_some(BreakpointChange::Deleted(number))
+                    .ok_or(BreakpointError::NoBreakpointOrWatch(number))
+            }
+            DebugCommand::DeleteAll => {
+                self.breakpoints.clear();
+                self.watches.clear();
+                Ok(BreakpointChange::DeletedAll(n_before))
+            }
+            DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_) => Ok(BreakpointChange::Unchanged),
         }
+    }
+
+    fn switch(
+        &mut self,
+        number: u32,
+        new_state: impl Fn(bool) -> bool,
+    ) -> Result<BreakpointChange, BreakpointError> {
+        let breakpoint = self.breakpoints.iter_mut().find(|breakpoint| breakpoint.number == number);
+        let breakpoint = breakpoint.ok_or(BreakpointError::NoBreakpoint(number))?;
+        breakpoint.is_enabled = new_state(breakpoint.is_enabled);
+        Ok(BreakpointChange::Switched { number, is_enabled: breakpoint.is_enabled })
     }
 
     /// Returns the locations since `before` at which an active condition matched, in order. Does not count
     /// hits.
-    pub fn look(&self, before: &Before, scheduler: &Scheduler, events: &[WatchEvent]) -> Vec<Found> {
-        let enabled = self.breaks.iter().filter(|known| known.is_enabled).map(|known| &known.condition);
+    pub fn matches(&self, before: &Progress, scheduler: &Scheduler, events: &[WatchEvent]) -> Vec<Match> {
+        let enabled = self
+            .breakpoints
+            .iter()
+            .filter(|breakpoint| breakpoint.is_enabled)
+            .map(|breakpoint| &breakpoint.condition);
         let conditions: Vec<&Condition> = enabled.chain(&self.run_to).collect();
-        places(&conditions, before, scheduler, events)
+        find_matches(&conditions, before, scheduler, events)
     }
 
     /// Counts the hits at a location. Returns the resulting stop, unless all of the hits are ignored.
-    pub fn count(&mut self, found: &Found) -> Option<Stop> {
+    pub fn count(&mut self, found: &Match) -> Option<Stop> {
         let mut stop = None;
-        for known in self.breaks.iter_mut().filter(|known| known.is_enabled) {
-            let Some(hit) = found.hit_of(&known.condition) else { continue };
-            known.n_hits += 1;
-            known.last_hit = Some(hit.clone());
-            if known.n_hits <= known.n_ignored {
+        for breakpoint in self.breakpoints.iter_mut().filter(|breakpoint| breakpoint.is_enabled) {
+            let Some(hit) = found.hit_of(&breakpoint.condition) else { continue };
+            breakpoint.n_hits += 1;
+            breakpoint.last_hit = Some(hit.clone());
+            if breakpoint.n_hits <= breakpoint.n_ignored {
                 continue;
             }
-            known.is_enabled = !known.is_once;
-            let (number, condition) = (Some(known.number), known.condition.text().to_owned());
+            breakpoint.is_enabled = !breakpoint.is_once;
+            let (number, condition) = (Some(breakpoint.number), breakpoint.condition.text().to_owned());
             stop.get_or_insert(Stop { number, condition, hit: hit.clone() });
         }
         if let Some(condition) = &self.run_to
@@ -274,13 +325,13 @@ impl Breakpoints {
         if self.watches.is_empty() {
             return;
         }
-        let scenes = current_contexts(scheduler);
+        let contexts = current_contexts(scheduler);
         let cycle = scheduler.counts().cycles;
         for watch in &mut self.watches {
-            let value = watch.watched.value(&scenes);
+            let value = watch.expression.value(&contexts);
             if value != watch.value {
                 let old = std::mem::replace(&mut watch.value, value);
-                watch.before = Some(old).filter(|old| !old.is_empty());
+                watch.previous = Some(old).filter(|old| !old.is_empty());
                 watch.changed_in = cycle;
             }
         }
@@ -288,24 +339,24 @@ impl Breakpoints {
 
     /// Returns the breakpoints and watches for display.
     pub fn view(&self, stopped: Option<&Stop>) -> Arc<DebugView> {
-        let breaks = self.breaks.iter().map(|known| BreakpointView {
-            number: known.number,
-            condition: known.condition.text().to_owned(),
-            is_enabled: known.is_enabled,
-            is_once: known.is_once,
-            n_ignored: known.n_ignored,
-            n_hits: known.n_hits,
-            last_hit: known.last_hit.as_ref().map(ToString::to_string),
+        let breakpoints = self.breakpoints.iter().map(|breakpoint| BreakpointView {
+            number: breakpoint.number,
+            condition: breakpoint.condition.text().to_owned(),
+            is_enabled: breakpoint.is_enabled,
+            is_once: breakpoint.is_once,
+            n_ignored: breakpoint.n_ignored,
+            n_hits: breakpoint.n_hits,
+            last_hit: breakpoint.last_hit.as_ref().map(ToString::to_string),
         });
         let watches = self.watches.iter().map(|watch| WatchView {
             number: watch.number,
-            what: watch.watched.text().to_owned(),
+            expression: watch.expression.text().to_owned(),
             value: watch.value.clone(),
-            before: watch.before.clone(),
+            previous: watch.previous.clone(),
             changed_in: watch.changed_in,
         });
         Arc::new(DebugView {
-            breaks: breaks.collect(),
+            breakpoints: breakpoints.collect(),
             watches: watches.collect(),
             hit: stopped.map(|stop| stop.hit.clone()),
             stopped: stopped.map(ToString::to_string),
@@ -313,14 +364,8 @@ impl Breakpoints {
     }
 }
 
-/// Returns a warning about the first plugin name that no profile runs, or an empty string.
-fn unknown_plugins(names: &[&str], scheduler: &Scheduler) -> String {
-    let is_known = |name: &str| {
-        let mut plugins = scheduler.profiles().flat_map(|profile| &profile.all);
-        plugins.any(|plugin| plugin.name() == name)
-    };
-    match names.iter().find(|name| !is_known(name)) {
-        Some(name) => format!(" (no profile runs a plugin {name}, so this may never be true)"),
-        None => String::new(),
-    }
+/// Returns the first of `names` that no profile runs.
+fn unknown_plugin(names: &[&str], scheduler: &Scheduler) -> Option<String> {
+    let plugins = || scheduler.profiles().flat_map(|profile| &profile.all);
+    names.iter().find(|name| plugins().all(|plugin| plugin.name() != **name)).map(|name| (*name).to_owned())
 }

@@ -27,7 +27,7 @@ pub struct ParseError {
     /// The byte range of the error in the input.
     pub at: Range<usize>,
     /// The error message.
-    pub what: String,
+    pub message: String,
 }
 
 impl ParseError {
@@ -41,7 +41,7 @@ impl fmt::Display for ParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let marked = self.text.get(self.at.clone()).map_or(0, |part| part.chars().count());
         let indent = " ".repeat(self.column());
-        write!(f, "{}\n{indent}{}\n{}", self.text, "^".repeat(marked.max(1)), self.what)
+        write!(f, "{}\n{indent}{}\n{}", self.text, "^".repeat(marked.max(1)), self.message)
     }
 }
 
@@ -56,10 +56,7 @@ pub(super) fn condition(text: &str) -> Result<Expr, ParseError> {
     let expr = parser.or(0)?;
     match parser.peek() {
         None => Ok(expr),
-        Some(token) => {
-            let at = token.at.clone();
-            Err(parser.error(at, "expected && or || before this"))
-        }
+        Some(token) => Err(parser.error(token.at.clone(), "expected && or || before this")),
     }
 }
 
@@ -84,7 +81,7 @@ enum TokenKind {
 
 #[derive(Clone, Debug)]
 struct Token {
-    what: TokenKind,
+    kind: TokenKind,
     at: Range<usize>,
 }
 
@@ -114,34 +111,34 @@ impl<'a> Parser<'a> {
         }
         let mut rest = text.char_indices().peekable();
         while let Some((start, c)) = rest.next() {
-            let mut then = |wanted: char| rest.next_if(|(_, c)| *c == wanted).is_some();
-            let what = match c {
+            let mut eat = |expected: char| rest.next_if(|(_, c)| *c == expected).is_some();
+            let kind = match c {
                 c if c.is_whitespace() => continue,
                 '(' => TokenKind::Open,
                 ')' => TokenKind::Close,
                 '&' => {
-                    then('&');
+                    eat('&');
                     TokenKind::And
                 }
                 '|' => {
-                    then('|');
+                    eat('|');
                     TokenKind::Or
                 }
-                '!' if then('=') => TokenKind::Op(Op::NotEqual),
-                '!' if then('~') => TokenKind::Op(Op::NotLike),
+                '!' if eat('=') => TokenKind::Op(Op::NotEqual),
+                '!' if eat('~') => TokenKind::Op(Op::NotLike),
                 '!' => TokenKind::Not,
                 '=' => {
-                    if then('~') {
+                    if eat('~') {
                         TokenKind::Op(Op::Like)
                     } else {
-                        then('=');
+                        eat('=');
                         TokenKind::Op(Op::Equal)
                     }
                 }
                 '~' => TokenKind::Op(Op::Like),
-                '<' if then('=') => TokenKind::Op(Op::LessOrEqual),
+                '<' if eat('=') => TokenKind::Op(Op::LessOrEqual),
                 '<' => TokenKind::Op(Op::Less),
-                '>' if then('=') => TokenKind::Op(Op::GreaterOrEqual),
+                '>' if eat('=') => TokenKind::Op(Op::GreaterOrEqual),
                 '>' => TokenKind::Op(Op::Greater),
                 '"' | '\'' => {
                     let mut quoted = String::new();
@@ -169,22 +166,27 @@ impl<'a> Parser<'a> {
                     }
                 }
                 other => {
-                    let wrong = format!("unexpected character {other:?}; quote names that contain it");
-                    return Err(parser.error(start..start + other.len_utf8(), wrong));
+                    let message = format!("unexpected character {other:?}; quote names that contain it");
+                    return Err(parser.error(start..start + other.len_utf8(), message));
                 }
             };
             let end = rest.peek().map_or(text.len(), |(at, _)| *at);
-            parser.tokens.push(Token { what, at: start..end });
+            parser.tokens.push(Token { kind, at: start..end });
         }
         Ok(parser)
     }
 
-    fn error(&self, at: Range<usize>, what: impl Into<String>) -> ParseError {
-        ParseError { text: self.text.to_owned(), at, what: what.into() }
+    fn error(&self, at: Range<usize>, message: impl Into<String>) -> ParseError {
+        ParseError { text: self.text.to_owned(), at, message: message.into() }
     }
 
     fn end(&self) -> Range<usize> {
         self.text.len()..self.text.len()
+    }
+
+    /// Returns the range of the next token, or the end of the input.
+    fn next_span(&self) -> Range<usize> {
+        self.peek().map_or_else(|| self.end(), |token| token.at.clone())
     }
 
     fn peek(&self) -> Option<&Token> {
@@ -197,10 +199,10 @@ impl<'a> Parser<'a> {
         token
     }
 
-    fn take_if(&mut self, wanted: &TokenKind) -> bool {
-        let is_it = self.peek().is_some_and(|token| token.what == *wanted);
-        self.next += usize::from(is_it);
-        is_it
+    fn take_if(&mut self, expected: &TokenKind) -> bool {
+        let is_match = self.peek().is_some_and(|token| token.kind == *expected);
+        self.next += usize::from(is_match);
+        is_match
     }
 
     fn or(&mut self, depth: usize) -> Result<Expr, ParseError> {
@@ -220,7 +222,7 @@ impl<'a> Parser<'a> {
     }
 
     fn not(&mut self, depth: usize) -> Result<Expr, ParseError> {
-        let at = self.peek().map_or_else(|| self.end(), |token| token.at.clone());
+        let at = self.next_span();
         if depth > DEPTH_MAX {
             return Err(self.error(at, "the condition is nested too deeply"));
         }
@@ -232,39 +234,38 @@ impl<'a> Parser<'a> {
             if self.take_if(&TokenKind::Close) {
                 return Ok(inner);
             }
-            let here = self.peek().map_or_else(|| self.end(), |token| token.at.clone());
-            return Err(self.error(here, "a closing parenthesis is missing"));
+            return Err(self.error(self.next_span(), "a closing parenthesis is missing"));
         }
         self.term()
     }
 
     fn term(&mut self) -> Result<Expr, ParseError> {
-        let left_at = self.peek().map_or_else(|| self.end(), |token| token.at.clone());
+        let left_at = self.next_span();
         let left = self.operand(Side::Left)?;
-        let Some(Token { what: TokenKind::Op(op), at }) = self.peek().cloned() else {
+        let Some(Token { kind: TokenKind::Op(op), at }) = self.peek().cloned() else {
             return Ok(Expr::Is(left));
         };
         self.next += 1;
-        let right_at = self.peek().map_or_else(|| self.end(), |token| token.at.clone());
+        let right_at = self.next_span();
         let right = self.operand(Side::Right)?;
-        let right = self.fitting(&left, op, &at, right, right_at)?;
-        if matches!(left, Operand::Field(_) | Operand::Label(_) | Operand::Score(..)) {
+        let right = self.coerce(&left, op, &at, right, right_at)?;
+        if left.is_variable() {
             return Ok(Expr::Compare { left, op, right });
         }
         Err(self.error(left_at, "the left side must be a field, such as pod, node or plugin"))
     }
 
     fn operand(&mut self, side: Side) -> Result<Operand, ParseError> {
-        let wanted = if side == Side::Left { "a field such as pod or node" } else { "a value" };
+        let expected = if side == Side::Left { "a field such as pod or node" } else { "a value" };
         let Some(token) = self.take() else {
-            return Err(self.error(self.end(), format!("{wanted} is missing here")));
+            return Err(self.error(self.end(), format!("{expected} is missing here")));
         };
-        let word = match token.what {
+        let word = match token.kind {
             TokenKind::Word(word) => word,
             TokenKind::Quoted(text) if side == Side::Right => return Ok(Operand::Text(text)),
-            _ => return Err(self.error(token.at, format!("expected {wanted}"))),
+            _ => return Err(self.error(token.at, format!("expected {expected}"))),
         };
-        if self.peek().is_some_and(|next| next.what == TokenKind::Open)
+        if self.peek().is_some_and(|next| next.kind == TokenKind::Open)
             && let Some(function) = Function::named(&word)
         {
             self.next += 1;
@@ -290,13 +291,12 @@ impl<'a> Parser<'a> {
 
     fn argument(&mut self, function: Function) -> Result<Operand, ParseError> {
         let argument = match self.take() {
-            Some(Token { what: TokenKind::Word(word) | TokenKind::Quoted(word), .. }) => word,
+            Some(Token { kind: TokenKind::Word(word) | TokenKind::Quoted(word), .. }) => word,
             Some(token) => return Err(self.error(token.at, "expected a name between the parentheses")),
             None => return Err(self.error(self.end(), "expected a name between the parentheses")),
         };
         if !self.take_if(&TokenKind::Close) {
-            let at = self.peek().map_or_else(|| self.end(), |token| token.at.clone());
-            return Err(self.error(at, "a closing parenthesis is missing"));
+            return Err(self.error(self.next_span(), "a closing parenthesis is missing"));
         }
         Ok(match function {
             Function::Label => Operand::Label(argument),
@@ -305,7 +305,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Checks the operator and converts the right operand to the type of the left one.
-    fn fitting(
+    fn coerce(
         &self,
         left: &Operand,
         op: Op,
@@ -322,29 +322,27 @@ impl<'a> Parser<'a> {
         let is_pattern = matches!(op, Op::Like | Op::NotLike);
         let is_amount = matches!(kind, Kind::Number | Kind::Duration);
         if is_order && !is_amount || is_pattern && (is_amount || kind == Kind::Flag) {
-            let wanted = if is_order { "== or ~" } else { "==, < or >" };
-            return Err(self.error(op_at.clone(), format!("{left} must be compared with {wanted}")));
+            let expected = if is_order { "== or ~" } else { "==, < or >" };
+            return Err(self.error(op_at.clone(), format!("{left} must be compared with {expected}")));
         }
         // A comparison of two fields, as in `chosen != last`.
-        if matches!(right, Operand::Field(_) | Operand::Label(_) | Operand::Score(..)) {
+        if right.is_variable() {
             return Ok(right);
         }
-        let wrong = |what: String| Err(self.error(at.clone(), what));
-        let one_of = |names: &[&str], text: &str| {
-            let known = names.iter().find(|name| name.eq_ignore_ascii_case(text));
-            match known {
+        let invalid = |message: String| Err(self.error(at.clone(), message));
+        let one_of =
+            |names: &[&str], text: &str| match names.iter().find(|name| name.eq_ignore_ascii_case(text)) {
                 Some(name) => Ok(Operand::Text((*name).to_owned())),
-                None => wrong(format!("{text:?} is not one of {}", names.join(", "))),
-            }
-        };
+                None => invalid(format!("{text:?} is not one of {}", names.join(", "))),
+            };
         match (kind, right) {
             (Kind::Number, number @ Operand::Number(_)) => Ok(number),
-            (Kind::Number, _) => wrong(format!("{left} is a number")),
+            (Kind::Number, _) => invalid(format!("{left} is a number")),
             (Kind::Duration, millis @ Operand::Millis(_)) => Ok(millis),
             (Kind::Duration, Operand::Number(seconds)) => Ok(Operand::Millis(seconds.saturating_mul(1_000))),
-            (Kind::Duration, _) => wrong(format!("{left} is a duration such as 10s or 500ms")),
+            (Kind::Duration, _) => invalid(format!("{left} is a duration such as 10s or 500ms")),
             (Kind::Flag, flag @ Operand::Flag(_)) => Ok(flag),
-            (Kind::Flag, _) => wrong(format!("{left} is true or false")),
+            (Kind::Flag, _) => invalid(format!("{left} is true or false")),
             (Kind::Code, Operand::Text(text)) if !is_pattern => one_of(&CODES, &text),
             (Kind::Outcome, Operand::Text(text)) if !is_pattern => one_of(&OUTCOMES, &text),
             (Kind::Point, Operand::Text(text)) if !is_pattern => {

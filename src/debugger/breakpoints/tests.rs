@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::expr::{Expr, Field, Op, Operand, ScoreKind};
 use super::parse::condition;
-use super::{Condition, Watched};
+use super::{Condition, WatchExpression};
 
 fn error(text: &str) -> String {
     Condition::parse(text).unwrap_err().to_string()
@@ -110,12 +110,12 @@ fn parse_error_shows_its_location() {
 fn every_field_can_be_named_and_watched() {
     for field in Field::ALL {
         assert_eq!(Field::named(field.name()), Some(*field));
-        assert_eq!(Watched::parse(field.name()).unwrap().text(), field.name());
-        assert!(!field.meaning().is_empty());
+        assert_eq!(WatchExpression::parse(field.name()).unwrap().text(), field.name());
+        assert!(!field.description().is_empty());
     }
-    Watched::parse("score(NodeResourcesFit)").unwrap();
-    Watched::parse("pod ~ web && attempts > 2").unwrap();
-    assert!(Watched::parse("nothing").is_err());
+    WatchExpression::parse("score(NodeResourcesFit)").unwrap();
+    WatchExpression::parse("pod ~ web && attempts > 2").unwrap();
+    assert!(WatchExpression::parse("nothing").is_err());
 }
 
 proptest! {
@@ -125,7 +125,7 @@ proptest! {
             prop_assert!(typed.is_char_boundary(error.at.start) && error.at.end <= typed.len());
             prop_assert!(!error.to_string().is_empty());
         }
-        let _ = Watched::parse(&typed);
+        let _ = WatchExpression::parse(&typed);
     }
 
     #[test]

@@ -3,15 +3,13 @@
 use proptest::prelude::*;
 use proptest::test_runner::FileFailurePersistence;
 
-use schedscope_sandbox::machine::Done;
-
 use super::*;
 
 /// A test machine that accumulates its operations. Operation 0 also adds an external input.
 #[derive(Clone, Debug, PartialEq, Default)]
 struct Sum {
     total: u64,
-    n_asked: u64,
+    n_calls: u64,
 }
 
 impl Machine for Sum {
@@ -20,15 +18,15 @@ impl Machine for Sum {
     type Summary = u64;
     type Output = u64;
 
-    fn apply(&mut self, op: &u64, outside: Option<&Option<u64>>) -> Done<Self> {
-        let mut answer = None;
+    fn apply(&mut self, op: &u64, external: Option<&Option<u64>>) -> Applied<Self> {
+        let mut response = None;
         if *op == 0 {
             // The external input differs on every call.
-            answer = outside.copied().flatten().or(Some(1000 + self.n_asked * 7));
-            self.n_asked += u64::from(outside.is_none());
+            response = external.copied().flatten().or(Some(1000 + self.n_calls * 7));
+            self.n_calls += u64::from(external.is_none());
         }
-        self.total = self.total.wrapping_mul(31) + op + answer.unwrap_or(0);
-        Done { outside: answer, fact: self.total, said: self.total }
+        self.total = self.total.wrapping_mul(31) + op + response.unwrap_or(0);
+        Applied { external: response, summary: self.total, output: self.total }
     }
 
     fn estimated_bytes(&self) -> usize {
@@ -128,7 +126,7 @@ fn history_with_early_branches_stays_bounded() {
         assert!(history.seek(position), "{position} of {start}..{end}");
         if position > start {
             let entry = history.entry(position - 1).expect("an entry");
-            assert_eq!(history.machine().total, entry.fact);
+            assert_eq!(history.machine().total, entry.summary);
         }
     }
 }
@@ -142,7 +140,7 @@ fn inactive_branches_are_discarded_above_the_limit() {
         history.apply(op + 2);
     }
     assert!(history.branches().count() <= BRANCHES_MAX + 1);
-    assert!(!history.seek_in(BranchId(5), 2), "it is forgotten");
+    assert!(!history.seek_in(BranchId(5), 2), "the branch is discarded");
     assert!(history.seek_in(BranchId(999), 2));
 }
 
@@ -159,17 +157,17 @@ fn checkpoints_stay_within_the_byte_limit() {
 
 #[test]
 fn recorded_branch_is_replayed_and_never_modified() {
-    let entry = |op| Entry { op, outside: None, fact: 0 };
+    let entry = |op| Entry { op, external: None, summary: 0 };
     let mut history = history(HistoryLimits::default());
-    history.give(None, [1, 2, 3].map(entry));
+    history.add_recorded_branch(None, [1, 2, 3].map(entry));
     assert!(history.seek(3));
-    let there = history.machine().total;
-    assert_eq!(history.entry(2).map(|entry| entry.fact), Some(there), "what it came to was learned");
+    let at_end = history.machine().total;
+    assert_eq!(history.entry(2).map(|entry| entry.summary), Some(at_end), "the seek updates the summary");
     history.apply(9);
     assert_eq!((history.branch(), history.position()), (BranchId(1), 4));
     assert!(history.seek_in(BranchId(0), 3));
-    assert_eq!((history.end(), history.machine().total), (3, there));
-    history.end_branch_at(BranchId(0), 2);
+    assert_eq!((history.end(), history.machine().total), (3, at_end));
+    history.truncate(BranchId(0), 2);
     assert!(!history.seek(3));
 }
 
@@ -206,10 +204,10 @@ proptest! {
         for (position, op) in jumps {
             if history.seek(position) && position > 0 {
                 let entry = history.entry(position - 1).expect("an entry");
-                prop_assert_eq!(history.machine().total, entry.fact);
+                prop_assert_eq!(history.machine().total, entry.summary);
                 history.apply(op);
                 let last = history.entry(history.position() - 1).expect("an entry");
-                prop_assert_eq!(history.machine().total, last.fact);
+                prop_assert_eq!(history.machine().total, last.summary);
             }
         }
         let branches: Vec<_> = history.branches().collect();
@@ -217,7 +215,7 @@ proptest! {
             for position in (1..=end).rev() {
                 prop_assert!(history.seek_in(branch, position));
                 let entry = history.entry(position - 1).expect("an entry");
-                prop_assert_eq!(history.machine().total, entry.fact);
+                prop_assert_eq!(history.machine().total, entry.summary);
             }
         }
     }
@@ -225,25 +223,25 @@ proptest! {
 
 fn entry(op: u64) -> Entry<Sum> {
     let mut machine = Sum::default();
-    let done = machine.apply(&op, None);
-    Entry { op, outside: done.outside, fact: done.fact }
+    let applied = machine.apply(&op, None);
+    Entry { op, external: applied.external, summary: applied.summary }
 }
 
 #[test]
 fn trimming_a_growing_branch_keeps_its_forks() {
     let mut history = history(HistoryLimits::default());
-    let live = history.give(None, []);
+    let live = history.add_recorded_branch(None, []);
     for op in 1..=100 {
-        history.grow(live, entry(op));
+        history.append(live, entry(op));
     }
-    assert_eq!((history.position(), history.end()), (0, 100), "who stands somewhere stays there");
+    assert_eq!((history.position(), history.end()), (0, 100), "appending does not change the position");
     assert!(history.seek(10));
     let at_ten = history.machine().total;
     history.apply(7_777);
     let fork = history.branch();
     let forked = history.machine().total;
     assert!(history.seek_in(live, 20));
-    assert!(history.trim_before(live, 50), "twenty is gone, so fifty is gone to");
+    assert!(history.trim_before(live, 50), "position 20 is trimmed, so the cursor moves to 50");
     assert_eq!((history.start(), history.position(), history.end()), (50, 50, 100));
     let at_fifty = history.machine().total;
     assert!(!history.seek_in(live, 49));
@@ -252,8 +250,8 @@ fn trimming_a_growing_branch_keeps_its_forks() {
     assert!(history.seek(10));
     assert_eq!(history.machine().total, at_ten);
     assert!(history.seek_in(live, 100) && history.seek_in(live, 50));
-    assert_eq!(history.machine().total, at_fifty, "what is kept is what it was");
-    history.grow(live, entry(101));
+    assert_eq!(history.machine().total, at_fifty, "retained positions are unchanged");
+    history.append(live, entry(101));
     assert_eq!(history.end_of(live), 101);
 }
 
@@ -261,9 +259,9 @@ fn trimming_a_growing_branch_keeps_its_forks() {
 fn repeatedly_trimmed_growing_branch_stays_bounded() {
     let limits = HistoryLimits { checkpoints_max: 8, ..HistoryLimits::default() };
     let mut history = history(limits);
-    let live = history.give(None, []);
+    let live = history.add_recorded_branch(None, []);
     for op in 0..2_000 {
-        history.grow(live, entry(op % 5 + 1));
+        history.append(live, entry(op % 5 + 1));
         if history.end_of(live) - history.first_of(live) > 100 {
             let first = history.first_of(live);
             history.trim_before(live, first + 10);

@@ -5,38 +5,38 @@
 //! nothing is dropped, and the number and duration of the waits are counted. Output is flushed at least once
 //! per second.
 
-#![expect(clippy::disallowed_methods, reason = "a recorder has a clock of its own for its flushes")]
+#![expect(clippy::disallowed_methods, reason = "the flush interval is wall-clock time")]
 
-pub mod input_log;
-pub mod segment;
+mod channel;
+mod input_log;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use schedscope_api::Time;
-use schedscope_scheduler::effect::Effect;
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_scheduler::input::Input;
 
-use crate::batch_channel::{BatchReceiver, batch_queue};
-pub use crate::recorder::input_log::InputLog;
-use crate::{Compression, Header, HeaderError, LiveRedaction, RecordingWriter, Slim};
+use crate::batch_channel::{BatchReceiver, batch_channel};
+use crate::header::{Header, HeaderError};
+use crate::mask::Masking;
+use crate::redact::live::LiveRedaction;
+use crate::sink::MarkKind;
+use crate::writer::{Compression, RecordingWriter};
+use channel::{Channel, Message, Shared};
+pub use channel::{RecorderStats, RecorderStatus};
+pub use input_log::{InputLog, LogTruncated, SharedInputLog};
 
 /// Maximum number of queued inputs. The writer thread may hold as many again in its current batch.
 const QUEUE_LEN: usize = 4096;
 /// How long inputs are batched. Waking the writer thread for each input would cost the session more than all
 /// its other recording work.
 const BATCH_DELAY: Duration = Duration::from_millis(20);
-/// Maximum bytes of extender responses in the queue. A single response may exceed the limit.
-pub(crate) const QUEUE_BYTES: u64 = 64 << 20;
 /// Maximum delay before written data is flushed to the file.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Polling interval for signals, if the recorder handles them.
@@ -73,7 +73,7 @@ pub enum RecorderError {
     #[error(
         "this session was started with --redact, and a recording saved from the console would not be redacted: nothing was saved"
     )]
-    WithNames,
+    RedactionRequired,
     /// A write failed. The recording ends before the failed write.
     #[error("writing the recording: {0}")]
     Write(String),
@@ -90,8 +90,8 @@ pub enum RecorderError {
 pub struct RecorderOptions {
     /// Compression of the file.
     pub compression: Compression,
-    /// The projection applied to objects, which selects the fields to record.
-    pub slim: Slim,
+    /// The masking that is applied to objects before they are written.
+    pub masking: Masking,
     /// Minimum number of inputs between digests. The interval grows with the cluster, so that the cost per
     /// input does not.
     pub digest_interval_min: u64,
@@ -107,114 +107,10 @@ impl Default for RecorderOptions {
     fn default() -> Self {
         Self {
             compression: Compression::None,
-            slim: Slim::default(),
+            masking: Masking::default(),
             digest_interval_min: 256,
             exits_on_signal: false,
             redact_with: None,
-        }
-    }
-}
-
-/// Statistics of a recorder.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct RecorderStats {
-    /// Number of inputs written.
-    pub inputs: u64,
-    /// Bytes written, before compression.
-    pub bytes: u64,
-    /// Number of times that the session blocked on the writer.
-    pub waits: u64,
-    /// Total time blocked, in nanoseconds.
-    pub waited_ns: u64,
-}
-
-/// State shared between the session and the writer thread.
-#[derive(Debug, Default)]
-pub(crate) struct Shared {
-    inputs: AtomicU64,
-    bytes: AtomicU64,
-    pub(crate) waits: AtomicU64,
-    pub(crate) waited_ns: AtomicU64,
-    /// Bytes of extender responses in the queue.
-    pub(crate) queued_bytes: AtomicU64,
-    failure: Mutex<Option<String>>,
-    /// Whether the recording was canceled.
-    is_canceled: AtomicBool,
-}
-
-impl Shared {
-    fn fail(&self, text: String) {
-        let mut failure = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
-        failure.get_or_insert(text);
-    }
-
-    pub(crate) fn failure(&self) -> Option<String> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    pub(crate) fn stats(&self) -> RecorderStats {
-        RecorderStats {
-            inputs: self.inputs.load(Ordering::Relaxed),
-            bytes: self.bytes.load(Ordering::Relaxed),
-            waits: self.waits.load(Ordering::Relaxed),
-            waited_ns: self.waited_ns.load(Ordering::Relaxed),
-        }
-    }
-}
-
-/// A message from the session to the writer thread.
-#[derive(Clone, Debug)]
-pub enum Message {
-    /// A core input. Its effects are included only when redacting.
-    Input {
-        /// When the scheduler handled the input.
-        at: Time,
-        /// The input.
-        input: Input,
-        /// Checksum of the resulting decisions, if there are any.
-        decided: Option<u32>,
-        /// The resulting effects; empty unless redacting.
-        cluster_effects: Vec<Effect>,
-    },
-    /// The digest of each scheduler component, by name.
-    Digest(Vec<(&'static str, u64)>),
-    /// A named position.
-    Marker {
-        /// The time of the position.
-        at: Time,
-        /// The marker's name.
-        name: String,
-    },
-    /// A note for the viewer.
-    Note {
-        /// The time of the position.
-        at: Time,
-        /// The note's text.
-        text: String,
-    },
-    /// A return to an earlier position.
-    Rewind {
-        /// The number of the last input that remains in effect.
-        input: u64,
-    },
-    /// The end of the recording.
-    End {
-        /// Why the recording ended.
-        reason: String,
-    },
-    /// Messages from before the recording started.
-    Past(Vec<Self>),
-}
-
-impl Message {
-    /// Returns the bytes that the message owns exclusively. Objects are shared and not counted.
-    pub fn weight(&self) -> u64 {
-        match self {
-            Self::Input { input: Input::ExtenderAnswered { answer, .. }, .. } => match answer {
-                ExtenderAnswer::Http { body, .. } => body.len() as u64,
-                ExtenderAnswer::Failed(text) => text.len() as u64,
-            },
-            _ => 0,
         }
     }
 }
@@ -256,22 +152,25 @@ impl Recorder {
         let redaction = options.redact_with.as_ref().map(|registry| LiveRedaction::new(header, registry));
         let (redaction, redacted_header) = redaction.transpose()?.unzip();
         let header = redacted_header.as_ref().unwrap_or(header);
-        let writer = RecordingWriter::new(sink, options.compression, header, options.slim);
+        let writer = RecordingWriter::new(sink, options.compression, header, options.masking);
         let writer = writer.map_err(|error| RecorderError::Write(error.to_string()))?;
         let shared = Arc::new(Shared::default());
-        let (sender, messages) = batch_queue(QUEUE_LEN, BATCH_DELAY);
+        let (sender, messages) = batch_channel(QUEUE_LEN, BATCH_DELAY);
         let (end_sender, ended) = sync_channel(1);
         let signals = if options.exits_on_signal { Some(Signals::new()?) } else { None };
         let is_redacting = redaction.is_some();
-        let mut scribe = WriterThread { writer, redaction, shared: Arc::clone(&shared), is_dirty: false };
+        let mut writer = WriterThread { writer, redaction, shared: Arc::clone(&shared), is_dirty: false };
         let thread = thread::Builder::new().name("recorder".to_owned()).spawn(move || {
-            scribe.run(&messages, signals.as_ref());
+            if let Err(error) = writer.run(&messages, signals.as_ref()) {
+                writer.shared.failure.get_or_init(|| error.to_string());
+            }
             // The receiver may have been dropped.
             let _ = end_sender.send(());
         });
         let thread = thread.map_err(RecorderError::Start)?;
-        let tap = InputLog::to(sender, Arc::clone(&shared), options.digest_interval_min, is_redacting);
-        Ok((Self { shared, thread, ended }, tap))
+        let digest_interval_min = options.digest_interval_min;
+        let channel = Channel { sender, shared: Arc::clone(&shared), digest_interval_min, is_redacting };
+        Ok((Self { shared, thread, ended }, InputLog::writing_to(channel)))
     }
 
     /// Returns the current statistics.
@@ -281,17 +180,20 @@ impl Recorder {
 
     /// Returns the error that stopped the recording, if any.
     pub fn failure(&self) -> Option<String> {
-        self.shared.failure()
+        self.shared.failure.get().cloned()
     }
 
-    /// Like `finish`, but cancelable: `goes_on` is called periodically with the number of inputs written and
+    /// Like `finish`, but cancelable: `should_continue` is called periodically with the number of inputs written and
     /// returns false to cancel.
     ///
     /// # Errors
     /// Returns an error if a write failed or the wait was canceled.
-    pub fn finish_while(self, mut goes_on: impl FnMut(u64) -> bool) -> Result<RecorderStats, RecorderError> {
+    pub fn finish_while(
+        self,
+        mut should_continue: impl FnMut(u64) -> bool,
+    ) -> Result<RecorderStats, RecorderError> {
         loop {
-            if !goes_on(self.shared.stats().inputs) {
+            if !should_continue(self.shared.stats().inputs) {
                 self.shared.is_canceled.store(true, Ordering::Relaxed);
                 // The result is irrelevant after cancellation.
                 let _ = self.finish();
@@ -313,10 +215,10 @@ impl Recorder {
             return Err(RecorderError::FinishTimeout);
         }
         if self.thread.join().is_err() {
-            self.shared.fail("the recorder panicked".to_owned());
+            self.shared.failure.get_or_init(|| "the recorder panicked".to_owned());
         }
-        match self.shared.failure() {
-            Some(text) => Err(RecorderError::Write(text)),
+        match self.shared.failure.get() {
+            Some(message) => Err(RecorderError::Write(message.clone())),
             None => Ok(self.shared.stats()),
         }
     }
@@ -332,7 +234,7 @@ pub fn new_file(path: &Path) -> io::Result<File> {
 
 /// Removes the file of a canceled recording. If removal fails, the file remains and reads as a truncated
 /// recording.
-pub fn take_away(path: &Path) {
+pub fn remove_partial_file(path: &Path) {
     let _ = std::fs::remove_file(path);
 }
 
@@ -345,21 +247,15 @@ struct WriterThread {
 }
 
 impl WriterThread {
-    fn run(&mut self, messages: &BatchReceiver<Message>, signals: Option<&Signals>) {
-        if let Err(error) = self.write_all(messages, signals) {
-            self.shared.fail(error.to_string());
-        }
-    }
-
-    fn write_all(&mut self, messages: &BatchReceiver<Message>, signals: Option<&Signals>) -> io::Result<()> {
+    fn run(&mut self, messages: &BatchReceiver<Message>, signals: Option<&Signals>) -> io::Result<()> {
         let mut flush_at = Instant::now() + FLUSH_INTERVAL;
         let mut batch = Vec::with_capacity(QUEUE_LEN);
         loop {
             let until_flush =
                 self.is_dirty.then(|| flush_at.saturating_duration_since(Instant::now()).min(FLUSH_INTERVAL));
             // With nothing to flush, sleep until a message arrives.
-            let longest = [until_flush, signals.map(|_| SIGNAL_INTERVAL)].into_iter().flatten().min();
-            if !messages.take(&mut batch, longest) {
+            let timeout = [until_flush, signals.map(|_| SIGNAL_INTERVAL)].into_iter().flatten().min();
+            if !messages.take(&mut batch, timeout) {
                 return self.writer.end("closed");
             }
             if !batch.is_empty() && !self.is_dirty {
@@ -402,29 +298,28 @@ impl WriterThread {
     /// Writes a message. Returns true if the message ends the recording.
     fn write(&mut self, message: Message) -> io::Result<bool> {
         if self.shared.is_canceled.load(Ordering::Relaxed) {
-            return Err(io::Error::other("given up"));
+            return Err(io::Error::other("canceled"));
         }
-        // Messages inside `Past` were not counted in the queue individually.
-        let weight = message.weight().min(self.shared.queued_bytes.load(Ordering::Acquire));
-        self.shared.queued_bytes.fetch_sub(weight, Ordering::AcqRel);
+        // Messages inside `Backlog` were not counted in the queue individually.
+        let bytes = message.owned_bytes().min(self.shared.queued_bytes.load(Ordering::Acquire));
+        self.shared.queued_bytes.fetch_sub(bytes, Ordering::AcqRel);
         match message {
-            Message::Input { at, input, decided, cluster_effects } => match &mut self.redaction {
-                None => self.writer.input(at, &input, decided)?,
-                Some(redaction) => {
-                    let (input, decided) =
-                        redaction.input(at, &input, &cluster_effects).map_err(io::Error::other)?;
-                    self.writer.input(at, &input, decided)?;
-                }
-            },
+            Message::Input { at, input, decided, effects } => {
+                let (input, decided) = match &mut self.redaction {
+                    None => (input, decided),
+                    Some(redaction) => redaction.input(at, &input, &effects).map_err(io::Error::other)?,
+                };
+                self.writer.input(at, &input, decided)?;
+            }
             Message::Digest(parts) => match &self.redaction {
                 None => self.writer.digest(&parts)?,
-                Some(redaction) => self.writer.digest(&redaction.digest_parts())?,
+                Some(redaction) => self.writer.digest(&redaction.verifier.digest_parts())?,
             },
-            Message::Marker { at, name } => match &mut self.redaction {
-                None => self.writer.marker(at, &name)?,
-                Some(redaction) => self.writer.marker(at, &redaction.marker())?,
+            Message::Mark { at, kind: MarkKind::Marker, text } => match &mut self.redaction {
+                None => self.writer.marker(at, &text)?,
+                Some(redaction) => self.writer.marker(at, &redaction.verifier.next_marker_name())?,
             },
-            Message::Note { at, text } => {
+            Message::Mark { at, kind: MarkKind::Note, text } => {
                 // Free text may contain sensitive data, so redaction drops notes.
                 if self.redaction.is_none() {
                     self.writer.note(at, &text)?;
@@ -436,22 +331,22 @@ impl WriterThread {
                 }
                 self.writer.rewind(input)?;
             }
-            Message::Past(past) => {
-                for message in past {
+            Message::Backlog(backlog) => {
+                for message in backlog {
                     self.write(message)?;
                 }
             }
             Message::End { reason } => {
                 self.writer.end(&reason)?;
-                self.count();
+                self.publish_stats();
                 return Ok(true);
             }
         }
-        self.count();
+        self.publish_stats();
         Ok(false)
     }
 
-    fn count(&self) {
+    fn publish_stats(&self) {
         self.shared.inputs.store(self.writer.inputs(), Ordering::Relaxed);
         self.shared.bytes.store(self.writer.bytes(), Ordering::Relaxed);
     }

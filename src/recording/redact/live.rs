@@ -1,8 +1,10 @@
 //! Redacts a session while it is being recorded.
 
-use super::{RedactError, Shadow};
-use crate::check::{Replay, Tree};
+use super::names::Names;
+use super::redactor::{RedactError, RedactionVerifier};
+use crate::branch::InputTree;
 use crate::header::{Header, HeaderError};
+use crate::replay::Replayer;
 use schedscope_api::Time;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -10,11 +12,11 @@ use schedscope_scheduler::input::Input;
 
 /// Redacts the inputs of a running session. Stores them, with shared objects, to support rewinds.
 #[derive(Debug)]
-pub struct LiveRedaction {
-    shadow: Shadow,
-    beginning: Replay,
+pub(crate) struct LiveRedaction {
+    pub verifier: RedactionVerifier,
+    initial: Replayer,
     inputs: Vec<(Time, Input)>,
-    tree: Tree,
+    tree: InputTree,
 }
 
 impl LiveRedaction {
@@ -23,12 +25,12 @@ impl LiveRedaction {
     /// # Errors
     /// Returns an error if a scheduler cannot be built from the header.
     pub fn new(header: &Header, registry: &Registry) -> Result<(Self, Header), HeaderError> {
-        let (shadow, header) = Shadow::new(header, registry)?;
-        let beginning = shadow.replay.clone();
-        Ok((Self { shadow, beginning, inputs: Vec::new(), tree: Tree::default() }, header))
+        let (verifier, header) = RedactionVerifier::new(Names::default(), header, registry)?;
+        let initial = verifier.replayer.clone();
+        Ok((Self { verifier, initial, inputs: Vec::new(), tree: InputTree::default() }, header))
     }
 
-    /// Redacts and verifies an input. See [`Shadow::input`].
+    /// Redacts and verifies an input. See [`RedactionVerifier::input`].
     ///
     /// # Errors
     /// Returns an error if the input cannot be redacted or the redacted input has different effects.
@@ -36,36 +38,26 @@ impl LiveRedaction {
         &mut self,
         at: Time,
         input: &Input,
-        cluster_effects: &[Effect],
+        original_effects: &[Effect],
     ) -> Result<(Input, Option<u32>), RedactError> {
-        let (redacted, decided) = self.shadow.input(at, input, cluster_effects)?;
+        let (redacted, decided) = self.verifier.input(at, input, original_effects)?;
         self.inputs.push((at, redacted.clone()));
-        self.tree.add();
+        self.tree.push();
         Ok((redacted, decided))
     }
 
     /// Rewinds to the state after input number `input`.
     pub fn rewind(&mut self, input: u64) {
         self.tree.rewind(input);
-        let mut replay = self.beginning.clone();
-        for leg in self.tree.way().into_iter().rev() {
-            for number in leg {
-                let known = usize::try_from(number - 1).ok().and_then(|index| self.inputs.get(index));
-                if let Some((at, input)) = known {
-                    replay.input(*at, input.clone());
+        let mut replayer = self.initial.clone();
+        for range in self.tree.current_branch().into_iter().rev() {
+            for number in range {
+                let stored = usize::try_from(number - 1).ok().and_then(|index| self.inputs.get(index));
+                if let Some((at, input)) = stored {
+                    replayer.input(*at, input.clone());
                 }
             }
         }
-        self.shadow.replay = replay;
-    }
-
-    /// Returns the name for the next marker.
-    pub fn marker(&mut self) -> String {
-        self.shadow.marker()
-    }
-
-    /// Returns the component digests of the shadow scheduler.
-    pub fn digest_parts(&self) -> Vec<(&'static str, u64)> {
-        self.shadow.digest_parts()
+        self.verifier.replayer = replayer;
     }
 }

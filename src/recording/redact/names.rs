@@ -91,19 +91,19 @@ impl Names {
         if name == DEFAULT_SCHEDULER { name.to_owned() } else { self.name(name) }
     }
 
-    /// Redacts a free-text message. A message from the scheduler maps to the shadow scheduler's equivalent.
+    /// Redacts a free-text message. A message from the scheduler maps to the redacted scheduler's equivalent.
     pub(super) fn message(&mut self, message: &str) -> String {
         match self.messages.get(message) {
             _ if message.is_empty() => String::new(),
-            Some(instead) => instead.clone(),
+            Some(replacement) => replacement.clone(),
             None => format!("redacted {}", self.uids.get(&format!("message {message}"))),
         }
     }
 
-    /// Records that `instead` is the redacted equivalent of the scheduler's `message`.
-    pub(super) fn said(&mut self, message: &str, instead: &str) {
-        if !message.is_empty() && self.messages.get(message).map(String::as_str) != Some(instead) {
-            self.messages.insert(message.to_owned(), instead.to_owned());
+    /// Records that `replacement` is the redacted equivalent of the scheduler's `message`.
+    pub(super) fn map_message(&mut self, message: &str, replacement: &str) {
+        if !message.is_empty() && self.messages.get(message).map(String::as_str) != Some(replacement) {
+            self.messages.insert(message.to_owned(), replacement.to_owned());
         }
     }
 
@@ -128,7 +128,7 @@ fn is_kubernetes_domain(key: &str) -> bool {
     let Some((domain, _)) = key.split_once('/') else { return false };
     ["kubernetes.io", "k8s.io"]
         .iter()
-        .any(|own| domain.strip_suffix(own).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
+        .any(|suffix| domain.strip_suffix(suffix).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
 }
 
 #[cfg(test)]
@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn scheduler_messages_map_to_their_redacted_equivalents() {
         let mut names = Names::default();
-        names.said("0/1 nodes: a", "0/1 nodes: b");
+        names.map_message("0/1 nodes: a", "0/1 nodes: b");
         assert_eq!(names.message("0/1 nodes: a"), "0/1 nodes: b");
         let other = names.message("secret");
         assert!(!other.contains("secret"));

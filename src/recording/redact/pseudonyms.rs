@@ -16,28 +16,28 @@ const MIDDLE: u8 = b'n';
 /// Words with their pseudonyms.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Words {
-    known: BTreeMap<String, String>,
+    pseudonyms: BTreeMap<String, String>,
 }
 
 impl Words {
     /// Returns the pseudonym of a word, assigning one if needed.
     pub(super) fn get(&mut self, word: &str) -> String {
-        if let Some(known) = self.known.get(word) {
-            return known.clone();
+        if let Some(pseudonym) = self.pseudonyms.get(word) {
+            return pseudonym.clone();
         }
-        let neighbour = |range| self.known.range::<str, (Bound<&str>, Bound<&str>)>(range);
-        let before = neighbour((Bound::Unbounded, Bound::Excluded(word))).next_back();
-        let behind = neighbour((Bound::Excluded(word), Bound::Unbounded)).next();
+        let neighbors = |range| self.pseudonyms.range::<str, (Bound<&str>, Bound<&str>)>(range);
+        let before = neighbors((Bound::Unbounded, Bound::Excluded(word))).next_back();
+        let after = neighbors((Bound::Excluded(word), Bound::Unbounded)).next();
         let before = before.map_or(&[][..], |(_, pseudonym)| pseudonym.as_bytes());
-        let behind = behind.map(|(_, pseudonym)| pseudonym.as_bytes());
-        let pseudonym = String::from_utf8_lossy(&between(before, behind)).into_owned();
-        self.known.insert(word.to_owned(), pseudonym.clone());
+        let after = after.map(|(_, pseudonym)| pseudonym.as_bytes());
+        let pseudonym = String::from_utf8_lossy(&between(before, after)).into_owned();
+        self.pseudonyms.insert(word.to_owned(), pseudonym.clone());
         pseudonym
     }
 
     /// Returns the number of words.
     pub(super) fn len(&self) -> usize {
-        self.known.len()
+        self.pseudonyms.len()
     }
 }
 
@@ -114,9 +114,9 @@ impl Part {
 }
 
 /// Returns a pseudonym that sorts between two others. An empty `before` sorts before all pseudonyms.
-fn between(before: &[u8], behind: Option<&[u8]>) -> Vec<u8> {
+fn between(before: &[u8], after: Option<&[u8]>) -> Vec<u8> {
     let fits = |pseudonym: &Vec<u8>| {
-        pseudonym.as_slice() > before && behind.is_none_or(|behind| pseudonym.as_slice() < behind)
+        pseudonym.as_slice() > before && after.is_none_or(|after| pseudonym.as_slice() < after)
     };
     let with = |prefix: &[u8], part: Part| {
         let mut pseudonym = prefix.to_vec();
@@ -125,7 +125,7 @@ fn between(before: &[u8], behind: Option<&[u8]>) -> Vec<u8> {
     };
     let mut candidates: Vec<Vec<u8>> = Vec::new();
     let last = Part::split_last(before);
-    let first = behind.and_then(Part::split_last);
+    let first = after.and_then(Part::split_last);
     if let (Some((prefix, low)), Some((other, high))) = (last, first)
         && prefix == other
         && low.head == high.head
@@ -151,8 +151,8 @@ mod tests {
     use super::*;
 
     fn in_order(words: &Words) {
-        let pseudonyms: Vec<&String> = words.known.values().collect();
-        assert!(pseudonyms.is_sorted_by(|a, b| a < b), "{:?}", words.known);
+        let pseudonyms: Vec<&String> = words.pseudonyms.values().collect();
+        assert!(pseudonyms.is_sorted_by(|a, b| a < b), "{:?}", words.pseudonyms);
         assert!(pseudonyms.iter().all(|word| word.bytes().all(|byte| byte.is_ascii_lowercase())));
     }
 

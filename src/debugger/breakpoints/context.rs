@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, ObjectStore};
+use schedscope_api::{NamespacedName, Object, ObjectStore};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::framework::{ActionType, ClusterEvent, EventResource, Status};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase};
@@ -36,12 +36,12 @@ impl<'a> SharedContext<'a> {
 /// The evaluation context for one phase, cycle outcome, queue move or cluster event.
 #[derive(Clone, Copy)]
 pub struct EvalContext<'a> {
-    what: What<'a>,
-    around: SharedContext<'a>,
+    subject: Subject<'a>,
+    shared: SharedContext<'a>,
 }
 
 #[derive(Clone, Copy)]
-enum What<'a> {
+enum Subject<'a> {
     Phase(&'a CycleTrace, Phase),
     Outcome(&'a CycleSummary, Option<&'a CycleTrace>),
     Move(&'a QueueMoveRecord),
@@ -54,7 +54,7 @@ pub struct Row<'a> {
     plugin: Option<&'a str>,
     node: Option<&'a str>,
     status: Option<&'a Status>,
-    points: Option<i64>,
+    score: Option<i64>,
     /// The node's index among the scored nodes.
     scored: Option<usize>,
     victim: Option<&'a Pod>,
@@ -140,33 +140,39 @@ impl EventValue {
 
 impl<'a> EvalContext<'a> {
     /// Creates the context for a completed phase of a cycle.
-    pub const fn phase(trace: &'a CycleTrace, phase: Phase, around: SharedContext<'a>) -> Self {
-        Self { what: What::Phase(trace, phase), around }
+    pub const fn phase(trace: &'a CycleTrace, phase: Phase, shared: SharedContext<'a>) -> Self {
+        Self { subject: Subject::Phase(trace, phase), shared }
     }
 
     /// Creates the context for the end of a cycle. `trace` is used only if it belongs to that cycle.
-    pub fn outcome(line: &'a CycleSummary, trace: Option<&'a CycleTrace>, around: SharedContext<'a>) -> Self {
-        let trace = trace.filter(|trace| trace.number == line.number);
-        Self { what: What::Outcome(line, trace), around }
+    pub fn outcome(
+        record: &'a CycleSummary,
+        trace: Option<&'a CycleTrace>,
+        shared: SharedContext<'a>,
+    ) -> Self {
+        let trace = trace.filter(|trace| trace.number == record.number);
+        Self { subject: Subject::Outcome(record, trace), shared }
     }
 
     /// Creates the context for a queue move or a queueing hint evaluation.
-    pub const fn queue_move(line: &'a QueueMoveRecord, around: SharedContext<'a>) -> Self {
-        Self { what: What::Move(line), around }
+    pub const fn queue_move(record: &'a QueueMoveRecord, shared: SharedContext<'a>) -> Self {
+        Self { subject: Subject::Move(record), shared }
     }
 
     /// Creates the context for a watch event.
-    pub const fn change(event: &'a WatchEvent, around: SharedContext<'a>) -> Self {
-        Self { what: What::Change(event), around }
+    pub const fn change(event: &'a WatchEvent, shared: SharedContext<'a>) -> Self {
+        Self { subject: Subject::Change(event), shared }
     }
 
     /// Describes the location, for example `Filter of shop/web (cycle 3)`.
-    pub fn place(&self) -> String {
-        match self.what {
-            What::Phase(trace, phase) => format!("{phase} of {} (cycle {})", trace.pod_key(), trace.number),
-            What::Outcome(line, _) => format!("the end of cycle {} ({})", line.number, line.pod),
-            What::Move(line) => format!("a move of {} in the queue", line.pod),
-            What::Change(event) => {
+    pub fn location(&self) -> String {
+        match self.subject {
+            Subject::Phase(trace, phase) => {
+                format!("{phase} of {} (cycle {})", trace.pod_key(), trace.number)
+            }
+            Subject::Outcome(record, _) => format!("the end of cycle {} ({})", record.number, record.pod),
+            Subject::Move(record) => format!("a move of {} in the queue", record.pod),
+            Subject::Change(event) => {
                 let object = event.object();
                 format!("a change of {} {}", object.kind().as_str().to_lowercase(), object.key())
             }
@@ -175,15 +181,15 @@ impl<'a> EvalContext<'a> {
 
     /// Returns the pod that the context refers to.
     fn pod(&self) -> Option<&'a Arc<Pod>> {
-        match self.what {
-            What::Phase(trace, _) => Some(&trace.pod_info.pod),
-            What::Outcome(line, trace) => match trace {
+        match self.subject {
+            Subject::Phase(trace, _) => Some(&trace.pod_info.pod),
+            Subject::Outcome(record, trace) => match trace {
                 Some(trace) => Some(&trace.pod_info.pod),
-                None => self.around.objects.pods.get(&line.pod),
+                None => self.shared.objects.pods.get(&record.pod),
             },
-            What::Move(line) => self.around.objects.pods.get(&line.pod),
-            What::Change(event) => match event.object() {
-                schedscope_api::Object::Pod(pod) => Some(pod),
+            Subject::Move(record) => self.shared.objects.pods.get(&record.pod),
+            Subject::Change(event) => match event.object() {
+                Object::Pod(pod) => Some(pod),
                 _ => None,
             },
         }
@@ -194,31 +200,29 @@ impl<'a> EvalContext<'a> {
         fn name(key: &NamespacedName) -> (&str, &str) {
             (&key.namespace, &key.name)
         }
-        match self.what {
-            What::Outcome(line, _) => Some(name(&line.pod)),
-            What::Move(line) => match &line.entry {
-                QueueMove::Entered { .. } | QueueMove::Judged { .. } => Some(name(&line.pod)),
-            },
-            What::Phase(..) | What::Change(_) => {
+        match self.subject {
+            Subject::Outcome(record, _) => Some(name(&record.pod)),
+            Subject::Move(record) => Some(name(&record.pod)),
+            Subject::Phase(..) | Subject::Change(_) => {
                 self.pod().map(|pod| (&*pod.metadata.namespace, &*pod.metadata.name))
             }
         }
     }
 
     fn trace(&self) -> Option<&'a CycleTrace> {
-        match self.what {
-            What::Phase(trace, _) => Some(trace),
-            What::Outcome(_, trace) => trace,
-            What::Move(_) | What::Change(_) => None,
+        match self.subject {
+            Subject::Phase(trace, _) => Some(trace),
+            Subject::Outcome(_, trace) => trace,
+            Subject::Move(_) | Subject::Change(_) => None,
         }
     }
 
     /// Returns whether the cycle has reached `phase`.
     fn has_reached(&self, phase: Phase) -> bool {
-        match self.what {
-            What::Phase(_, done) => done >= phase,
-            What::Outcome(..) => true,
-            What::Move(_) | What::Change(_) => false,
+        match self.subject {
+            Subject::Phase(_, done) => done >= phase,
+            Subject::Outcome(..) => true,
+            Subject::Move(_) | Subject::Change(_) => false,
         }
     }
 
@@ -231,7 +235,7 @@ impl<'a> EvalContext<'a> {
     pub fn field(&self, field: Field, row: Option<&Row<'a>>) -> Option<Value<'a>> {
         let number = |number: u64| Value::Number(i64::try_from(number).unwrap_or(i64::MAX));
         let count = |n: usize| number(n as u64);
-        let counts = &self.around.counts;
+        let counts = &self.shared.counts;
         let trace = self.trace();
         Some(match field {
             Field::Pod => {
@@ -243,20 +247,20 @@ impl<'a> EvalContext<'a> {
             Field::Attempts => Value::Number(trace?.attempt.into()),
             Field::Waited => Value::Millis(i64::try_from(trace?.queued_for.as_millis()).unwrap_or(i64::MAX)),
             Field::Profile => Value::Text(&self.pod()?.spec.scheduler_name),
-            Field::Cycle => match self.what {
-                What::Phase(trace, _) => number(trace.number),
-                What::Outcome(line, _) => number(line.number),
-                What::Move(_) | What::Change(_) => number(counts.cycles),
+            Field::Cycle => match self.subject {
+                Subject::Phase(trace, _) => number(trace.number),
+                Subject::Outcome(record, _) => number(record.number),
+                Subject::Move(_) | Subject::Change(_) => number(counts.cycles),
             },
-            Field::Point => match self.what {
-                What::Phase(_, phase) => Value::Text(phase.as_str()),
+            Field::Point => match self.subject {
+                Subject::Phase(_, phase) => Value::Text(phase.as_str()),
                 _ => return None,
             },
             Field::Plugin => Value::Text(row?.plugin?),
             Field::Node => Value::Text(row.and_then(|row| row.node).or_else(|| self.node())?),
             Field::Code => Value::Text(row?.status?.code().as_str()),
             Field::Reason => Value::Reasons(row?.status?.reasons()),
-            Field::Points => Value::Number(row?.points?),
+            Field::Points => Value::Number(row?.score?),
             Field::Total => {
                 let totals = &trace?.score.as_ref()?.scores.totals;
                 Value::Number(*totals.get(row?.scored?)?)
@@ -268,12 +272,12 @@ impl<'a> EvalContext<'a> {
                 let selection = trace?.selection.as_ref()?;
                 Value::Number(selection.total? - selection.runner_up.as_ref()?.1)
             }
-            Field::Preemption => match self.what {
-                What::Phase(trace, Phase::PostFilter) => {
+            Field::Preemption => match self.subject {
+                Subject::Phase(trace, Phase::PostFilter) => {
                     let nominated = trace.post_filter.as_ref()?.nominated_node.as_deref();
                     Value::Flag(nominated.is_some_and(|node| !node.is_empty()))
                 }
-                What::Phase(..) => Value::Flag(false),
+                Subject::Phase(..) => Value::Flag(false),
                 _ => return None,
             },
             Field::Victim => {
@@ -281,25 +285,25 @@ impl<'a> EvalContext<'a> {
                 Value::Name(&metadata.namespace, &metadata.name)
             }
             Field::Nominated => Value::Text(self.nominated()?),
-            Field::Outcome => match self.what {
-                What::Outcome(line, _) => Value::Text(outcome_name(&line.outcome)),
+            Field::Outcome => match self.subject {
+                Subject::Outcome(record, _) => Value::Text(outcome_name(&record.outcome)),
                 _ => return None,
             },
-            Field::Message => match self.what {
-                What::Outcome(line, _) => Value::Text(message(&line.outcome)),
+            Field::Message => match self.subject {
+                Subject::Outcome(record, _) => Value::Text(message(&record.outcome)),
                 _ => return None,
             },
-            Field::Event => match self.what {
-                What::Move(line) => match &line.entry {
+            Field::Event => match self.subject {
+                Subject::Move(record) => match &record.entry {
                     QueueMove::Entered { event, .. } | QueueMove::Judged { event, .. } => {
                         Value::Event(EventValue::from_cluster_event(event))
                     }
                 },
-                What::Change(event) => Value::Event(EventValue::from_watch_event(event)),
+                Subject::Change(event) => Value::Event(EventValue::from_watch_event(event)),
                 _ => return None,
             },
-            Field::Queue => match self.what {
-                What::Move(line) => match &line.entry {
+            Field::Queue => match self.subject {
+                Subject::Move(record) => match &record.entry {
                     QueueMove::Entered { queue, .. } => Value::Text(queue.as_str()),
                     QueueMove::Judged { .. } => return None,
                 },
@@ -315,18 +319,18 @@ impl<'a> EvalContext<'a> {
 
     /// Returns the node that the context itself refers to.
     fn node(&self) -> Option<&'a str> {
-        match self.what {
-            What::Phase(..) => self.chosen(),
-            What::Outcome(line, _) => match &line.outcome {
+        match self.subject {
+            Subject::Phase(..) => self.chosen(),
+            Subject::Outcome(record, _) => match &record.outcome {
                 CycleOutcome::Bound { node } => Some(node),
                 _ => None,
             },
-            What::Change(event) => match event.object() {
-                schedscope_api::Object::Node(node) => Some(&node.metadata.name),
-                schedscope_api::Object::Pod(pod) if pod.is_assigned() => Some(&pod.spec.node_name),
+            Subject::Change(event) => match event.object() {
+                Object::Node(node) => Some(&node.metadata.name),
+                Object::Pod(pod) if pod.is_assigned() => Some(&pod.spec.node_name),
                 _ => None,
             },
-            What::Move(_) => None,
+            Subject::Move(_) => None,
         }
     }
 
@@ -343,9 +347,9 @@ impl<'a> EvalContext<'a> {
             return Some(nominated);
         }
         let key = trace.pod_key();
-        let before = self.around.history.iter().rev();
-        let mut before = before.filter(|line| line.number < trace.number && line.pod == key);
-        before.find_map(|line| line.host.as_deref())
+        let before = self.shared.history.iter().rev();
+        let mut before = before.filter(|record| record.number < trace.number && record.pod == key);
+        before.find_map(|record| record.host.as_deref())
     }
 
     fn nominated(&self) -> Option<&'a str> {
@@ -362,45 +366,46 @@ impl<'a> EvalContext<'a> {
     pub fn score(&self, kind: ScoreKind, plugin: &str, row: Option<&Row<'a>>) -> Option<Value<'a>> {
         let score = self.trace()?.score.as_ref()?;
         let scored = row?.scored?;
-        let of = score.scores.plugins.iter().find(|scores| scores.plugin.eq_ignore_ascii_case(plugin));
-        let Some(of) = of else {
+        let plugin_scores =
+            score.scores.plugins.iter().find(|scores| scores.plugin.eq_ignore_ascii_case(plugin));
+        let Some(plugin_scores) = plugin_scores else {
             // An extender has no separate raw, normalized and weighted scores.
-            let (_, points) = score.extenders.iter().find(|(name, _)| **name == *plugin)?;
-            return points.get(scored).map(|points| Value::Number(*points));
+            let (_, scores) = score.extenders.iter().find(|(name, _)| **name == *plugin)?;
+            return scores.get(scored).map(|score| Value::Number(*score));
         };
-        let normalized = || of.normalized.get(scored).copied();
+        let normalized = || plugin_scores.normalized.get(scored).copied();
         Some(Value::Number(match kind {
             ScoreKind::Normalized => normalized()?,
-            ScoreKind::Raw => of.raw.get(scored).copied()?,
-            ScoreKind::Weighted => normalized()?.saturating_mul(of.weight),
+            ScoreKind::Raw => plugin_scores.raw.get(scored).copied()?,
+            ScoreKind::Weighted => normalized()?.saturating_mul(plugin_scores.weight),
         }))
     }
 
-    /// Calls `see` with each row until it returns `true`. Returns whether it did.
-    pub fn rows(&self, see: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
-        match self.what {
-            What::Phase(trace, phase) => phase_rows(trace, phase, see),
-            What::Move(line) => match &line.entry {
-                QueueMove::Judged { answers, .. } => answers.iter().any(|answer| {
-                    let hint = match answer.result {
+    /// Calls `visit` with each row until it returns `true`. Returns whether it did.
+    pub fn rows(&self, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
+        match self.subject {
+            Subject::Phase(trace, phase) => phase_rows(trace, phase, visit),
+            Subject::Move(record) => match &record.entry {
+                QueueMove::Judged { answers, .. } => answers.iter().any(|outcome| {
+                    let hint = match outcome.result {
                         HintResult::Skip => "Skip",
                         HintResult::Queue | HintResult::Error(_) => "Queue",
                     };
-                    see(&Row { plugin: Some(answer.plugin), hint: Some(hint), ..Row::default() })
+                    visit(&Row { plugin: Some(outcome.plugin), hint: Some(hint), ..Row::default() })
                 }),
                 QueueMove::Entered { .. } => false,
             },
-            What::Outcome(..) | What::Change(_) => false,
+            Subject::Outcome(..) | Subject::Change(_) => false,
         }
     }
 }
 
-fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, see: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
+fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
     let host = trace.selection.as_ref().map(|selection| &*selection.host);
     let mut verdicts = |verdicts: Option<&'a Vec<PluginVerdict>>, node: Option<&'a str>| {
         verdicts.into_iter().flatten().any(|verdict| {
             let (plugin, status) = (Some(verdict.plugin), Some(&verdict.status));
-            see(&Row { plugin, status, node, ..Row::default() })
+            visit(&Row { plugin, status, node, ..Row::default() })
         })
     };
     match phase {
@@ -415,71 +420,73 @@ fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, see: &mut dyn FnMut(&Row<
             .post_bind
             .iter()
             .flatten()
-            .any(|plugin| see(&Row { plugin: Some(plugin), node: host, ..Row::default() })),
-        Phase::Filter => filter_rows(trace, see),
+            .any(|plugin| visit(&Row { plugin: Some(plugin), node: host, ..Row::default() })),
+        Phase::Filter => filter_rows(trace, visit),
         Phase::PostFilter => {
             verdicts(trace.post_filter.as_ref().map(|post_filter| &post_filter.verdicts), None)
-                || victim_rows(trace, see)
+                || victim_rows(trace, visit)
         }
-        Phase::Score => score_rows(trace, see),
+        Phase::Score => score_rows(trace, visit),
         Phase::Select => {
             let scored = trace
                 .score
                 .as_ref()
                 .and_then(|score| score.nodes.iter().position(|node| Some(&**node) == host));
-            see(&Row { node: host, scored, ..Row::default() })
+            visit(&Row { node: host, scored, ..Row::default() })
         }
     }
 }
 
-fn filter_rows<'a>(trace: &'a CycleTrace, see: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
+fn filter_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
     static SUCCESS: Status = Status::SUCCESS;
     let Some(filter) = &trace.filter else { return false };
-    let asked = || filter.plugins.iter().filter(|plugin| !filter.skipped.contains(*plugin));
+    let enabled = || filter.plugins.iter().filter(|plugin| !filter.skipped.contains(*plugin));
     for (verdict, node) in filter.verdicts.iter().zip(trace.nodes()) {
         let node = Some(&**node.name());
-        let by = match verdict {
+        let rejection = match verdict {
             NodeVerdict::Feasible => None,
             NodeVerdict::Rejected(status) => Some(status),
             NodeVerdict::Excluded | NodeVerdict::NotEvaluated => continue,
         };
-        let agreed = asked().take_while(|plugin| by.is_none_or(|status| status.plugin() != **plugin));
-        let mut rows = agreed.map(|plugin| (*plugin, &SUCCESS)).chain(by.map(|by| (by.plugin(), by)));
-        let is_seen = rows.any(|(plugin, status)| see(&row_of(plugin, status, node)));
-        if is_seen {
+        let passed =
+            enabled().take_while(|plugin| rejection.is_none_or(|status| status.plugin() != **plugin));
+        let mut rows = passed
+            .map(|plugin| (*plugin, &SUCCESS))
+            .chain(rejection.map(|rejection| (rejection.plugin(), rejection)));
+        if rows.any(|(plugin, status)| visit(&row_of(plugin, status, node))) {
             return true;
         }
     }
-    filter.by_extenders.iter().any(|(node, status)| see(&row_of(status.plugin(), status, Some(node))))
+    filter.by_extenders.iter().any(|(node, status)| visit(&row_of(status.plugin(), status, Some(node))))
 }
 
 fn row_of<'a>(plugin: &'a str, status: &'a Status, node: Option<&'a str>) -> Row<'a> {
     Row { plugin: Some(plugin), status: Some(status), node, ..Row::default() }
 }
 
-fn victim_rows<'a>(trace: &'a CycleTrace, see: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
+fn victim_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
     let Some(evidence) = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref())
     else {
         return false;
     };
-    let is_taken = |node: &schedscope_api::Str| evidence.selected.as_ref() == Some(node);
-    evidence.candidates.iter().filter(|candidate| is_taken(&candidate.node_name)).any(|candidate| {
+    let selected = evidence.selected.as_ref();
+    evidence.candidates.iter().filter(|candidate| selected == Some(&candidate.node_name)).any(|candidate| {
         candidate.victims.pods.iter().any(|victim| {
             let node = Some(&*candidate.node_name);
-            see(&Row { victim: Some(&victim.pod), node, ..Row::default() })
+            visit(&Row { victim: Some(&victim.pod), node, ..Row::default() })
         })
     })
 }
 
-fn score_rows<'a>(trace: &'a CycleTrace, see: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
+fn score_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
     let Some(score) = &trace.score else { return false };
     score.nodes.iter().enumerate().any(|(i, node)| {
         score.scores.plugins.iter().any(|plugin| {
-            let points = plugin.normalized.get(i).copied();
-            see(&Row {
+            let score = plugin.normalized.get(i).copied();
+            visit(&Row {
                 plugin: Some(plugin.plugin),
                 node: Some(node),
-                points,
+                score,
                 scored: Some(i),
                 ..Row::default()
             })

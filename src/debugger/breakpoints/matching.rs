@@ -6,50 +6,40 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_api::watch::WatchEvent;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleTrace, Phase};
 
-use super::scene::{EvalContext, SharedContext, phases_done};
-use super::{Condition, Hit};
+use super::condition::Condition;
+use super::context::{EvalContext, SharedContext, phases_done};
+use super::eval::Hit;
 
 /// A cycle number, the cycle's pod, and the phase that it has reached.
-pub type Place = (u64, NamespacedName, Phase);
-
-/// Returns the location of the latest cycle.
-pub fn place_in(scheduler: &Scheduler) -> Option<Place> {
-    scheduler.newest_trace().map(|trace| (trace.number, trace.pod_key(), trace.phase))
-}
+pub(crate) type CyclePhase = (u64, NamespacedName, Phase);
 
 /// A snapshot of the scheduler's progress, used to detect what is new.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Before {
+pub struct Progress {
     n_moves: u64,
     n_outcomes: u64,
     /// The latest cycle and the phase that it had reached.
-    attempt: Option<Place>,
+    pub(crate) phase: Option<CyclePhase>,
     is_in_group: bool,
 }
 
-impl Before {
-    /// Captures the current progress of a sandbox's scheduler.
-    pub fn of(simulator: &Simulator) -> Self {
-        Self::of_scheduler(simulator.scheduler())
-    }
-
+impl Progress {
     /// Captures the current progress of a scheduler.
-    pub fn of_scheduler(scheduler: &Scheduler) -> Self {
+    pub fn of(scheduler: &Scheduler) -> Self {
         Self {
             n_moves: scheduler.n_moves(),
             n_outcomes: scheduler.n_outcomes(),
-            attempt: place_in(scheduler),
+            phase: scheduler.newest_trace().map(|trace| (trace.number, trace.pod_key(), trace.phase)),
             is_in_group: scheduler.is_in_group_cycle(),
         }
     }
 
     /// Returns whether a phase of `trace` ran after this snapshot.
     fn is_new(&self, trace: &CycleTrace, phase: Phase) -> bool {
-        match &self.attempt {
+        match &self.phase {
             Some((number, _, _)) if *number > trace.number => false,
             // The members of a pod group share a cycle number, and each may be tried in several placements.
             Some((number, pod, done))
@@ -64,7 +54,7 @@ impl Before {
     /// Returns whether traces may have been overwritten since this snapshot, because the members of a pod
     /// group are scheduled in one step.
     pub fn needs_phases(&self, scheduler: &Scheduler) -> bool {
-        let last = self.attempt.as_ref().map_or(0, |(number, ..)| *number);
+        let last = self.phase.as_ref().map_or(0, |(number, ..)| *number);
         self.is_in_group
             || scheduler.is_in_group_cycle()
             || scheduler.newest_trace().is_some_and(|trace| trace.number > last + 1)
@@ -73,51 +63,52 @@ impl Before {
 
 /// A location at which conditions matched.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct Match {
     /// The cycle and phase. `None` if the match is in the operation's results rather than in a phase.
-    pub at: Option<Place>,
+    pub(crate) phase: Option<CyclePhase>,
     /// Whether no further phase of the operation follows.
-    pub is_last: bool,
+    pub(crate) is_last: bool,
     /// The conditions that matched, each with its hit.
     pub(crate) hits: Vec<(Condition, Hit)>,
 }
 
-impl Found {
+impl Match {
     /// Returns the hit for a condition, if it matched here.
     pub fn hit_of(&self, condition: &Condition) -> Option<&Hit> {
-        self.hits.iter().find(|(known, _)| known == condition).map(|(_, hit)| hit)
+        self.hits.iter().find(|(matched, _)| matched == condition).map(|(_, hit)| hit)
     }
 }
 
 /// Returns every location since `before` at which any of the conditions matched, in order. `events` holds the
 /// watch events received since then.
-pub fn places(
+pub(crate) fn find_matches(
     conditions: &[&Condition],
-    before: &Before,
+    before: &Progress,
     scheduler: &Scheduler,
     events: &[WatchEvent],
-) -> Vec<Found> {
-    let around = SharedContext::new(scheduler);
+) -> Vec<Match> {
+    let shared = SharedContext::new(scheduler);
     let trace = scheduler.newest_trace();
     let mut found = Vec::new();
     let phases: Vec<Phase> = trace.into_iter().flat_map(phases_done).collect();
     let mut last_phase = None;
     for (i, phase) in phases.iter().enumerate() {
         let Some(trace) = trace.filter(|trace| before.is_new(trace, *phase)) else { continue };
-        let scene = EvalContext::phase(trace, *phase, around);
+        let context = EvalContext::phase(trace, *phase, shared);
         let earlier = i
             .checked_sub(1)
             .and_then(|i| phases.get(i))
-            .map(|phase| EvalContext::phase(trace, *phase, around));
-        let was_true = |condition: &Condition| earlier.as_ref().is_some_and(|scene| condition.is_true(scene));
+            .map(|phase| EvalContext::phase(trace, *phase, shared));
+        let was_true =
+            |condition: &Condition| earlier.as_ref().is_some_and(|context| condition.is_true(context));
         let hits = conditions
             .iter()
-            .filter_map(|condition| Some(((*condition).clone(), condition.hit(&scene)?)))
+            .filter_map(|condition| Some(((*condition).clone(), condition.hit(&context)?)))
             .filter(|(condition, _)| !was_true(condition));
         let hits: Vec<_> = hits.collect();
         let is_last = i + 1 == phases.len();
         if !hits.is_empty() {
-            found.push(Found { at: Some((trace.number, trace.pod_key(), *phase)), is_last, hits });
+            found.push(Match { phase: Some((trace.number, trace.pod_key(), *phase)), is_last, hits });
             last_phase = is_last.then_some(found.len() - 1);
         }
     }
@@ -131,7 +122,7 @@ pub fn places(
                 }
             }
         }
-        None if !after.is_empty() => found.push(Found { at: None, is_last: true, hits: after }),
+        None if !after.is_empty() => found.push(Match { phase: None, is_last: true, hits: after }),
         None => {}
     }
     found
@@ -140,23 +131,23 @@ pub fn places(
 /// Evaluates conditions against an operation's results: cycle outcomes, queue moves and cluster events.
 fn after_phases(
     conditions: &[&Condition],
-    before: &Before,
+    before: &Progress,
     scheduler: &Scheduler,
     events: &[WatchEvent],
 ) -> Vec<(Condition, Hit)> {
-    let around = SharedContext::new(scheduler);
+    let shared = SharedContext::new(scheduler);
     let trace = scheduler.newest_trace();
     let history = scheduler.history();
     let n_new = scheduler.n_outcomes().saturating_sub(before.n_outcomes);
     let skipped = history.len().saturating_sub(usize::try_from(n_new).unwrap_or(usize::MAX));
-    let ends = history.iter().skip(skipped).map(|line| EvalContext::outcome(line, trace, around));
-    let moves = scheduler.moves_after(before.n_moves).map(|line| EvalContext::queue_move(line, around));
-    let changes = events.iter().map(|event| EvalContext::change(event, around));
-    let scenes: Vec<EvalContext<'_>> = changes.chain(moves).chain(ends).collect();
+    let ends = history.iter().skip(skipped).map(|record| EvalContext::outcome(record, trace, shared));
+    let moves = scheduler.moves_after(before.n_moves).map(|record| EvalContext::queue_move(record, shared));
+    let changes = events.iter().map(|event| EvalContext::change(event, shared));
+    let contexts: Vec<EvalContext<'_>> = changes.chain(moves).chain(ends).collect();
     conditions
         .iter()
         .filter_map(|condition| {
-            let hit = scenes.iter().find_map(|scene| condition.hit(scene))?;
+            let hit = contexts.iter().find_map(|context| condition.hit(context))?;
             Some(((*condition).clone(), hit))
         })
         .collect()
@@ -164,9 +155,9 @@ fn after_phases(
 
 /// Returns the evaluation contexts of the latest cycle so far, for watches.
 pub(super) fn current_contexts(scheduler: &Scheduler) -> Vec<EvalContext<'_>> {
-    let around = SharedContext::new(scheduler);
+    let shared = SharedContext::new(scheduler);
     let Some(trace) = scheduler.newest_trace() else { return Vec::new() };
-    let ends = scheduler.history().back().filter(|line| line.number == trace.number);
-    let ends = ends.map(|line| EvalContext::outcome(line, Some(trace), around));
-    phases_done(trace).map(|phase| EvalContext::phase(trace, phase, around)).chain(ends).collect()
+    let ends = scheduler.history().back().filter(|record| record.number == trace.number);
+    let ends = ends.map(|record| EvalContext::outcome(record, Some(trace), shared));
+    phases_done(trace).map(|phase| EvalContext::phase(trace, phase, shared)).chain(ends).collect()
 }

@@ -30,76 +30,76 @@ pub const READ_ANNOTATIONS: &[&str] = &[
 ];
 
 /// The prefix of a masked value, followed by its digest.
-const HIDDEN: &str = "hidden:";
+const MASK_PREFIX: &str = "hidden:";
 
 /// Options for masking objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Slim {
+pub struct Masking {
     /// Annotations to preserve in addition to [`READ_ANNOTATIONS`], for custom plugins.
-    pub kept_annotations: BTreeSet<String>,
+    pub preserved_annotations: BTreeSet<String>,
 }
 
-impl Slim {
+impl Masking {
     /// Returns the object in its masked form, for recording.
     pub fn object<'a>(&self, object: &'a Object) -> Cow<'a, Object> {
-        let hides_annotations = self.hides_any(&object.metadata().annotations);
-        let hides_volumes = matches!(object, Object::Pod(pod) if has_hidden_options(pod));
-        let hides_parameters = has_hidden_parameters(object);
+        let masks_annotations = self.has_unmasked_annotations(&object.metadata().annotations);
+        let masks_volumes = matches!(object, Object::Pod(pod) if has_unmasked_options(pod));
+        let masks_parameters = has_unmasked_parameters(object);
         // The metadata that a template copies to its claims.
-        let hides_template = matches!(object, Object::ResourceClaimTemplate(template)
-            if self.hides_any(&template.spec.metadata.annotations));
-        let hides_life = has_non_scheduler_fields(object);
-        let hides_urls = has_url_credentials(object);
-        if !(hides_annotations
-            || hides_volumes
-            || hides_parameters
-            || hides_template
-            || hides_life
-            || hides_urls)
+        let masks_template = matches!(object, Object::ResourceClaimTemplate(template)
+            if self.has_unmasked_annotations(&template.spec.metadata.annotations));
+        let masks_runtime_fields = has_runtime_fields(object);
+        let masks_urls = has_url_credentials(object);
+        if !(masks_annotations
+            || masks_volumes
+            || masks_parameters
+            || masks_template
+            || masks_runtime_fields
+            || masks_urls)
         {
             return Cow::Borrowed(object);
         }
         let mut object = object.clone();
-        if hides_annotations {
+        if masks_annotations {
             self.mask_annotations(object.metadata_mut());
         }
-        if hides_volumes && let Object::Pod(pod) = &mut object {
+        if masks_volumes && let Object::Pod(pod) = &mut object {
             mask_options(Arc::make_mut(pod));
         }
-        if hides_parameters {
+        if masks_parameters {
             mask_parameters(&mut object);
         }
-        if hides_urls {
+        if masks_urls {
             redact_urls(&mut object);
         }
-        if hides_life {
+        if masks_runtime_fields {
             mask_runtime_fields(&mut object);
         }
-        if hides_template && let Object::ResourceClaimTemplate(template) = &mut object {
+        if masks_template && let Object::ResourceClaimTemplate(template) = &mut object {
             self.mask_annotations(&mut Arc::make_mut(template).spec.metadata);
         }
         Cow::Owned(object)
     }
 
-    fn keeps(&self, key: &str) -> bool {
-        READ_ANNOTATIONS.contains(&key) || self.kept_annotations.contains(key)
+    fn preserves(&self, key: &str) -> bool {
+        READ_ANNOTATIONS.contains(&key) || self.preserved_annotations.contains(key)
     }
 
-    fn hides_any(&self, annotations: &Labels) -> bool {
-        annotations.iter().any(|(key, text)| !self.keeps(key) && !is_hidden(text))
+    fn has_unmasked_annotations(&self, annotations: &Labels) -> bool {
+        annotations.iter().any(|(key, text)| !self.preserves(key) && !is_masked(text))
     }
 
     fn mask_annotations(&self, metadata: &mut ObjectMeta) {
         for (key, text) in &mut metadata.annotations {
-            if !self.keeps(key) && !is_hidden(text) {
-                *text = Str::from(hidden(text));
+            if !self.preserves(key) && !is_masked(text) {
+                *text = Str::from(masked(text));
             }
         }
     }
 }
 
 /// Returns whether an object has fields that only kubelets and controllers read.
-fn has_non_scheduler_fields(object: &Object) -> bool {
+fn has_runtime_fields(object: &Object) -> bool {
     match object {
         Object::Pod(pod) => pod.spec.restart_policy.is_some(),
         Object::PodDisruptionBudget(budget) => {
@@ -126,13 +126,13 @@ fn mask_runtime_fields(object: &mut Object) {
 }
 
 /// Returns whether a value is already masked.
-fn is_hidden(text: &str) -> bool {
-    text.strip_prefix(HIDDEN)
+fn is_masked(text: &str) -> bool {
+    text.strip_prefix(MASK_PREFIX)
         .is_some_and(|digits| digits.len() == 16 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-fn hidden(text: &str) -> String {
-    format!("{HIDDEN}{:016x}", Digest::new().str(text).finish())
+fn masked(text: &str) -> String {
+    format!("{MASK_PREFIX}{:016x}", Digest::new().str(text).finish())
 }
 
 /// The fields of volume sources that hold a URL.
@@ -178,24 +178,24 @@ fn redact_urls(object: &mut Object) {
 /// Volume sources and their fields that hold driver-specific options.
 const OPTIONS: &[(&str, &str)] = &[("csi", "volumeAttributes"), ("flexVolume", "options")];
 
-fn has_hidden_options(pod: &Pod) -> bool {
+fn has_unmasked_options(pod: &Pod) -> bool {
     pod.spec.volumes.iter().any(|volume| {
         OPTIONS.iter().any(|(source, options)| {
             let options = volume.get(*source).and_then(|source| source.get(*options));
-            options.and_then(Value::as_object).is_some_and(hides_any_of)
+            options.and_then(Value::as_object).is_some_and(has_unmasked_values)
         }) || volume
             .get("ephemeral")
             .and_then(|source| source.pointer(TEMPLATE_ANNOTATIONS))
             .and_then(Value::as_object)
-            .is_some_and(hides_any_of)
+            .is_some_and(has_unmasked_values)
     })
 }
 
 /// JSON pointer to the annotations in an ephemeral volume's claim template.
 const TEMPLATE_ANNOTATIONS: &str = "/volumeClaimTemplate/metadata/annotations";
 
-fn hides_any_of(options: &Map<String, Value>) -> bool {
-    options.values().any(|value| !value.as_str().is_some_and(is_hidden))
+fn has_unmasked_values(options: &Map<String, Value>) -> bool {
+    options.values().any(|value| !value.as_str().is_some_and(is_masked))
 }
 
 fn mask_options(pod: &mut Pod) {
@@ -209,57 +209,57 @@ fn mask_options(pod: &mut Pod) {
 
 fn mask_all(options: Option<&mut Value>) {
     let Some(options) = options.and_then(Value::as_object_mut) else { return };
-    for value in options.values_mut().filter(|value| !value.as_str().is_some_and(is_hidden)) {
+    for value in options.values_mut().filter(|value| !value.as_str().is_some_and(is_masked)) {
         *value = Value::String(match &*value {
-            Value::String(text) => hidden(text),
-            other => hidden(&other.to_string()),
+            Value::String(text) => masked(text),
+            other => masked(&other.to_string()),
         });
     }
 }
 
 /// Returns whether an object has unmasked opaque device parameters. They may contain anything, and the
 /// scheduler only copies them.
-fn has_hidden_parameters(object: &Object) -> bool {
-    let is_open = |opaque: &Option<OpaqueDeviceConfiguration>| {
+fn has_unmasked_parameters(object: &Object) -> bool {
+    let is_unmasked = |opaque: &Option<OpaqueDeviceConfiguration>| {
         let parameters = opaque.as_ref().map(|opaque| &opaque.parameters);
         parameters
-            .is_some_and(|parameters| !parameters.is_null() && !parameters.as_str().is_some_and(is_hidden))
+            .is_some_and(|parameters| !parameters.is_null() && !parameters.as_str().is_some_and(is_masked))
     };
     match object {
-        Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_open(&config.opaque)),
+        Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_unmasked(&config.opaque)),
         Object::ResourceClaim(claim) => {
             let allocation = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.config);
-            claim.spec.devices.config.iter().any(|config| is_open(&config.opaque))
-                || allocation.into_iter().any(|config| is_open(&config.opaque))
+            claim.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
+                || allocation.into_iter().any(|config| is_unmasked(&config.opaque))
         }
         Object::ResourceClaimTemplate(template) => {
-            template.spec.spec.devices.config.iter().any(|config| is_open(&config.opaque))
+            template.spec.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
         }
         _ => false,
     }
 }
 
 fn mask_parameters(object: &mut Object) {
-    let hide = |opaque: &mut Option<OpaqueDeviceConfiguration>| {
+    let mask = |opaque: &mut Option<OpaqueDeviceConfiguration>| {
         let Some(opaque) = opaque else { return };
-        if !opaque.parameters.is_null() && !opaque.parameters.as_str().is_some_and(is_hidden) {
-            opaque.parameters = Value::String(hidden(&opaque.parameters.to_string()));
+        if !opaque.parameters.is_null() && !opaque.parameters.as_str().is_some_and(is_masked) {
+            opaque.parameters = Value::String(masked(&opaque.parameters.to_string()));
         }
     };
     match object {
         Object::DeviceClass(class) => {
-            Arc::make_mut(class).spec.config.iter_mut().for_each(|config| hide(&mut config.opaque));
+            Arc::make_mut(class).spec.config.iter_mut().for_each(|config| mask(&mut config.opaque));
         }
         Object::ResourceClaim(claim) => {
             let claim = Arc::make_mut(claim);
-            claim.spec.devices.config.iter_mut().for_each(|config| hide(&mut config.opaque));
+            claim.spec.devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
             if let Some(allocation) = &mut claim.status.allocation {
-                allocation.devices.config.iter_mut().for_each(|config| hide(&mut config.opaque));
+                allocation.devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
             }
         }
         Object::ResourceClaimTemplate(template) => {
             let devices = &mut Arc::make_mut(template).spec.spec.devices;
-            devices.config.iter_mut().for_each(|config| hide(&mut config.opaque));
+            devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
         }
         _ => {}
     }

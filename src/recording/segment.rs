@@ -4,7 +4,7 @@ use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_scheduler::framework::extender::ExtenderAnswer;
 use schedscope_scheduler::input::{Command, Input};
 
-use crate::Record;
+use crate::record::Record;
 
 /// The kind of a segment, determined by its first input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,8 +22,7 @@ pub enum SegmentKind {
 }
 
 impl SegmentKind {
-    /// Returns the kind of a segment that starts with `input`.
-    pub const fn of(input: &Input) -> Self {
+    const fn of(input: &Input) -> Self {
         match input {
             Input::Command(Command::ScheduleOne) => Self::Cycle,
             Input::Command(Command::NextPhase) => Self::Phase,
@@ -41,7 +40,7 @@ pub struct Segment {
     /// The time of the last input.
     pub at: Time,
     /// The segment kind.
-    pub lead: SegmentKind,
+    pub kind: SegmentKind,
     /// Input and digest records only.
     pub records: Vec<Record>,
 }
@@ -56,13 +55,34 @@ impl PartialEq for Segment {
 impl Eq for Segment {}
 
 impl Segment {
+    /// Creates an empty segment for `first`, which is input number `number` of the recording.
+    pub const fn starting_with(number: u64, at: Time, first: &Input) -> Self {
+        let is_load = number == 1 && matches!(first, Input::Added(_));
+        let kind = if is_load { SegmentKind::Load } else { SegmentKind::of(first) };
+        Self { number, at, kind, records: Vec::new() }
+    }
+
+    /// Whether the next input of the recording belongs to this segment.
+    pub fn continues_with(&self, at: Time, input: &Input) -> bool {
+        match self.kind {
+            SegmentKind::Load => matches!(input, Input::Added(_)),
+            _ => SegmentKind::of(input) == SegmentKind::Other && self.at == at,
+        }
+    }
+
+    /// Appends an input with the checksum of its effects.
+    pub fn push_input(&mut self, at: Time, input: Box<Input>, decided: Option<u32>) {
+        self.at = at;
+        self.records.push(Record::Input { at, input, decided });
+    }
+
     /// Whether the segment runs a scheduling cycle or phase.
     pub const fn is_step(&self) -> bool {
-        matches!(self.lead, SegmentKind::Cycle | SegmentKind::Phase)
+        matches!(self.kind, SegmentKind::Cycle | SegmentKind::Phase)
     }
 
     /// Returns the extender responses in the segment.
-    pub fn answers(&self) -> impl Iterator<Item = &ExtenderAnswer> {
+    pub fn extender_responses(&self) -> impl Iterator<Item = &ExtenderAnswer> {
         self.inputs().filter_map(|input| match input {
             Input::ExtenderAnswered { answer, .. } => Some(answer),
             _ => None,
@@ -71,15 +91,24 @@ impl Segment {
 
     /// Returns the segment's inputs.
     pub fn inputs(&self) -> impl Iterator<Item = &Input> {
+        self.timed_inputs().map(|(_, input, _)| input)
+    }
+
+    /// Returns each input with its time and the checksum of its effects.
+    pub fn timed_inputs(&self) -> impl Iterator<Item = (Time, &Input, Option<u32>)> {
         self.records.iter().filter_map(|record| match record {
-            Record::Input { input, .. } => Some(&**input),
+            Record::Input { at, input, decided } => Some((*at, &**input, *decided)),
             _ => None,
         })
     }
 
-    /// Returns the objects that the segment adds, updates or deletes.
+    /// Returns the objects that the segment adds, updates or deletes. Empty for the initial cluster state.
     pub fn changed(&self) -> Vec<(Kind, NamespacedName)> {
-        self.inputs().filter_map(changed_by).collect()
+        if self.kind == SegmentKind::Load {
+            Vec::new()
+        } else {
+            self.inputs().filter_map(changed_by).collect()
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use super::names::Names;
 use crate::encode::OwnFields;
 use crate::exact::Exact;
-use crate::slim::READ_ANNOTATIONS;
+use crate::mask::READ_ANNOTATIONS;
 use schedscope_api::{Kind, Object};
 
 /// Fields whose strings are preserved: API enum values, versions, times, quantities and driver names.
@@ -88,11 +88,10 @@ const NAME_ANNOTATIONS: &[&str] = &[
 ///
 /// # Errors
 /// Returns an error if the serialization round trip fails, which is not expected for any supported kind.
-pub(super) fn object(names: &mut Names, object: &Object) -> Result<Object, String> {
-    let text = |error: serde_json::Error| error.to_string();
-    let mut document = serde_json::to_value(Exact(&OwnFields(object))).map_err(text)?;
+pub(super) fn object(names: &mut Names, object: &Object) -> serde_json::Result<Object> {
+    let mut document = serde_json::to_value(Exact(&OwnFields(object)))?;
     fields(names, &mut document, Some(object.kind()));
-    Object::deserialize_kind(object.kind(), document).map_err(text)
+    Object::deserialize_kind(object.kind(), document)
 }
 
 /// Redacts the arguments of a plugin, or a part of them.
@@ -121,13 +120,13 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
         return;
     }
     // Device capacity names are defined by the drivers.
-    let is_of_devices =
+    let is_device_kind =
         matches!(kind, Some(Kind::ResourceSlice | Kind::ResourceClaim | Kind::ResourceClaimTemplate));
-    if key == "capacity" && is_of_devices {
+    if key == "capacity" && is_device_kind {
         return;
     }
     match value {
-        Value::String(text) => *text = single(names, key, text),
+        Value::String(text) => *text = string(names, key, text),
         Value::Array(items) => {
             for item in items {
                 element(names, key, item, kind);
@@ -144,7 +143,7 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
         }
         Value::Object(map) if key == "disruptedPods" => rename(map, |pod| names.name(pod)),
         Value::Object(map) if OPTIONS.contains(&key) => {
-            fields_of(names, map, kind);
+            map_fields(names, map, kind);
             rename(map, |option| names.name(option));
         }
         // In a selector requirement, the key determines how the values are redacted.
@@ -156,7 +155,7 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
 /// Redacts an element of a list.
 fn element(names: &mut Names, key: &str, item: &mut Value, kind: Option<Kind>) {
     match item {
-        Value::String(text) => *text = single(names, key, text),
+        Value::String(text) => *text = string(names, key, text),
         Value::Object(map) if key == "drivers" && kind == Some(Kind::CSINode) => {
             let name = map.get("name").cloned();
             requirement_or_fields(names, item, kind);
@@ -180,7 +179,7 @@ fn element(names: &mut Names, key: &str, item: &mut Value, kind: Option<Kind>) {
 fn requirement_or_fields(names: &mut Names, value: &mut Value, kind: Option<Kind>) {
     let Value::Object(map) = value else { return };
     let Some(key) = map.get("key").and_then(Value::as_str).map(str::to_owned) else {
-        fields_of(names, map, kind);
+        map_fields(names, map, kind);
         return;
     };
     let is_field = key == "metadata.name";
@@ -207,14 +206,14 @@ fn requirement_or_fields(names: &mut Names, value: &mut Value, kind: Option<Kind
     }
 }
 
-fn fields_of(names: &mut Names, map: &mut Map<String, Value>, kind: Option<Kind>) {
+fn map_fields(names: &mut Names, map: &mut Map<String, Value>, kind: Option<Kind>) {
     for (key, value) in map.iter_mut() {
         field(names, key, value, kind);
     }
 }
 
 /// Redacts a string that is the value or a list element of the field `key`.
-fn single(names: &mut Names, key: &str, text: &str) -> String {
+fn string(names: &mut Names, key: &str, text: &str) -> String {
     match key {
         _ if PRESERVED_FIELDS.contains(&key) => text.to_owned(),
         "uid" => names.uid(text),
@@ -256,8 +255,8 @@ fn rename(map: &mut Map<String, Value>, mut new_key: impl FnMut(&str) -> String)
 
 /// Redacts the body of an extender response. Invalid JSON is replaced by other invalid JSON.
 pub(super) fn extender_body(names: &mut Names, body: &str) -> String {
-    let Ok(mut answer) = serde_json::from_str::<Value>(body) else { return "{".to_owned() };
-    match &mut answer {
+    let Ok(mut response) = serde_json::from_str::<Value>(body) else { return "{".to_owned() };
+    match &mut response {
         Value::Array(priorities) => {
             for priority in priorities.iter_mut().filter_map(Value::as_object_mut) {
                 for (key, value) in priority.iter_mut() {
@@ -275,7 +274,7 @@ pub(super) fn extender_body(names: &mut Names, body: &str) -> String {
         Value::String(text) => *text = names.message(text),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
-    answer.to_string()
+    response.to_string()
 }
 
 fn extender_field(names: &mut Names, key: &str, value: &mut Value) {

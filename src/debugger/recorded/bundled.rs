@@ -8,16 +8,16 @@ pub struct Bundled {
     /// Name used on the command line.
     pub name: &'static str,
     /// One-line description.
-    pub about: &'static str,
+    pub description: &'static str,
     /// Contents of the recording file.
     pub bytes: &'static [u8],
 }
 
 macro_rules! bundled {
-    ($name:literal, $about:literal) => {
+    ($name:literal, $description:literal) => {
         Bundled {
             name: $name,
-            about: $about,
+            description: $description,
             bytes: include_bytes!(concat!(
                 env!("CARGO_MANIFEST_DIR"),
                 "/../../recordings/",

@@ -1,0 +1,103 @@
+//! Parsed breakpoint conditions and watch expressions.
+
+use std::fmt;
+
+use super::context::EvalContext;
+use super::eval::{self, Hit};
+use super::expr::{Expr, Operand};
+use super::parse::{self, ParseError};
+
+/// A parsed breakpoint condition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Condition {
+    text: String,
+    expr: Expr,
+}
+
+impl Condition {
+    /// Parses a condition.
+    ///
+    /// # Errors
+    /// Returns an error with the location of the problem if `text` is invalid.
+    pub fn parse(text: &str) -> Result<Self, ParseError> {
+        Ok(Self { text: text.trim().to_owned(), expr: parse::condition(text)? })
+    }
+
+    /// Returns the source text.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Returns the plugin names that the condition references.
+    pub(super) fn plugins(&self) -> Vec<&str> {
+        self.expr.plugins()
+    }
+
+    /// Returns the hit if the condition is true in `context`.
+    pub(super) fn hit(&self, context: &EvalContext<'_>) -> Option<Hit> {
+        eval::hit(&self.expr, context)
+    }
+
+    /// Returns whether the condition is true in `context`.
+    pub(super) fn is_true(&self, context: &EvalContext<'_>) -> bool {
+        eval::is_true(&self.expr, context)
+    }
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// A watch expression: a field or a condition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WatchExpression {
+    text: String,
+    kind: WatchKind,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum WatchKind {
+    Value(Operand),
+    Condition(Expr),
+}
+
+impl WatchExpression {
+    /// Parses a field such as `chosen` or `score(NodeResourcesFit)`, or a condition.
+    ///
+    /// # Errors
+    /// Returns an error with the location of the problem if `text` is invalid.
+    pub fn parse(text: &str) -> Result<Self, ParseError> {
+        let kind = match parse::value(text) {
+            Some(operand) => WatchKind::Value(operand),
+            None => WatchKind::Condition(parse::condition(text)?),
+        };
+        Ok(Self { text: text.trim().to_owned(), kind })
+    }
+
+    /// Returns the plugin names that the expression references.
+    pub(super) fn plugins(&self) -> Vec<&str> {
+        match &self.kind {
+            WatchKind::Value(operand) => operand.plugin().into_iter().collect(),
+            WatchKind::Condition(expr) => expr.plugins(),
+        }
+    }
+
+    /// Returns the source text.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Evaluates the expression over the contexts of one cycle, given oldest first. Returns `-` if there is
+    /// no value.
+    pub(super) fn value(&self, contexts: &[EvalContext<'_>]) -> String {
+        match &self.kind {
+            WatchKind::Value(operand) => eval::format_watch(operand, contexts),
+            WatchKind::Condition(expr) => {
+                let is_true = contexts.iter().any(|context| eval::is_true(expr, context));
+                if is_true { "yes" } else { "no" }.to_owned()
+            }
+        }
+    }
+}

@@ -1,0 +1,578 @@
+//! The debugger: a target with its history, breakpoints, marks and timeline.
+
+use std::sync::Arc;
+
+use schedscope_api::{Duration, Kind, NamespacedName, Time};
+use schedscope_recording::recorder::{InputLog, RecorderStatus, SharedInputLog};
+use schedscope_recording::{DIGEST_VERSION, Divergence, Header, HeaderError, MarkKind};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::{Edit, EditError};
+use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::runtime::Registry;
+
+use crate::branches::{self, BranchComparison, BranchView};
+use crate::breakpoints::{
+    BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, Progress, Stop,
+};
+use crate::cursor::{Cursor, Position, Step};
+use crate::history::{BranchId, Entry, History, HistoryLimits};
+use crate::live::{LIVE, LiveBranch, LiveUpdate};
+use crate::marks::{Mark, Marks};
+use crate::operation::{Operation, OperationResult};
+use crate::recorded::scan::{ScanProgress, ScanResult};
+use crate::recorded::{Ending, RecordedSession};
+use crate::search::{self, SearchQuery, SeekResult, SeekTo};
+use crate::target::Target;
+use crate::timeline::{Timeline, TimelineCache};
+
+/// The result of a forward step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepOutcome {
+    /// There was nothing to do.
+    Idle,
+    /// The step completed.
+    Moved,
+    /// A breakpoint was hit. See [`Debugger::stop`].
+    Stopped,
+}
+
+/// The state before a forward move, against which breakpoints are evaluated after it.
+#[derive(Debug)]
+pub struct MoveStart {
+    position: usize,
+    progress: Progress,
+}
+
+/// Steps, rewinds and branches a sandbox, a recording or the history of a live session.
+///
+/// Every operation is stored in a history; for a recording, the history also contains the future. Applying an
+/// operation at a past position, or on a recorded branch, starts a new branch. The debugger reads no wall clock
+/// to decide when to move: its owner sets the pace.
+#[derive(Debug)]
+pub struct Debugger {
+    cursor: Cursor,
+    breakpoints: Breakpoints,
+    /// The breakpoint hit that ended the last move, if any.
+    stop: Option<Stop>,
+    marks: Marks,
+    /// The branch and position whose marks were last reported.
+    reported_at: Option<(BranchId, usize)>,
+    timeline: TimelineCache,
+    last_search: Option<SearchQuery>,
+    /// The seek that waits for the background scan, with the branch and position at which it started.
+    pending_seek: Option<(SeekTo, (BranchId, usize))>,
+    /// Set if the history was loaded from a recording.
+    scan: Option<ScanProgress>,
+    /// Set if this is the history of a live session.
+    pub(crate) live: Option<LiveBranch>,
+    /// The header for recordings of forks, if forks can be recorded.
+    fork_header: Option<Header>,
+}
+
+impl Debugger {
+    /// Creates a debugger for a sandbox, with an empty history.
+    pub fn new(sandbox: Sandbox) -> Self {
+        Self::with_history(History::new(sandbox.into(), HistoryLimits::default()))
+    }
+
+    /// Opens a recording on its final branch, just after the initial cluster is loaded.
+    ///
+    /// # Errors
+    /// Returns an error if this build cannot create a scheduler from the recording's header.
+    pub fn of_recording(
+        recorded: &RecordedSession,
+        registry: &Registry,
+        limits: HistoryLimits,
+    ) -> Result<Self, HeaderError> {
+        let mut debugger = Self::with_history(recorded.history(registry, limits)?);
+        debugger.scan = Some(ScanProgress::new(recorded));
+        debugger.marks.all.clone_from(&recorded.marks);
+        debugger.cursor.stop_at_divergence();
+        Ok(debugger)
+    }
+
+    /// Creates the history of a live session from a clone of its scheduler, which has received no input yet.
+    /// `bytes_max` limits the estimated size of the retained inputs.
+    pub fn of_live(scheduler: Scheduler, header: &Header, bytes_max: usize) -> Self {
+        Self {
+            live: Some(LiveBranch::new(bytes_max)),
+            ..Self::with_history(LiveBranch::history(scheduler, header))
+        }
+    }
+
+    fn with_history(history: History<Target>) -> Self {
+        Self {
+            cursor: Cursor { history, mid_cycle: None },
+            breakpoints: Breakpoints::default(),
+            stop: None,
+            marks: Marks::default(),
+            reported_at: None,
+            timeline: TimelineCache::default(),
+            last_search: None,
+            pending_seek: None,
+            scan: None,
+            live: None,
+            fork_header: None,
+        }
+    }
+
+    /// Replaces the target and discards the history. Keeps the breakpoints and the job handle.
+    pub fn reset(&mut self, sandbox: Sandbox) {
+        let job = self.history().job().clone();
+        *self = Self { breakpoints: std::mem::take(&mut self.breakpoints), ..Self::new(sandbox) };
+        self.set_job(job);
+    }
+
+    /// Sets the handle through which long moves report progress and are canceled.
+    pub fn set_job(&mut self, job: JobHandle) {
+        self.cursor.history.set_job(job);
+    }
+
+    /// Makes forks of a recorded branch recordable, with a header based on `header`.
+    pub fn enable_fork_recording(&mut self, header: &Header) {
+        let app = env!("CARGO_PKG_VERSION").to_owned();
+        self.fork_header = Some(Header { app, digest_version: DIGEST_VERSION, ..header.clone() });
+    }
+
+    /// Returns the target at the current position. In the middle of a stored cycle, this is a copy.
+    pub fn target(&self) -> &Target {
+        self.cursor.target()
+    }
+
+    /// Returns the target mutably, for changes that do not affect the results of operations.
+    pub fn target_mut(&mut self) -> &mut Target {
+        self.cursor.target_mut()
+    }
+
+    /// Returns the history's own sandbox, which writes the recording, or `None` in a replay.
+    pub fn sandbox(&self) -> Option<&Sandbox> {
+        self.history().machine().sandbox()
+    }
+
+    /// Returns the history's own sandbox mutably, to end its recording or drain its change feed.
+    pub fn sandbox_mut(&mut self) -> Option<&mut Sandbox> {
+        self.cursor.history.machine_mut().sandbox_mut()
+    }
+
+    /// Returns the operations and checkpoints of all branches.
+    pub const fn history(&self) -> &History<Target> {
+        &self.cursor.history
+    }
+
+    /// Returns the current position.
+    pub fn position(&self) -> Position {
+        self.cursor.position()
+    }
+
+    fn branch_and_position(&self) -> (BranchId, usize) {
+        (self.history().branch(), self.history().position())
+    }
+
+    /// Whether the history continues after the current position.
+    pub fn is_past(&self) -> bool {
+        self.history().is_past()
+    }
+
+    /// Whether the current position is inside a cycle that is stored as one operation.
+    pub const fn is_mid_cycle(&self) -> bool {
+        self.cursor.mid_cycle.is_some()
+    }
+
+    /// Whether this is the last position of a recorded branch.
+    pub fn is_at_end_of_recording(&self) -> bool {
+        self.history().is_recorded() && self.cursor.is_at_end()
+    }
+
+    /// Whether an operation would extend the current branch rather than start a new one.
+    fn is_at_end_of_sandbox(&self) -> bool {
+        !self.history().is_recorded() && self.cursor.is_at_end()
+    }
+
+    /// Returns the next stored operation.
+    pub fn next_entry(&self) -> Option<&Entry<Target>> {
+        self.history().next_entry()
+    }
+
+    /// Returns how the recording ends, or `None` if the history was not loaded from one.
+    pub fn ending(&self) -> Option<&Ending> {
+        self.scan.as_ref().map(|scan| &scan.ending)
+    }
+
+    /// Returns the divergence from the recording, if the replay diverged at this position.
+    pub fn divergence(&self) -> Option<&Arc<Divergence>> {
+        self.history().machine().divergence()
+    }
+
+    /// Returns the percentage of the recording that has been scanned.
+    pub fn percent_scanned(&self) -> u8 {
+        self.scan.as_ref().map_or(100, ScanProgress::percent)
+    }
+
+    /// Returns the position up to which operation summaries are available.
+    fn scanned_to(&self) -> usize {
+        let scanned_to = self.scan.as_ref().and_then(|scan| scan.scanned_to(self.history().branch()));
+        scanned_to.unwrap_or(usize::MAX).min(self.history().end())
+    }
+
+    /// Merges a result of the background scan into the history.
+    pub fn apply_scan_result(&mut self, result: ScanResult) {
+        if let Some(scan) = &mut self.scan {
+            scan.apply(result, &mut self.cursor);
+        }
+    }
+
+    /// Returns the timeline of the current branch, updating it incrementally.
+    pub fn timeline(&mut self) -> Arc<Timeline> {
+        let scanned_to = self.scanned_to();
+        self.timeline.update(&self.cursor.history, scanned_to, &self.marks)
+    }
+
+    /// Returns the branches, or an empty list if there is only one.
+    pub fn branch_views(&self) -> Arc<[BranchView]> {
+        let has_branches = self.history().n_branches() > 1;
+        if has_branches { branches::views(self.history(), self.is_live()).into() } else { Arc::from([]) }
+    }
+
+    /// Compares two branches. Returns `None` if either does not exist or the job is canceled.
+    pub fn compare_branches(&self, branches: [usize; 2]) -> Option<BranchComparison> {
+        branches::compare(self.history(), branches)
+    }
+
+    /// Takes a step, and stops inside it if a breakpoint is hit.
+    pub fn step(&mut self, step: Step) -> StepOutcome {
+        let start = self.begin_move();
+        if !self.cursor.step(step) {
+            return StepOutcome::Idle;
+        }
+        if self.check_breakpoints(start) { StepOutcome::Stopped } else { StepOutcome::Moved }
+    }
+
+    /// Takes a step, ignoring breakpoints. Returns false if there is nothing to do.
+    pub fn step_unchecked(&mut self, step: Step) -> bool {
+        self.cursor.step(step)
+    }
+
+    /// Applies an operation, ignoring breakpoints. Starts a new branch if it differs from the next stored one.
+    pub fn apply(&mut self, op: Operation) -> OperationResult {
+        if self.history().is_recorded() {
+            let result = self.cursor.history.apply(Operation::Fork(self.fork_log().map(SharedInputLog::new)));
+            if matches!(op, Operation::Fork(_)) && !self.is_mid_cycle() {
+                return result;
+            }
+        }
+        self.cursor.apply(op)
+    }
+
+    /// Applies an operation. Returns whether a breakpoint was hit.
+    pub fn apply_checked(&mut self, op: Operation) -> bool {
+        let start = self.begin_move();
+        self.apply(op);
+        self.check_breakpoints(start)
+    }
+
+    /// Advances time to `to`, one timer at a time. Returns early if the job is canceled, if `should_continue`
+    /// returns false after a timer, or, with `true`, if a breakpoint is hit.
+    pub fn advance_to(&mut self, to: Time, mut should_continue: impl FnMut(&Target) -> bool) -> bool {
+        let millis = |duration: Duration| usize::try_from(duration.as_millis()).unwrap_or(usize::MAX);
+        let from = self.target().now();
+        while self.target().next_timeout().is_some_and(|(at, _)| at <= to) {
+            let (done, total) = (millis(self.target().now() - from), millis(to.saturating_since(from)));
+            if self.history().job().report(done, total).is_err() {
+                return false;
+            }
+            let is_stopped = self.apply_checked(Operation::NextTimeout);
+            if is_stopped || !should_continue(self.target()) {
+                return is_stopped;
+            }
+        }
+        to > self.target().now() && self.apply_checked(Operation::TimeTo(to))
+    }
+
+    /// Tries an edit on a copy if it would start a branch, because a failed edit must not create one.
+    ///
+    /// # Errors
+    /// Returns the edit's error.
+    pub fn validate_edit(&self, edit: &Edit) -> Result<(), EditError> {
+        if self.is_at_end_of_sandbox() {
+            return Ok(());
+        }
+        self.target().to_sandbox_without_controllers().edit(edit).map(drop)
+    }
+
+    /// Makes the next operation start a new branch.
+    pub fn begin_branch(&mut self) {
+        if self.is_at_end_of_sandbox() {
+            self.cursor.history.begin_branch();
+        }
+    }
+
+    /// Forks the current position into a sandbox on a new branch.
+    pub fn fork(&mut self) {
+        self.apply(Operation::Fork(None));
+    }
+
+    /// Returns an input log with the recorded inputs and marks up to the current position.
+    fn fork_log(&self) -> Option<InputLog> {
+        let header = self.fork_header.clone()?;
+        let history = self.history();
+        if history.start() > 0 {
+            return Some(InputLog::truncated().with_header(header));
+        }
+        let mut log = InputLog::in_memory().with_header(header);
+        let mut marks: Vec<&Mark> = self.marks().collect();
+        marks.sort_by_key(|mark| mark.position);
+        let mut marks = marks.into_iter().peekable();
+        for position in 0..=history.position() {
+            while let Some(mark) = marks.next_if(|mark| mark.position <= position) {
+                log.append_mark(mark.at, mark.kind, &mark.text);
+            }
+            let entry = history.entry(position).filter(|_| position < history.position());
+            if let Some(segment) = entry.and_then(|entry| entry.op.segment()) {
+                log.append_segment(segment);
+            }
+        }
+        Some(log)
+    }
+
+    /// Rewinds by one phase. Returns false at the start of the history.
+    pub fn back_phase(&mut self) -> bool {
+        self.stop = None;
+        self.cursor.back_phase()
+    }
+
+    /// Rewinds to before the current or most recent cycle. Returns false at the start of the history.
+    pub fn back_cycle(&mut self) -> bool {
+        self.stop = None;
+        self.cursor.back_cycle()
+    }
+
+    /// Rewinds to the oldest retained position. Returns false if already there.
+    pub fn back_to_start(&mut self) -> bool {
+        self.stop = None;
+        self.cursor.back_to_start()
+    }
+
+    /// Rewinds to just after the last change of an object, or to the change before that if already there.
+    /// Returns the operation that made the change, or `None` if there is none.
+    pub fn back_to_change(&mut self, kind: Kind, key: &NamespacedName) -> Option<Operation> {
+        self.stop = None;
+        self.cursor.back_to_change(kind, key)
+    }
+
+    /// Rewinds to the most recent earlier position at which `condition` held. Returns `None` and does not
+    /// move if there is none.
+    pub fn back_to_condition(&mut self, condition: &Condition) -> Option<&Stop> {
+        let hit = self.cursor.back_to_condition(condition)?;
+        // A marker at this position would repeat the stop.
+        self.reported_at = Some(self.branch_and_position());
+        Some(self.stop.insert(Stop { number: None, condition: condition.text().to_owned(), hit }))
+    }
+
+    /// Seeks to a position on the current branch. Returns false if it is unavailable or the job is canceled.
+    pub fn go_to_position(&mut self, position: usize) -> bool {
+        self.cursor.go_to_position(position)
+    }
+
+    /// Seeks to the end of the current branch. Returns false if already there.
+    pub fn go_to_end(&mut self) -> bool {
+        let is_elsewhere = !self.cursor.is_at_end();
+        self.go_to_position(self.history().end());
+        is_elsewhere
+    }
+
+    /// Seeks to just before the first operation that ends after `at`, or to the end of the branch.
+    pub fn go_to_time(&mut self, at: Time) {
+        self.cursor.go_to_time(at);
+    }
+
+    /// Seeks to the end of a branch. Returns false if the branch does not exist or the job is canceled.
+    pub fn go_to_branch(&mut self, branch: usize) -> bool {
+        self.cursor.seek_in(BranchId(branch), self.history().end_of(BranchId(branch)))
+    }
+
+    /// Seeks to a destination. Does not move if it is not found.
+    pub fn seek(&mut self, to: &SeekTo) -> SeekResult {
+        if let SeekTo::Next(query) | SeekTo::Previous(query) = to
+            && *query != SearchQuery::Mark
+        {
+            self.last_search = Some(query.clone());
+        }
+        self.pending_seek = None;
+        let scanned_to = self.scanned_to();
+        if let Some(position) = search::find(&self.cursor, &self.marks, scanned_to, to) {
+            return search::go_to(&mut self.cursor, position);
+        }
+        let is_scanned = scanned_to.max(self.history().position()) >= self.history().end();
+        if is_scanned || !matches!(to, SeekTo::Next(query) if *query != SearchQuery::Mark) {
+            return SeekResult::NotFound;
+        }
+        self.pending_seek = Some((to.clone(), self.branch_and_position()));
+        SeekResult::Pending(self.percent_scanned())
+    }
+
+    /// Returns the most recent search, other than for marks.
+    pub const fn last_search(&self) -> Option<&SearchQuery> {
+        self.last_search.as_ref()
+    }
+
+    /// Takes the seek that last returned [`SeekResult::Pending`], unless the position has changed since.
+    pub fn take_pending_seek(&mut self) -> Option<SeekTo> {
+        let (to, start) = self.pending_seek.take()?;
+        (start == self.branch_and_position()).then_some(to)
+    }
+
+    /// Adds a marker or note at the current position and to the recording, unless it is already there. The
+    /// position's marks count as reported.
+    pub fn mark(&mut self, kind: MarkKind, text: &str) {
+        let (branch, position) = self.branch_and_position();
+        self.reported_at = Some((branch, position));
+        if self.marks().any(|mark| mark.position == position && mark.kind == kind && *mark.text == *text) {
+            return;
+        }
+        self.marks.push(Mark {
+            branch: branch.0,
+            position,
+            at: self.target().now(),
+            text: text.into(),
+            kind,
+        });
+        match (self.sandbox_mut(), kind) {
+            (Some(sandbox), MarkKind::Marker) => sandbox.mark(text),
+            (Some(sandbox), MarkKind::Note) => sandbox.note(text),
+            (None, _) => {}
+        }
+    }
+
+    /// Returns the markers and notes on the current branch.
+    pub fn marks(&self) -> impl Iterator<Item = &Mark> {
+        self.marks.on_branch(self.history())
+    }
+
+    /// Returns the marks at the current position, or `None` if they were already reported during this visit.
+    pub fn take_unreported_marks(&mut self) -> Option<Vec<Mark>> {
+        let current = self.branch_and_position();
+        let is_new = self.reported_at.replace(current) != Some(current);
+        is_new.then(|| self.marks().filter(|mark| mark.position == current.1).cloned().collect())
+    }
+
+    /// Returns the breakpoints and watches.
+    pub const fn breakpoints(&self) -> &Breakpoints {
+        &self.breakpoints
+    }
+
+    /// Returns the breakpoints and watches mutably.
+    pub const fn breakpoints_mut(&mut self) -> &mut Breakpoints {
+        &mut self.breakpoints
+    }
+
+    /// Sets, toggles or deletes breakpoints and watches.
+    ///
+    /// # Errors
+    /// Returns an error if the command's number does not exist.
+    pub fn change_breakpoints(&mut self, command: DebugCommand) -> Result<BreakpointChange, BreakpointError> {
+        self.breakpoints.change(command, self.cursor.target().scheduler())
+    }
+
+    /// Re-evaluates the watches.
+    pub fn update_watches(&mut self) {
+        self.breakpoints.update_watches(self.cursor.target().scheduler());
+    }
+
+    /// Returns the breakpoints, the watches and the stop for display.
+    pub fn debug_view(&self) -> Arc<DebugView> {
+        self.breakpoints.view(self.stop.as_ref())
+    }
+
+    /// Returns the breakpoint hit that ended the last move, if any.
+    pub const fn stop(&self) -> Option<&Stop> {
+        self.stop.as_ref()
+    }
+
+    /// Clears the breakpoint hit.
+    pub fn clear_stop(&mut self) {
+        self.stop = None;
+    }
+
+    /// Clears the breakpoint hit and captures the state for [`Self::check_breakpoints`]. Returns `None` if there
+    /// are no breakpoints to evaluate.
+    pub fn begin_move(&mut self) -> Option<MoveStart> {
+        self.stop = None;
+        let position = self.history().position();
+        (!self.breakpoints.is_idle())
+            .then(|| MoveStart { position, progress: Progress::of(self.target().scheduler()) })
+    }
+
+    /// Evaluates the breakpoints over the move since `start`. On a hit, moves back to its phase, adds a marker
+    /// there and returns true.
+    pub fn check_breakpoints(&mut self, start: Option<MoveStart>) -> bool {
+        let Some(MoveStart { position, progress }) = start else { return false };
+        let is_mid_cycle = self.is_mid_cycle();
+        let Self { cursor, breakpoints, .. } = self;
+        let mut stop = None;
+        if progress.needs_phases(cursor.target().scheduler()) && !is_mid_cycle {
+            // A cycle's trace is only available while that cycle runs.
+            cursor.reexecute_until(position, |before, scheduler, events| {
+                stop = breakpoints
+                    .matches(before, scheduler, events)
+                    .iter()
+                    .find_map(|found| breakpoints.count(found));
+                stop.is_some()
+            });
+        } else {
+            let matches =
+                breakpoints.matches(&progress, cursor.target().scheduler(), cursor.target().last_events());
+            if let Some((found, hit)) =
+                matches.iter().find_map(|found| Some((found, breakpoints.count(found)?)))
+            {
+                stop = Some(hit);
+                if !is_mid_cycle {
+                    cursor.back_to_match(position, found);
+                }
+            }
+        }
+        let Some(stop) = stop else { return false };
+        self.mark(MarkKind::Marker, &stop.to_string());
+        self.stop = Some(stop);
+        true
+    }
+
+    /// Whether this history belongs to a live session, on any branch.
+    pub const fn is_live(&self) -> bool {
+        self.live.is_some()
+    }
+
+    /// Whether the current branch is the live branch rather than a fork.
+    pub fn is_on_live_branch(&self) -> bool {
+        self.is_live() && self.history().branch() == LIVE
+    }
+
+    /// Whether the current position is the end of the live branch.
+    pub fn is_at_live(&self) -> bool {
+        self.is_live() && self.is_at_end_of_recording()
+    }
+
+    /// Seeks to the end of the live branch.
+    pub fn go_to_live(&mut self) {
+        self.cursor.mid_cycle = None;
+        self.go_to_branch(LIVE.0);
+    }
+
+    /// Extends the live branch without changing the current position. Returns true if that position was
+    /// discarded to make room, in which case it moves to the oldest retained one.
+    pub fn update_live(&mut self, update: LiveUpdate) -> bool {
+        self.live.as_mut().is_some_and(|live| live.update(update, &mut self.cursor, &mut self.marks))
+    }
+
+    /// Returns the state of the recording that a [`Restart`](crate::restart::Restart) of the live session writes.
+    pub fn shadow_status(&self) -> Option<RecorderStatus> {
+        self.live.as_ref()?.shadow.as_ref()?.status()
+    }
+
+    /// Ends that recording, if there is one.
+    pub fn stop_shadow(&mut self, reason: &str) {
+        if let Some(shadow) = self.live.as_mut().and_then(|live| live.shadow.take()) {
+            shadow.finish(reason);
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Replays a recording ahead of the user on a background thread, to summarize each segment, detect divergence
+//! and create checkpoints.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "measures execution time, which only affects the spacing of checkpoints"
+)]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
+use std::time::{Duration as Elapsed, Instant};
+
+use schedscope_recording::HeaderError;
+use schedscope_sandbox::job::Canceled;
+use schedscope_scheduler::framework::runtime::Registry;
+
+use super::{Ending, RecordedBranch, RecordedSession};
+use crate::cursor::Cursor;
+use crate::history::{BranchId, Machine as _, is_checkpoint_due};
+use crate::operation::{Operation, OperationSummary};
+use crate::target::Target;
+
+/// Maximum number of queued scan results.
+const QUEUE_LEN: usize = 16;
+/// Maximum time for which summaries are batched before they are sent.
+const BATCH_INTERVAL: Elapsed = Elapsed::from_millis(50);
+
+/// A result of the background scan.
+#[derive(Debug)]
+pub enum ScanResult {
+    /// Summaries of consecutive operations.
+    Summaries {
+        /// The branch of the operations.
+        branch: BranchId,
+        /// The position before the first operation.
+        from: usize,
+        /// One summary per operation.
+        summaries: Vec<OperationSummary>,
+    },
+    /// A checkpoint of the replay.
+    Checkpoint {
+        /// The branch of the checkpoint.
+        branch: BranchId,
+        /// Number of operations before the checkpoint.
+        position: usize,
+        /// The state of the replay.
+        target: Box<Target>,
+        /// Execution time since the previous checkpoint.
+        cost: Elapsed,
+    },
+    /// The replay diverged from the recording in the operation before `position`. The rest of the branch is
+    /// not scanned.
+    Diverged {
+        /// The branch that diverged.
+        branch: BranchId,
+        /// The position after the diverging operation.
+        position: usize,
+    },
+}
+
+/// An error in starting a scan.
+#[derive(Debug, thiserror::Error)]
+pub enum ScanError {
+    /// No scheduler can be built from the recording's header.
+    #[error(transparent)]
+    Header(#[from] HeaderError),
+    /// The thread cannot be spawned.
+    #[error(transparent)]
+    Spawn(#[from] std::io::Error),
+}
+
+/// How much of a recording has been scanned.
+#[derive(Debug)]
+pub(crate) struct ScanProgress {
+    pub ending: Ending,
+    /// The position up to which each branch has been scanned; initially the branch's start.
+    scanned_to: Vec<usize>,
+    n_scanned: usize,
+    n_segments: usize,
+}
+
+impl ScanProgress {
+    pub fn new(recorded: &RecordedSession) -> Self {
+        Self {
+            ending: recorded.ending.clone(),
+            scanned_to: recorded
+                .branches
+                .iter()
+                .map(|recorded_branch| recorded_branch.parent.map_or(0, |(_, at)| at))
+                .collect(),
+            n_scanned: 0,
+            n_segments: recorded.branches.iter().map(|recorded_branch| recorded_branch.segments.len()).sum(),
+        }
+    }
+
+    /// Returns the position up to which a branch has been scanned, or `None` if it is not recorded.
+    pub fn scanned_to(&self, branch: BranchId) -> Option<usize> {
+        self.scanned_to.get(branch.0).copied()
+    }
+
+    pub fn percent(&self) -> u8 {
+        u8::try_from(self.n_scanned * 100 / self.n_segments.max(1)).unwrap_or(100)
+    }
+
+    /// Merges a result into the history.
+    pub fn apply(&mut self, result: ScanResult, cursor: &mut Cursor) {
+        match result {
+            ScanResult::Summaries { branch, from, summaries } => {
+                self.n_scanned += summaries.len();
+                if let Some(scanned_to) = self.scanned_to.get_mut(branch.0) {
+                    *scanned_to = from + summaries.len();
+                }
+                for (position, summary) in (from..).zip(summaries) {
+                    cursor.history.set_summary(branch, position, summary);
+                }
+            }
+            ScanResult::Checkpoint { branch, position, target, cost } => {
+                cursor.history.insert_checkpoint(branch, position, *target, cost);
+            }
+            ScanResult::Diverged { branch, position } => {
+                cursor.history.truncate(branch, position);
+                if cursor.history.branch() == branch && cursor.history.position() > position {
+                    cursor.go_to_position(position);
+                }
+            }
+        }
+    }
+}
+
+/// Handle to a running background scan.
+#[derive(Debug)]
+pub struct Scan {
+    results: Receiver<ScanResult>,
+}
+
+impl Scan {
+    /// Starts the scan of a recording.
+    ///
+    /// # Errors
+    /// Returns an error if this build cannot create the recording's scheduler or the thread cannot be spawned.
+    pub fn start(recorded: &RecordedSession, registry: &Registry) -> Result<Self, ScanError> {
+        let (sender, results) = sync_channel(QUEUE_LEN);
+        let (copies, branches) =
+            (BTreeMap::from([((0, 0), recorded.initial_target(registry)?)]), recorded.branches.clone());
+        let fork_points = branches.iter().filter_map(|recorded_branch| recorded_branch.parent).collect();
+        std::thread::Builder::new().name("scan".to_owned()).spawn(move || {
+            let mut scanner = Scanner { sender, fork_points, copies };
+            // Dropping the `Scan` cancels the thread.
+            let _ = branches
+                .iter()
+                .enumerate()
+                .try_for_each(|(index, recorded_branch)| scanner.scan_branch(index, recorded_branch));
+        })?;
+        Ok(Self { results })
+    }
+
+    /// Returns the next result without blocking.
+    ///
+    /// # Errors
+    /// Returns `Empty` if no result is ready and `Disconnected` if the scan has finished.
+    pub fn try_next(&self) -> Result<ScanResult, TryRecvError> {
+        self.results.try_recv()
+    }
+
+    /// Blocks until the next result. Returns `None` when the scan has finished.
+    pub fn recv(&self) -> Option<ScanResult> {
+        self.results.recv().ok()
+    }
+}
+
+struct Scanner {
+    sender: SyncSender<ScanResult>,
+    /// The branch and position of each fork point.
+    fork_points: BTreeSet<(usize, usize)>,
+    /// The state at each fork point reached so far.
+    copies: BTreeMap<(usize, usize), Target>,
+}
+
+impl Scanner {
+    fn scan_branch(&mut self, index: usize, recorded_branch: &RecordedBranch) -> Result<(), Canceled> {
+        let (parent, begin) = recorded_branch.parent.unwrap_or((0, 0));
+        // There is no state to start from if the parent branch diverged before the fork.
+        let Some(mut target) = self.copies.get(&(parent, begin)).cloned() else { return Ok(()) };
+        let branch = BranchId(index);
+        let (mut cost, mut copy_cost) = (Elapsed::ZERO, Elapsed::ZERO);
+        let (mut summaries, mut from, mut last_report) = (Vec::new(), begin, Instant::now());
+        // Lean mode suffices: a seek re-executes the last operations with full traces.
+        target.scheduler_mut().set_lean(true);
+        for (i, segment) in recorded_branch.segments.iter().enumerate() {
+            let position = begin + i + 1;
+            let started = Instant::now();
+            let applied = target.apply(&Operation::Recorded(Arc::clone(segment)), None);
+            // Discard internal errors; the displayed replay reports its own.
+            target.scheduler_mut().take_internal_errors();
+            cost += started.elapsed();
+            summaries.push(applied.summary);
+            if self.fork_points.contains(&(index, position)) {
+                self.copies.insert((index, position), target.clone());
+            }
+            let has_diverged = target.divergence().is_some();
+            // The first checkpoint, with the cluster loaded, makes seeking to the start fast.
+            let is_due = is_checkpoint_due(cost, copy_cost);
+            if is_due || has_diverged || last_report.elapsed() >= BATCH_INTERVAL {
+                last_report = Instant::now();
+                let summaries = std::mem::take(&mut summaries);
+                self.send(ScanResult::Summaries { branch, from, summaries })?;
+                from = position;
+            }
+            if is_due {
+                let started = Instant::now();
+                let copy = Box::new(target.clone());
+                copy_cost = started.elapsed();
+                let cost = std::mem::take(&mut cost);
+                self.send(ScanResult::Checkpoint { branch, position, target: copy, cost })?;
+            }
+            if has_diverged {
+                return self.send(ScanResult::Diverged { branch, position });
+            }
+        }
+        self.send(ScanResult::Summaries { branch, from, summaries })
+    }
+
+    fn send(&self, result: ScanResult) -> Result<(), Canceled> {
+        self.sender.send(result).map_err(|_| Canceled)
+    }
+}

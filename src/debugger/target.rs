@@ -1,0 +1,199 @@
+//! The subject of a debugging session: a replay or a sandbox.
+
+use std::sync::Arc;
+
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Str, Time};
+use schedscope_recording::Divergence;
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::store::object_limit::ObjectLimit;
+use schedscope_scheduler::Scheduler;
+
+use crate::history::{Applied, Machine};
+use crate::operation::{ExternalInput, Operation, OperationResult, OperationSummary};
+use crate::replay::Replay;
+
+/// A scheduler with the source of its inputs.
+#[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "both variants are large, and few targets exist at a time")]
+pub enum Target {
+    /// The inputs come from a recording or a live session. Read-only.
+    Replay(Replay),
+    /// The inputs come from a simulated cluster.
+    Sandbox(Sandbox),
+}
+
+impl From<Sandbox> for Target {
+    fn from(sandbox: Sandbox) -> Self {
+        Self::Sandbox(sandbox)
+    }
+}
+
+impl Target {
+    /// Returns the scheduler.
+    pub fn scheduler(&self) -> &Scheduler {
+        match self {
+            Self::Replay(replay) => replay.replayer.scheduler(),
+            Self::Sandbox(sandbox) => sandbox.scheduler(),
+        }
+    }
+
+    /// Returns the scheduler mutably, to toggle tracing or drain its internal errors.
+    pub fn scheduler_mut(&mut self) -> &mut Scheduler {
+        match self {
+            Self::Replay(replay) => replay.replayer.scheduler_mut(),
+            Self::Sandbox(sandbox) => sandbox.scheduler_mut(),
+        }
+    }
+
+    /// Returns the current time.
+    pub fn now(&self) -> Time {
+        match self {
+            Self::Replay(replay) => replay.now,
+            Self::Sandbox(sandbox) => sandbox.now(),
+        }
+    }
+
+    /// Returns the time at which the session started.
+    pub fn start(&self) -> Time {
+        match self {
+            Self::Replay(replay) => replay.start,
+            Self::Sandbox(sandbox) => sandbox.start(),
+        }
+    }
+
+    /// Returns the time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.now() - self.start()
+    }
+
+    /// Returns the time and description of the next timer.
+    pub fn next_timeout(&self) -> Option<(Time, Str)> {
+        self.sandbox().map_or_else(|| self.scheduler().next_timeout_reason(), Sandbox::next_timeout)
+    }
+
+    /// Returns the watch events of a sandbox's last operation. Empty in a replay.
+    pub fn last_events(&self) -> &[WatchEvent] {
+        self.sandbox().map_or(&[], Sandbox::last_events)
+    }
+
+    /// Returns the first divergence of a replay from its recording, if any.
+    pub const fn divergence(&self) -> Option<&Arc<Divergence>> {
+        match self {
+            Self::Replay(replay) => replay.divergence.as_ref(),
+            Self::Sandbox(_) => None,
+        }
+    }
+
+    /// Sets the limit on the number of objects that the sandbox, or a fork of the replay, creates.
+    pub const fn set_object_limit(&mut self, limit: ObjectLimit) {
+        match self {
+            Self::Replay(replay) => replay.object_limit = limit,
+            Self::Sandbox(sandbox) => sandbox.set_object_limit(limit),
+        }
+    }
+
+    /// Returns the sandbox, or `None` in a replay.
+    pub const fn sandbox(&self) -> Option<&Sandbox> {
+        match self {
+            Self::Replay(_) => None,
+            Self::Sandbox(sandbox) => Some(sandbox),
+        }
+    }
+
+    /// Returns the sandbox mutably, or `None` in a replay.
+    pub const fn sandbox_mut(&mut self) -> Option<&mut Sandbox> {
+        match self {
+            Self::Replay(_) => None,
+            Self::Sandbox(sandbox) => Some(sandbox),
+        }
+    }
+
+    /// Returns the sandbox, after turning a replay into one. That executes the replay's pending effects and
+    /// starts the default controllers.
+    pub fn fork(&mut self) -> &mut Sandbox {
+        match self {
+            Self::Sandbox(sandbox) => sandbox,
+            Self::Replay(_) => {
+                *self = self.to_sandbox().into();
+                self.fork()
+            }
+        }
+    }
+
+    /// Returns a clone of the sandbox, or a [fork](Self::fork) of the replay.
+    pub fn to_sandbox(&self) -> Sandbox {
+        match self {
+            Self::Replay(replay) => replay.fork(true, |_| {}),
+            Self::Sandbox(sandbox) => sandbox.clone(),
+        }
+    }
+
+    /// Like `to_sandbox`, but starts no controllers in the fork of a replay.
+    pub fn to_sandbox_without_controllers(&self) -> Sandbox {
+        match self {
+            Self::Replay(replay) => replay.fork(false, |_| {}),
+            Self::Sandbox(sandbox) => sandbox.clone(),
+        }
+    }
+}
+
+impl Machine for Target {
+    type Op = Operation;
+    type External = ExternalInput;
+    type Summary = OperationSummary;
+    type Output = OperationResult;
+
+    fn apply(&mut self, op: &Operation, external: Option<&ExternalInput>) -> Applied<Self> {
+        let n_outcomes = self.scheduler().n_outcomes();
+        let prepare = |sandbox: &mut Sandbox| {
+            if let Operation::Fork(Some(log)) = op {
+                *sandbox.input_log_handle() = Some(log.clone());
+            }
+            if let Some(log) = sandbox.input_log_handle() {
+                // A re-executed operation is already in the recording.
+                log.is_active = external.is_none();
+            }
+            let stored = external.into_iter().flat_map(|external| &external.responses);
+            sandbox.begin_capture(stored.map(|stored| stored.response.clone()));
+        };
+        match (&mut *self, op) {
+            (Self::Replay(replay), Operation::Recorded(segment)) => {
+                let changed = replay.play(segment);
+                let summary = OperationSummary::new(self.scheduler(), self.now(), n_outcomes, changed);
+                return Applied {
+                    external: ExternalInput::default(),
+                    summary,
+                    output: OperationResult::Moved(true),
+                };
+            }
+            (Self::Replay(replay), _) => *self = replay.fork(true, prepare).into(),
+            (Self::Sandbox(sandbox), _) => prepare(sandbox),
+        }
+        let sandbox = self.fork();
+        let output = op.execute(sandbox, external.is_none());
+        let responses = sandbox.end_capture().into();
+        let log_position = sandbox.input_log_handle().as_mut().map(|log| {
+            log.position = external.and_then(|external| external.log_position).unwrap_or(log.position);
+            log.position
+        });
+        let objects = sandbox.last_events().iter().map(WatchEvent::object);
+        let changed = objects.map(|object| (object.kind(), object.key())).collect();
+        let summary = OperationSummary::new(sandbox.scheduler(), sandbox.now(), n_outcomes, changed);
+        Applied { external: ExternalInput { responses, log_position }, summary, output }
+    }
+
+    fn set_lean(&mut self, is_lean: bool) {
+        self.scheduler_mut().set_lean(is_lean);
+    }
+
+    fn is_displayed(op: &Operation) -> bool {
+        op.is_step()
+    }
+
+    fn estimated_bytes(&self) -> usize {
+        // A sandbox has its own object table in addition to the scheduler's.
+        self.scheduler().estimated_bytes()
+            + self.sandbox().map_or(0, |sandbox| sandbox.api().objects().len() * 64)
+    }
+}

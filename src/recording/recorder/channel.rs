@@ -1,0 +1,133 @@
+//! The messages and the state that a session shares with the recorder's writer thread.
+
+#![expect(clippy::disallowed_methods, reason = "measures how long the session blocks on the writer")]
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use schedscope_api::Time;
+use schedscope_scheduler::effect::Effect;
+use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::input::Input;
+
+use crate::batch_channel::{BatchSender, Sent};
+use crate::sink::MarkKind;
+
+/// Maximum bytes of extender responses in the queue. A single response may exceed the limit.
+const QUEUE_BYTES: u64 = 64 << 20;
+
+/// Statistics of a recorder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub struct RecorderStats {
+    /// Number of inputs written.
+    pub inputs: u64,
+    /// Bytes written, before compression.
+    pub bytes: u64,
+    /// Number of times that the session blocked on the writer.
+    pub waits: u64,
+    /// Total time blocked, in nanoseconds.
+    pub waited_ns: u64,
+}
+
+/// The state of a recording that is being written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecorderStatus {
+    /// The statistics so far.
+    pub stats: RecorderStats,
+    /// The message of the error that stopped the recording, if any.
+    pub failure: Option<String>,
+}
+
+/// State shared between the session and the writer thread.
+#[derive(Debug, Default)]
+pub(super) struct Shared {
+    pub inputs: AtomicU64,
+    pub bytes: AtomicU64,
+    waits: AtomicU64,
+    waited_ns: AtomicU64,
+    /// Bytes of extender responses in the queue.
+    pub queued_bytes: AtomicU64,
+    /// The message of the first error.
+    pub failure: OnceLock<String>,
+    pub is_canceled: AtomicBool,
+}
+
+impl Shared {
+    pub fn stats(&self) -> RecorderStats {
+        RecorderStats {
+            inputs: self.inputs.load(Ordering::Relaxed),
+            bytes: self.bytes.load(Ordering::Relaxed),
+            waits: self.waits.load(Ordering::Relaxed),
+            waited_ns: self.waited_ns.load(Ordering::Relaxed),
+        }
+    }
+}
+
+/// A message from the session to the writer thread. See [`Record`](crate::Record) for the fields.
+#[derive(Clone, Debug)]
+pub(super) enum Message {
+    /// An input. `effects` is empty unless the recording is redacted.
+    Input { at: Time, input: Input, decided: Option<u32>, effects: Vec<Effect> },
+    /// The digest of each scheduler component, by name.
+    Digest(Vec<(&'static str, u64)>),
+    /// A marker or a note.
+    Mark { at: Time, kind: MarkKind, text: String },
+    /// A return to the state after an earlier input.
+    Rewind { input: u64 },
+    /// The end of the recording.
+    End { reason: String },
+    /// Messages from before the recording started.
+    Backlog(Vec<Self>),
+}
+
+impl Message {
+    /// Returns the bytes that the message owns exclusively. Objects are shared and not counted.
+    pub fn owned_bytes(&self) -> u64 {
+        match self {
+            Self::Input { input: Input::ExtenderAnswered { answer, .. }, .. } => match answer {
+                ExtenderAnswer::Http { body, .. } => body.len() as u64,
+                ExtenderAnswer::Failed(text) => text.len() as u64,
+            },
+            _ => 0,
+        }
+    }
+}
+
+/// The session's end of the channel to the writer thread.
+#[derive(Debug)]
+pub(super) struct Channel {
+    pub sender: BatchSender<Message>,
+    pub shared: Arc<Shared>,
+    /// Minimum number of inputs between two digests.
+    pub digest_interval_min: u64,
+    pub is_redacting: bool,
+}
+
+impl Channel {
+    /// Queues a message, blocking while the queue is full.
+    pub fn send(&self, message: Message) {
+        let bytes = message.owned_bytes();
+        let is_full = || self.shared.queued_bytes.load(Ordering::Acquire) > QUEUE_BYTES;
+        if bytes > 0 && is_full() {
+            let start = Instant::now();
+            while is_full() && self.shared.failure.get().is_none() {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            self.count_wait(start.elapsed());
+        }
+        self.shared.queued_bytes.fetch_add(bytes, Ordering::AcqRel);
+        let is_last = matches!(message, Message::End { .. });
+        match self.sender.send(message, is_last) {
+            // If the receiver is gone, the recorder has already reported why it stopped.
+            Sent::Immediately | Sent::Discarded => {}
+            Sent::After(waited) => self.count_wait(waited),
+        }
+    }
+
+    fn count_wait(&self, waited: Duration) {
+        self.shared.waits.fetch_add(1, Ordering::Relaxed);
+        let waited = u64::try_from(waited.as_nanos()).unwrap_or(u64::MAX);
+        self.shared.waited_ns.fetch_add(waited, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,294 @@
+//! Replays a recording and verifies the scheduler's decisions and state against the recorded ones.
+
+use std::io::BufRead;
+
+use indexmap::IndexMap;
+
+use schedscope_api::Time;
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::effect::Effect;
+use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_scheduler::input::Input;
+
+use super::branch::{BranchReader, InputTree};
+use super::decisions::{decisions_checksum, describe_all};
+use super::header::{DIGEST_VERSION, Header, HeaderError};
+use super::reader::{Open, ReadError, RecordingReader};
+use super::record::Record;
+
+/// The first difference between a replay and its recording.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Divergence {
+    /// The effects of an input differ from the recorded ones.
+    #[error(
+        "input {input} at {at:?}: the scheduler's decisions differ (checksum {}, recorded {}): {found}",
+        checksum(*found_checksum),
+        checksum(*recorded)
+    )]
+    Decision {
+        /// The input number, starting at 1.
+        input: u64,
+        /// Time of the input.
+        at: Time,
+        /// The recorded checksum of the effects, or `None` if there were none.
+        recorded: Option<u32>,
+        /// The checksum of the replayed effects, or `None` if there are none.
+        found_checksum: Option<u32>,
+        /// A description of the replayed effects.
+        found: String,
+    },
+    /// The state of a component differs from the recorded one.
+    #[error(
+        "input {input} at {at:?}: {component} differs ({found:016x}, recorded {recorded:016x}); it last matched after input {since}"
+    )]
+    Component {
+        /// The last input before the state was compared.
+        input: u64,
+        /// Time of that input.
+        at: Time,
+        /// The component.
+        component: String,
+        /// The recorded digest.
+        recorded: u64,
+        /// The digest in the replay.
+        found: u64,
+        /// The last input after which the digests matched.
+        since: u64,
+    },
+    /// The number of inputs differs from the recorded count.
+    #[error("the recording counts {recorded} inputs here, but contains {found}")]
+    Count {
+        /// The count stored in the recording.
+        recorded: u64,
+        /// The number of inputs read.
+        found: u64,
+    },
+}
+
+impl Divergence {
+    /// Returns the number of the last input before the difference was detected.
+    pub const fn input(&self) -> u64 {
+        match self {
+            Self::Decision { input, .. } | Self::Component { input, .. } => *input,
+            Self::Count { found, .. } => *found,
+        }
+    }
+}
+
+fn checksum(value: Option<u32>) -> String {
+    value.map_or_else(|| "none".to_owned(), |value| format!("{value:08x}"))
+}
+
+/// An error that stops a replay.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplayError {
+    /// A scheduler cannot be built from the header.
+    #[error("cannot build a scheduler from the recording: {0}")]
+    Header(#[from] HeaderError),
+    /// Reading the recording failed.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// The replay differs from the recording.
+    #[error("the replay differs: {0}")]
+    Diverged(#[from] Divergence),
+    /// A rewind record refers to an input that has not occurred yet.
+    #[error("the recording rewinds to input {to}, but has only {inputs}")]
+    RewindAhead {
+        /// The input number to rewind to.
+        to: u64,
+        /// The number of inputs read so far.
+        inputs: u64,
+    },
+}
+
+/// A scheduler that is driven by the inputs of a recording and verified against it, record by record.
+#[derive(Clone, Debug)]
+pub struct Replayer {
+    scheduler: Scheduler,
+    effects: Vec<Effect>,
+    inputs: u64,
+    now: Time,
+    /// The input after which the digests last matched.
+    last_match: u64,
+    compares_digests: bool,
+}
+
+impl Replayer {
+    /// Creates the scheduler in its state before the first input.
+    ///
+    /// # Errors
+    /// Returns an error if this build cannot create the scheduler that the header describes.
+    pub fn new(header: &Header, registry: &Registry, is_tracing: bool) -> Result<Self, HeaderError> {
+        Ok(Self::with_scheduler(header.scheduler(registry, is_tracing)?, header))
+    }
+
+    /// Wraps an existing scheduler of the session that `header` describes.
+    pub fn with_scheduler(scheduler: Scheduler, header: &Header) -> Self {
+        let compares_digests = header.digest_version == DIGEST_VERSION;
+        Self { scheduler, effects: Vec::new(), inputs: 0, now: header.start, last_match: 0, compares_digests }
+    }
+
+    /// Returns the scheduler.
+    pub fn scheduler(&self) -> &Scheduler {
+        &self.scheduler
+    }
+
+    /// Returns the scheduler mutably, to toggle tracing or drain its internal errors.
+    pub fn scheduler_mut(&mut self) -> &mut Scheduler {
+        &mut self.scheduler
+    }
+
+    /// Returns the number of the last input read from the recording.
+    pub fn inputs(&self) -> u64 {
+        self.inputs
+    }
+
+    /// Returns the time of the last input.
+    pub fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Returns the effects of the last input. They are not executed: the recording contains their results.
+    pub fn effects(&self) -> &[Effect] {
+        &self.effects
+    }
+
+    /// Continues with input number `next` of the file. The inputs before it belong to other branches.
+    pub fn skip_to(&mut self, next: u64) {
+        if next != self.inputs + 1 {
+            (self.last_match, self.inputs) = (self.inputs, next - 1);
+        }
+    }
+
+    /// Passes an input to the scheduler without verifying its effects.
+    pub fn input(&mut self, at: Time, input: Input) {
+        self.scheduler.handle(at, input);
+        self.effects.clear();
+        self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
+        self.inputs += 1;
+        self.now = at;
+    }
+
+    /// Applies a record: replays and verifies an input, or verifies a digest or the final input count.
+    /// Markers, notes and rewinds are ignored.
+    ///
+    /// # Errors
+    /// Returns the first divergence.
+    pub fn apply(&mut self, record: Record) -> Result<(), Divergence> {
+        match record {
+            Record::Input { at, input, decided: recorded } => {
+                self.input(at, *input);
+                let found_checksum = decisions_checksum(&self.effects);
+                if found_checksum == recorded {
+                    return Ok(());
+                }
+                let found = describe_all(&self.effects);
+                Err(Divergence::Decision { input: self.inputs, at, recorded, found_checksum, found })
+            }
+            Record::Digest { inputs, parts } => {
+                self.verify_count(inputs).and_then(|()| self.verify_digests(&parts))
+            }
+            Record::End { inputs, .. } => self.verify_count(inputs),
+            Record::Marker { .. } | Record::Note { .. } | Record::Rewind { .. } => Ok(()),
+        }
+    }
+
+    fn verify_count(&self, recorded: u64) -> Result<(), Divergence> {
+        let found = self.inputs;
+        if recorded == found { Ok(()) } else { Err(Divergence::Count { recorded, found }) }
+    }
+
+    fn verify_digests(&mut self, parts: &IndexMap<String, u64>) -> Result<(), Divergence> {
+        if !self.compares_digests {
+            return Ok(());
+        }
+        for (component, found) in self.scheduler.digest_parts() {
+            let recorded = parts.get(component).copied().unwrap_or_default();
+            if recorded != found {
+                let (input, at, since) = (self.inputs, self.now, self.last_match);
+                let component = component.to_owned();
+                return Err(Divergence::Component { input, at, component, recorded, found, since });
+            }
+        }
+        self.last_match = self.inputs;
+        Ok(())
+    }
+}
+
+/// The result of verifying a recording.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct CheckReport {
+    /// Number of lines read, including the header.
+    pub lines: u64,
+    /// Number of inputs passed to the scheduler.
+    pub inputs: u64,
+    /// Number of digest records.
+    pub digests: u64,
+    /// Whether digests were compared. Digests of a different version are skipped.
+    pub compares_digests: bool,
+    /// Number of rewinds.
+    pub rewinds: u64,
+    /// Number of markers and notes.
+    pub marks: u64,
+    /// The time of the last input.
+    pub last: Time,
+    /// The reason in the end record, or `None` if that record was not read.
+    pub end: Option<String>,
+}
+
+/// Replays and verifies a whole recording.
+///
+/// `open` reopens the recording at each rewind, to replay the inputs that lead to the rewind target. `report`
+/// is updated as the replay proceeds, so it is also valid after an error.
+///
+/// # Errors
+/// Returns an error if the recording cannot be read or replayed, or if the replay diverges.
+pub fn check<R: BufRead>(
+    open: Open<'_, R>,
+    registry: &Registry,
+    report: &mut CheckReport,
+) -> Result<(), ReplayError> {
+    let mut reader = RecordingReader::new(open()?)?;
+    let mut replayer = Replayer::new(reader.header(), registry, false)?;
+    report.lines = 1;
+    report.compares_digests = replayer.compares_digests;
+    let mut tree = InputTree::default();
+    while let Some(entry) = reader.next_entry()? {
+        report.lines = entry.line;
+        match &entry.record {
+            Record::Input { .. } => tree.push(),
+            Record::Digest { .. } => report.digests += 1,
+            Record::Marker { .. } | Record::Note { .. } => report.marks += 1,
+            Record::Rewind { input } => {
+                if *input > replayer.inputs() {
+                    return Err(ReplayError::RewindAhead { to: *input, inputs: replayer.inputs() });
+                }
+                report.rewinds += 1;
+                tree.rewind(*input);
+                replayer = replay_branch(open()?, registry, &tree)?;
+            }
+            Record::End { reason, .. } => report.end = Some(reason.clone()),
+        }
+        let outcome = replayer.apply(entry.record);
+        report.inputs = replayer.inputs();
+        report.last = replayer.now();
+        outcome?;
+    }
+    Ok(())
+}
+
+/// Replays the inputs on the current branch of the tree.
+fn replay_branch<R: BufRead>(
+    reader: R,
+    registry: &Registry,
+    tree: &InputTree,
+) -> Result<Replayer, ReplayError> {
+    let mut reader = BranchReader::new(reader, tree.current_branch())?;
+    let mut replayer = Replayer::new(reader.header(), registry, false)?;
+    while reader.inputs_read() < tree.position() {
+        let Some((at, input)) = reader.next_input()? else { break };
+        replayer.input(at, input);
+    }
+    (replayer.last_match, replayer.inputs) = (tree.position(), tree.inputs());
+    Ok(replayer)
+}
