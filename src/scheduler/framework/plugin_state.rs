@@ -46,9 +46,7 @@ pub trait PluginState: Any + Clone + Send + Sync + fmt::Debug + Digestible {
 }
 
 /// A dyn-compatible version of [`PluginState`].
-trait AnyState: Send + Sync + fmt::Debug {
-    fn as_any(&self) -> &dyn Any;
-    fn as_any_mut(&mut self) -> &mut dyn Any;
+trait AnyState: Any + Send + Sync + fmt::Debug {
     fn copy(&self) -> Arc<dyn AnyState>;
     fn listens_to(&self, kind: Kind) -> bool;
     fn changed(&mut self, objects: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate;
@@ -56,12 +54,6 @@ trait AnyState: Send + Sync + fmt::Debug {
 }
 
 impl<T: PluginState> AnyState for T {
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-    fn as_any_mut(&mut self) -> &mut dyn Any {
-        self
-    }
     fn copy(&self) -> Arc<dyn AnyState> {
         Arc::new(self.clone())
     }
@@ -110,7 +102,7 @@ impl PluginStates {
     pub fn read<T: PluginState, R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
         let entries = self.0.borrow();
         let entry = entries.iter().find(|entry| entry.type_id == TypeId::of::<T>())?;
-        entry.state.as_any().downcast_ref().map(read)
+        (&*entry.state as &dyn Any).downcast_ref().map(read)
     }
 
     /// Modifies a state, or returns `None` if none of this type was added. `change` must not access any other
@@ -118,7 +110,7 @@ impl PluginStates {
     pub fn change<T: PluginState, R>(&self, change: impl FnOnce(&mut T) -> R) -> Option<R> {
         let mut entries = self.0.borrow_mut();
         let entry = entries.iter_mut().find(|entry| entry.type_id == TypeId::of::<T>())?;
-        entry.make_mut()?.as_any_mut().downcast_mut().map(change)
+        (entry.make_mut()? as &mut dyn Any).downcast_mut().map(change)
     }
 
     /// Passes a watch event to every state that registered its kind. Returns the changes to forward to the
@@ -159,15 +151,15 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Debug, Default, PartialEq)]
-    struct Heard(Vec<&'static str>);
+    struct Observed(Vec<&'static str>);
 
-    impl Digestible for Heard {
+    impl Digestible for Observed {
         fn digest(&self, digest: &mut Digest) {
             digest.len(self.0.len());
         }
     }
 
-    impl PluginState for Heard {
+    impl PluginState for Observed {
         fn kinds(&self) -> &'static [Kind] {
             &[Kind::Namespace]
         }
@@ -182,31 +174,31 @@ mod tests {
         }
     }
 
-    fn heard(states: &PluginStates) -> Option<Heard> {
-        states.read(|heard: &Heard| heard.clone())
+    fn observed(states: &PluginStates) -> Option<Observed> {
+        states.read(|observed: &Observed| observed.clone())
     }
 
     #[test]
     fn a_copy_does_not_see_later_changes() {
         let mut states = PluginStates::default();
-        states.add(Heard::default());
+        states.add(Observed::default());
         let copy = states.clone();
-        states.change(|heard: &mut Heard| heard.0.push("written"));
-        assert_eq!(heard(&states), Some(Heard(vec!["written"])));
-        assert_eq!(heard(&copy), Some(Heard::default()));
+        states.change(|observed: &mut Observed| observed.0.push("written"));
+        assert_eq!(observed(&states), Some(Observed(vec!["written"])));
+        assert_eq!(observed(&copy), Some(Observed::default()));
     }
 
     #[test]
     fn existing_state_is_not_replaced() {
         let mut states = PluginStates::default();
-        states.add(Heard(vec!["first"]));
-        states.add(Heard(vec!["second"]));
-        assert_eq!(heard(&states), Some(Heard(vec!["first"])));
+        states.add(Observed(vec!["first"]));
+        states.add(Observed(vec!["second"]));
+        assert_eq!(observed(&states), Some(Observed(vec!["first"])));
     }
 
     #[test]
     fn reading_a_state_that_was_not_added_returns_none() {
-        assert_eq!(heard(&PluginStates::default()), None);
+        assert_eq!(observed(&PluginStates::default()), None);
     }
 
     #[test]
@@ -215,12 +207,12 @@ mod tests {
         let objects = ObjectStore::default();
         let namespace = Object::from(Namespace::default());
         assert_eq!(states.object_changed(&objects, None, Some(&namespace)), QueueUpdate::AsReported);
-        states.add(Heard::default());
+        states.add(Observed::default());
         assert_eq!(states.object_changed(&objects, None, Some(&namespace)), QueueUpdate::Instead(Vec::new()));
         assert_eq!(
             states.object_changed(&objects, None, Some(&Object::from(Node::default()))),
             QueueUpdate::AsReported
         );
-        assert_eq!(heard(&states), Some(Heard(vec!["added"])));
+        assert_eq!(observed(&states), Some(Observed(vec!["added"])));
     }
 }
