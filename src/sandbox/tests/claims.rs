@@ -48,12 +48,8 @@ fn volume_of(simulator: &Simulator, name: &str) -> Option<PersistentVolume> {
 
 /// Returns the controllers' events, each as `reason object`.
 fn controller_events(simulator: &Simulator) -> Vec<String> {
-    let journal = simulator.controllers().unwrap();
-    journal
-        .controller_events()
-        .iter()
-        .map(|event| format!("{} {}", event.reason, event.object.name))
-        .collect()
+    let log = simulator.controllers().unwrap();
+    log.events().iter().map(|event| format!("{} {}", event.reason, event.object.name)).collect()
 }
 
 fn delete(simulator: &mut Simulator, kind: Kind, name: &str) -> String {
@@ -61,7 +57,7 @@ fn delete(simulator: &mut Simulator, kind: Kind, name: &str) -> String {
         Kind::Pod => Edit::DeletePod(key(name)),
         _ => Edit::Delete { kind, key: key(name) },
     };
-    simulator.edit(&edit).unwrap()
+    simulator.edit(&edit).unwrap().to_string()
 }
 
 fn node(name: &str, more: &str) -> String {
@@ -256,7 +252,7 @@ fn a_volume_that_is_reserved_for_a_claim_waits_for_it() {
 
 #[test]
 fn controller_completes_the_volume_binding_started_by_the_scheduler() {
-    let reach = ", nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, \
+    let node_affinity = ", nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, \
                  operator: In, values: [b]}]}]}}";
     let class = "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: local}, provisioner: \
                  kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer}\n---\n";
@@ -264,7 +260,7 @@ fn controller_completes_the_volume_binding_started_by_the_scheduler() {
         node("a", ""),
         node("b", ""),
         class.to_owned(),
-        volume_text("disk", "local", "1Gi", reach),
+        volume_text("disk", "local", "1Gi", node_affinity),
         claim_text("data", "local", "1Gi"),
         pod_with_claim("web", "data"),
     ];
@@ -301,12 +297,12 @@ fn storage_capacity_is_consumed_and_released_by_volumes() {
         pod_with_claim("first", "one"),
     ];
     let mut simulator = with_controllers(&manifest.concat());
-    let left = |simulator: &Simulator| {
+    let remaining = |simulator: &Simulator| {
         let capacities = &simulator.api().objects().csi_storage_capacities;
         capacities[&key("here")].capacity.unwrap().to_string()
     };
     run_for(&mut simulator, 7 * SECOND);
-    assert_eq!((node_of(&simulator, "first").as_str(), left(&simulator).as_str()), ("a", "1Gi"));
+    assert_eq!((node_of(&simulator, "first").as_str(), remaining(&simulator).as_str()), ("a", "1Gi"));
     apply(&mut simulator, &pod_with_claim("second", "two"));
     run_for(&mut simulator, SECOND);
     assert_eq!(
@@ -322,7 +318,7 @@ fn storage_capacity_is_consumed_and_released_by_volumes() {
     );
     run_for(&mut simulator, 30 * SECOND);
     assert_eq!(claim(&simulator, "one"), None);
-    assert_eq!((node_of(&simulator, "second").as_str(), left(&simulator).as_str()), ("a", "1Gi"));
+    assert_eq!((node_of(&simulator, "second").as_str(), remaining(&simulator).as_str()), ("a", "1Gi"));
 }
 
 #[test]
@@ -333,9 +329,9 @@ fn an_ephemeral_volume_lives_as_long_as_its_pod() {
     let mut simulator = with_controllers(&[node("a", ""), class(WAIT, ""), pod("web", &volume)].concat());
     run_for(&mut simulator, 7 * SECOND);
     assert_eq!(node_of(&simulator, "web"), "a");
-    let made = claim(&simulator, "web-scratch").unwrap();
-    assert_eq!(made.metadata.controller().unwrap().uid, "pod/default/web");
-    assert_eq!(made.metadata.labels.len(), 1);
+    let created = claim(&simulator, "web-scratch").unwrap();
+    assert_eq!(created.metadata.controller().unwrap().uid, "pod/default/web");
+    assert_eq!(created.metadata.labels.len(), 1);
     delete(&mut simulator, Kind::Pod, "web");
     run_for(&mut simulator, 9 * SECOND);
     assert!(claim(&simulator, "web-scratch").is_some(), "the pod is still there");
@@ -466,23 +462,23 @@ fn slices_follow_the_labels_of_their_nodes() {
         let slices = simulator.api().objects().resource_slices.values();
         slices.map(|slice| (slice.metadata.name.to_string(), slice.spec.devices.len())).collect::<Vec<_>>()
     };
-    let of = |node: &str| (format!("{node}-gpu.example.com-0"), 2);
-    assert_eq!(slices(&simulator), [of("a")]);
+    let select = |node: &str| (format!("{node}-gpu.example.com-0"), 2);
+    assert_eq!(slices(&simulator), [select("a")]);
     let label = |node: &str, label: &str| Edit::Label { node: node.into(), label: label.to_owned() };
     simulator.edit(&label("b", "gpu=yes")).unwrap();
     simulator.edit(&label("a", "gpu-")).unwrap();
-    assert_eq!(slices(&simulator), [of("b")]);
+    assert_eq!(slices(&simulator), [select("b")]);
     simulator.edit(&Edit::DeleteNode("b".into())).unwrap();
     assert_eq!(slices(&simulator), []);
 }
 
 #[test]
 fn driver_files_are_parsed_strictly() {
-    let wrong = |text: &str| DeviceDrivers::parse(text, Default::default()).unwrap_err().to_string();
-    assert!(wrong("- driver: d\n").contains("devices"));
-    assert!(wrong("- {driver: d, devices: [], nodes: all}").contains("nodes"));
-    assert_eq!(wrong("- {driver: d, devices: [{name: x}, {name: x}]}"), "[0] d: duplicate device x");
-    assert_eq!(wrong("- {driver: d, devices: [{count: 2}, {}]}"), "[0] d: a device has no name");
+    let invalid = |text: &str| DeviceDrivers::parse(text, Default::default()).unwrap_err().to_string();
+    assert!(invalid("- driver: d\n").contains("devices"));
+    assert!(invalid("- {driver: d, devices: [], nodes: all}").contains("nodes"));
+    assert_eq!(invalid("- {driver: d, devices: [{name: x}, {name: x}]}"), "[0] d: duplicate device x");
+    assert_eq!(invalid("- {driver: d, devices: [{count: 2}, {}]}"), "[0] d: a device has no name");
     assert!(DeviceDrivers::parse("[]", Default::default()).is_ok());
 }
 
@@ -496,13 +492,13 @@ fn same_seed_gives_the_same_events() {
         pod_with_claim("web", "one"),
         pod_with_claim("api", "two"),
     ];
-    let course = |seed: u64| {
+    let history = |seed: u64| {
         let mut simulator = sandbox(&manifest.concat()).with_controllers(Controllers::new(seed));
         run_for(&mut simulator, 10 * SECOND);
-        let journal = simulator.controllers().unwrap().controller_events();
-        journal.iter().map(|event| (event.at, event.to_string())).collect::<Vec<_>>()
+        let log = simulator.controllers().unwrap().events();
+        log.iter().map(|event| (event.at, event.to_string())).collect::<Vec<_>>()
     };
-    assert_eq!(course(1), course(1));
-    assert_ne!(course(1), course(2), "volumes take other times");
-    assert_eq!(course(1).len(), 6);
+    assert_eq!(history(1), history(1));
+    assert_ne!(history(1), history(2), "volumes take other times");
+    assert_eq!(history(1).len(), 6);
 }

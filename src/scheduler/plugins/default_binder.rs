@@ -14,9 +14,7 @@ impl Plugin for DefaultBinder {
     fn name(&self) -> &'static str {
         names::DEFAULT_BINDER
     }
-    fn as_bind(&self) -> Option<&dyn BindPlugin> {
-        Some(self)
-    }
+    implements! { as_bind: BindPlugin }
 }
 
 impl BindPlugin for DefaultBinder {
@@ -33,9 +31,9 @@ mod tests {
 
     #[test]
     fn every_pod_is_bound_through_the_api() {
-        let world = HandleFixture::default();
+        let fixture = HandleFixture::default();
         let action =
-            DefaultBinder.bind(&world.handle(), &mut CycleState::new(), &pod_info("{}"), &Str::from("n"));
+            DefaultBinder.bind(&fixture.handle(), &mut CycleState::new(), &pod_info("{}"), &Str::from("n"));
         assert_eq!(action, BindAction::PostBinding);
     }
 }

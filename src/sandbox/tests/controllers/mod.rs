@@ -1,7 +1,7 @@
 //! Tests the simulated kubelets, controllers and autoscaler against the Kubernetes documentation.
 
 mod budgets;
-mod documents;
+mod client_writes;
 mod fixture;
 mod nodes;
 mod pods;

@@ -3,7 +3,7 @@
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_sandbox::edit::Edit;
 
-use super::fixture::{SECOND, controller_events, is_ready, living, nodes, pod, run_for};
+use super::fixture::{SECOND, controller_events, is_ready, nodes, pod, run_for, with_all_controllers};
 
 fn bare(name: &str, annotations: &str, spec: &str) -> String {
     format!(
@@ -16,7 +16,7 @@ const SIZE: &str = "sandbox.schedscope.dev/image-size: '500M'";
 
 #[test]
 fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
-    let mut simulator = living(&(nodes(1) + &bare("one", SIZE, "")));
+    let mut simulator = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "")));
     assert_eq!(&*pod(&simulator, "one").unwrap().spec.node_name, "n-1");
     // Pulling 500 MB at 50 MB/s takes 10 s, and starting takes another 1 to 2 s.
     run_for(&mut simulator, 10 * SECOND);
@@ -39,7 +39,7 @@ fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
 #[test]
 fn images_are_pulled_serially() {
     let second = bare("two", SIZE, "").replace("app:1", "other:1");
-    let mut simulator = living(&(nodes(1) + &bare("one", SIZE, "") + &second));
+    let mut simulator = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "") + &second));
     run_for(&mut simulator, 13 * SECOND);
     let phases = ["one", "two"].map(|name| pod(&simulator, name).unwrap().status.phase.clone());
     assert_eq!(phases.iter().filter(|phase| *phase == "Running").count(), 1);
@@ -55,7 +55,7 @@ fn finished_pod_is_removed_or_restarted_according_to_its_restart_policy() {
         + &bare("never", time, ", restartPolicy: Never")
         + &bare("on-failure", &failed, ", restartPolicy: OnFailure")
         + &bare("always", &failed, "");
-    let mut simulator = living(&manifest);
+    let mut simulator = with_all_controllers(&manifest);
     run_for(&mut simulator, Duration::from_secs(45));
     assert!(pod(&simulator, "never").is_none());
     assert!(controller_events(&simulator).contains(&"Completed never".to_owned()));
@@ -77,25 +77,25 @@ fn a_deleted_pod_stops_within_its_grace_period() {
         + &bare("quick", "", "")
         + &bare("slow", "sandbox.schedscope.dev/stop-time: 20s", "")
         + &bare("stubborn", "sandbox.schedscope.dev/stop-time: 500s", ", terminationGracePeriodSeconds: 40");
-    let mut simulator = living(&manifest);
+    let mut simulator = with_all_controllers(&manifest);
     run_for(&mut simulator, 30 * SECOND);
     for name in ["quick", "slow", "stubborn"] {
         simulator.edit(&Edit::DeletePod(NamespacedName::new("default", name))).unwrap();
     }
-    let there = |simulator: &_| ["quick", "slow", "stubborn"].map(|name| pod(simulator, name).is_some());
-    assert_eq!(there(&simulator), [true, true, true]);
+    let found = |simulator: &_| ["quick", "slow", "stubborn"].map(|name| pod(simulator, name).is_some());
+    assert_eq!(found(&simulator), [true, true, true]);
     run_for(&mut simulator, 3 * SECOND);
-    assert_eq!(there(&simulator), [false, true, true]);
+    assert_eq!(found(&simulator), [false, true, true]);
     run_for(&mut simulator, 20 * SECOND);
-    assert_eq!(there(&simulator), [false, false, true]);
+    assert_eq!(found(&simulator), [false, false, true]);
     run_for(&mut simulator, 20 * SECOND);
-    assert_eq!(there(&simulator), [false, false, false]);
+    assert_eq!(found(&simulator), [false, false, false]);
 }
 
 #[test]
 fn initially_running_pods_keep_running() {
     let running = bare("there", "", ", nodeName: n-1");
-    let mut simulator = living(&(nodes(1) + &running));
+    let mut simulator = with_all_controllers(&(nodes(1) + &running));
     assert!(is_ready(&pod(&simulator, "there").unwrap()));
     run_for(&mut simulator, Duration::from_secs(3_600));
     assert!(pod(&simulator, "there").is_some());

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName};
-use schedscope_sandbox::controllers::manager::ControllerCommand;
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::{Edit, WorkloadSelector};
 use schedscope_sandbox::simulator::Simulator;
 
 use super::fixture::{
-    SECOND, apply, controller_events, deployment, is_ready, living, living_with, names, nodes, order, pod,
-    pods, row, run_checked, run_for,
+    SECOND, apply, controller_events, deployment, edit, is_ready, names, nodes, pod, pods, row, run_checked,
+    run_for, with_all_controllers, with_controllers,
 };
 
 fn key(name: &str) -> NamespacedName {
@@ -23,10 +22,10 @@ fn ready(simulator: &Simulator, prefix: &str) -> usize {
 
 #[test]
 fn deployment_creates_a_replica_set_that_creates_pods() {
-    let mut simulator = living(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")));
     run_for(&mut simulator, 60 * SECOND);
-    let there = pods(&simulator, "nginx-deployment-");
-    assert_eq!(there.len(), 3);
+    let found = pods(&simulator, "nginx-deployment-");
+    assert_eq!(found.len(), 3);
     let sets = &simulator.api().objects().replica_sets;
     assert_eq!(sets.len(), 1);
     let set = sets.values().next().unwrap();
@@ -34,7 +33,7 @@ fn deployment_creates_a_replica_set_that_creates_pods() {
     assert_eq!((owner.kind.as_str(), owner.name.as_str()), ("Deployment", "nginx-deployment"));
     let hash = set.metadata.labels.get("pod-template-hash").unwrap();
     assert_eq!(*set.metadata.name, *format!("nginx-deployment-{hash}"));
-    for pod in &there {
+    for pod in &found {
         assert_eq!(pod.metadata.labels.get("pod-template-hash"), Some(hash));
         assert_eq!(pod.metadata.controller().unwrap().name, *set.metadata.name);
         let suffix = pod.metadata.name.strip_prefix(&format!("{}-", set.metadata.name)).unwrap();
@@ -48,25 +47,25 @@ fn deployment_creates_a_replica_set_that_creates_pods() {
 /// of the desired number of Pods are up (25% max surge)."
 #[test]
 fn rollout_respects_max_surge_and_max_unavailable() {
-    for (strategy, most, least) in [
+    for (strategy, max, least) in [
         ("", 13, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 3, maxUnavailable: 0}}", 13, 10),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 20%}}", 10, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 0}}", 10, 9),
     ] {
-        let mut simulator = living(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)));
+        let mut simulator = with_all_controllers(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)));
         run_for(&mut simulator, 60 * SECOND);
         assert_eq!(ready(&simulator, "nginx"), 10);
         apply(&mut simulator, &deployment(10, "nginx:1.16.1", strategy)).unwrap();
         run_checked(&mut simulator, Duration::from_secs(600), |simulator| {
             let active = pods(simulator, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
-            assert!(active <= most, "{active} pods with {strategy:?}");
+            assert!(active <= max, "{active} pods with {strategy:?}");
             let ready = ready(simulator, "nginx");
             assert!(ready >= least, "{ready} pods are ready with {strategy:?}");
         });
-        let there = pods(&simulator, "nginx");
-        assert_eq!(there.len(), 10);
-        assert!(there.iter().all(|pod| &*pod.spec.containers[0].image == "nginx:1.16.1"));
+        let found = pods(&simulator, "nginx");
+        assert_eq!(found.len(), 10);
+        assert!(found.iter().all(|pod| &*pod.spec.containers[0].image == "nginx:1.16.1"));
     }
 }
 
@@ -74,7 +73,7 @@ fn rollout_respects_max_surge_and_max_unavailable() {
 #[test]
 fn recreate_strategy_terminates_all_pods_before_creating_new_ones() {
     let strategy = "strategy: {type: Recreate}";
-    let mut simulator = living(&(nodes(2) + &deployment(4, "nginx:1", strategy)));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", strategy)));
     run_for(&mut simulator, 60 * SECOND);
     apply(&mut simulator, &deployment(4, "nginx:2", strategy)).unwrap();
     run_checked(&mut simulator, 60 * SECOND, |simulator| {
@@ -87,7 +86,7 @@ fn recreate_strategy_terminates_all_pods_before_creating_new_ones() {
 
 #[test]
 fn rollback_reuses_the_earlier_replica_set() {
-    let mut simulator = living(&(nodes(2) + &deployment(2, "nginx:1", "")));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(2, "nginx:1", "")));
     run_for(&mut simulator, 60 * SECOND);
     let first = simulator.api().objects().replica_sets.keys().next().unwrap().clone();
     apply(&mut simulator, &deployment(2, "nginx:2", "")).unwrap();
@@ -96,37 +95,39 @@ fn rollback_reuses_the_earlier_replica_set() {
     apply(&mut simulator, &deployment(2, "nginx:1", "")).unwrap();
     run_for(&mut simulator, 120 * SECOND);
     assert_eq!(simulator.api().objects().replica_sets.len(), 2);
-    let there = pods(&simulator, "nginx");
-    assert_eq!(there.len(), 2);
-    assert!(there.iter().all(|pod| pod.metadata.controller().unwrap().name == *first.name));
+    let found = pods(&simulator, "nginx");
+    assert_eq!(found.len(), 2);
+    assert!(found.iter().all(|pod| pod.metadata.controller().unwrap().name == *first.name));
 }
 
 #[test]
 fn a_deployment_is_scaled_and_restarted() {
-    let mut simulator = living(&(nodes(3) + &deployment(3, "nginx:1", "")));
+    let mut simulator = with_all_controllers(&(nodes(3) + &deployment(3, "nginx:1", "")));
     run_for(&mut simulator, 60 * SECOND);
-    let scale = |replicas| ControllerCommand::Scale {
-        kind: WorkloadKind::Deployment,
-        key: key("nginx-deployment"),
+    let scale = |replicas| Edit::Scale {
+        workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
         replicas,
     };
-    order(&mut simulator, scale(8)).unwrap();
+    edit(&mut simulator, &scale(8)).unwrap();
     run_for(&mut simulator, 30 * SECOND);
     assert_eq!(ready(&simulator, "nginx"), 8);
-    order(&mut simulator, scale(2)).unwrap();
+    edit(&mut simulator, &scale(2)).unwrap();
     run_for(&mut simulator, 30 * SECOND);
     let before = names(&simulator, "nginx");
     assert_eq!(before.len(), 2);
-    let restart = ControllerCommand::Restart { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
-    assert_eq!(order(&mut simulator, restart).unwrap(), "deployment/nginx-deployment restarted");
+    let restart = Edit::RestartWorkload { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
+    assert_eq!(edit(&mut simulator, &restart).unwrap(), "deployment/nginx-deployment restarted");
     run_for(&mut simulator, 60 * SECOND);
     let after = names(&simulator, "nginx");
     assert_eq!(after.len(), 2);
     assert!(after.iter().all(|name| !before.contains(name)));
     assert_eq!(
-        order(
+        edit(
             &mut simulator,
-            ControllerCommand::Scale { kind: WorkloadKind::Deployment, key: key("lost"), replicas: 1 }
+            &Edit::Scale {
+                workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("lost")),
+                replicas: 1
+            }
         )
         .unwrap_err(),
         "deployments \"lost\" not found"
@@ -149,7 +150,7 @@ fn blocked_deployment(replicas: u32, spec: &str) -> String {
 
 /// Starts a Deployment and then a rollout that cannot progress.
 fn blocked_rollout(replicas: u32, strategy: &str) -> Simulator {
-    let mut simulator = living(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)));
+    let mut simulator = with_all_controllers(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)));
     run_for(&mut simulator, 60 * SECOND);
     apply(&mut simulator, &blocked_deployment(replicas, strategy)).unwrap();
     run_for(&mut simulator, 60 * SECOND);
@@ -196,7 +197,7 @@ fn a_paused_rollout_is_scaled_as_by_kube_controller_manager() {
 #[test]
 fn a_paused_rollout_removes_old_replicas_once_all_new_ones_are_available() {
     let strategy = rolling_update("4", "0") + "\n  minReadySeconds: 100";
-    let mut simulator = living(&(nodes(2) + &deployment(4, "nginx:1", &strategy)));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", &strategy)));
     run_for(&mut simulator, 200 * SECOND);
     apply(&mut simulator, &deployment(4, "nginx:2", &strategy)).unwrap();
     apply(&mut simulator, &deployment(4, "nginx:2", &format!("paused: true\n  {strategy}"))).unwrap();
@@ -208,16 +209,16 @@ fn a_paused_rollout_removes_old_replicas_once_all_new_ones_are_available() {
 
 #[test]
 fn deleted_pods_are_replaced_and_deleting_the_owner_cascades() {
-    let mut simulator = living(&(nodes(2) + &deployment(3, "nginx:1", "")));
+    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "")));
     run_for(&mut simulator, 60 * SECOND);
-    let gone = names(&simulator, "nginx")[0].clone();
-    simulator.edit(&Edit::DeletePod(key(&gone))).unwrap();
+    let deleted = names(&simulator, "nginx")[0].clone();
+    simulator.edit(&Edit::DeletePod(key(&deleted))).unwrap();
     run_for(&mut simulator, 30 * SECOND);
-    let there = names(&simulator, "nginx");
-    assert_eq!(there.len(), 3);
-    assert!(!there.contains(&gone));
-    let delete = ControllerCommand::Delete { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
-    assert_eq!(order(&mut simulator, delete).unwrap(), "deployment \"nginx-deployment\" deleted");
+    let found = names(&simulator, "nginx");
+    assert_eq!(found.len(), 3);
+    assert!(!found.contains(&deleted));
+    let delete = Edit::DeleteWorkload { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
+    assert_eq!(edit(&mut simulator, &delete).unwrap(), "deployment \"nginx-deployment\" deleted");
     run_for(&mut simulator, 30 * SECOND);
     assert!(names(&simulator, "nginx").is_empty());
     assert!(simulator.api().objects().replica_sets.is_empty());
@@ -226,16 +227,16 @@ fn deleted_pods_are_replaced_and_deleting_the_owner_cascades() {
 #[test]
 fn preempted_pod_of_a_deployment_is_replaced() {
     let filler = deployment(4, "nginx:1", "").replace("cpu: 100m", "cpu: '1'");
-    let mut simulator = living(&(nodes(1) + &filler));
+    let mut simulator = with_all_controllers(&(nodes(1) + &filler));
     run_for(&mut simulator, 60 * SECOND);
     let urgent = "{apiVersion: v1, kind: Pod, metadata: {name: urgent}, spec: {priority: 1000, containers: [{name: c, image: i, \
                   resources: {requests: {cpu: '2'}}}]}}";
     apply(&mut simulator, urgent).unwrap();
     run_for(&mut simulator, 30 * SECOND);
     assert_eq!(&*pod(&simulator, "urgent").unwrap().spec.node_name, "n-1");
-    let there = pods(&simulator, "nginx");
-    assert_eq!(there.len(), 4);
-    assert_eq!(there.iter().filter(|pod| pod.is_assigned()).count(), 2);
+    let found = pods(&simulator, "nginx");
+    assert_eq!(found.len(), 4);
+    assert_eq!(found.iter().filter(|pod| pod.is_assigned()).count(), 2);
 }
 
 const STATEFUL_SET: &str = "
@@ -288,11 +289,11 @@ spec:
 /// is applied to a Pod, all of its predecessors must be Running and Ready."
 #[test]
 fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
-    let mut simulator = living(&(nodes(2) + STATEFUL_SET));
+    let mut simulator = with_all_controllers(&(nodes(2) + STATEFUL_SET));
     run_checked(&mut simulator, Duration::from_secs(120), |simulator| {
-        let there = names(simulator, "web-");
-        let expected: Vec<String> = (0..there.len()).map(|n| format!("web-{n}")).collect();
-        assert_eq!(there, expected);
+        let found = names(simulator, "web-");
+        let expected: Vec<String> = (0..found.len()).map(|n| format!("web-{n}")).collect();
+        assert_eq!(found, expected);
         let all = pods(simulator, "web-");
         let n_before = all.len().saturating_sub(1);
         assert!(all.iter().take(n_before).all(|pod| is_ready(pod)), "a predecessor is not ready");
@@ -308,11 +309,14 @@ fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
         Some("web-1")
     );
     assert_eq!(one.metadata.labels.get("apps.kubernetes.io/pod-index").map(|index| &**index), Some("1"));
-    let scale = ControllerCommand::Scale { kind: WorkloadKind::StatefulSet, key: key("web"), replicas: 1 };
-    order(&mut simulator, scale).unwrap();
+    let scale = Edit::Scale {
+        workload: WorkloadSelector::Simulated(WorkloadKind::StatefulSet, key("web")),
+        replicas: 1,
+    };
+    edit(&mut simulator, &scale).unwrap();
     run_checked(&mut simulator, 60 * SECOND, |simulator| {
-        let going = pods(simulator, "web-").iter().filter(|pod| pod.is_terminating()).count();
-        assert!(going <= 1, "{going} pods go at the same time");
+        let terminating = pods(simulator, "web-").iter().filter(|pod| pod.is_terminating()).count();
+        assert!(terminating <= 1, "{terminating} pods go at the same time");
     });
     assert_eq!(names(&simulator, "web-"), ["web-0"]);
     // "Deleting and/or scaling a StatefulSet down will not delete the volumes associated with the StatefulSet."
@@ -321,7 +325,7 @@ fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
 
 #[test]
 fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
-    let mut simulator = living(&(nodes(2) + STATEFUL_SET));
+    let mut simulator = with_all_controllers(&(nodes(2) + STATEFUL_SET));
     run_for(&mut simulator, 120 * SECOND);
     let changed = STATEFUL_SET.replace("0.24", "0.25").replace(
         "  serviceName:",
@@ -331,15 +335,15 @@ fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
     run_for(&mut simulator, 200 * SECOND);
     let images: Vec<String> =
         pods(&simulator, "web-").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
-    let slim = |version: &str| format!("registry.k8s.io/nginx-slim:{version}");
-    assert_eq!(images, [slim("0.24"), slim("0.25"), slim("0.25")]);
+    let projections = |version: &str| format!("registry.k8s.io/nginx-slim:{version}");
+    assert_eq!(images, [projections("0.24"), projections("0.25"), projections("0.25")]);
 }
 
 /// "Parallel ... tells the StatefulSet controller to launch or terminate all Pods in parallel."
 #[test]
 fn a_parallel_stateful_set_starts_all_pods_at_once() {
     let parallel = STATEFUL_SET.replace("  serviceName:", "  podManagementPolicy: Parallel\n  serviceName:");
-    let simulator = living(&(nodes(2) + &parallel));
+    let simulator = with_all_controllers(&(nodes(2) + &parallel));
     assert_eq!(names(&simulator, "web-"), ["web-0", "web-1", "web-2"]);
 }
 
@@ -383,7 +387,7 @@ fn daemon_set_runs_a_pod_on_every_eligible_node() {
     let gpu = control
         .replace("name: control}", "name: gpu}")
         .replace("node-role.kubernetes.io/control-plane", "gpu");
-    let mut simulator = living(&(nodes(2) + control + &gpu + DAEMON_SET));
+    let mut simulator = with_all_controllers(&(nodes(2) + control + &gpu + DAEMON_SET));
     run_for(&mut simulator, 60 * SECOND);
     let on = |simulator: &Simulator| -> Vec<String> {
         let mut on: Vec<String> =
@@ -438,12 +442,12 @@ const RUN: &str = "sandbox.schedscope.dev/run-time: 20s";
 
 #[test]
 fn a_job_runs_until_enough_pods_have_succeeded() {
-    let mut simulator = living(&(nodes(2) + &job("completions: 5\n  parallelism: 2", RUN)));
-    let mut most = 0;
+    let mut simulator = with_all_controllers(&(nodes(2) + &job("completions: 5\n  parallelism: 2", RUN)));
+    let mut max = 0;
     run_checked(&mut simulator, Duration::from_secs(300), |simulator| {
-        most = most.max(pods(simulator, "pi-").len());
+        max = max.max(pods(simulator, "pi-").len());
     });
-    assert_eq!(most, 2);
+    assert_eq!(max, 2);
     assert_eq!(row(&simulator, "pi").note, "complete: 5 succeeded");
     assert!(names(&simulator, "pi-").is_empty());
     assert!(controller_events(&simulator).contains(&"Completed pi".to_owned()));
@@ -454,16 +458,16 @@ fn a_job_runs_until_enough_pods_have_succeeded() {
 fn an_indexed_job_completes_every_index() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: 40%");
     let spec = "completions: 4\n  parallelism: 4\n  completionMode: Indexed\n  backoffLimit: 50";
-    let mut simulator = living(&(nodes(2) + &job(spec, &failing)));
+    let mut simulator = with_all_controllers(&(nodes(2) + &job(spec, &failing)));
     let mut seen = BTreeSet::new();
     run_checked(&mut simulator, Duration::from_secs(7_200), |simulator| {
-        let there = pods(simulator, "pi-");
-        let indexes: BTreeSet<String> = there
+        let found = pods(simulator, "pi-");
+        let indexes: BTreeSet<String> = found
             .iter()
             .map(|pod| pod.metadata.annotations["batch.kubernetes.io/job-completion-index"].to_string())
             .collect();
-        assert_eq!(indexes.len(), there.len(), "two pods with the same index");
-        assert!(there.iter().all(|pod| pod.metadata.name.starts_with(&format!(
+        assert_eq!(indexes.len(), found.len(), "two pods with the same index");
+        assert!(found.iter().all(|pod| pod.metadata.name.starts_with(&format!(
             "pi-{}-",
             pod.metadata.annotations["batch.kubernetes.io/job-completion-index"]
         ))));
@@ -482,18 +486,18 @@ fn an_indexed_job_completes_every_index() {
 #[test]
 fn job_fails_at_its_backoff_limit_or_deadline() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: Failed");
-    let mut simulator = living(&(nodes(1) + &job("backoffLimit: 2", &failing)));
+    let mut simulator = with_all_controllers(&(nodes(1) + &job("backoffLimit: 2", &failing)));
     run_for(&mut simulator, Duration::from_secs(600));
     assert_eq!(row(&simulator, "pi").note, "failed: BackoffLimitExceeded, 3 failed");
     let deadline = job("activeDeadlineSeconds: 10", RUN);
-    let mut simulator = living(&(nodes(1) + &deadline));
+    let mut simulator = with_all_controllers(&(nodes(1) + &deadline));
     run_for(&mut simulator, Duration::from_secs(60));
     assert_eq!(row(&simulator, "pi").note, "failed: DeadlineExceeded");
 }
 
 #[test]
 fn finished_job_is_deleted_after_its_ttl() {
-    let mut simulator = living(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)));
+    let mut simulator = with_all_controllers(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)));
     run_for(&mut simulator, Duration::from_secs(60));
     assert_eq!(row(&simulator, "pi").note, "complete: 1 succeeded");
     run_for(&mut simulator, Duration::from_secs(120));
@@ -523,7 +527,7 @@ spec:
 #[test]
 fn cron_job_creates_a_job_every_minute_and_keeps_three() {
     let cron = CRON_JOB.replace("POLICY", "Allow").replace("TIME", "10s");
-    let mut simulator = living(&(nodes(1) + &cron));
+    let mut simulator = with_all_controllers(&(nodes(1) + &cron));
     run_for(&mut simulator, Duration::from_secs(10 * 60 + 50));
     let jobs: Vec<String> = simulator
         .controllers_view()
@@ -540,14 +544,14 @@ fn cron_job_creates_a_job_every_minute_and_keeps_three() {
 /// "Forbid: The CronJob does not allow concurrent runs"; "Replace: ... replaces the currently running Job".
 #[test]
 fn cron_job_respects_its_concurrency_policy() {
-    for (policy, most) in [("Forbid", 1), ("Replace", 1), ("Allow", 3)] {
+    for (policy, max) in [("Forbid", 1), ("Replace", 1), ("Allow", 3)] {
         let cron = CRON_JOB.replace("POLICY", policy).replace("TIME", "150s");
-        let mut simulator = living(&(nodes(1) + &cron));
+        let mut simulator = with_all_controllers(&(nodes(1) + &cron));
         let mut seen = 0;
         run_checked(&mut simulator, Duration::from_secs(20 * 60), |simulator| {
             seen = seen.max(pods(simulator, "hello").iter().filter(|pod| !pod.is_terminating()).count());
         });
-        assert_eq!(seen, most, "{policy}");
+        assert_eq!(seen, max, "{policy}");
     }
 }
 
@@ -555,7 +559,8 @@ fn cron_job_respects_its_concurrency_policy() {
 /// ReplicaSet is missing.
 #[test]
 fn pods_in_a_dump_are_adopted_by_their_workloads() {
-    let mut first = living(&(nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET));
+    let mut first =
+        with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET));
     run_for(&mut first, 120 * SECOND);
     let objects = first.api().objects();
     let mut dump = nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET;
@@ -567,13 +572,13 @@ fn pods_in_a_dump_are_adopted_by_their_workloads() {
         dump.push_str(&format!("---\n{value}\n"));
         before.push(pod.metadata.name.to_string());
     }
-    let mut second = living_with(&dump, "all", 7);
+    let mut second = with_controllers(&dump, "all", 7);
     run_for(&mut second, Duration::from_secs(600));
     assert_eq!(names(&second, ""), before);
     assert_eq!(second.scheduler().counts().bound, 0);
     // Adopted pods are replaced when they are deleted.
-    let gone = names(&second, "nginx")[0].clone();
-    second.edit(&Edit::DeletePod(key(&gone))).unwrap();
+    let deleted = names(&second, "nginx")[0].clone();
+    second.edit(&Edit::DeletePod(key(&deleted))).unwrap();
     run_for(&mut second, 60 * SECOND);
     assert_eq!(ready(&second, "nginx"), 3);
 }
@@ -581,7 +586,7 @@ fn pods_in_a_dump_are_adopted_by_their_workloads() {
 /// In the sandbox, the StatefulSet object that the scheduler reads is the workload itself.
 #[test]
 fn deleting_the_stateful_set_object_deletes_the_workload() {
-    let mut simulator = living(&(nodes(1) + STATEFUL_SET));
+    let mut simulator = with_all_controllers(&(nodes(1) + STATEFUL_SET));
     run_for(&mut simulator, 120 * SECOND);
     simulator.edit(&Edit::Delete { kind: Kind::StatefulSet, key: key("web") }).unwrap();
     run_for(&mut simulator, 60 * SECOND);
@@ -607,19 +612,18 @@ spec:
 #[test]
 fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
     let big = deployment(6, "nginx:1", "").replace("cpu: 100m", "cpu: '2'");
-    let mut simulator = living(&(nodes(1) + GROUP + &big));
+    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &big));
     let n_nodes = |simulator: &Simulator| simulator.api().objects().nodes.len();
     assert_eq!((n_nodes(&simulator), ready(&simulator, "nginx")), (1, 0));
     run_for(&mut simulator, 60 * SECOND);
     // Six 2-CPU pods need three 4-CPU nodes.
     assert_eq!(n_nodes(&simulator), 3);
     assert_eq!(ready(&simulator, "nginx"), 6);
-    let scale = ControllerCommand::Scale {
-        kind: WorkloadKind::Deployment,
-        key: key("nginx-deployment"),
+    let scale = Edit::Scale {
+        workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
         replicas: 1,
     };
-    order(&mut simulator, scale).unwrap();
+    edit(&mut simulator, &scale).unwrap();
     run_for(&mut simulator, Duration::from_secs(900));
     assert_eq!(n_nodes(&simulator), 1);
     assert_eq!(ready(&simulator, "nginx"), 1);
@@ -627,13 +631,13 @@ fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
 
 #[test]
 fn the_autoscaler_adds_no_node_that_would_not_help() {
-    let choosy = deployment(2, "nginx:1", "")
+    let selective = deployment(2, "nginx:1", "")
         .replace("      containers:", "      nodeSelector: {pool: gold}\n      containers:");
-    let mut simulator = living(&(nodes(1) + GROUP + &choosy));
+    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &selective));
     run_for(&mut simulator, Duration::from_secs(300));
     assert_eq!(simulator.api().objects().nodes.len(), 1);
     let huge = deployment(2, "nginx:1", "").replace("cpu: 100m", "cpu: '5'");
-    let mut simulator = living(&(nodes(1) + GROUP + &huge));
+    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &huge));
     run_for(&mut simulator, Duration::from_secs(300));
     assert_eq!(simulator.api().objects().nodes.len(), 1);
 }
@@ -641,11 +645,11 @@ fn the_autoscaler_adds_no_node_that_would_not_help() {
 #[test]
 fn invalid_workload_is_reported_with_its_location() {
     use schedscope_api::manifest::{Source, load};
-    let wrong = |text: &str| {
+    let invalid = |text: &str| {
         let source = Source { name: "web.yaml".to_owned(), text: text.to_owned() };
         load(&[source]).unwrap().controller_object_errors.to_string()
     };
-    let error = wrong(
+    let error = invalid(
         &deployment(3, "nginx:1", "").replace("        app: nginx\n    spec", "        app: other\n    spec"),
     );
     assert!(error.contains("web.yaml") && error.contains("Deployment nginx-deployment"), "{error}");
@@ -655,13 +659,13 @@ fn invalid_workload_is_reported_with_its_location() {
         ),
         "{error}"
     );
-    let error = wrong(&deployment(3, "nginx:1", "").replace("replicas: 3", "replicas: three"));
+    let error = invalid(&deployment(3, "nginx:1", "").replace("replicas: 3", "replicas: three"));
     assert!(
         error.contains("spec.replicas: a whole number is expected here, not the text \"three\""),
         "{error}"
     );
-    let error = wrong(&job("completionMode: Indexed", ""));
+    let error = invalid(&job("completionMode: Indexed", ""));
     assert!(error.contains("spec.completions: it is missing"), "{error}");
-    let error = wrong(&job("parallelism: 1", "").replace("restartPolicy: Never", "dnsPolicy: Default"));
+    let error = invalid(&job("parallelism: 1", "").replace("restartPolicy: Never", "dnsPolicy: Default"));
     assert!(error.contains("the pods of a job need OnFailure or Never here"), "{error}");
 }

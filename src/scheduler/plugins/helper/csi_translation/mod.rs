@@ -12,6 +12,8 @@ mod topology;
 
 use serde_json::Value;
 
+pub use handles::TranslationError;
+
 use super::volumes::{self, Volume};
 use schedscope_api::objects::{NodeSelector, PersistentVolume};
 
@@ -46,43 +48,34 @@ impl InTreePlugin {
         Self::Portworx,
     ];
 
+    /// Returns the plugin name, the driver name and the volume source field.
+    const fn names(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::GcePersistentDisk => ("kubernetes.io/gce-pd", "pd.csi.storage.gke.io", "gcePersistentDisk"),
+            Self::AwsElasticBlockStore => {
+                ("kubernetes.io/aws-ebs", "ebs.csi.aws.com", "awsElasticBlockStore")
+            }
+            Self::Cinder => ("kubernetes.io/cinder", "cinder.csi.openstack.org", "cinder"),
+            Self::AzureDisk => ("kubernetes.io/azure-disk", "disk.csi.azure.com", "azureDisk"),
+            Self::AzureFile => ("kubernetes.io/azure-file", "file.csi.azure.com", "azureFile"),
+            Self::Vsphere => ("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com", "vsphereVolume"),
+            Self::Portworx => ("kubernetes.io/portworx-volume", "pxd.portworx.com", "portworxVolume"),
+        }
+    }
+
     /// Returns the in-tree plugin name, as used in the `provisioner` of a StorageClass.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::GcePersistentDisk => "kubernetes.io/gce-pd",
-            Self::AwsElasticBlockStore => "kubernetes.io/aws-ebs",
-            Self::Cinder => "kubernetes.io/cinder",
-            Self::AzureDisk => "kubernetes.io/azure-disk",
-            Self::AzureFile => "kubernetes.io/azure-file",
-            Self::Vsphere => "kubernetes.io/vsphere-volume",
-            Self::Portworx => "kubernetes.io/portworx-volume",
-        }
+        self.names().0
     }
 
     /// Returns the name of the CSI driver.
     pub const fn driver(self) -> &'static str {
-        match self {
-            Self::GcePersistentDisk => "pd.csi.storage.gke.io",
-            Self::AwsElasticBlockStore => "ebs.csi.aws.com",
-            Self::Cinder => "cinder.csi.openstack.org",
-            Self::AzureDisk => "disk.csi.azure.com",
-            Self::AzureFile => "file.csi.azure.com",
-            Self::Vsphere => "csi.vsphere.vmware.com",
-            Self::Portworx => "pxd.portworx.com",
-        }
+        self.names().1
     }
 
     /// Returns the name of the volume source field, for both inline volumes and PersistentVolumes.
     pub const fn field(self) -> &'static str {
-        match self {
-            Self::GcePersistentDisk => "gcePersistentDisk",
-            Self::AwsElasticBlockStore => "awsElasticBlockStore",
-            Self::Cinder => "cinder",
-            Self::AzureDisk => "azureDisk",
-            Self::AzureFile => "azureFile",
-            Self::Vsphere => "vsphereVolume",
-            Self::Portworx => "portworxVolume",
-        }
+        self.names().2
     }
 
     /// Returns the plugin with this name (`IsMigratableIntreePluginByName`).
@@ -123,14 +116,7 @@ impl InTreePlugin {
     /// Whether the plugin's volumes are counted and placed as volumes of its CSI driver (`isCSIMigrationOn`
     /// of NodeVolumeLimits and `isCSIMigrationOnForPlugin` of VolumeBinding).
     pub const fn is_migrated(self) -> bool {
-        match self {
-            Self::GcePersistentDisk
-            | Self::AwsElasticBlockStore
-            | Self::Cinder
-            | Self::AzureDisk
-            | Self::Portworx => true,
-            Self::AzureFile | Self::Vsphere => false,
-        }
+        !matches!(self, Self::AzureFile | Self::Vsphere)
     }
 }
 
@@ -156,12 +142,11 @@ pub struct CsiVolume {
 ///
 /// # Errors
 /// Returns an error if the volume has no in-tree source or the source cannot be translated.
-pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, String> {
-    let name = volume.get("name").and_then(Value::as_str).unwrap_or_default();
+pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, TranslationError> {
+    let name = volumes::name(volume);
     let found = InTreePlugin::of_inline(volume)
         .and_then(|plugin| Some((plugin, volumes::source(volume, plugin.field())?)));
-    let (plugin, source) =
-        found.ok_or_else(|| format!("could not find in-tree plugin translation logic for {name:?}"))?;
+    let (plugin, source) = found.ok_or_else(|| TranslationError::NotInTree(name.to_owned()))?;
     let volume_handle = handles::inline(plugin, source, name, namespace)?;
     Ok(CsiSource { driver: plugin.driver(), volume_handle })
 }
@@ -170,10 +155,9 @@ pub fn inline_to_csi(volume: &Volume, namespace: &str) -> Result<CsiSource, Stri
 ///
 /// # Errors
 /// Returns an error if the volume has no in-tree source or the source cannot be translated.
-pub fn persistent_to_csi(volume: &PersistentVolume) -> Result<CsiVolume, String> {
-    let (plugin, source) = InTreePlugin::with_source(volume).ok_or_else(|| {
-        format!("could not find in-tree plugin translation logic for {:?}", volume.metadata.name)
-    })?;
+pub fn persistent_to_csi(volume: &PersistentVolume) -> Result<CsiVolume, TranslationError> {
+    let (plugin, source) = InTreePlugin::with_source(volume)
+        .ok_or_else(|| TranslationError::NotInTree(volume.metadata.name.to_string()))?;
     let volume_handle = handles::persistent(plugin, source, volume)?;
     let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
     let node_affinity = topology::translate(plugin, affinity, &volume.metadata.labels);

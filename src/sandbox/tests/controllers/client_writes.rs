@@ -11,16 +11,16 @@ use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, UpdateScope};
 use schedscope_sandbox::testkit::sandboxes::drain;
 
-use super::fixture::{SECOND, living, names, nodes, run_for};
+use super::fixture::{SECOND, names, nodes, run_for, with_all_controllers};
 
 const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: default}}\n---\n";
 
 fn request(simulator: &mut Simulator, verb: ClientVerb) {
     let resource = ResourceId::of("apps", "deployments").unwrap();
     let key = NamespacedName::new("default", "web");
-    let answer = simulator.execute_request(&ClientRequest { resource, key, verb });
+    let result = simulator.execute_request(&ClientRequest { resource, key, verb });
     drain(simulator);
-    answer.unwrap_or_else(|refusal| panic!("{refusal:?}"));
+    result.unwrap_or_else(|status| panic!("{status:?}"));
 }
 
 fn document(simulator: &Simulator) -> Arc<Value> {
@@ -30,10 +30,10 @@ fn document(simulator: &Simulator) -> Arc<Value> {
 
 #[test]
 fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
-    let mut simulator = living(&(NAMESPACE.to_owned() + &nodes(2)));
+    let mut simulator = with_all_controllers(&(NAMESPACE.to_owned() + &nodes(2)));
     simulator.enable_change_feed();
     let labels = json!({"app": "web"});
-    let wanted = json!({
+    let deployment = json!({
         "metadata": {"name": "web"},
         "spec": {
             "replicas": 3,
@@ -44,7 +44,7 @@ fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
             },
         },
     });
-    request(&mut simulator, ClientVerb::Create(Arc::new(wanted)));
+    request(&mut simulator, ClientVerb::Create(Arc::new(deployment)));
     run_for(&mut simulator, 60 * SECOND);
     assert_eq!(names(&simulator, "web-").len(), 3);
     assert_eq!(document(&simulator)["status"]["readyReplicas"], 3);
