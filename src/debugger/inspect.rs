@@ -10,8 +10,8 @@ use schedscope_api::store::{Kind, ObjectStore};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::internals::Internals;
-use schedscope_scheduler::reading::PodEvaluation;
 
 use crate::cursor::Position;
 use crate::related::related;
@@ -73,7 +73,9 @@ fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspect
         if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
             return InspectResult::Unavailable(format!("Node {node} not found."));
         }
-        match scheduler.read_cancelable(object, node, &mut |done, total| job.report(done, total).is_ok()) {
+        match scheduler
+            .evaluate_fully_cancelable(object, node, &mut |done, total| job.report(done, total).is_ok())
+        {
             Some(evaluation) => InspectResult::Evaluation(Box::new(evaluation)),
             None if guard.is_canceled() => InspectResult::Unavailable(format!(
                 "Canceled before every node was evaluated. Run :why {pod} to retry."

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_api::objects::{Pod, ResourceClaim, ResourceSlice};
 use schedscope_api::selector::Selector;
 use schedscope_api::store::{Kind, Object, ObjectStore};
-use schedscope_api::{NamespacedName, SharedMap, Str};
+use schedscope_api::{NamespacedName, Str};
 
 /// Maximum number of related objects per kind.
 const RELATED_MAX: usize = 200;
@@ -90,14 +90,16 @@ pub fn related(store: &ObjectStore, kind: Kind, key: &NamespacedName) -> Option<
 }
 
 /// Adds the first `RELATED_MAX` objects of a table that satisfy `predicate`.
-fn add_all<T>(
+fn add_all<'a, T: 'a>(
     found: &mut ObjectStore,
-    table: &SharedMap<NamespacedName, Arc<T>>,
+    table: impl IntoIterator<Item = (&'a NamespacedName, &'a Arc<T>)>,
     predicate: impl Fn(&T) -> bool,
 ) where
     Arc<T>: Into<Object>,
 {
-    for object in table.values().filter(|object| predicate(object)).take(RELATED_MAX) {
+    for object in
+        table.into_iter().map(|(_, object)| object).filter(|object| predicate(object)).take(RELATED_MAX)
+    {
         found.insert(Arc::clone(object).into());
     }
 }

@@ -12,7 +12,7 @@ use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
 use schedscope_scheduler::framework::extender::ExtenderAnswer;
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::turns::BackgroundTask;
+use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::header::time_text;
 use super::record::Record;
@@ -218,7 +218,7 @@ impl Fields<'_> {
             "timeout" => Input::Timeout,
             "scheduleOne" => Input::Command(Command::ScheduleOne),
             "nextPhase" => Input::Command(Command::NextPhase),
-            "goOn" => Input::Command(Command::GoOn(self.background_task()?)),
+            "goOn" => Input::Command(Command::ResumeTask(self.background_task()?)),
             "activate" => Input::Command(Command::Activate(self.pods()?)),
             "setWeight" => Input::Command(Command::SetWeight {
                 plugin: text(self.plugin, "plugin")?,

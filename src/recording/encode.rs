@@ -9,7 +9,7 @@ use schedscope_api::{Object, ObjectStore, Time};
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
 use schedscope_scheduler::framework::extender::ExtenderAnswer;
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::turns::BackgroundTask;
+use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::exact::Exact;
 use super::header::time_text;
@@ -153,7 +153,7 @@ impl Line {
             Command::NextPhase => {
                 self.value("nextPhase");
             }
-            Command::GoOn(task) => {
+            Command::ResumeTask(task) => {
                 let (name, uid) = match task {
                     BackgroundTask::Preemption(uid) => ("preemption", Some(uid)),
                     BackgroundTask::Binding(uid) => ("binding", Some(uid)),

@@ -8,7 +8,7 @@ use schedscope_api::{Duration, Time};
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
-use schedscope_scheduler::turns::TaskMode;
+use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 
 /// The version of the format that is written.
@@ -116,7 +116,7 @@ impl Header {
             redacted: false,
             seed: options.seed,
             tie_break: tie_break_text(options.tie_break).to_owned(),
-            turns: turns_text(options.turns).to_owned(),
+            turns: task_mode_text(options.task_mode).to_owned(),
             parallelism: options.parallelism,
             batching: options.is_batching,
             grouping: options.is_grouping,
@@ -188,7 +188,7 @@ impl Header {
                 TieBreak::Random
             },
             parallelism: self.parallelism,
-            turns: if self.turns == turns_text(TaskMode::OnCommand) {
+            task_mode: if self.turns == task_mode_text(TaskMode::OnCommand) {
                 TaskMode::OnCommand
             } else {
                 TaskMode::AtOnce
@@ -244,8 +244,8 @@ const fn tie_break_text(tie_break: TieBreak) -> &'static str {
     }
 }
 
-const fn turns_text(turns: TaskMode) -> &'static str {
-    match turns {
+const fn task_mode_text(mode: TaskMode) -> &'static str {
+    match mode {
         TaskMode::AtOnce => "atOnce",
         TaskMode::OnCommand => "onCommand",
     }

@@ -3,12 +3,9 @@
 use schedscope_api::watch::WatchEvent;
 use schedscope_scheduler::view::ObjectEvent;
 
-use crate::controllers::workload_status;
-use crate::simulator::{Simulator, TICK};
-use crate::store::requests::{ClientRequest, RequestResult};
 use crate::store::unstructured::UnstructuredChange;
 
-/// An entry in the change log.
+/// An entry in the change feed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FeedEntry {
     /// A change to an object that the scheduler reads.
@@ -19,52 +16,22 @@ pub enum FeedEntry {
     Event(ObjectEvent),
 }
 
-/// Log entries that have not been drained yet.
+/// The entries that have not been drained yet.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ChangeFeed {
-    pub(super) log: Vec<FeedEntry>,
+pub(crate) struct ChangeFeed {
+    pub is_enabled: bool,
+    entries: Vec<FeedEntry>,
 }
 
-impl Simulator {
-    /// Enables the change log and marks the API as served.
-    pub fn enable_change_feed(&mut self) {
-        self.change_feed.get_or_insert_default();
-        self.api.set_served();
-        self.controllers.touch_workloads();
-        self.settle();
-    }
-
-    /// Drains the change log.
-    pub fn drain_change_feed(&mut self) -> Vec<FeedEntry> {
-        self.change_feed.as_mut().map(|change_feed| std::mem::take(&mut change_feed.log)).unwrap_or_default()
-    }
-
-    /// Executes a client request at the current time.
-    ///
-    /// # Errors
-    /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
-    pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
-        self.now += TICK;
-        let answer = workload_status::validate(&self.controllers, &self.api, request)
-            .and_then(|()| crate::store::requests::execute(&mut self.api, request, self.now));
-        if answer.is_ok() {
-            workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
-        }
-        self.settle();
-        answer
-    }
-
-    pub(super) fn report_documents(&mut self) {
-        for change in self.api.take_unstructured_changes() {
-            if let Some(change_feed) = &mut self.change_feed {
-                change_feed.log.push(FeedEntry::Document(change));
-            }
+impl ChangeFeed {
+    /// Appends an entry if the feed is enabled.
+    pub fn push(&mut self, entry: impl FnOnce() -> FeedEntry) {
+        if self.is_enabled {
+            self.entries.push(entry());
         }
     }
 
-    pub(super) fn report_event(&mut self, event: ObjectEvent) {
-        if let Some(change_feed) = &mut self.change_feed {
-            change_feed.log.push(FeedEntry::Event(event));
-        }
+    pub fn drain(&mut self) -> Vec<FeedEntry> {
+        std::mem::take(&mut self.entries)
     }
 }

@@ -1,7 +1,7 @@
 //! Imports a record file from kube-scheduler-simulator's recorder (`record.jsonl`) and plays it in a sandbox.
 //!
 //! Each record is a line `{"time", "event", "resource"}` whose event is `Add`, `Update` or `Delete`, as in
-//! that project's `simulator/recorder/recorder.go`. Earlier versions wrote a single list or wrapped the
+//! that project's `sandbox/recorder/recorder.go`. Earlier versions wrote a single list or wrapped the
 //! resource in an `Object` field. Changes are applied at their recorded times, and the sandbox's own
 //! scheduler places the pods. Recorded bindings of pods that are pending here are therefore dropped, as in
 //! the simulator's own replay. Pod completions and deletions are applied.
@@ -15,17 +15,17 @@ use schedscope_api::manifest::{ManifestErrors, Source, load};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Object, Time};
 
-use crate::simulator::Simulator;
-use crate::store::{Applied, SandboxApi};
+use crate::sandbox::Sandbox;
+use crate::store::{ApiError, Applied, SandboxApi};
 
 /// Maximum scheduling cycles per pending pod at one instant. More would make no progress.
 const ATTEMPTS_PER_POD: usize = 2;
 /// Maximum number of characters of a line quoted in an error.
-const SHOWN: usize = 60;
+const EXCERPT_CHARS: usize = 60;
 
 /// An error in reading or playing a record file.
 #[derive(Debug, thiserror::Error)]
-pub enum RecordError {
+pub enum ImportError {
     /// A line is not a valid record.
     #[error("{file}: line {line}: {reason}")]
     Line {
@@ -41,7 +41,7 @@ pub enum RecordError {
     Resource(ManifestErrors),
     /// The sandbox rejected a change.
     #[error("{file}: line {line}: {object}: {reason}")]
-    Refused {
+    Rejected {
         /// File name.
         file: String,
         /// Line number, starting at 1.
@@ -49,7 +49,7 @@ pub enum RecordError {
         /// Kind and name of the object.
         object: String,
         /// Why the change was rejected.
-        reason: String,
+        reason: Box<ApiError>,
     },
     /// The file contains no records.
     #[error("{0}: no records found")]
@@ -58,17 +58,17 @@ pub enum RecordError {
 
 /// A recorded change to an object.
 #[derive(Clone, Debug, PartialEq)]
-enum RecordedChange {
+enum ObjectChange {
     Add(Object),
     Update(Object),
     Delete(Kind, NamespacedName),
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Change {
+struct TimedChange {
     line: usize,
     at: Time,
-    recorded_change: RecordedChange,
+    object_change: ObjectChange,
 }
 
 /// A parsed record file.
@@ -79,7 +79,7 @@ pub struct ClusterRecord {
     pub objects: Vec<Object>,
     /// Time of the first record.
     pub start: Time,
-    changes: Vec<Change>,
+    changes: Vec<TimedChange>,
     /// Warnings for the user.
     pub notes: Vec<String>,
 }
@@ -100,7 +100,7 @@ struct Wrapped<'a> {
 
 /// The identifying fields of an object.
 #[derive(Deserialize)]
-struct Named {
+struct Identity {
     #[serde(rename = "apiVersion")]
     api_version: String,
     kind: String,
@@ -129,33 +129,33 @@ impl ClusterRecord {
     ///
     /// # Errors
     /// Returns an error for the first invalid line or resource, or if the file has no records.
-    pub fn read(file: &str, text: &str) -> Result<Self, RecordError> {
+    pub fn read(file: &str, text: &str) -> Result<Self, ImportError> {
         let mut changes = Vec::new();
         let mut unknown: BTreeMap<String, usize> = BTreeMap::new();
         let mut n_late = 0;
         let mut last = None;
         for (line, text) in lines(file, text)? {
-            let wrong = |reason: String| RecordError::Line { file: file.to_owned(), line, reason };
+            let invalid = |reason: String| ImportError::Line { file: file.to_owned(), line, reason };
             let record: Line<'_> =
-                serde_json::from_str(text).map_err(|error| wrong(format!("{error}: {}", shown(text))))?;
+                serde_json::from_str(text).map_err(|error| invalid(format!("{error}: {}", excerpt(text))))?;
             let at = Time::parse_rfc3339(&record.time)
-                .ok_or_else(|| wrong(format!("time: {:?} is not a valid time", record.time)))?;
+                .ok_or_else(|| invalid(format!("time: {:?} is not a valid time", record.time)))?;
             // Several informers write to the same file, so records may be slightly out of order.
             let at = last.filter(|last| *last > at).inspect(|_| n_late += 1).unwrap_or(at);
             last = Some(at);
             let resource = serde_json::from_str::<Wrapped<'_>>(record.resource.get())
                 .map_or_else(|_| record.resource.get(), |wrapped| wrapped.object.get());
-            let recorded_change = match record.event.as_str() {
-                "Add" => read_object(file, line, resource, &mut unknown)?.map(RecordedChange::Add),
-                "Update" => read_object(file, line, resource, &mut unknown)?.map(RecordedChange::Update),
-                "Delete" => read_name(resource, &mut unknown)
-                    .map_err(|reason| wrong(format!("resource: {reason}")))?,
-                other => return Err(wrong(format!("event: {other:?} is not one of Add, Update, Delete"))),
+            let object_change = match record.event.as_str() {
+                "Add" => read_object(file, line, resource, &mut unknown)?.map(ObjectChange::Add),
+                "Update" => read_object(file, line, resource, &mut unknown)?.map(ObjectChange::Update),
+                "Delete" => read_deletion(resource, &mut unknown)
+                    .map_err(|reason| invalid(format!("resource: {reason}")))?,
+                other => return Err(invalid(format!("event: {other:?} is not one of Add, Update, Delete"))),
             };
-            changes.extend(recorded_change.map(|recorded_change| Change { line, at, recorded_change }));
+            changes.extend(object_change.map(|object_change| TimedChange { line, at, object_change }));
         }
         let Some(start) = changes.first().map(|change| change.at) else {
-            return Err(RecordError::Empty(file.to_owned()));
+            return Err(ImportError::Empty(file.to_owned()));
         };
         let mut notes = Vec::new();
         if !unknown.is_empty() {
@@ -168,17 +168,17 @@ impl ClusterRecord {
             ));
         }
         // Preexisting objects are listed first. Objects created after the start are changes.
-        let was_there = |change: &Change| match &change.recorded_change {
-            RecordedChange::Add(object) => object
+        let is_initial = |change: &TimedChange| match &change.object_change {
+            ObjectChange::Add(object) => object
                 .metadata()
                 .creation_timestamp
                 .is_none_or(|created| created < start.truncate_to_second()),
-            RecordedChange::Update(_) | RecordedChange::Delete(..) => false,
+            ObjectChange::Update(_) | ObjectChange::Delete(..) => false,
         };
-        let n_there = changes.iter().take_while(|change| was_there(change)).count();
+        let n_initial = changes.iter().take_while(|change| is_initial(change)).count();
         let mut objects: BTreeMap<(Kind, NamespacedName), Object> = BTreeMap::new();
-        for change in changes.drain(..n_there) {
-            if let RecordedChange::Add(object) = change.recorded_change {
+        for change in changes.drain(..n_initial) {
+            if let ObjectChange::Add(object) = change.object_change {
                 objects.insert((object.kind(), object.key()), object);
             }
         }
@@ -190,39 +190,44 @@ impl ClusterRecord {
     ///
     /// # Errors
     /// Returns an error if the sandbox rejects a change.
-    pub fn play(&self, simulator: &mut Simulator) -> Result<(), RecordError> {
-        schedule(simulator);
+    pub fn play(&self, sandbox: &mut Sandbox) -> Result<(), ImportError> {
+        schedule(sandbox);
         for change in &self.changes {
-            if change.at > simulator.now() {
-                simulator.advance_to(change.at, |simulator| {
-                    schedule(simulator);
+            if change.at > sandbox.now() {
+                sandbox.advance_to(change.at, |sandbox| {
+                    schedule(sandbox);
                     true
                 });
             }
-            let recorded_change = strip_scheduling_decisions(change.recorded_change.clone(), simulator);
-            simulator.change(|api, now| make(api, &recorded_change, now)).map_err(|reason| {
-                let object = match &change.recorded_change {
-                    RecordedChange::Add(object) | RecordedChange::Update(object) => {
+            let object_change = strip_scheduling_decisions(change.object_change.clone(), sandbox);
+            sandbox.change(|api, now| apply_change(api, &object_change, now)).map_err(|reason| {
+                let object = match &change.object_change {
+                    ObjectChange::Add(object) | ObjectChange::Update(object) => {
                         format!("{} {}", object.kind(), object.key())
                     }
-                    RecordedChange::Delete(kind, key) => format!("{kind} {key}"),
+                    ObjectChange::Delete(kind, key) => format!("{kind} {key}"),
                 };
-                RecordError::Refused { file: self.file.clone(), line: change.line, object, reason }
+                ImportError::Rejected {
+                    file: self.file.clone(),
+                    line: change.line,
+                    object,
+                    reason: Box::new(reason),
+                }
             })?;
-            schedule(simulator);
+            schedule(sandbox);
         }
         Ok(())
     }
 }
 
 /// Returns the lines of a file, or the elements of a JSON list, with their line numbers.
-fn lines<'t>(file: &str, text: &'t str) -> Result<Vec<(usize, &'t str)>, RecordError> {
+fn lines<'t>(file: &str, text: &'t str) -> Result<Vec<(usize, &'t str)>, ImportError> {
     let text = text.trim_start_matches('\u{feff}');
     if !text.trim_start().starts_with('[') {
         let lines = text.lines().enumerate().map(|(index, line)| (index + 1, line));
         return Ok(lines.filter(|(_, line)| !line.trim().is_empty()).collect());
     }
-    let elements: Vec<&RawValue> = serde_json::from_str(text).map_err(|error| RecordError::Line {
+    let elements: Vec<&RawValue> = serde_json::from_str(text).map_err(|error| ImportError::Line {
         file: file.to_owned(),
         line: error.line(),
         reason: error.to_string(),
@@ -240,8 +245,8 @@ fn lines<'t>(file: &str, text: &'t str) -> Result<Vec<(usize, &'t str)>, RecordE
         .collect())
 }
 
-fn shown(text: &str) -> String {
-    let head: String = text.chars().take(SHOWN).collect();
+fn excerpt(text: &str) -> String {
+    let head: String = text.chars().take(EXCERPT_CHARS).collect();
     format!("{head:?}")
 }
 
@@ -251,9 +256,9 @@ fn read_object(
     line: usize,
     resource: &str,
     unknown: &mut BTreeMap<String, usize>,
-) -> Result<Option<Object>, RecordError> {
+) -> Result<Option<Object>, ImportError> {
     let source = Source { name: format!("{file}: line {line}: resource"), text: resource.to_owned() };
-    let mut loaded = load(&[source]).map_err(RecordError::Resource)?;
+    let mut loaded = load(&[source]).map_err(ImportError::Resource)?;
     for (kind, n) in loaded.report.unknown {
         *unknown.entry(kind).or_default() += n;
     }
@@ -261,49 +266,49 @@ fn read_object(
 }
 
 /// Parses the identity of a deleted object. Returns `None` if its kind is not supported.
-fn read_name(
+fn read_deletion(
     resource: &str,
     unknown: &mut BTreeMap<String, usize>,
-) -> Result<Option<RecordedChange>, String> {
-    let named: Named = serde_json::from_str(resource).map_err(|error| error.to_string())?;
-    let kind = Kind::ALL.iter().copied().find(|kind| kind.as_str() == named.kind);
+) -> serde_json::Result<Option<ObjectChange>> {
+    let identity: Identity = serde_json::from_str(resource)?;
+    let kind = Kind::ALL.iter().copied().find(|kind| kind.as_str() == identity.kind);
     let Some(kind) = kind else {
-        *unknown.entry(format!("{}/{}", named.api_version, named.kind)).or_default() += 1;
+        *unknown.entry(format!("{}/{}", identity.api_version, identity.kind)).or_default() += 1;
         return Ok(None);
     };
-    let key = NamespacedName::new(named.metadata.namespace.as_str(), named.metadata.name.as_str());
-    Ok(Some(RecordedChange::Delete(kind, key)))
+    let key = NamespacedName::new(identity.metadata.namespace.as_str(), identity.metadata.name.as_str());
+    Ok(Some(ObjectChange::Delete(kind, key)))
 }
 
 /// Removes the recorded scheduler's decisions from a change.
-fn strip_scheduling_decisions(recorded_change: RecordedChange, simulator: &Simulator) -> RecordedChange {
-    let own = |pod: &Pod| simulator.scheduler().has_profile(&pod.spec.scheduler_name);
-    match recorded_change {
-        RecordedChange::Update(Object::Pod(pod)) if own(&pod) => {
-            let here = simulator.api().objects().pods.get(&pod.key());
+fn strip_scheduling_decisions(object_change: ObjectChange, sandbox: &Sandbox) -> ObjectChange {
+    let has_profile = |pod: &Pod| sandbox.scheduler().has_profile(&pod.spec.scheduler_name);
+    match object_change {
+        ObjectChange::Update(Object::Pod(pod)) if has_profile(&pod) => {
+            let current = sandbox.api().objects().pods.get(&pod.key());
             let mut pod = Pod::clone(&pod);
-            pod.spec.node_name = here.map(|here| here.spec.node_name.clone()).unwrap_or_default();
+            pod.spec.node_name = current.map(|current| current.spec.node_name.clone()).unwrap_or_default();
             pod.status.nominated_node_name =
-                here.map(|here| here.status.nominated_node_name.clone()).unwrap_or_default();
-            RecordedChange::Update(pod.into())
+                current.map(|current| current.status.nominated_node_name.clone()).unwrap_or_default();
+            ObjectChange::Update(pod.into())
         }
         other => other,
     }
 }
 
 /// Applies a change.
-fn make(api: &mut SandboxApi, recorded_change: &RecordedChange, now: Time) -> Result<(), String> {
-    match recorded_change {
-        RecordedChange::Add(object) | RecordedChange::Update(object) => {
+fn apply_change(api: &mut SandboxApi, object_change: &ObjectChange, now: Time) -> Result<(), ApiError> {
+    match object_change {
+        ObjectChange::Add(object) | ObjectChange::Update(object) => {
             let (kind, key) = (object.kind(), object.key());
-            let is_going = matches!(object, Object::Pod(pod) if pod.is_terminating());
-            let applied = api.apply(object.clone(), now).map_err(|error| error.to_string())?;
-            let is_going_here = api.objects().pods.get(&key).is_none_or(|pod| pod.is_terminating());
-            if kind == Kind::Pod && is_going && !is_going_here && applied != Applied::Ended {
-                api.delete_pod(&key, now).map_err(|error| error.to_string())?;
+            let is_terminating = matches!(object, Object::Pod(pod) if pod.is_terminating());
+            let applied = api.apply(object.clone(), now)?;
+            let is_already_terminating = api.objects().pods.get(&key).is_none_or(|pod| pod.is_terminating());
+            if kind == Kind::Pod && is_terminating && !is_already_terminating && applied != Applied::Ended {
+                api.delete_pod(&key, now)?;
             }
         }
-        RecordedChange::Delete(kind, key) => {
+        ObjectChange::Delete(kind, key) => {
             // The object may be gone already, because the sandbox terminates pods on its own schedule.
             api.remove(*kind, key);
         }
@@ -312,10 +317,10 @@ fn make(api: &mut SandboxApi, recorded_change: &RecordedChange, now: Time) -> Re
 }
 
 /// Runs scheduling cycles until no pod can be tried at the current time.
-fn schedule(simulator: &mut Simulator) {
-    let most = ATTEMPTS_PER_POD * (simulator.scheduler().n_pending() + 1);
-    for _ in 0..most {
-        if !simulator.step_cycle() {
+fn schedule(sandbox: &mut Sandbox) {
+    let limit = ATTEMPTS_PER_POD * (sandbox.scheduler().n_pending() + 1);
+    for _ in 0..limit {
+        if !sandbox.step_cycle() {
             break;
         }
     }

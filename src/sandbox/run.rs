@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, SharedMap, Str, Uid};
+use schedscope_api::{Duration, NamespacedName, SharedMap, Str, Time, Uid};
 
 use crate::controllers::ControllerEventLog;
-use crate::operation::SimulatorOp;
+use crate::sandbox::Sandbox;
 use crate::scenario::Scenario;
-use crate::simulator::Simulator;
 
 /// The final state of one pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,121 +76,131 @@ pub struct RunSummary {
     pub simulated_ms: u64,
 }
 
+/// One step of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunStep {
+    /// A scheduling cycle.
+    Cycle,
+    /// An advance of time to the next timer.
+    Timeout,
+    /// An advance of time to this instant.
+    TimeTo(Time),
+}
+
 /// Runs scheduling cycles and advances time until the sandbox is idle: no pod is being bound or terminating,
 /// and every schedulable pod has had two more attempts since the last binding or deletion.
-pub fn run_until_idle(simulator: &mut Simulator) -> RunSummary {
-    run_with_cycle_time(simulator, Duration::ZERO, &mut |_, _| true)
+pub fn run_until_idle(sandbox: &mut Sandbox) -> RunSummary {
+    run_with_cycle_time(sandbox, Duration::ZERO, &mut |_, _| true)
 }
 
-/// Like `run_until_idle`, but each cycle takes `attempt` of simulated time. Calls `see` after each operation.
+/// Like `run_until_idle`, but each cycle takes `cycle_time` of simulated time. Calls `observer` after each step.
 pub fn run_with_cycle_time(
-    simulator: &mut Simulator,
-    attempt: Duration,
-    see: &mut dyn FnMut(&Simulator, &SimulatorOp) -> bool,
+    sandbox: &mut Sandbox,
+    cycle_time: Duration,
+    observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
 ) -> RunSummary {
-    let before = simulator.api().objects().pods.clone();
-    run_with_observer(simulator, attempt, see);
-    summary(simulator, &before)
+    let before = sandbox.api().objects().pods.clone();
+    run_with_observer(sandbox, cycle_time, observer);
+    summary(sandbox, &before)
 }
 
-/// Runs scheduling cycles and advances time until the sandbox is idle. Calls `see` after each operation and
+/// Runs scheduling cycles and advances time until the sandbox is idle. Calls `observer` after each step and
 /// stops early if it returns false or the sandbox exceeds its object limit. Returns whether the run
 /// completed.
 pub fn run_with_observer(
-    simulator: &mut Simulator,
-    attempt: Duration,
-    see: &mut dyn FnMut(&Simulator, &SimulatorOp) -> bool,
+    sandbox: &mut Sandbox,
+    cycle_time: Duration,
+    observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
 ) -> bool {
-    let mut last = ProgressCounters::of(simulator);
+    let mut last = ProgressCounters::of(sandbox);
     let mut n_idle = 0;
-    let mut goes_on = true;
-    let mut apply = |simulator: &mut Simulator, op: SimulatorOp| {
-        let has_moved = simulator.capture_events(|simulator| match &op {
-            SimulatorOp::StepCycle => simulator.step_cycle(),
-            SimulatorOp::NextTimeout => simulator.go_to_next_timeout(),
-            SimulatorOp::TimeTo(to) => {
-                simulator.advance_time_to(*to);
+    let mut should_continue = true;
+    let mut apply = |sandbox: &mut Sandbox, step: RunStep| {
+        let has_moved = sandbox.capture_events(|sandbox| match step {
+            RunStep::Cycle => sandbox.step_cycle(),
+            RunStep::Timeout => sandbox.go_to_next_timeout(),
+            RunStep::TimeTo(to) => {
+                sandbox.advance_time_to(to);
                 true
             }
-            _ => false,
         });
-        goes_on = goes_on && see(simulator, &op) && simulator.api().quota.check().is_ok();
-        goes_on && has_moved
+        should_continue = should_continue && observer(sandbox, step) && sandbox.api().quota.check().is_ok();
+        should_continue && has_moved
     };
     loop {
-        let can_try = simulator.can_step();
-        let has_tried = can_try && apply(simulator, SimulatorOp::StepCycle);
-        if can_try && !has_tried {
+        let can_step = sandbox.can_step();
+        let has_stepped = can_step && apply(sandbox, RunStep::Cycle);
+        if can_step && !has_stepped {
             return false;
         }
-        let is_reported_by_scenario = simulator.scenario().is_some_and(Scenario::has_pending_work);
-        let now = ProgressCounters::of(simulator);
-        if now != last || is_reported_by_scenario {
+        let has_scenario_work = sandbox.scenario().is_some_and(Scenario::has_pending_work);
+        let now = ProgressCounters::of(sandbox);
+        if now != last || has_scenario_work {
             last = now;
             n_idle = 0;
-        } else if has_tried {
+        } else if has_stepped {
             n_idle += 1;
         }
-        if n_idle > 2 * simulator.scheduler().n_pending() + 2 {
+        if n_idle > 2 * sandbox.scheduler().n_pending() + 2 {
             return true;
         }
-        let to = if has_tried {
-            if attempt.is_zero() && !is_reported_by_scenario {
+        let to = if has_stepped {
+            if cycle_time.is_zero() && !has_scenario_work {
                 continue;
             }
-            simulator.now() + attempt
+            sandbox.now() + cycle_time
         } else {
             // Do not wait for the periodic flush of unschedulable pods, which changes nothing by itself.
-            if simulator.is_settled() {
+            if sandbox.is_settled() {
                 return true;
             }
-            let Some((at, _)) = simulator.next_timeout() else { return true };
+            let Some((at, _)) = sandbox.next_timeout() else { return true };
             at
         };
-        while simulator.next_timeout().is_some_and(|(at, _)| at <= to) {
-            if !apply(simulator, SimulatorOp::NextTimeout) {
+        while sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+            if !apply(sandbox, RunStep::Timeout) {
                 return false;
             }
         }
-        if to > simulator.now() && !apply(simulator, SimulatorOp::TimeTo(to)) {
+        if to > sandbox.now() && !apply(sandbox, RunStep::TimeTo(to)) {
             return false;
         }
     }
 }
 
-fn summary(simulator: &Simulator, before: &SharedMap<NamespacedName, Arc<Pod>>) -> RunSummary {
-    let mut waited: BTreeMap<&NamespacedName, &Uid> = before
+fn summary(sandbox: &Sandbox, before: &SharedMap<NamespacedName, Arc<Pod>>) -> RunSummary {
+    let mut pending: BTreeMap<&NamespacedName, &Uid> = before
         .iter()
         .filter(|(_, pod)| !pod.is_assigned() && !pod.is_terminal())
         .map(|(key, pod)| (key, pod.uid()))
         .collect();
-    let pods_now = &simulator.api().objects().pods;
+    let pods_now = &sandbox.api().objects().pods;
     // With simulated controllers or a scenario, pods are created during the run and deleted for many reasons.
-    let lives = simulator.controllers_view().is_some() || simulator.scenario().is_some();
-    if lives {
+    let is_dynamic = sandbox.controllers_view().is_some() || sandbox.scenario().is_some();
+    if is_dynamic {
         let is_new = |(key, _): &(&NamespacedName, &Arc<Pod>)| !before.contains_key(*key);
-        waited.extend(pods_now.iter().filter(is_new).map(|(key, pod)| (key, pod.uid())));
+        pending.extend(pods_now.iter().filter(is_new).map(|(key, pod)| (key, pod.uid())));
     }
-    let results = waited.iter().map(|(key, uid)| pod_result(simulator, key, uid)).collect();
+    let results = pending.iter().map(|(key, uid)| pod_result(sandbox, key, uid)).collect();
     // Otherwise only the scheduler deletes pods, apart from those that were already terminating.
     let evicted = before
         .iter()
-        .filter(|(_, pod)| !lives && pod.is_assigned() && !pod.is_terminating())
+        .filter(|(_, pod)| !is_dynamic && pod.is_assigned() && !pod.is_terminating())
         .filter(|(key, pod)| pods_now.get(*key).is_none_or(|now| now.uid() != pod.uid()))
         .map(|(key, _)| key.clone())
         .collect();
     RunSummary {
         pods: results,
         evicted,
-        cycles: simulator.scheduler().counts().cycles,
-        simulated_ms: u64::try_from(simulator.elapsed().as_millis()).unwrap_or(u64::MAX),
+        cycles: sandbox.scheduler().counts().cycles,
+        simulated_ms: u64::try_from(sandbox.elapsed().as_millis()).unwrap_or(u64::MAX),
     }
 }
 
 /// Returns the current state of a pod.
-pub fn pod_result(simulator: &Simulator, key: &NamespacedName, uid: &Uid) -> PodResult {
-    let scheduler = simulator.scheduler();
-    let pod = simulator.api().objects().pods.get(key).filter(|pod| pod.uid() == uid);
+pub fn pod_result(sandbox: &Sandbox, key: &NamespacedName, uid: &Uid) -> PodResult {
+    let scheduler = sandbox.scheduler();
+    let pod = sandbox.api().objects().pods.get(key).filter(|pod| pod.uid() == uid);
     let Some(pod) = pod else {
         return PodResult {
             pod: key.clone(),
@@ -211,8 +220,8 @@ pub fn pod_result(simulator: &Simulator, key: &NamespacedName, uid: &Uid) -> Pod
         let name = &pod.spec.scheduler_name;
         (PodState::Ignored, format!("no profile has the schedulerName {name:?}"))
     } else if let Some(plugin) = gate {
-        let said = scheduler.last_message(uid).map(|said| format!(" {said}")).unwrap_or_default();
-        (PodState::Gated, format!("gated by {plugin}.{said}"))
+        let message = scheduler.last_message(uid).map(|message| format!(" {message}")).unwrap_or_default();
+        (PodState::Gated, format!("gated by {plugin}.{message}"))
     } else {
         (PodState::Pending, scheduler.last_message(uid).map(ToString::to_string).unwrap_or_default())
     };
@@ -235,13 +244,13 @@ struct ProgressCounters {
 }
 
 impl ProgressCounters {
-    fn of(simulator: &Simulator) -> Self {
-        let counts = simulator.scheduler().counts();
+    fn of(sandbox: &Sandbox) -> Self {
+        let counts = sandbox.scheduler().counts();
         Self {
             bound: counts.bound,
             preempted: counts.preempted,
-            n_pods: simulator.api().objects().pods.len(),
-            n_progress: simulator.controllers().map_or(0, ControllerEventLog::n_progress),
+            n_pods: sandbox.api().objects().pods.len(),
+            n_progress: sandbox.controllers().map_or(0, ControllerEventLog::n_progress),
         }
     }
 }

@@ -10,11 +10,11 @@ pub const TEXT: &str = include_str!("sample.yaml");
 
 /// The embedded manifest of a small cluster with simulated controllers: workloads of every kind, a
 /// PodDisruptionBudget and a node group.
-pub const WORKLOADS_TEXT: &str = include_str!("living.yaml");
+pub const WORKLOADS_TEXT: &str = include_str!("sample_workloads.yaml");
 
 /// Returns the sample with simulated controllers as a manifest source.
 pub fn workloads_source() -> Source {
-    Source { name: "living.yaml".to_owned(), text: WORKLOADS_TEXT.to_owned() }
+    Source { name: "sample_workloads.yaml".to_owned(), text: WORKLOADS_TEXT.to_owned() }
 }
 
 /// Returns the sample cluster as a manifest source.

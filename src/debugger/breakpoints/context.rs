@@ -295,7 +295,7 @@ impl<'a> EvalContext<'a> {
             },
             Field::Event => match self.subject {
                 Subject::Move(record) => match &record.entry {
-                    QueueMove::Entered { event, .. } | QueueMove::Judged { event, .. } => {
+                    QueueMove::Entered { event, .. } | QueueMove::HintsEvaluated { event, .. } => {
                         Value::Event(EventValue::from_cluster_event(event))
                     }
                 },
@@ -305,7 +305,7 @@ impl<'a> EvalContext<'a> {
             Field::Queue => match self.subject {
                 Subject::Move(record) => match &record.entry {
                     QueueMove::Entered { queue, .. } => Value::Text(queue.as_str()),
-                    QueueMove::Judged { .. } => return None,
+                    QueueMove::HintsEvaluated { .. } => return None,
                 },
                 _ => return None,
             },
@@ -386,7 +386,7 @@ impl<'a> EvalContext<'a> {
         match self.subject {
             Subject::Phase(trace, phase) => phase_rows(trace, phase, visit),
             Subject::Move(record) => match &record.entry {
-                QueueMove::Judged { answers, .. } => answers.iter().any(|outcome| {
+                QueueMove::HintsEvaluated { answers, .. } => answers.iter().any(|outcome| {
                     let hint = match outcome.result {
                         HintResult::Skip => "Skip",
                         HintResult::Queue | HintResult::Error(_) => "Queue",

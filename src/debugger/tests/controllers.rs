@@ -6,12 +6,12 @@ use proptest::test_runner::{Config, TestRunner};
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::history::{History, HistoryLimits};
-use schedscope_sandbox::controllers::manager::{ControllerCommand, ControllerKind};
-use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::operation::SimulatorOp;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_debugger::{Operation, Target};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::manager::ControllerKind;
+use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
 
-use crate::fixture::{deployment, is_ready, living_with, nodes, pods};
+use crate::fixture::{deployment, edit, is_ready, nodes, pods, run_for, with_controllers};
 
 /// A change to the cluster, or a time advance.
 #[derive(Clone, Debug)]
@@ -50,82 +50,84 @@ fn key() -> NamespacedName {
     NamespacedName::new("default", "nginx-deployment")
 }
 
-/// Returns the operation for `step` in the current state, or `None` if there is none.
-fn op(simulator: &Simulator, step: &Step, replicas: u32) -> Option<SimulatorOp> {
+fn sandbox_of(history: &History<Target>) -> &Sandbox {
+    history.machine().sandbox().unwrap()
+}
+
+/// Returns the edit for `step` in the current state, or `None` if there is none.
+fn edit_for(sandbox: &Sandbox, step: &Step, replicas: u32) -> Option<Edit> {
     let node = |n: &u8| format!("n-{n}").as_str().into();
-    let order = |order| Some(SimulatorOp::Edit(Edit::World(order)));
-    match step {
-        Step::Scale(to) => {
-            let replicas = i32::try_from(*to).unwrap();
-            order(ControllerCommand::Scale { kind: WorkloadKind::Deployment, key: key(), replicas })
-        }
-        Step::Image(version) => {
-            let text = deployment(replicas, &format!("nginx:{version}"), "");
-            Some(SimulatorOp::Edit(Edit::Apply { source: "test".to_owned(), text }))
-        }
-        Step::Restart => order(ControllerCommand::Restart { kind: WorkloadKind::Deployment, key: key() }),
+    Some(match step {
+        Step::Scale(to) => Edit::Scale {
+            workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key()),
+            replicas: *to as usize,
+        },
+        Step::Image(version) => Edit::Apply {
+            source: "test".to_owned(),
+            text: deployment(replicas, &format!("nginx:{version}"), ""),
+        },
+        Step::Restart => Edit::RestartWorkload { kind: WorkloadKind::Deployment, key: key() },
         Step::DeletePod(n) => {
-            let there = pods(simulator, "nginx");
-            let pod = there.get(usize::from(*n) % there.len().max(1))?;
-            Some(SimulatorOp::Edit(Edit::DeletePod(pod.key())))
+            let pods = pods(sandbox, "nginx");
+            Edit::DeletePod(pods.get(usize::from(*n) % pods.len().max(1))?.key())
         }
-        Step::Drain(n) => order(ControllerCommand::Drain { node: node(n), is_forced: false }),
-        Step::Uncordon(n) => Some(SimulatorOp::Edit(Edit::Uncordon(node(n)))),
-        Step::Down(n) => order(ControllerCommand::NodeDown(node(n))),
-        Step::Up(n) => order(ControllerCommand::NodeUp(node(n))),
-        Step::Time(_) => None,
-    }
+        Step::Drain(n) => Edit::Drain { node: node(n), mode: DrainMode::Default },
+        Step::Uncordon(n) => Edit::Uncordon(node(n)),
+        Step::Down(n) => Edit::NodeDown(node(n)),
+        Step::Up(n) => Edit::NodeUp(node(n)),
+        Step::Time(_) => return None,
+    })
 }
 
 /// Applies the steps to the history, calling `check` around each timer. Returns the final desired number of
 /// replicas.
-fn play(history: &mut History<Simulator>, steps: &[Step], mut check: impl FnMut(&Simulator, u32)) -> u32 {
+fn play(history: &mut History<Target>, steps: &[Step], mut check: impl FnMut(&Sandbox, u32)) -> u32 {
     let mut replicas = 4;
-    let attempts = |history: &mut History<Simulator>| {
+    let run_cycles = |history: &mut History<Target>| {
         for _ in 0..200 {
-            if !history.machine().can_step() {
+            if !sandbox_of(history).can_step() {
                 break;
             }
-            history.apply(SimulatorOp::StepCycle);
+            history.apply(Operation::StepCycle);
         }
     };
-    attempts(history);
+    run_cycles(history);
     for step in steps {
         if let Step::Scale(to) = step {
             replicas = *to;
         }
-        if let Some(op) = op(history.machine(), step, replicas) {
-            history.apply(op);
-            attempts(history);
+        if let Some(edit) = edit_for(sandbox_of(history), step, replicas) {
+            history.apply(Operation::Edit(edit));
+            run_cycles(history);
         }
         let seconds = if let Step::Time(seconds) = step { *seconds } else { 1 };
-        let end = history.machine().now() + Duration::from_secs(u64::from(seconds));
-        while history.machine().next_timeout().is_some_and(|(at, _)| at <= end) {
-            history.apply(SimulatorOp::NextTimeout);
-            check(history.machine(), replicas);
-            attempts(history);
-            check(history.machine(), replicas);
+        let end = sandbox_of(history).now() + Duration::from_secs(u64::from(seconds));
+        while sandbox_of(history).next_timeout().is_some_and(|(at, _)| at <= end) {
+            history.apply(Operation::NextTimeout);
+            check(sandbox_of(history), replicas);
+            run_cycles(history);
+            check(sandbox_of(history), replicas);
         }
-        history.apply(SimulatorOp::TimeTo(end));
-        attempts(history);
+        history.apply(Operation::TimeTo(end));
+        run_cycles(history);
     }
     replicas
 }
 
-fn fresh(seed: u64) -> History<Simulator> {
+fn fresh(seed: u64) -> History<Target> {
     let manifest = nodes(3) + BUDGET + &deployment(4, "nginx:0", "");
-    History::new(living_with(&manifest, "all", seed), HistoryLimits::default())
+    History::new(with_controllers(&manifest, "all", seed).into(), HistoryLimits::default())
 }
 
 /// Formats all observable state of the cluster.
-fn state(simulator: &Simulator) -> String {
-    let objects: Vec<String> = simulator.api().objects().iter().map(|object| format!("{object:?}")).collect();
-    let controller_events = simulator.controllers().unwrap().n_events();
+fn state(sandbox: &Sandbox) -> String {
+    let objects: Vec<String> = sandbox.api().objects().iter().map(|object| format!("{object:?}")).collect();
+    let controller_events = sandbox.controllers().unwrap().n_events();
     format!(
         "{:?} {} {controller_events} {:?}\n{}",
-        simulator.now(),
-        simulator.scheduler().digest(),
-        simulator.controllers_view(),
+        sandbox.now(),
+        sandbox.scheduler().digest(),
+        sandbox.controllers_view(),
         objects.join("\n")
     )
 }
@@ -145,19 +147,19 @@ fn a_deployment_never_surges_beyond_its_limit_and_ends_at_its_size() {
     run(24, |steps| {
         let mut history = fresh(1);
         let mut largest = 4;
-        let replicas = play(&mut history, &steps, |simulator, replicas| {
+        let replicas = play(&mut history, &steps, |sandbox, replicas| {
             largest = largest.max(replicas);
-            let active = pods(simulator, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
-            let most = largest + largest.div_ceil(4);
-            assert!(active <= most as usize, "{active} pods, at most {most} are allowed");
+            let active = pods(sandbox, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
+            let limit = largest + largest.div_ceil(4);
+            assert!(active <= limit as usize, "{active} pods, at most {limit} are allowed");
         });
         // Restore all nodes and let the cluster settle.
-        let back = [1, 2, 3].map(Step::Up).into_iter().chain([1, 2, 3].map(Step::Uncordon));
-        let rest: Vec<Step> = back.chain([Step::Scale(replicas), Step::Time(900)]).collect();
+        let restore = [1, 2, 3].map(Step::Up).into_iter().chain([1, 2, 3].map(Step::Uncordon));
+        let rest: Vec<Step> = restore.chain([Step::Scale(replicas), Step::Time(900)]).collect();
         play(&mut history, &rest, |_, _| {});
-        let there = pods(history.machine(), "nginx");
-        prop_assert_eq!(there.len(), replicas as usize);
-        prop_assert!(there.iter().all(|pod| is_ready(pod)));
+        let remaining = pods(sandbox_of(&history), "nginx");
+        prop_assert_eq!(remaining.len(), replicas as usize);
+        prop_assert!(remaining.iter().all(|pod| is_ready(pod)));
         Ok(())
     });
 }
@@ -169,7 +171,7 @@ fn equal_seeds_give_equal_clusters_and_different_seeds_do_not() {
     let end = |seed| {
         let mut history = fresh(seed);
         play(&mut history, &steps, |_, _| {});
-        state(history.machine())
+        state(sandbox_of(&history))
     };
     assert_eq!(end(1), end(1));
     assert_ne!(end(1), end(2));
@@ -181,14 +183,14 @@ fn rewinding_and_replaying_gives_the_same_cluster() {
         let mut history = fresh(3);
         play(&mut history, &steps, |_, _| {});
         let end = history.position();
-        let last = state(history.machine());
+        let last = state(sandbox_of(&history));
         for at in [end / 3, end / 2, 0] {
             prop_assert!(history.seek(at));
-            let there = state(history.machine());
+            let earlier = state(sandbox_of(&history));
             prop_assert!(history.seek(end));
-            prop_assert_eq!(&state(history.machine()), &last);
+            prop_assert_eq!(&state(sandbox_of(&history)), &last);
             prop_assert!(history.seek(at));
-            prop_assert_eq!(state(history.machine()), there);
+            prop_assert_eq!(state(sandbox_of(&history)), earlier);
             prop_assert!(history.seek(end));
         }
         Ok(())
@@ -198,22 +200,19 @@ fn rewinding_and_replaying_gives_the_same_cluster() {
 #[test]
 fn disabled_controller_does_nothing() {
     let manifest = nodes(1) + &deployment(3, "nginx:1", "");
-    let mut simulator = living_with(&manifest, "-kubelets", 1);
-    super::run_for(&mut simulator, Duration::from_secs(60));
-    assert!(pods(&simulator, "nginx").iter().all(|pod| pod.is_assigned() && pod.status.phase == "Pending"));
-    let switch = |part, is_on| ControllerCommand::Switch { part, is_on };
-    assert_eq!(
-        super::order(&mut simulator, switch(ControllerKind::Kubelets, true)).unwrap(),
-        "kubelets is on"
-    );
-    super::run_for(&mut simulator, Duration::from_secs(60));
-    assert!(pods(&simulator, "nginx").iter().all(|pod| is_ready(pod)));
-    super::order(&mut simulator, switch(ControllerKind::Workloads, false)).unwrap();
-    let gone = pods(&simulator, "nginx")[0].key();
-    simulator.edit(&Edit::DeletePod(gone)).unwrap();
-    super::run_for(&mut simulator, Duration::from_secs(60));
-    assert_eq!(pods(&simulator, "nginx").len(), 2);
-    super::order(&mut simulator, switch(ControllerKind::Workloads, true)).unwrap();
-    super::run_for(&mut simulator, Duration::from_secs(60));
-    assert_eq!(pods(&simulator, "nginx").len(), 3);
+    let mut sandbox = with_controllers(&manifest, "-kubelets", 1);
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert!(pods(&sandbox, "nginx").iter().all(|pod| pod.is_assigned() && pod.status.phase == "Pending"));
+    let switch = |controller, is_enabled| Edit::SwitchController { controller, is_enabled };
+    assert_eq!(edit(&mut sandbox, &switch(ControllerKind::Kubelets, true)).unwrap(), "kubelets is on");
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert!(pods(&sandbox, "nginx").iter().all(|pod| is_ready(pod)));
+    edit(&mut sandbox, &switch(ControllerKind::Workloads, false)).unwrap();
+    let deleted = pods(&sandbox, "nginx")[0].key();
+    sandbox.edit(&Edit::DeletePod(deleted)).unwrap();
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert_eq!(pods(&sandbox, "nginx").len(), 2);
+    edit(&mut sandbox, &switch(ControllerKind::Workloads, true)).unwrap();
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert_eq!(pods(&sandbox, "nginx").len(), 3);
 }

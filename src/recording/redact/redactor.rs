@@ -10,7 +10,7 @@ use schedscope_scheduler::framework::api_write::ApiFailure;
 use schedscope_scheduler::framework::extender::ExtenderAnswer;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::turns::BackgroundTask;
+use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::fields;
 use super::names::Names;
@@ -148,7 +148,7 @@ impl Redactor {
         Ok(match command {
             Command::ScheduleOne => Command::ScheduleOne,
             Command::NextPhase => Command::NextPhase,
-            Command::GoOn(task) => Command::GoOn(match task {
+            Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),
                 BackgroundTask::Binding(pod) => BackgroundTask::Binding(uid(pod)),
                 BackgroundTask::BackoffFlush => BackgroundTask::BackoffFlush,

@@ -8,18 +8,18 @@ use schedscope_scheduler::input::{Command, Input};
 use super::{DrainMode, Edit, EditError, EditOutcome, WorkloadSelector, cluster, kubectl, scheduler};
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads;
-use crate::simulator::{Simulator, TICK};
+use crate::sandbox::{Sandbox, TICK};
 use crate::store::{ApiError, SandboxApi};
 
 /// Applies an edit, then executes all resulting work.
-pub(crate) fn apply(sandbox: &mut Simulator, edit: &Edit) -> Result<EditOutcome, EditError> {
+pub(crate) fn apply(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError> {
     sandbox.now += TICK;
     let outcome = dispatch(sandbox, edit);
     sandbox.settle();
     outcome
 }
 
-fn dispatch(sandbox: &mut Simulator, edit: &Edit) -> Result<EditOutcome, EditError> {
+fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError> {
     let (api, controllers, now) = (&mut sandbox.api, &mut sandbox.controllers, sandbox.now);
     match edit {
         Edit::Apply { source, text } if controllers.is_running() => {
@@ -111,7 +111,7 @@ fn dispatch(sandbox: &mut Simulator, edit: &Edit) -> Result<EditOutcome, EditErr
     }
 }
 
-fn send(planned: scheduler::PlannedEdit, sandbox: &mut Simulator) -> Result<EditOutcome, EditError> {
+fn send(planned: scheduler::PlannedEdit, sandbox: &mut Sandbox) -> Result<EditOutcome, EditError> {
     let (inputs, outcome) = planned?;
     inputs.into_iter().for_each(|input| sandbox.input(input));
     Ok(outcome)

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str, Uid};
-use schedscope_recording::without_keys;
+use schedscope_recording::without_connection_settings;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::{Command, Input};
 
@@ -88,7 +88,7 @@ pub(super) fn read_configuration(
     text: &str,
 ) -> Result<(String, Option<String>), EditError> {
     let config = scheduler.read_configuration(text)?;
-    let recorded = without_keys(config.document.to_document()).to_string();
+    let recorded = without_connection_settings(config.document.to_document()).to_string();
     if scheduler.read_configuration(&recorded)?.profiles != config.profiles {
         return Err(EditError::LossyConfiguration);
     }

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use schedscope_api::objects::{Labels, Node, Pod};
-use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, go_quoted};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Url, go_quoted};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderCall, ExtenderVerb};
 
-use super::fake_responses::{
+use super::responses::{
     BindingResult, MetaPod, MetaVictims, PreemptionResult, filter, node, or_dash, preempt, prioritize,
     victims_text,
 };
@@ -39,12 +39,15 @@ const KEYS: [&str; 11] = [
 pub enum FakeExtenderError {
     /// The rules or the request cannot be parsed.
     #[error("{0}")]
-    Form(String),
+    Parse(String),
+    /// A request lacks a field that its verb requires. Contains the URL.
+    #[error("{0}: a required field is missing in the request")]
+    IncompleteRequest(Url),
     /// The rules name an extender that is not configured.
     #[error("the configuration has no extender {0:?}")]
     Unknown(String),
     /// A configured extender is missing from the rules.
-    #[error("the extender {0:?} has no name here")]
+    #[error("the extender {0:?} has no named entry in the rules")]
     Missing(String),
 }
 
@@ -79,9 +82,9 @@ pub struct FakeResponse {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FakeBind {
     /// The requested node.
-    pub asked: Str,
+    pub requested_node: Str,
     /// The duration of the call.
-    pub takes: Duration,
+    pub duration: Duration,
     /// The node to which the extender binds the pod in the API, if any.
     pub binds_to: Option<Str>,
     /// Whether the call times out. If so, the extender binds at the start of the call rather than at its end.
@@ -124,30 +127,32 @@ impl FakeExtenders {
     /// Returns an error if the text is malformed or does not list exactly these extenders.
     pub fn parse(text: &str, extenders: &[Extender]) -> Result<Self, FakeExtenderError> {
         let file: File =
-            serde_saphyr::from_str(text).map_err(|error| FakeExtenderError::Form(error.to_string()))?;
+            serde_saphyr::from_str(text).map_err(|error| FakeExtenderError::Parse(error.to_string()))?;
         let configured: BTreeSet<&str> = extenders.iter().map(Extender::name).collect();
-        if let Some(play) = file.extenders.iter().find(|play| !configured.contains(play.url_prefix.as_str()))
+        if let Some(rules) =
+            file.extenders.iter().find(|rules| !configured.contains(rules.url_prefix.as_str()))
         {
-            return Err(FakeExtenderError::Unknown(play.url_prefix.clone()));
+            return Err(FakeExtenderError::Unknown(rules.url_prefix.clone()));
         }
-        let player = Self { extender_rules: file.extenders };
-        match extenders.iter().find(|extender| player.name_of(extender).is_none()) {
+        let fakes = Self { extender_rules: file.extenders };
+        match extenders.iter().find(|extender| fakes.name_of(extender).is_none()) {
             Some(extender) => Err(FakeExtenderError::Missing(extender.name().to_owned())),
-            None => Ok(player),
+            None => Ok(fakes),
         }
     }
 
     /// Returns an extender's name in the rules.
     pub fn name_of(&self, extender: &Extender) -> Option<&Str> {
-        let play = self.extender_rules.iter().find(|play| play.url_prefix == extender.name())?;
-        Some(&play.name).filter(|name| !name.is_empty())
+        let rules = self.extender_rules.iter().find(|rules| rules.url_prefix == extender.name())?;
+        Some(&rules.name).filter(|name| !name.is_empty())
     }
 
     /// Resets the usage count of every rule.
     pub fn restart(&mut self) {
-        for play in &mut self.extender_rules {
-            for rules in [&mut play.filter, &mut play.prioritize, &mut play.preempt, &mut play.bind] {
-                rules.iter_mut().for_each(|rule| rule.used = 0);
+        for rules in &mut self.extender_rules {
+            for verb_rules in [&mut rules.filter, &mut rules.prioritize, &mut rules.preempt, &mut rules.bind]
+            {
+                verb_rules.iter_mut().for_each(|rule| rule.used = 0);
             }
         }
     }
@@ -162,127 +167,132 @@ impl FakeExtenders {
         call: &ExtenderCall,
         api: &ObjectStore,
     ) -> Result<FakeResponse, FakeExtenderError> {
-        let play = self.extender_rules.iter_mut().find(|play| play.url_prefix == extender.name());
-        let play = play.ok_or_else(|| FakeExtenderError::Missing(extender.name().to_owned()))?;
+        let rules = self.extender_rules.iter_mut().find(|rules| rules.url_prefix == extender.name());
+        let rules = rules.ok_or_else(|| FakeExtenderError::Missing(extender.name().to_owned()))?;
         let request: Request =
-            serde_json::from_str(&call.body).map_err(|error| FakeExtenderError::Form(error.to_string()))?;
-        let played = match call.verb {
+            serde_json::from_str(&call.body).map_err(|error| FakeExtenderError::Parse(error.to_string()))?;
+        let response = match call.verb {
             ExtenderVerb::Filter | ExtenderVerb::Prioritize => {
-                play.handle_filter_or_prioritize(call, request, api)
+                handle_filter_or_prioritize(rules, call, request, api)
             }
-            ExtenderVerb::Preempt => play.handle_preempt(call, request, api),
-            ExtenderVerb::Bind => play.handle_bind(call, request, api),
+            ExtenderVerb::Preempt => handle_preempt(rules, call, request, api),
+            ExtenderVerb::Bind => handle_bind(rules, call, request, api),
         };
-        played.ok_or_else(|| {
-            FakeExtenderError::Form(format!("{}: something is missing in the request", call.url))
-        })
+        response.ok_or_else(|| FakeExtenderError::IncompleteRequest(call.url.clone()))
     }
 }
 
-impl ExtenderRules {
-    fn handle_filter_or_prioritize(
-        &mut self,
-        call: &ExtenderCall,
-        request: Request,
-        api: &ObjectStore,
-    ) -> Option<FakeResponse> {
-        let pod = request.pod?;
-        let (sent, nodes): (_, Vec<Arc<Node>>) = match (request.nodes, request.node_names) {
-            (Some(list), _) => ("nodes", list.items.into_iter().map(Arc::new).collect()),
-            (None, names) => ("nodeNames", names?.iter().map(|name| node(api, name)).collect()),
-        };
-        let rules = if call.verb == ExtenderVerb::Filter { &mut self.filter } else { &mut self.prioritize };
-        let rule = next_rule(rules, &pod.key(), &pod.metadata.labels);
-        let (answer, instead, text) = if call.verb == ExtenderVerb::Filter {
-            let (mut result, text) = filter(&rule, &nodes, sent == "nodeNames", api);
-            result.error.clone_from(&rule.error);
-            let said = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
-            let (answer, instead) = reply(&rule, call, &result);
-            (answer, instead.or(said), text)
-        } else {
-            let (list, text) = prioritize(&rule, &nodes);
-            let (answer, instead) = reply(&rule, call, &list);
-            (answer, instead, text)
-        };
-        let mut nodes: Vec<String> = nodes.iter().map(|node| node.name().to_string()).collect();
-        nodes.sort();
-        let text = instead.unwrap_or(text);
-        Some(FakeResponse { sent, nodes, text, ..self.played(call, pod.key(), answer) })
-    }
+fn handle_filter_or_prioritize(
+    rules: &mut ExtenderRules,
+    call: &ExtenderCall,
+    request: Request,
+    api: &ObjectStore,
+) -> Option<FakeResponse> {
+    let pod = request.pod?;
+    let (sent, nodes): (_, Vec<Arc<Node>>) = match (request.nodes, request.node_names) {
+        (Some(list), _) => ("nodes", list.items.into_iter().map(Arc::new).collect()),
+        (None, names) => ("nodeNames", names?.iter().map(|name| node(api, name)).collect()),
+    };
+    let verb_rules =
+        if call.verb == ExtenderVerb::Filter { &mut rules.filter } else { &mut rules.prioritize };
+    let rule = next_rule(verb_rules, &pod.key(), &pod.metadata.labels);
+    let (answer, override_text, text) = if call.verb == ExtenderVerb::Filter {
+        let (mut result, text) = filter(&rule, &nodes, sent == "nodeNames", api);
+        result.error.clone_from(&rule.error);
+        let error = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
+        let (answer, override_text) = reply(&rule, call, &result);
+        (answer, override_text.or(error), text)
+    } else {
+        let (list, text) = prioritize(&rule, &nodes);
+        let (answer, override_text) = reply(&rule, call, &list);
+        (answer, override_text, text)
+    };
+    let mut nodes: Vec<String> = nodes.iter().map(|node| node.name().to_string()).collect();
+    nodes.sort();
+    let text = override_text.unwrap_or(text);
+    Some(FakeResponse { sent, nodes, text, ..base_response(rules, call, pod.key(), answer) })
+}
 
-    fn handle_preempt(
-        &mut self,
-        call: &ExtenderCall,
-        request: Request,
-        api: &ObjectStore,
-    ) -> Option<FakeResponse> {
-        let pod = request.pod?;
-        let (sent, candidates) = match (request.node_name_to_meta_victims, request.node_name_to_victims) {
-            (Some(candidates), _) => ("metaVictims", candidates),
-            (None, whole) => {
-                let candidates = whole?.into_iter().map(|(node, victims)| {
-                    let pods = victims.pods.iter().map(|pod| MetaPod { uid: pod.uid().clone() }).collect();
-                    (node, MetaVictims { pods, num_pdb_violations: victims.num_pdb_violations })
-                });
-                ("victims", candidates.collect())
-            }
-        };
-        let rule = next_rule(&mut self.preempt, &pod.key(), &pod.metadata.labels);
-        let left = preempt(&rule, &candidates, api);
-        let text = or_dash(&victims_text(&left, api));
-        let (answer, instead) = reply(&rule, call, &PreemptionResult { node_name_to_meta_victims: left });
-        let nodes = victims_text(&candidates, api);
-        let text = instead.unwrap_or(text);
-        Some(FakeResponse { sent, nodes, text, ..self.played(call, pod.key(), answer) })
-    }
-
-    fn handle_bind(
-        &mut self,
-        call: &ExtenderCall,
-        request: Request,
-        api: &ObjectStore,
-    ) -> Option<FakeResponse> {
-        let key = NamespacedName { namespace: request.pod_namespace?, name: request.pod_name? };
-        let asked = request.node?;
-        let labels = api.pods.get(&key).map(|pod| pod.metadata.labels.clone()).unwrap_or_default();
-        let rule = next_rule(&mut self.bind, &key, &labels);
-        let (answer, instead) = reply(&rule, call, &BindingResult { error: rule.error.clone() });
-        let said = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
-        let text = instead.or(said).unwrap_or_else(|| "ok".to_owned());
-        let is_timeout = rule.fail == Some(Fail::Timeout);
-        let binds = rule.binds.unwrap_or(text == "ok");
-        let target = if rule.node.is_empty() { asked.clone() } else { rule.node.as_str().into() };
-        let takes = if is_timeout { call.timeout } else { rule.takes };
-        let bind =
-            FakeBind { asked, takes, binds_to: binds.then_some(target), is_timeout, has_failed: false };
-        Some(FakeResponse { text, bind: Some(bind), ..self.played(call, key, answer) })
-    }
-
-    fn played(&self, call: &ExtenderCall, pod: NamespacedName, answer: ExtenderAnswer) -> FakeResponse {
-        FakeResponse {
-            extender: self.name.clone(),
-            verb: call.verb,
-            pod,
-            sent: "",
-            nodes: Vec::new(),
-            text: String::new(),
-            answer,
-            bind: None,
+fn handle_preempt(
+    rules: &mut ExtenderRules,
+    call: &ExtenderCall,
+    request: Request,
+    api: &ObjectStore,
+) -> Option<FakeResponse> {
+    let pod = request.pod?;
+    let (sent, candidates) = match (request.node_name_to_meta_victims, request.node_name_to_victims) {
+        (Some(candidates), _) => ("metaVictims", candidates),
+        (None, full) => {
+            let candidates = full?.into_iter().map(|(node, victims)| {
+                let pods = victims.pods.iter().map(|pod| MetaPod { uid: pod.uid().clone() }).collect();
+                (node, MetaVictims { pods, num_pdb_violations: victims.num_pdb_violations })
+            });
+            ("victims", candidates.collect())
         }
-    }
+    };
+    let rule = next_rule(&mut rules.preempt, &pod.key(), &pod.metadata.labels);
+    let remaining = preempt(&rule, &candidates, api);
+    let text = or_dash(&victims_text(&remaining, api));
+    let (answer, override_text) =
+        reply(&rule, call, &PreemptionResult { node_name_to_meta_victims: remaining });
+    let nodes = victims_text(&candidates, api);
+    let text = override_text.unwrap_or(text);
+    Some(FakeResponse { sent, nodes, text, ..base_response(rules, call, pod.key(), answer) })
 }
 
-impl Rule {
-    fn is_for(&self, pod: &NamespacedName, labels: &Labels) -> bool {
-        let is_used_up = self.times > 0 && self.used >= self.times;
-        !is_used_up && self.pods.as_ref().is_none_or(|pods| pods.has(&pod.to_string(), labels))
+fn handle_bind(
+    rules: &mut ExtenderRules,
+    call: &ExtenderCall,
+    request: Request,
+    api: &ObjectStore,
+) -> Option<FakeResponse> {
+    let key = NamespacedName { namespace: request.pod_namespace?, name: request.pod_name? };
+    let requested_node = request.node?;
+    let labels = api.pods.get(&key).map(|pod| pod.metadata.labels.clone()).unwrap_or_default();
+    let rule = next_rule(&mut rules.bind, &key, &labels);
+    let (answer, override_text) = reply(&rule, call, &BindingResult { error: rule.error.clone() });
+    let error = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
+    let text = override_text.or(error).unwrap_or_else(|| "ok".to_owned());
+    let is_timeout = rule.fail == Some(Fail::Timeout);
+    let binds = rule.binds.unwrap_or(text == "ok");
+    let target = if rule.node.is_empty() { requested_node.clone() } else { rule.node.as_str().into() };
+    let duration = if is_timeout { call.timeout } else { rule.takes };
+    let bind = FakeBind {
+        requested_node,
+        duration,
+        binds_to: binds.then_some(target),
+        is_timeout,
+        has_failed: false,
+    };
+    Some(FakeResponse { text, bind: Some(bind), ..base_response(rules, call, key, answer) })
+}
+
+fn base_response(
+    rules: &ExtenderRules,
+    call: &ExtenderCall,
+    pod: NamespacedName,
+    answer: ExtenderAnswer,
+) -> FakeResponse {
+    FakeResponse {
+        extender: rules.name.clone(),
+        verb: call.verb,
+        pod,
+        sent: "",
+        nodes: Vec::new(),
+        text: String::new(),
+        answer,
+        bind: None,
     }
 }
 
 /// Consumes the first rule that matches the pod and is not exhausted. Returns the default rule if there is
 /// none.
 fn next_rule(rules: &mut [Rule], pod: &NamespacedName, labels: &Labels) -> Rule {
-    match rules.iter_mut().find(|rule| rule.is_for(pod, labels)) {
+    let applies = |rule: &&mut Rule| {
+        let is_exhausted = rule.times > 0 && rule.used >= rule.times;
+        !is_exhausted && rule.pods.as_ref().is_none_or(|pods| pods.has(&pod.to_string(), labels))
+    };
+    match rules.iter_mut().find(applies) {
         Some(rule) => {
             rule.used += 1;
             rule.clone()
@@ -291,8 +301,8 @@ fn next_rule(rules: &mut [Rule], pod: &NamespacedName, labels: &Labels) -> Rule 
     }
 }
 
-/// Returns the response, and its text summary if the rule overrides `made`.
-fn reply(rule: &Rule, call: &ExtenderCall, made: &impl Serialize) -> (ExtenderAnswer, Option<String>) {
+/// Returns the response, and its text summary if the rule overrides `result`.
+fn reply(rule: &Rule, call: &ExtenderCall, result: &impl Serialize) -> (ExtenderAnswer, Option<String>) {
     let failed =
         |reason: &str| ExtenderAnswer::Failed(format!("Post {}: {reason}", go_quoted(call.url.redacted())));
     match rule.fail {
@@ -318,7 +328,7 @@ fn reply(rule: &Rule, call: &ExtenderCall, made: &impl Serialize) -> (ExtenderAn
             Some(format!("body {}", go_quoted(body))),
         );
     }
-    let mut body = serde_json::to_string(made).unwrap_or_default();
+    let mut body = serde_json::to_string(result).unwrap_or_default();
     if rule.keys == Some(Keys::Lower) {
         for key in KEYS {
             let (first, rest) = key.split_at(1);
@@ -330,8 +340,8 @@ fn reply(rule: &Rule, call: &ExtenderCall, made: &impl Serialize) -> (ExtenderAn
 
 impl FakeResponse {
     /// Marks the bind as failed because the pod was deleted (404) or is already bound (409).
-    pub fn mark_bind_failed(&mut self, is_gone: bool) {
-        let status = if is_gone { 404 } else { 409 };
+    pub fn mark_bind_failed(&mut self, is_deleted: bool) {
+        let status = if is_deleted { 404 } else { 409 };
         self.answer = ExtenderAnswer::Http { status, body: String::new() };
         self.text = format!("status {status}");
         if let Some(bind) = &mut self.bind {
@@ -354,7 +364,9 @@ impl FakeResponse {
 
     /// Returns the output lines for the start of a bind call with a nonzero duration.
     pub fn first_lines(&self) -> Vec<String> {
-        let Some(bind) = self.bind.as_ref().filter(|bind| !bind.takes.is_zero()) else { return Vec::new() };
+        let Some(bind) = self.bind.as_ref().filter(|bind| !bind.duration.is_zero()) else {
+            return Vec::new();
+        };
         let mut lines = vec![format!("{} begins", self.bind_line(bind))];
         if bind.is_timeout && bind.binds_to.is_some() {
             lines.push(format!("{}: {}", self.bind_line(bind), bind.action_text()));
@@ -363,7 +375,7 @@ impl FakeResponse {
     }
 
     fn bind_line(&self, bind: &FakeBind) -> String {
-        format!("extender {} bind {} -> {}", self.extender, self.pod, bind.asked)
+        format!("extender {} bind {} -> {}", self.extender, self.pod, bind.requested_node)
     }
 }
 

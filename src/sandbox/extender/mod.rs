@@ -1,9 +1,11 @@
-//! Simulated extenders, which respond according to the rules in a file.
+//! Simulated extenders, which respond according to the rules in a file, and stored responses.
 
 mod fake;
-mod fake_responses;
+mod responses;
 mod rules;
+mod stored_response;
 #[cfg(test)]
 mod tests;
 
 pub use crate::extender::fake::{FakeBind, FakeExtenderError, FakeExtenders, FakeResponse};
+pub use crate::extender::stored_response::{RequestKey, StoredResponse};

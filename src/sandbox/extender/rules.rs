@@ -51,14 +51,14 @@ impl Selection {
     }
 }
 
-fn selects(names: &[String], wanted: &Labels, name: &str, labels: &Labels) -> bool {
+fn selects(names: &[String], required: &Labels, name: &str, labels: &Labels) -> bool {
     if names.iter().any(|named| named == name) {
         return true;
     }
-    if wanted.is_empty() {
+    if required.is_empty() {
         return names.is_empty();
     }
-    wanted.iter().all(|(key, value)| labels.get(key) == Some(value))
+    required.iter().all(|(key, value)| labels.get(key) == Some(value))
 }
 
 /// A failure without a response.

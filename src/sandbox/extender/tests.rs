@@ -28,7 +28,7 @@ fn extender(node_cache_capable: bool) -> Extender {
     }
 }
 
-fn player(rules: &str) -> FakeExtenders {
+fn fakes(rules: &str) -> FakeExtenders {
     let text = format!("extenders:\n- name: alpha\n  urlPrefix: http://alpha.example.com/ext/\n  {rules}\n");
     FakeExtenders::parse(&text, &[extender(false)]).unwrap()
 }
@@ -59,21 +59,21 @@ fn infos() -> Vec<Arc<NodeInfo>> {
     api().nodes.values().map(|node| Arc::new(NodeInfo::with_node(Arc::clone(node)))).collect()
 }
 
-fn filter_of(player: &mut FakeExtenders, extender: &Extender, pod: &str) -> FakeResponse {
+fn filter_of(fakes: &mut FakeExtenders, extender: &Extender, pod: &str) -> FakeResponse {
     let call = extender.filter_call(0, &pod_object(pod, pod), &infos());
-    player.answer(extender, &call, &api()).unwrap()
+    fakes.answer(extender, &call, &api()).unwrap()
 }
 
 /// Returns the text summary and JSON body of a filter call under `rules`.
 fn filtered(rules: &str, node_cache_capable: bool) -> (String, Value) {
-    let played = filter_of(&mut player(rules), &extender(node_cache_capable), "web");
-    let ExtenderAnswer::Http { status: 200, body } = &played.answer else { unreachable!("{played:?}") };
-    (played.text, serde_json::from_str(body).unwrap())
+    let response = filter_of(&mut fakes(rules), &extender(node_cache_capable), "web");
+    let ExtenderAnswer::Http { status: 200, body } = &response.answer else { unreachable!("{response:?}") };
+    (response.text, serde_json::from_str(body).unwrap())
 }
 
 fn prioritized(rules: &str) -> String {
     let call = extender(true).prioritize_call(0, &pod_object("web", "web"), &infos());
-    player(rules).answer(&extender(true), &call, &api()).unwrap().text
+    fakes(rules).answer(&extender(true), &call, &api()).unwrap().text
 }
 
 fn preempted(rules: &str, node_cache_capable: bool) -> FakeResponse {
@@ -86,12 +86,12 @@ fn preempted(rules: &str, node_cache_capable: bool) -> FakeResponse {
         BTreeMap::from([("n2".into(), victims(&["db"], 0)), ("n1".into(), victims(&["web", "db"], 2))]);
     let extender = extender(node_cache_capable);
     let call = extender.preempt_call(0, &pod_object("new", "new"), &candidates);
-    player(rules).answer(&extender, &call, &api()).unwrap()
+    fakes(rules).answer(&extender, &call, &api()).unwrap()
 }
 
 fn bound(rules: &str) -> FakeResponse {
     let call = extender(true).bind_call(0, &pod_object("web", "web"), &"n1".into());
-    player(rules).answer(&extender(true), &call, &api()).unwrap()
+    fakes(rules).answer(&extender(true), &call, &api()).unwrap()
 }
 
 #[test]
@@ -112,42 +112,45 @@ fn without_rules_everything_passes() {
 
 #[test]
 fn first_matching_unexhausted_rule_applies() {
-    let mut player = player(
+    let mut fakes = fakes(
         "filter:\n  - {pods: {labels: {app: db}}, status: 500}\n  - {pods: {names: [default/web]}, times: 2, fail: refused}\n  - {body: 'null'}",
     );
     let extender = extender(false);
-    let ask = |player: &mut FakeExtenders, pod: &str| filter_of(player, &extender, pod).text;
-    assert_eq!(ask(&mut player, "db"), "status 500");
-    assert_eq!(ask(&mut player, "web"), "refused");
-    let mut copy = player.clone();
-    assert_eq!(ask(&mut player, "web"), "refused");
-    assert_eq!(ask(&mut player, "web"), "body \"null\"");
-    assert_eq!(ask(&mut copy, "web"), "refused");
-    player.restart();
-    assert_eq!(ask(&mut player, "web"), "refused");
+    let call = |fakes: &mut FakeExtenders, pod: &str| filter_of(fakes, &extender, pod).text;
+    assert_eq!(call(&mut fakes, "db"), "status 500");
+    assert_eq!(call(&mut fakes, "web"), "refused");
+    let mut copy = fakes.clone();
+    assert_eq!(call(&mut fakes, "web"), "refused");
+    assert_eq!(call(&mut fakes, "web"), "body \"null\"");
+    assert_eq!(call(&mut copy, "web"), "refused");
+    fakes.restart();
+    assert_eq!(call(&mut fakes, "web"), "refused");
 }
 
 #[test]
 fn request_form_and_nodes_are_reported() {
-    let mut player = player("filter: []");
-    let played = filter_of(&mut player, &extender(true), "web");
-    assert_eq!(played.line(), "extender alpha filter default/web nodeNames: n1,n2,n3 => nodeNames n1,n2,n3");
+    let mut fakes = fakes("filter: []");
+    let response = filter_of(&mut fakes, &extender(true), "web");
     assert_eq!(
-        (played.sent, played.nodes),
+        response.line(),
+        "extender alpha filter default/web nodeNames: n1,n2,n3 => nodeNames n1,n2,n3"
+    );
+    assert_eq!(
+        (response.sent, response.nodes),
         ("nodeNames", vec!["n1".to_owned(), "n2".to_owned(), "n3".to_owned()])
     );
-    assert_eq!(filter_of(&mut player, &extender(false), "web").sent, "nodes");
+    assert_eq!(filter_of(&mut fakes, &extender(false), "web").sent, "nodes");
     assert_eq!(preempted("preempt: []", true).sent, "metaVictims");
-    let played = preempted("preempt: [{drop: {}}]", false);
+    let response = preempted("preempt: [{drop: {}}]", false);
     assert_eq!(
-        played.line(),
+        response.line(),
         "extender alpha preempt default/new victims: n1[default/web default/db]!2,n2[default/db] => -"
     );
 }
 
 #[test]
 fn rules_inject_timeouts_refused_connections_statuses_and_bodies() {
-    let answer = |rule: &str| filter_of(&mut player(&format!("filter: [{rule}]")), &extender(false), "web");
+    let answer = |rule: &str| filter_of(&mut fakes(&format!("filter: [{rule}]")), &extender(false), "web");
     let url = "http://alpha.example.com/ext/filter";
     let timeout =
         format!("Post \"{url}\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)");
@@ -156,9 +159,9 @@ fn rules_inject_timeouts_refused_connections_statuses_and_bodies() {
     assert_eq!(answer("{fail: refused}").answer, ExtenderAnswer::Failed(refused));
     let status = ExtenderAnswer::Http { status: 204, body: String::new() };
     assert_eq!(answer("{status: 204}").answer, status);
-    let played = answer("{body: '{\"a\":'}");
-    assert_eq!(played.text, "body \"{\\\"a\\\":\"");
-    assert_eq!(played.answer, ExtenderAnswer::Http { status: 200, body: "{\"a\":".to_owned() });
+    let response = answer("{body: '{\"a\":'}");
+    assert_eq!(response.text, "body \"{\\\"a\\\":\"");
+    assert_eq!(response.answer, ExtenderAnswer::Http { status: 200, body: "{\"a\":".to_owned() });
 }
 
 #[test]
@@ -211,9 +214,9 @@ fn scores_come_from_names_then_labels_then_the_default() {
 #[test]
 fn preemption_candidates_can_be_dropped_and_added() {
     let rules = "preempt: [{drop: {labels: {disk: hdd}}, victims: {n3: {pods: [default/web, default/gone], pdbViolations: 1}}, keys: lower}]";
-    let played = preempted(rules, false);
-    assert_eq!(played.text, "n1[default/web default/db]!2,n3[default/web none/default/gone]!1");
-    let ExtenderAnswer::Http { body, .. } = &played.answer else { unreachable!() };
+    let response = preempted(rules, false);
+    assert_eq!(response.text, "n1[default/web default/db]!2,n3[default/web none/default/gone]!1");
+    let ExtenderAnswer::Http { body, .. } = &response.answer else { unreachable!() };
     let body: Value = serde_json::from_str(body).unwrap();
     assert_eq!(
         body["nodeNameToMetaVictims"]["n3"],
@@ -223,35 +226,35 @@ fn preemption_candidates_can_be_dropped_and_added() {
 
 #[test]
 fn bind_can_be_delayed_redirected_or_failed() {
-    let played = bound("bind: [{takes: 1m1.5s, node: n2}]");
-    assert_eq!(played.first_lines(), ["extender alpha bind default/web -> n1 begins"]);
-    assert_eq!(played.line(), "extender alpha bind default/web -> n1: binds to n2, ok");
-    let bind = played.bind.unwrap();
-    assert_eq!((bind.takes, bind.is_timeout), (Duration::from_millis(61_500), false));
+    let response = bound("bind: [{duration: 1m1.5s, node: n2}]");
+    assert_eq!(response.first_lines(), ["extender alpha bind default/web -> n1 begins"]);
+    assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds to n2, ok");
+    let bind = response.bind.unwrap();
+    assert_eq!((bind.duration, bind.is_timeout), (Duration::from_millis(61_500), false));
 
-    let played = bound("bind: [{status: 503}]");
-    assert_eq!(played.line(), "extender alpha bind default/web -> n1: binds nothing, status 503");
-    let played = bound("bind: [{error: no, binds: true}]");
-    assert_eq!(played.line(), "extender alpha bind default/web -> n1: binds to n1, error \"no\"");
+    let response = bound("bind: [{status: 503}]");
+    assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds nothing, status 503");
+    let response = bound("bind: [{error: no, binds: true}]");
+    assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds to n1, error \"no\"");
 
-    let mut played = bound("bind: [{}]");
-    played.mark_bind_failed(false);
-    assert_eq!(played.line(), "extender alpha bind default/web -> n1: binds nothing, status 409");
-    assert_eq!(played.answer, ExtenderAnswer::Http { status: 409, body: String::new() });
+    let mut response = bound("bind: [{}]");
+    response.mark_bind_failed(false);
+    assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds nothing, status 409");
+    assert_eq!(response.answer, ExtenderAnswer::Http { status: 409, body: String::new() });
 }
 
 #[test]
 fn timed_out_bind_can_still_bind_at_its_start() {
-    let played = bound("bind: [{fail: timeout, binds: true, takes: 1s}]");
-    assert_eq!(played.bind.as_ref().unwrap().takes, Duration::from_secs(5));
+    let response = bound("bind: [{fail: timeout, binds: true, takes: 1s}]");
+    assert_eq!(response.bind.as_ref().unwrap().duration, Duration::from_secs(5));
     assert_eq!(
-        played.first_lines(),
+        response.first_lines(),
         [
             "extender alpha bind default/web -> n1 begins",
             "extender alpha bind default/web -> n1: binds to n1"
         ]
     );
-    assert_eq!(played.line(), "extender alpha bind default/web -> n1: over, timeout");
+    assert_eq!(response.line(), "extender alpha bind default/web -> n1: over, timeout");
 }
 
 #[test]
@@ -261,14 +264,14 @@ fn rules_must_match_the_configured_extenders() {
     assert_eq!(parse(text).to_string(), "the configuration has no extender \"http://beta\"");
     assert_eq!(
         parse("extenders: []").to_string(),
-        "the extender \"http://alpha.example.com/ext/\" has no name here"
+        "the extender \"http://alpha.example.com/ext/\" has no named entry in the rules"
     );
     for wrong in [
         "extenders: [{name: a, urlPrefix: b, filter: [{rejects: []}]}]",
         "extenders: [{name: a, urlPrefix: b, filter: [{fail: late}]}]",
-        "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5}]}]",
-        "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5 days}]}]",
+        "extenders: [{name: a, urlPrefix: b, bind: [{duration: 5}]}]",
+        "extenders: [{name: a, urlPrefix: b, bind: [{duration: 5 days}]}]",
     ] {
-        assert!(matches!(parse(wrong), FakeExtenderError::Form(_)), "{wrong}");
+        assert!(matches!(parse(wrong), FakeExtenderError::Parse(_)), "{wrong}");
     }
 }

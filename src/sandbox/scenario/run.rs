@@ -10,10 +10,10 @@ use super::arrivals::Arrival;
 use super::plan::{Expectation, StepAction};
 use super::{Due, check};
 use crate::edit::{Edit, EditError};
-use crate::simulator::Simulator;
+use crate::sandbox::Sandbox;
 
 /// Runs the actions that are due, then the final expectations if the scenario's duration has elapsed.
-pub(crate) fn run_due(sandbox: &mut Simulator) {
+pub(crate) fn run_due(sandbox: &mut Sandbox) {
     while let Some(due) = sandbox.scenario.as_mut().and_then(|scenario| scenario.next_due(sandbox.now)) {
         match due {
             Due::Step(action, line) => run_step(sandbox, action, line),
@@ -34,7 +34,7 @@ pub(crate) fn run_due(sandbox: &mut Simulator) {
     }
 }
 
-fn run_step(sandbox: &mut Simulator, action: StepAction, line: usize) {
+fn run_step(sandbox: &mut Sandbox, action: StepAction, line: usize) {
     let at = sandbox.elapsed();
     // Copies and re-executions do not record markers or notes.
     match &action {
@@ -52,7 +52,7 @@ fn run_step(sandbox: &mut Simulator, action: StepAction, line: usize) {
     }
 }
 
-fn apply_arrival(sandbox: &mut Simulator, name: &Str, arrival: Arrival, lifetimes: &[Duration]) {
+fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes: &[Duration]) {
     let at = sandbox.elapsed();
     let existing: BTreeSet<Uid> = match (&arrival, lifetimes) {
         (Arrival::Manifest(_), [_, ..]) => {
@@ -90,7 +90,7 @@ fn apply_arrival(sandbox: &mut Simulator, name: &Str, arrival: Arrival, lifetime
     }
 }
 
-fn evaluate(sandbox: &mut Simulator, expectation: &Expectation) {
+fn evaluate(sandbox: &mut Sandbox, expectation: &Expectation) {
     let at = sandbox.elapsed();
     let mismatch = check::check(&sandbox.api, sandbox.scheduler(), &expectation.condition).err();
     if let Some(scenario) = &mut sandbox.scenario {
@@ -98,7 +98,7 @@ fn evaluate(sandbox: &mut Simulator, expectation: &Expectation) {
     }
 }
 
-fn log(sandbox: &mut Simulator, at: Duration, text: impl Into<Str>, is_error: bool) {
+fn log(sandbox: &mut Sandbox, at: Duration, text: impl Into<Str>, is_error: bool) {
     if let Some(scenario) = &mut sandbox.scenario {
         scenario.append_log(at, text, is_error);
     }

@@ -4,7 +4,7 @@
 //! [`writes`] for the scheduler's plugins, [`requests`] for HTTP clients, [`eviction`] for the eviction
 //! subresource, and [`unstructured`] for objects as JSON. Responses and errors follow kube-apiserver v1.36,
 //! verbatim where the scheduler passes them on. The store reads no clock and does not depend on the
-//! controllers or the simulator.
+//! controllers or the sandbox.
 
 pub mod admission;
 mod api;

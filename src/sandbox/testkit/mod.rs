@@ -1,11 +1,11 @@
 //! A test kit for plugins: builders for pods and nodes, result tables for each extension point, and a
 //! complete scheduler.
 //!
-//! A plugin can be tested at two levels. Unit tests call its extension points directly through a [`World`]:
+//! A plugin can be tested at two levels. Unit tests call its extension points directly through a [`TestCluster`]:
 //!
 //! ```
 //! use schedscope_scheduler::framework::{CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, Status};
-//! use schedscope_sandbox::testkit::{World, node, pod};
+//! use schedscope_sandbox::testkit::{TestCluster, node, pod};
 //!
 //! #[derive(Debug)]
 //! struct EvenNames;
@@ -25,8 +25,8 @@
 //!     }
 //! }
 //!
-//! let world = World::new().node(node("ab"), &[]).node(node("abc"), &[]);
-//! assert_eq!(world.filter(&EvenNames, &pod("web")), [("ab", ""), ("abc", "UnschedulableAndUnresolvable: node name is odd")]);
+//! let cluster = TestCluster::new().node(node("ab"), &[]).node(node("abc"), &[]);
+//! assert_eq!(cluster.filter(&EvenNames, &pod("web")), [("ab", ""), ("abc", "UnschedulableAndUnresolvable: node name is odd")]);
 //! ```
 //!
 //! Integration tests use a [`Rig`], which runs the plugin in a complete scheduler alongside the in-tree
@@ -34,7 +34,7 @@
 //!
 //! All functions panic with a descriptive message on failure. The kit reads no clock; the test controls time.
 
-#![expect(clippy::panic, reason = "a test kit fails as a test does")]
+#![expect(clippy::panic, reason = "a test kit reports failures by panicking")]
 
 mod objects;
 pub mod plugins;
@@ -55,12 +55,12 @@ use schedscope_scheduler::framework::{
 pub use objects::{NodeBuilder, PodBuilder, node, pod};
 pub use rig::Rig;
 
-/// Unwraps a result, or panics with `what` as context.
+/// Unwraps a result, or panics with `context` as context.
 #[track_caller]
-fn must<T, E: Display>(result: Result<T, E>, what: &str) -> T {
+fn must<T, E: Display>(result: Result<T, E>, context: &str) -> T {
     match result {
         Ok(value) => value,
-        Err(error) => panic!("{what}: {error}"),
+        Err(error) => panic!("{context}: {error}"),
     }
 }
 
@@ -69,7 +69,7 @@ fn must<T, E: Display>(result: Result<T, E>, what: &str) -> T {
 fn point<'a, T: ?Sized>(point: Option<&'a T>, plugin: &dyn Plugin, name: &str) -> &'a T {
     match point {
         Some(point) => point,
-        None => panic!("{} is not at {name}: does it override the accessor?", plugin.name()),
+        None => panic!("{} does not implement {name}: does it override the accessor?", plugin.name()),
     }
 }
 
@@ -94,7 +94,7 @@ impl<T: std::fmt::Debug> std::fmt::Debug for Table<T> {
 
 impl<const N: usize> PartialEq<[(&str, &str); N]> for Table<String> {
     fn eq(&self, other: &[(&str, &str); N]) -> bool {
-        self.0.iter().map(|(node, said)| (node.as_str(), said.as_str())).eq(other.iter().copied())
+        self.0.iter().map(|(node, status)| (node.as_str(), status.as_str())).eq(other.iter().copied())
     }
 }
 
@@ -106,12 +106,12 @@ impl<const N: usize> PartialEq<[(&str, i64); N]> for Table<i64> {
 
 /// A test cluster of nodes, pods and other objects for calling a plugin's extension points directly.
 #[derive(Default)]
-pub struct World {
-    world: HandleFixture,
+pub struct TestCluster {
+    fixture: HandleFixture,
     nodes: Vec<Arc<NodeInfo>>,
 }
 
-impl World {
+impl TestCluster {
     /// Creates an empty cluster with its clock at the start of 2026.
     pub fn new() -> Self {
         Self::default()
@@ -120,51 +120,51 @@ impl World {
     /// Sets the current time, such as `2026-05-01T12:00:00Z`.
     #[must_use]
     pub fn at(mut self, time: &str) -> Self {
-        self.world.now = must(Time::parse_rfc3339(time).ok_or("it is no time"), time);
+        self.fixture.now = must(Time::parse_rfc3339(time).ok_or("not an RFC 3339 time"), time);
         self
     }
 
     /// Adds a node with its pods.
     #[must_use]
-    #[expect(clippy::needless_pass_by_value, reason = "a builder is written where it is used up")]
+    #[expect(clippy::needless_pass_by_value, reason = "builders are passed inline")]
     pub fn node(mut self, node: NodeBuilder, pods: &[PodBuilder]) -> Self {
         let node = node.build();
-        self.world.put(Object::Node(Arc::clone(&node)));
+        self.fixture.put(Object::Node(Arc::clone(&node)));
         let mut info = NodeInfo::with_node(Arc::clone(&node));
         for pod in pods {
             let pod = pod.clone().on(&node.metadata.name).build();
-            self.world.put(Object::Pod(Arc::clone(&pod)));
+            self.fixture.put(Object::Pod(Arc::clone(&pod)));
             info.add_pod(Arc::new(PodInfo::new(pod)));
         }
         self.nodes.push(Arc::new(info));
-        self.world.snapshot = Snapshot::new(self.nodes.clone());
+        self.fixture.snapshot = Snapshot::new(self.nodes.clone());
         self
     }
 
     /// Adds an object, as if a watch had reported it.
     #[must_use]
     pub fn object(mut self, object: impl Into<Object>) -> Self {
-        self.world.put(object);
+        self.fixture.put(object);
         self
     }
 
     /// Adds the state that the plugin keeps across cycles.
     #[must_use]
     pub fn states_of(mut self, plugin: &dyn Plugin) -> Self {
-        plugin.add_states(&mut self.world.states);
+        plugin.add_states(&mut self.fixture.states);
         self
     }
 
     /// Returns the underlying fixture, for cases that this kit does not cover.
-    pub fn inside(&self) -> &HandleFixture {
-        &self.world
+    pub fn fixture(&self) -> &HandleFixture {
+        &self.fixture
     }
 
     /// Runs PreEnqueue and returns its status, which is empty on success.
     #[track_caller]
     pub fn pre_enqueue(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> String {
         let at = point(plugin.as_pre_enqueue(), plugin, "PreEnqueue");
-        description(&at.pre_enqueue(&self.world.handle(), &pod.build()))
+        description(&at.pre_enqueue(&self.fixture.handle(), &pod.build()))
     }
 
     /// Runs PreFilter and returns its result, its status and the cycle state.
@@ -177,7 +177,7 @@ impl World {
         let mut state = CycleState::new();
         let at = point(plugin.as_pre_filter(), plugin, "PreFilter");
         let info = PodInfo::new(pod.build());
-        let (result, status) = at.pre_filter(&self.world.handle(), &mut state, &info, &self.nodes);
+        let (result, status) = at.pre_filter(&self.fixture.handle(), &mut state, &info, &self.nodes);
         (result, status, state)
     }
 
@@ -186,7 +186,7 @@ impl World {
     #[track_caller]
     pub fn filter(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<String> {
         let at = point(plugin.as_filter(), plugin, "Filter");
-        let (handle, info) = (self.world.handle(), PodInfo::new(pod.build()));
+        let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
         let state = match plugin.as_pre_filter() {
             None => CycleState::new(),
             Some(_) => {
@@ -226,17 +226,17 @@ impl World {
         let (mut scores, state, info) = self.scored(plugin, pod);
         let at = point(plugin.as_score(), plugin, "Score");
         if let Some(extensions) = at.score_extensions() {
-            let status = extensions.normalize_score(&self.world.handle(), &state, &info, &mut scores);
+            let status = extensions.normalize_score(&self.fixture.handle(), &state, &info, &mut scores);
             if !status.is_success() {
                 panic!("{}: NormalizeScore: {}", plugin.name(), description(&status));
             }
         }
-        if let Some(wrong) = scores.iter().find(|score| !(0..=100).contains(&score.score)) {
+        if let Some(invalid) = scores.iter().find(|score| !(0..=100).contains(&score.score)) {
             panic!(
                 "{}: node {} has the score {}, which is not from 0 to 100",
                 plugin.name(),
-                wrong.name,
-                wrong.score
+                invalid.name,
+                invalid.score
             );
         }
         Table(scores.into_iter().map(|score| (score.name.to_string(), score.score)).collect())
@@ -245,7 +245,7 @@ impl World {
     #[track_caller]
     fn scored(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> (Vec<NodeScore>, CycleState, PodInfo) {
         let at = point(plugin.as_score(), plugin, "Score");
-        let (handle, info) = (self.world.handle(), PodInfo::new(pod.build()));
+        let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
         let mut state = match plugin.as_pre_filter() {
             None => CycleState::new(),
             Some(_) => self.pre_filter(plugin, pod).2,
@@ -268,7 +268,7 @@ impl World {
     pub fn reserve(&self, plugin: &dyn Plugin, pod: &PodBuilder, node: &str) -> String {
         let at = point(plugin.as_reserve(), plugin, "Reserve");
         let info = PodInfo::new(pod.build());
-        description(&at.reserve(&self.world.handle(), &mut CycleState::new(), &info, &Str::from(node)))
+        description(&at.reserve(&self.fixture.handle(), &mut CycleState::new(), &info, &Str::from(node)))
     }
 
     /// Runs Permit and returns its status and timeout.
@@ -277,7 +277,7 @@ impl World {
         let at = point(plugin.as_permit(), plugin, "Permit");
         let info = PodInfo::new(pod.build());
         let (status, timeout) =
-            at.permit(&self.world.handle(), &mut CycleState::new(), &info, &Str::from(node));
+            at.permit(&self.fixture.handle(), &mut CycleState::new(), &info, &Str::from(node));
         (description(&status), timeout)
     }
 
@@ -293,8 +293,9 @@ impl World {
         new: Option<&Object>,
     ) -> Option<QueueingHint> {
         let at = point(plugin.as_enqueue_extensions(), plugin, "EnqueueExtensions");
-        let registered = at.events_to_register().into_iter().find(|known| known.event.matches(&event))?;
+        let registered =
+            at.events_to_register().into_iter().find(|registered| registered.event.matches(&event))?;
         let Some(hint) = &registered.queueing_hint_fn else { return Some(QueueingHint::Queue) };
-        Some(must(hint(&self.world.handle(), pod, old, new), &format!("the hint of {}", plugin.name())))
+        Some(must(hint(&self.fixture.handle(), pod, old, new), &format!("the hint of {}", plugin.name())))
     }
 }

@@ -10,20 +10,21 @@ use super::must;
 
 /// Sets the value at a path such as `spec.nodeName`, creating intermediate objects.
 fn put(value: &mut Value, path: &str, new: Value) {
-    let mut at = value;
+    let mut current = value;
     for part in path.split('.') {
-        if !at.is_object() {
-            *at = json!({});
+        if !current.is_object() {
+            *current = json!({});
         }
-        let Some(fields) = at.as_object_mut() else { return };
-        at = fields.entry(part).or_insert(Value::Null);
+        let Some(fields) = current.as_object_mut() else { return };
+        current = fields.entry(part).or_insert(Value::Null);
     }
-    *at = new;
+    *current = new;
 }
 
 /// Sets an entry of the map at `path`. The key may contain dots.
 fn put_key(value: &mut Value, path: &str, key: &str, new: Value) {
-    let mut map = path.split('.').fold(&*value, |at, part| at.get(part).unwrap_or(&Value::Null)).clone();
+    let mut map =
+        path.split('.').fold(&*value, |current, part| current.get(part).unwrap_or(&Value::Null)).clone();
     if !map.is_object() {
         map = json!({});
     }
@@ -34,7 +35,8 @@ fn put_key(value: &mut Value, path: &str, key: &str, new: Value) {
 }
 
 fn push(value: &mut Value, path: &str, new: Value) {
-    let mut list = path.split('.').fold(&*value, |at, part| at.get(part).unwrap_or(&Value::Null)).clone();
+    let mut list =
+        path.split('.').fold(&*value, |current, part| current.get(part).unwrap_or(&Value::Null)).clone();
     if !list.is_array() {
         list = json!([]);
     }

@@ -40,7 +40,7 @@ impl Calls {
         value
     }
 
-    fn tell(&self, pod: &Pod, point: &str, plugin: &str, node: &str, result: Option<&str>) {
+    fn log(&self, pod: &Pod, point: &str, plugin: &str, node: &str, result: Option<&str>) {
         if pod.metadata.annotations.keys().any(|key| key.starts_with(PREFIX)) {
             let result = result.map(|result| format!(": {result}")).unwrap_or_default();
             let line = format!("plugin {} {point} {plugin} {node}{result}", pod.key());
@@ -143,11 +143,11 @@ impl ReservePlugin for TestReserve {
     fn reserve(&self, _: &Handle<'_>, _: &mut CycleState, pod: &PodInfo, node: &Str) -> Status {
         let annotation = if self.name == "TestReserveA" { "reserve-a" } else { "reserve-b" };
         let value = self.calls.next(&pod.pod, annotation).unwrap_or_else(|| "success".to_owned());
-        self.calls.tell(&pod.pod, "Reserve", self.name, node, Some(&value));
+        self.calls.log(&pod.pod, "Reserve", self.name, node, Some(&value));
         status(self.name, &value)
     }
     fn unreserve(&self, _: &Handle<'_>, _: &mut CycleState, pod: &PodInfo, node: &Str) {
-        self.calls.tell(&pod.pod, "Unreserve", self.name, node, None);
+        self.calls.log(&pod.pod, "Unreserve", self.name, node, None);
     }
 }
 
@@ -190,8 +190,8 @@ impl EnqueueExtensions for TestPermit {
         }
         let event = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL);
         vec![ClusterEventWithHint::hinted(event, |_, _, _, new| {
-            let has_room = matches!(new, Some(Object::Node(node)) if node.label("test.schedscope.dev/room") == Some("yes"));
-            Ok(if has_room { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+            let has_capacity = matches!(new, Some(Object::Node(node)) if node.label("test.schedscope.dev/room") == Some("yes"));
+            Ok(if has_capacity { QueueingHint::Queue } else { QueueingHint::QueueSkip })
         })]
     }
 }
@@ -200,7 +200,7 @@ impl PermitPlugin for TestPermit {
     fn permit(&self, _: &Handle<'_>, _: &mut CycleState, pod: &PodInfo, node: &Str) -> (Status, Duration) {
         let annotation = if self.name == "TestPermitA" { "permit-a" } else { "permit-b" };
         let value = self.calls.next(&pod.pod, annotation).unwrap_or_else(|| "success".to_owned());
-        self.calls.tell(&pod.pod, "Permit", self.name, node, Some(&value));
+        self.calls.log(&pod.pod, "Permit", self.name, node, Some(&value));
         match value.strip_prefix("wait=") {
             Some(timeout) => (Status::bare(Code::Wait), parse_duration(timeout)),
             None => (status(self.name, &value), Duration::ZERO),
@@ -225,7 +225,7 @@ impl TestPreBind {
 
     fn end(&self, pod: &PodInfo, node: &str, value: &str, result: &str, status: Status) -> PreBindProgress {
         let result = if value.contains('=') { result } else { value };
-        self.calls.tell(&pod.pod, "PreBind", Self::NAME, node, Some(result));
+        self.calls.log(&pod.pod, "PreBind", Self::NAME, node, Some(result));
         PreBindProgress::Done(status)
     }
 }
@@ -250,7 +250,7 @@ impl PreBindPlugin for TestPreBind {
         let has_work = pod.pod.metadata.annotations.contains_key("test.schedscope.dev/prebind");
         let value = self.calls.next(&pod.pod, "preflight");
         let value = value.unwrap_or_else(|| if has_work { "success" } else { "skip" }.to_owned());
-        self.calls.tell(&pod.pod, "PreBindPreFlight", Self::NAME, node, Some(&value));
+        self.calls.log(&pod.pod, "PreBindPreFlight", Self::NAME, node, Some(&value));
         (PreBindPreFlightResult::default(), status(Self::NAME, &value))
     }
 
@@ -269,7 +269,7 @@ impl PreBindPlugin for TestPreBind {
                 let Some((_, duration)) = value.split_once('=') else {
                     return self.end(pod, node, &value, &value, status(Self::NAME, &value));
                 };
-                self.calls.tell(&pod.pod, "PreBind", Self::NAME, node, Some(&value));
+                self.calls.log(&pod.pod, "PreBind", Self::NAME, node, Some(&value));
                 let now = Time::from_nanos(handle.now.as_nanos() / 1_000_000 * 1_000_000);
                 let slow = SlowPreBind { until: now + parse_duration(duration), value };
                 state.write(Self::NAME, slow.clone());
@@ -306,6 +306,6 @@ impl Plugin for TestPostBind {
 
 impl PostBindPlugin for TestPostBind {
     fn post_bind(&self, _: &Handle<'_>, _: &mut CycleState, pod: &PodInfo, node: &Str) {
-        self.calls.tell(&pod.pod, "PostBind", "TestPostBind", node, None);
+        self.calls.log(&pod.pod, "PostBind", "TestPostBind", node, None);
     }
 }

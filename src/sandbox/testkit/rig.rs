@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::manifest::{Source, load};
+use schedscope_api::manifest::load;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig};
@@ -14,7 +14,7 @@ use schedscope_scheduler::view::View;
 use super::{NodeBuilder, PodBuilder, must};
 use crate::edit::Edit;
 use crate::run::{RunSummary, run_until_idle};
-use crate::simulator::Simulator;
+use crate::sandbox::Sandbox;
 use crate::store::SandboxApi;
 
 /// The start of simulated time.
@@ -37,7 +37,7 @@ const START: Time = Time::from_secs(1_767_225_600);
 /// ```
 #[derive(Debug)]
 pub struct Rig {
-    simulator: Simulator,
+    sandbox: Sandbox,
 }
 
 impl Default for Rig {
@@ -94,13 +94,13 @@ impl Rig {
         let (api, _) = must(SandboxApi::from_manifests(loaded, &[], START), "an empty cluster");
         let options =
             SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() }.configured(&config);
-        let simulator = Simulator::new(profiles.into_values().collect(), options, api, START);
-        Self { simulator: must(simulator, "building the scheduler") }
+        let sandbox = Sandbox::new(profiles.into_values().collect(), options, api, START);
+        Self { sandbox: must(sandbox, "building the scheduler") }
     }
 
     /// Adds or updates a node.
     #[track_caller]
-    #[expect(clippy::needless_pass_by_value, reason = "a builder is written where it is used up")]
+    #[expect(clippy::needless_pass_by_value, reason = "builders are passed inline")]
     pub fn add_node(&mut self, node: NodeBuilder) -> &mut Self {
         self.apply(&node.manifest())
     }
@@ -118,8 +118,7 @@ impl Rig {
     /// Panics if the manifest is invalid.
     #[track_caller]
     pub fn apply(&mut self, manifest: &str) -> &mut Self {
-        let source = Source { name: "manifest".to_owned(), text: manifest.to_owned() };
-        self.edit(&Edit::Apply { source: source.name, text: source.text })
+        self.edit(&Edit::Apply { source: "manifest".to_owned(), text: manifest.to_owned() })
     }
 
     /// Deletes a pod.
@@ -137,55 +136,55 @@ impl Rig {
     /// Panics if the edit fails.
     #[track_caller]
     pub fn edit(&mut self, edit: &Edit) -> &mut Self {
-        must(self.simulator.edit(edit), "changing the cluster");
+        must(self.sandbox.edit(edit), "changing the cluster");
         self
     }
 
     /// Runs until the cluster is idle.
     pub fn run(&mut self) -> RunSummary {
-        run_until_idle(&mut self.simulator)
+        run_until_idle(&mut self.sandbox)
     }
 
     /// Runs one scheduling cycle and returns its trace, or `None` if no pod can be popped.
     pub fn attempt(&mut self) -> Option<Arc<CycleTrace>> {
-        self.simulator.step_cycle().then(|| self.view().cycle)?
+        self.sandbox.step_cycle().then(|| self.view().cycle)?
     }
 
     /// Runs all scheduling cycles that are possible without advancing time.
     pub fn settle(&mut self) -> &mut Self {
-        while self.simulator.step_cycle() {}
+        while self.sandbox.step_cycle() {}
         self
     }
 
     /// Advances time, running scheduling cycles whenever possible.
     pub fn wait(&mut self, time: Duration) -> &mut Self {
-        let to = self.simulator.now() + time;
+        let to = self.sandbox.now() + time;
         self.settle();
-        while self.simulator.next_timeout().is_some_and(|(at, _)| at <= to) {
-            self.simulator.go_to_next_timeout();
+        while self.sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+            self.sandbox.go_to_next_timeout();
             self.settle();
         }
-        self.simulator.advance_time_to(to);
+        self.sandbox.advance_time_to(to);
         self.settle()
     }
 
     /// Returns the node that a pod (`NAME` or `NAMESPACE/NAME`) is bound to.
     pub fn node_of(&self, pod: &str) -> Option<String> {
-        let pod = self.simulator.api().objects().pods.get(&key(pod))?;
+        let pod = self.sandbox.api().objects().pods.get(&key(pod))?;
         Some(pod.spec.node_name.to_string()).filter(|node| !node.is_empty())
     }
 
     /// Returns the message from a pending pod's last failed attempt, or an empty string if there is none.
     pub fn message_of(&self, pod: &str) -> String {
-        let pods = &self.simulator.api().objects().pods;
-        let message = pods.get(&key(pod)).and_then(|pod| self.simulator.scheduler().last_message(pod.uid()));
+        let pods = &self.sandbox.api().objects().pods;
+        let message = pods.get(&key(pod)).and_then(|pod| self.sandbox.scheduler().last_message(pod.uid()));
         message.map(ToString::to_string).unwrap_or_default()
     }
 
     /// Returns the PreEnqueue plugin that gates a pod, if any.
     pub fn gate_of(&self, pod: &str) -> Option<String> {
-        let pod = self.simulator.api().objects().pods.get(&key(pod))?;
-        self.simulator.scheduler().gating_plugin(pod.uid()).map(|plugin| plugin.to_string())
+        let pod = self.sandbox.api().objects().pods.get(&key(pod))?;
+        self.sandbox.scheduler().gating_plugin(pod.uid()).map(|plugin| plugin.to_string())
     }
 
     /// Returns the names of the pods that wait at Permit.
@@ -195,12 +194,12 @@ impl Rig {
 
     /// Returns a view of the scheduler.
     pub fn view(&self) -> View {
-        self.simulator.scheduler().view()
+        self.sandbox.scheduler().view()
     }
 
     /// Returns the underlying sandbox, for cases that this kit does not cover.
-    pub fn simulator(&mut self) -> &mut Simulator {
-        &mut self.simulator
+    pub fn sandbox(&mut self) -> &mut Sandbox {
+        &mut self.sandbox
     }
 }
 

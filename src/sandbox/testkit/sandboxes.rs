@@ -11,7 +11,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::plugins::{Calls, register};
 use crate::edit::Edit;
-use crate::simulator::Simulator;
+use crate::sandbox::Sandbox;
 use crate::store::SandboxApi;
 
 /// The start of simulated time in tests.
@@ -55,32 +55,32 @@ pub fn frameworks_with_test_plugins(calls: &Calls, gates: &FeatureGates) -> Vec<
 pub fn api_of(manifest: &str) -> SandboxApi {
     let sources = [Source { name: "test".to_owned(), text: manifest.to_owned() }];
     let loaded = load(&sources).expect("a manifest");
-    SandboxApi::from_manifests(loaded, &sources, START).expect("objects that are admitted").0
+    SandboxApi::from_manifests(loaded, &sources, START).expect("valid objects").0
 }
 
 /// Returns a sandbox for `manifest` with the default profile.
-pub fn sandbox(manifest: &str) -> Simulator {
+pub fn sandbox(manifest: &str) -> Sandbox {
     build(manifest, None, &Calls::default(), SchedulerOptions::default())
 }
 
 /// Returns a sandbox for `manifest` with the test plugins enabled, and their call log.
-pub fn sandbox_with_test_plugins(manifest: &str) -> (Simulator, Calls) {
+pub fn sandbox_with_test_plugins(manifest: &str) -> (Sandbox, Calls) {
     let calls = Calls::default();
-    let simulator = build(manifest, Some(WITH_TEST_PLUGINS), &calls, SchedulerOptions::default());
-    (simulator, calls)
+    let sandbox = build(manifest, Some(WITH_TEST_PLUGINS), &calls, SchedulerOptions::default());
+    (sandbox, calls)
 }
 
 /// Returns a sandbox for `manifest` with the given configuration and options.
-pub fn build(manifest: &str, config: Option<&str>, calls: &Calls, options: SchedulerOptions) -> Simulator {
+pub fn build(manifest: &str, config: Option<&str>, calls: &Calls, options: SchedulerOptions) -> Sandbox {
     let api = api_of(manifest);
     let profiles = frameworks(config, calls, &options.gates);
-    Simulator::new(profiles, options, api, START).expect("a scheduler")
+    Sandbox::new(profiles, options, api, START).expect("a scheduler")
 }
 
 /// Applies a manifest to the sandbox.
-pub fn apply(simulator: &mut Simulator, manifest: &str) {
+pub fn apply(sandbox: &mut Sandbox, manifest: &str) {
     let edit = Edit::Apply { source: "test".to_owned(), text: manifest.to_owned() };
-    simulator.edit(&edit).expect("an edit");
+    sandbox.edit(&edit).expect("an edit");
 }
 
 /// Returns the manifest of a node with the given CPU and ample memory and pod capacity.
@@ -108,28 +108,28 @@ pub fn annotations(pairs: &[(&str, &str)]) -> String {
 }
 
 /// Returns a pod in `default` from the sandbox API.
-pub fn pod_of(simulator: &Simulator, name: &str) -> Option<Pod> {
-    simulator.api().objects().pods.get(&NamespacedName::new("default", name)).map(|pod| (**pod).clone())
+pub fn pod_of(sandbox: &Sandbox, name: &str) -> Option<Pod> {
+    sandbox.api().objects().pods.get(&NamespacedName::new("default", name)).map(|pod| (**pod).clone())
 }
 
 /// Returns the pod's node name, or an empty string if it is unassigned.
-pub fn node_of(simulator: &Simulator, name: &str) -> String {
-    pod_of(simulator, name).map(|pod| pod.spec.node_name.to_string()).unwrap_or_default()
+pub fn node_of(sandbox: &Sandbox, name: &str) -> String {
+    pod_of(sandbox, name).map(|pod| pod.spec.node_name.to_string()).unwrap_or_default()
 }
 
 /// Runs cycles until no pod can be popped.
-pub fn drain(simulator: &mut Simulator) {
+pub fn drain(sandbox: &mut Sandbox) {
     for _ in 0..200 {
-        if !simulator.step_cycle() {
+        if !sandbox.step_cycle() {
             return;
         }
     }
-    panic!("attempts do not end");
+    panic!("pods are still schedulable after 200 cycles");
 }
 
 /// Returns the Events so far, each as `reason object: note`.
-pub fn events(simulator: &Simulator) -> Vec<String> {
-    simulator
+pub fn events(sandbox: &Sandbox) -> Vec<String> {
+    sandbox
         .scheduler()
         .view()
         .events

@@ -2,11 +2,11 @@
 
 use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim, ResourceClaim};
 use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::controllers::device_drivers::DeviceDrivers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::run::{PodState, run_until_idle};
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{apply, drain, events, node_of, pod_of, sandbox};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -15,49 +15,49 @@ fn key(name: &str) -> NamespacedName {
     NamespacedName::new("default", name)
 }
 
-fn with_controllers(manifest: &str) -> Simulator {
+fn with_controllers(manifest: &str) -> Sandbox {
     sandbox(manifest).with_controllers(Controllers::new(1))
 }
 
 /// Advances time by `time`, running all pending cycles before each timer.
-fn run_for(simulator: &mut Simulator, time: Duration) {
-    let end = simulator.now() + time;
-    drain(simulator);
-    while simulator.next_timeout().is_some_and(|(at, _)| at <= end) {
-        simulator.go_to_next_timeout();
-        drain(simulator);
+fn run_for(cluster: &mut Sandbox, time: Duration) {
+    let end = cluster.now() + time;
+    drain(cluster);
+    while cluster.next_timeout().is_some_and(|(at, _)| at <= end) {
+        cluster.go_to_next_timeout();
+        drain(cluster);
     }
-    simulator.advance_time_to(end);
-    drain(simulator);
+    cluster.advance_time_to(end);
+    drain(cluster);
 }
 
-fn claim(simulator: &Simulator, name: &str) -> Option<PersistentVolumeClaim> {
-    simulator.api().objects().persistent_volume_claims.get(&key(name)).map(|claim| (**claim).clone())
+fn claim(cluster: &Sandbox, name: &str) -> Option<PersistentVolumeClaim> {
+    cluster.api().objects().persistent_volume_claims.get(&key(name)).map(|claim| (**claim).clone())
 }
 
-fn phase(simulator: &Simulator, name: &str) -> String {
-    claim(simulator, name).map(|claim| claim.status.phase).unwrap_or_default()
+fn phase(cluster: &Sandbox, name: &str) -> String {
+    claim(cluster, name).map(|claim| claim.status.phase).unwrap_or_default()
 }
 
 /// Returns the volume that the claim is bound to.
-fn volume_of(simulator: &Simulator, name: &str) -> Option<PersistentVolume> {
-    let volume = claim(simulator, name)?.spec.volume_name;
-    let volumes = &simulator.api().objects().persistent_volumes;
+fn volume_of(cluster: &Sandbox, name: &str) -> Option<PersistentVolume> {
+    let volume = claim(cluster, name)?.spec.volume_name;
+    let volumes = &cluster.api().objects().persistent_volumes;
     volumes.get(&NamespacedName::cluster(volume)).map(|volume| (**volume).clone())
 }
 
 /// Returns the controllers' events, each as `reason object`.
-fn controller_events(simulator: &Simulator) -> Vec<String> {
-    let log = simulator.controllers().unwrap();
+fn controller_events(cluster: &Sandbox) -> Vec<String> {
+    let log = cluster.controllers().unwrap();
     log.events().iter().map(|event| format!("{} {}", event.reason, event.object.name)).collect()
 }
 
-fn delete(simulator: &mut Simulator, kind: Kind, name: &str) -> String {
+fn delete(cluster: &mut Sandbox, kind: Kind, name: &str) -> String {
     let edit = match kind {
         Kind::Pod => Edit::DeletePod(key(name)),
         _ => Edit::Delete { kind, key: key(name) },
     };
-    simulator.edit(&edit).unwrap().to_string()
+    cluster.edit(&edit).unwrap().to_string()
 }
 
 fn node(name: &str, more: &str) -> String {
@@ -120,23 +120,23 @@ fn volume_is_provisioned_on_the_selected_node() {
         claim_text("data", "fast", "1Gi"),
         pod_with_claim("web", "data"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    run_for(&mut simulator, SECOND);
-    assert_eq!(node_of(&simulator, "web"), "", "PreBind waits");
-    assert_eq!(controller_events(&simulator), ["Provisioning data"]);
+    let mut cluster = with_controllers(&manifest.concat());
+    run_for(&mut cluster, SECOND);
+    assert_eq!(node_of(&cluster, "web"), "", "PreBind waits");
+    assert_eq!(controller_events(&cluster), ["Provisioning data"]);
     assert_eq!(
-        simulator.next_timeout().map(|(_, what)| what.to_string()),
-        simulator.scheduler().next_timeout_reason().map(|(_, what)| what.to_string()),
+        cluster.next_timeout().map(|(_, what)| what.to_string()),
+        cluster.scheduler().next_timeout_reason().map(|(_, what)| what.to_string()),
         "the scheduler looks once a second"
     );
-    run_for(&mut simulator, 6 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
+    run_for(&mut cluster, 6 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
     assert_eq!(
-        controller_events(&simulator),
+        controller_events(&cluster),
         ["Provisioning data", "ProvisioningSucceeded data", "Bound data"]
     );
-    let volume = volume_of(&simulator, "data").unwrap();
-    assert_eq!((volume.status.phase.as_str(), phase(&simulator, "data").as_str()), ("Bound", "Bound"));
+    let volume = volume_of(&cluster, "data").unwrap();
+    assert_eq!((volume.status.phase.as_str(), phase(&cluster, "data").as_str()), ("Bound", "Bound"));
     let affinity = volume.spec.node_affinity.unwrap().required.unwrap();
     let term = &affinity.node_selector_terms[0].match_expressions[0];
     assert_eq!(
@@ -154,19 +154,19 @@ fn pod_is_rescheduled_when_provisioning_runs_out_of_capacity() {
         claim_text("data", "fast", "1Gi"),
         pod_with_claim("web", "data"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    run_for(&mut simulator, 7 * SECOND);
+    let mut cluster = with_controllers(&manifest.concat());
+    run_for(&mut cluster, 7 * SECOND);
     assert_eq!(
-        events(&simulator),
+        events(&cluster),
         [
             "FailedScheduling default/web: running PreBind plugin \"VolumeBinding\": binding volumes: provisioning failed for PVC \"data\""
         ]
     );
-    assert_eq!(controller_events(&simulator)[..2], ["Provisioning data", "ProvisioningFailed data"]);
-    run_for(&mut simulator, 10 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
+    assert_eq!(controller_events(&cluster)[..2], ["Provisioning data", "ProvisioningFailed data"]);
+    run_for(&mut cluster, 10 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
     assert_eq!(
-        controller_events(&simulator)[2..],
+        controller_events(&cluster)[2..],
         ["Provisioning data", "ProvisioningSucceeded data", "Bound data"]
     );
 }
@@ -182,13 +182,13 @@ fn driver_retries_other_provisioning_errors() {
         claim_text("data", "fast", "1Gi"),
         pod_with_claim("web", "data"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
+    let mut cluster = with_controllers(&manifest.concat());
     // 5 s, a pause of 1 s, 5 s, a pause of 2 s, 5 s.
-    run_for(&mut simulator, 17 * SECOND);
-    assert_eq!((node_of(&simulator, "web").as_str(), phase(&simulator, "data").as_str()), ("", "Pending"));
-    run_for(&mut simulator, 3 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
-    assert_eq!(events(&simulator).len(), 1, "the pod has never failed: {:?}", events(&simulator));
+    run_for(&mut cluster, 17 * SECOND);
+    assert_eq!((node_of(&cluster, "web").as_str(), phase(&cluster, "data").as_str()), ("", "Pending"));
+    run_for(&mut cluster, 3 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
+    assert_eq!(events(&cluster).len(), 1, "the pod has never failed: {:?}", events(&cluster));
 }
 
 #[test]
@@ -220,19 +220,19 @@ fn immediate_claims_get_the_smallest_matching_volume_or_a_new_one() {
         volume_text("tiny", "", "1Mi", ""),
         pod_with_claim("web", "new"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    assert_eq!(volume_of(&simulator, "small").unwrap().metadata.name.as_ref(), "medium");
-    let volumes = &simulator.api().objects().persistent_volumes;
+    let mut cluster = with_controllers(&manifest.concat());
+    assert_eq!(volume_of(&cluster, "small").unwrap().metadata.name.as_ref(), "medium");
+    let volumes = &cluster.api().objects().persistent_volumes;
     assert_eq!(volumes[&NamespacedName::cluster("tiny")].status.phase, "Available");
-    run_for(&mut simulator, SECOND);
+    run_for(&mut cluster, SECOND);
     assert_eq!(
-        events(&simulator),
+        events(&cluster),
         [
             "FailedScheduling default/web: 0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found"
         ]
     );
-    run_for(&mut simulator, 10 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
+    run_for(&mut cluster, 10 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
 }
 
 #[test]
@@ -244,10 +244,10 @@ fn a_volume_that_is_reserved_for_a_claim_waits_for_it() {
         volume_text("free", "", "1Gi", ""),
         claim_text("early", "", "1Gi"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    assert_eq!(volume_of(&simulator, "early").unwrap().metadata.name.as_ref(), "free");
-    apply(&mut simulator, &claim_text("late", "", "1Gi"));
-    assert_eq!(volume_of(&simulator, "late").unwrap().metadata.name.as_ref(), "mine");
+    let mut cluster = with_controllers(&manifest.concat());
+    assert_eq!(volume_of(&cluster, "early").unwrap().metadata.name.as_ref(), "free");
+    apply(&mut cluster, &claim_text("late", "", "1Gi"));
+    assert_eq!(volume_of(&cluster, "late").unwrap().metadata.name.as_ref(), "mine");
 }
 
 #[test]
@@ -264,20 +264,20 @@ fn controller_completes_the_volume_binding_started_by_the_scheduler() {
         claim_text("data", "local", "1Gi"),
         pod_with_claim("web", "data"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    assert_eq!(phase(&simulator, "data"), "Pending", "it is not bound before the pod has a node");
-    run_for(&mut simulator, 2 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "b");
-    assert_eq!(volume_of(&simulator, "data").unwrap().metadata.name.as_ref(), "disk");
-    assert_eq!(controller_events(&simulator), ["Bound data"]);
+    let mut cluster = with_controllers(&manifest.concat());
+    assert_eq!(phase(&cluster, "data"), "Pending", "it is not bound before the pod has a node");
+    run_for(&mut cluster, 2 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "b");
+    assert_eq!(volume_of(&cluster, "data").unwrap().metadata.name.as_ref(), "disk");
+    assert_eq!(controller_events(&cluster), ["Bound data"]);
     // The volume is retained after its claim is deleted.
-    delete(&mut simulator, Kind::Pod, "web");
-    run_for(&mut simulator, 11 * SECOND);
+    delete(&mut cluster, Kind::Pod, "web");
+    run_for(&mut cluster, 11 * SECOND);
     assert_eq!(
-        delete(&mut simulator, Kind::PersistentVolumeClaim, "data"),
+        delete(&mut cluster, Kind::PersistentVolumeClaim, "data"),
         "persistentvolumeclaim \"data\" deleted"
     );
-    let volumes = &simulator.api().objects().persistent_volumes;
+    let volumes = &cluster.api().objects().persistent_volumes;
     assert_eq!(volumes[&NamespacedName::cluster("disk")].status.phase, "Released");
 }
 
@@ -296,29 +296,29 @@ fn storage_capacity_is_consumed_and_released_by_volumes() {
         claim_text("two", "fast", "2Gi"),
         pod_with_claim("first", "one"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    let remaining = |simulator: &Simulator| {
-        let capacities = &simulator.api().objects().csi_storage_capacities;
+    let mut cluster = with_controllers(&manifest.concat());
+    let remaining = |cluster: &Sandbox| {
+        let capacities = &cluster.api().objects().csi_storage_capacities;
         capacities[&key("here")].capacity.unwrap().to_string()
     };
-    run_for(&mut simulator, 7 * SECOND);
-    assert_eq!((node_of(&simulator, "first").as_str(), remaining(&simulator).as_str()), ("a", "1Gi"));
-    apply(&mut simulator, &pod_with_claim("second", "two"));
-    run_for(&mut simulator, SECOND);
+    run_for(&mut cluster, 7 * SECOND);
+    assert_eq!((node_of(&cluster, "first").as_str(), remaining(&cluster).as_str()), ("a", "1Gi"));
+    apply(&mut cluster, &pod_with_claim("second", "two"));
+    run_for(&mut cluster, SECOND);
     assert_eq!(
-        events(&simulator)[1..],
+        events(&cluster)[1..],
         [
             "FailedScheduling default/second: 0/1 nodes are available: 1 node(s) did not have enough free storage. no new claims to deallocate, preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling."
         ]
     );
-    delete(&mut simulator, Kind::Pod, "first");
+    delete(&mut cluster, Kind::Pod, "first");
     assert_eq!(
-        delete(&mut simulator, Kind::PersistentVolumeClaim, "one"),
+        delete(&mut cluster, Kind::PersistentVolumeClaim, "one"),
         "persistentvolumeclaim \"one\" is being deleted"
     );
-    run_for(&mut simulator, 30 * SECOND);
-    assert_eq!(claim(&simulator, "one"), None);
-    assert_eq!((node_of(&simulator, "second").as_str(), remaining(&simulator).as_str()), ("a", "1Gi"));
+    run_for(&mut cluster, 30 * SECOND);
+    assert_eq!(claim(&cluster, "one"), None);
+    assert_eq!((node_of(&cluster, "second").as_str(), remaining(&cluster).as_str()), ("a", "1Gi"));
 }
 
 #[test]
@@ -326,18 +326,18 @@ fn an_ephemeral_volume_lives_as_long_as_its_pod() {
     let template = "{metadata: {labels: {app: web}}, spec: {storageClassName: fast, accessModes: [ReadWriteOnce], \
                     resources: {requests: {storage: 1Gi}}}}";
     let volume = format!("volumes: [{{name: scratch, ephemeral: {{volumeClaimTemplate: {template}}}}}]");
-    let mut simulator = with_controllers(&[node("a", ""), class(WAIT, ""), pod("web", &volume)].concat());
-    run_for(&mut simulator, 7 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
-    let created = claim(&simulator, "web-scratch").unwrap();
+    let mut cluster = with_controllers(&[node("a", ""), class(WAIT, ""), pod("web", &volume)].concat());
+    run_for(&mut cluster, 7 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
+    let created = claim(&cluster, "web-scratch").unwrap();
     assert_eq!(created.metadata.controller().unwrap().uid, "pod/default/web");
     assert_eq!(created.metadata.labels.len(), 1);
-    delete(&mut simulator, Kind::Pod, "web");
-    run_for(&mut simulator, 9 * SECOND);
-    assert!(claim(&simulator, "web-scratch").is_some(), "the pod is still there");
-    run_for(&mut simulator, 2 * SECOND);
-    assert_eq!(claim(&simulator, "web-scratch"), None);
-    assert!(simulator.api().objects().persistent_volumes.is_empty(), "it was made for the claim");
+    delete(&mut cluster, Kind::Pod, "web");
+    run_for(&mut cluster, 9 * SECOND);
+    assert!(claim(&cluster, "web-scratch").is_some(), "the pod is still there");
+    run_for(&mut cluster, 2 * SECOND);
+    assert_eq!(claim(&cluster, "web-scratch"), None);
+    assert!(cluster.api().objects().persistent_volumes.is_empty(), "it was made for the claim");
 }
 
 #[test]
@@ -349,27 +349,27 @@ fn claim_in_use_is_kept_until_its_last_pod_is_deleted() {
         pod_with_claim("one", "data"),
         pod_with_claim("two", "data"),
     ];
-    let mut simulator = with_controllers(&manifest.concat());
-    run_for(&mut simulator, SECOND);
-    assert_eq!((node_of(&simulator, "one"), node_of(&simulator, "two")), ("a".to_owned(), "a".to_owned()));
+    let mut cluster = with_controllers(&manifest.concat());
+    run_for(&mut cluster, SECOND);
+    assert_eq!((node_of(&cluster, "one"), node_of(&cluster, "two")), ("a".to_owned(), "a".to_owned()));
     assert_eq!(
-        delete(&mut simulator, Kind::PersistentVolumeClaim, "data"),
+        delete(&mut cluster, Kind::PersistentVolumeClaim, "data"),
         "persistentvolumeclaim \"data\" is being deleted"
     );
-    apply(&mut simulator, &pod_with_claim("late", "data"));
-    delete(&mut simulator, Kind::Pod, "one");
-    run_for(&mut simulator, 15 * SECOND);
-    assert!(claim(&simulator, "data").unwrap().metadata.deletion_timestamp.is_some());
+    apply(&mut cluster, &pod_with_claim("late", "data"));
+    delete(&mut cluster, Kind::Pod, "one");
+    run_for(&mut cluster, 15 * SECOND);
+    assert!(claim(&cluster, "data").unwrap().metadata.deletion_timestamp.is_some());
     assert!(
-        events(&simulator).last().unwrap().starts_with(
+        events(&cluster).last().unwrap().starts_with(
             "FailedScheduling default/late: 0/1 nodes are available: persistentvolumeclaim \"data\" is being deleted."
         ),
         "{:?}",
-        events(&simulator)
+        events(&cluster)
     );
-    delete(&mut simulator, Kind::Pod, "two");
-    run_for(&mut simulator, 15 * SECOND);
-    assert_eq!(claim(&simulator, "data"), None, "a pod without a node does not count");
+    delete(&mut cluster, Kind::Pod, "two");
+    run_for(&mut cluster, 15 * SECOND);
+    assert_eq!(claim(&cluster, "data"), None, "a pod without a node does not count");
 }
 
 const DRIVERS: &str = "
@@ -385,14 +385,14 @@ const DEVICES: &str = "{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metad
                        namespace: default}, spec: {spec: {devices: {requests: [{name: g, exactly: {deviceClassName: \
                        gpu, allocationMode: ExactCount, count: 2}}]}}}}\n---\n";
 
-fn with_devices(manifest: &str) -> Simulator {
+fn with_devices(manifest: &str) -> Sandbox {
     let controllers =
         Controllers::new(1).with_drivers(DeviceDrivers::parse(DRIVERS, Default::default()).unwrap());
     sandbox(manifest).with_controllers(controllers)
 }
 
-fn resource_claims(simulator: &Simulator) -> Vec<ResourceClaim> {
-    simulator.api().objects().resource_claims.values().map(|claim| (**claim).clone()).collect()
+fn resource_claims(cluster: &Sandbox) -> Vec<ResourceClaim> {
+    cluster.api().objects().resource_claims.values().map(|claim| (**claim).clone()).collect()
 }
 
 fn device_pod(name: &str) -> String {
@@ -402,22 +402,22 @@ fn device_pod(name: &str) -> String {
 #[test]
 fn devices_of_a_template_claim_are_released_for_the_next_pod() {
     let manifest = [node("a", ", gpu: 'yes'"), node("b", ""), DEVICES.to_owned(), device_pod("first")];
-    let mut simulator = with_devices(&manifest.concat());
-    run_for(&mut simulator, 2 * SECOND);
-    assert_eq!(node_of(&simulator, "first"), "a");
-    let claims = resource_claims(&simulator);
+    let mut cluster = with_devices(&manifest.concat());
+    run_for(&mut cluster, 2 * SECOND);
+    assert_eq!(node_of(&cluster, "first"), "a");
+    let claims = resource_claims(&cluster);
     assert!(claims[0].metadata.name.starts_with("first-g-"), "{}", claims[0].metadata.name);
     assert_eq!(claims[0].status.allocation.as_ref().unwrap().devices.results.len(), 2);
     assert_eq!(claims[0].status.reserved_for[0].name.as_ref(), "first");
-    let status = &pod_of(&simulator, "first").unwrap().status.resource_claim_statuses[0];
+    let status = &pod_of(&cluster, "first").unwrap().status.resource_claim_statuses[0];
     assert_eq!(status.resource_claim_name.as_deref(), Some(claims[0].metadata.name.as_ref()));
-    apply(&mut simulator, &device_pod("second"));
-    run_for(&mut simulator, 5 * SECOND);
-    assert_eq!(node_of(&simulator, "second"), "", "both devices are taken");
-    delete(&mut simulator, Kind::Pod, "first");
-    run_for(&mut simulator, 20 * SECOND);
-    assert_eq!(node_of(&simulator, "second"), "a");
-    assert_eq!(resource_claims(&simulator).len(), 1, "the claim of the first pod went with it");
+    apply(&mut cluster, &device_pod("second"));
+    run_for(&mut cluster, 5 * SECOND);
+    assert_eq!(node_of(&cluster, "second"), "", "both devices are taken");
+    delete(&mut cluster, Kind::Pod, "first");
+    run_for(&mut cluster, 20 * SECOND);
+    assert_eq!(node_of(&cluster, "second"), "a");
+    assert_eq!(resource_claims(&cluster).len(), 1, "the claim of the first pod went with it");
 }
 
 #[test]
@@ -427,49 +427,49 @@ fn standalone_claim_is_deallocated_with_its_last_pod() {
     let user = |name: &str| pod(name, "resourceClaims: [{name: g, resourceClaimName: shared}]");
     let manifest =
         [node("a", ", gpu: 'yes'"), DEVICES.to_owned(), shared.to_owned(), user("one"), user("two")];
-    let mut simulator = with_devices(&manifest.concat());
-    run_for(&mut simulator, 2 * SECOND);
-    let state = |simulator: &Simulator| {
-        let claim = &resource_claims(simulator)[0];
+    let mut cluster = with_devices(&manifest.concat());
+    run_for(&mut cluster, 2 * SECOND);
+    let state = |cluster: &Sandbox| {
+        let claim = &resource_claims(cluster)[0];
         (claim.status.allocation.is_some(), claim.status.reserved_for.len(), claim.metadata.finalizers.len())
     };
-    assert_eq!(state(&simulator), (true, 2, 1));
-    delete(&mut simulator, Kind::Pod, "one");
-    run_for(&mut simulator, 11 * SECOND);
-    assert_eq!(state(&simulator), (true, 1, 1));
-    delete(&mut simulator, Kind::Pod, "two");
-    run_for(&mut simulator, 11 * SECOND);
-    assert_eq!(state(&simulator), (false, 0, 0));
+    assert_eq!(state(&cluster), (true, 2, 1));
+    delete(&mut cluster, Kind::Pod, "one");
+    run_for(&mut cluster, 11 * SECOND);
+    assert_eq!(state(&cluster), (true, 1, 1));
+    delete(&mut cluster, Kind::Pod, "two");
+    run_for(&mut cluster, 11 * SECOND);
+    assert_eq!(state(&cluster), (false, 0, 0));
 }
 
 #[test]
 fn a_pod_waits_for_its_template() {
     let (class, template) = DEVICES.split_once("---\n").unwrap();
     let manifest = [node("a", ", gpu: 'yes'"), format!("{class}---\n"), device_pod("web")];
-    let mut simulator = with_devices(&manifest.concat());
-    run_for(&mut simulator, 2 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "");
-    assert!(controller_events(&simulator).contains(&"FailedResourceClaimCreation web".to_owned()));
-    apply(&mut simulator, template);
-    run_for(&mut simulator, 5 * SECOND);
-    assert_eq!(node_of(&simulator, "web"), "a");
+    let mut cluster = with_devices(&manifest.concat());
+    run_for(&mut cluster, 2 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "");
+    assert!(controller_events(&cluster).contains(&"FailedResourceClaimCreation web".to_owned()));
+    apply(&mut cluster, template);
+    run_for(&mut cluster, 5 * SECOND);
+    assert_eq!(node_of(&cluster, "web"), "a");
 }
 
 #[test]
 fn slices_follow_the_labels_of_their_nodes() {
-    let mut simulator = with_devices(&[node("a", ", gpu: 'yes'"), node("b", "")].concat());
-    let slices = |simulator: &Simulator| {
-        let slices = simulator.api().objects().resource_slices.values();
+    let mut cluster = with_devices(&[node("a", ", gpu: 'yes'"), node("b", "")].concat());
+    let slices = |cluster: &Sandbox| {
+        let slices = cluster.api().objects().resource_slices.values();
         slices.map(|slice| (slice.metadata.name.to_string(), slice.spec.devices.len())).collect::<Vec<_>>()
     };
     let select = |node: &str| (format!("{node}-gpu.example.com-0"), 2);
-    assert_eq!(slices(&simulator), [select("a")]);
+    assert_eq!(slices(&cluster), [select("a")]);
     let label = |node: &str, label: &str| Edit::Label { node: node.into(), label: label.to_owned() };
-    simulator.edit(&label("b", "gpu=yes")).unwrap();
-    simulator.edit(&label("a", "gpu-")).unwrap();
-    assert_eq!(slices(&simulator), [select("b")]);
-    simulator.edit(&Edit::DeleteNode("b".into())).unwrap();
-    assert_eq!(slices(&simulator), []);
+    cluster.edit(&label("b", "gpu=yes")).unwrap();
+    cluster.edit(&label("a", "gpu-")).unwrap();
+    assert_eq!(slices(&cluster), [select("b")]);
+    cluster.edit(&Edit::DeleteNode("b".into())).unwrap();
+    assert_eq!(slices(&cluster), []);
 }
 
 #[test]
@@ -493,9 +493,9 @@ fn same_seed_gives_the_same_events() {
         pod_with_claim("api", "two"),
     ];
     let history = |seed: u64| {
-        let mut simulator = sandbox(&manifest.concat()).with_controllers(Controllers::new(seed));
-        run_for(&mut simulator, 10 * SECOND);
-        let log = simulator.controllers().unwrap().events();
+        let mut cluster = sandbox(&manifest.concat()).with_controllers(Controllers::new(seed));
+        run_for(&mut cluster, 10 * SECOND);
+        let log = cluster.controllers().unwrap().events();
         log.iter().map(|event| (event.at, event.to_string())).collect::<Vec<_>>()
     };
     assert_eq!(history(1), history(1));

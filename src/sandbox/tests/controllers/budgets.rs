@@ -3,9 +3,9 @@
 use schedscope_api::objects::PodDisruptionBudgetStatus;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
 use schedscope_sandbox::run::run_until_idle;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::apply;
 
 use super::fixture::{
@@ -21,8 +21,8 @@ fn budget(spec: &str) -> String {
 }
 
 /// Returns the budget's `disruptionsAllowed`, `currentHealthy`, `desiredHealthy` and `expectedPods`.
-fn status(simulator: &Simulator) -> (i32, i32, i32, i32) {
-    let budgets = &simulator.api().objects().pod_disruption_budgets;
+fn status(sandbox: &Sandbox) -> (i32, i32, i32, i32) {
+    let budgets = &sandbox.api().objects().pod_disruption_budgets;
     let PodDisruptionBudgetStatus {
         disruptions_allowed,
         current_healthy,
@@ -45,60 +45,59 @@ fn allowed_disruptions_are_computed_from_the_owner_scale() {
         ("maxUnavailable: 0", 3, (0, 3, 3, 3)),
         ("minAvailable: 100%", 3, (0, 3, 3, 3)),
     ] {
-        let mut simulator =
+        let mut sandbox =
             with_all_controllers(&(nodes(2) + &budget(spec) + &deployment(replicas, "nginx:1", "")));
-        run_for(&mut simulator, 60 * SECOND);
-        assert_eq!(status(&simulator), expected, "{spec}");
+        run_for(&mut sandbox, 60 * SECOND);
+        assert_eq!(status(&sandbox), expected, "{spec}");
     }
 }
 
 #[test]
 fn pods_that_are_not_ready_do_not_count_as_healthy() {
-    let mut simulator =
+    let mut sandbox =
         with_all_controllers(&(nodes(1) + &budget("minAvailable: 2") + &deployment(3, "nginx:1", "")));
-    assert_eq!(status(&simulator), (0, 0, 2, 3));
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(status(&simulator), (1, 3, 2, 3));
+    assert_eq!(status(&sandbox), (0, 0, 2, 3));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(status(&sandbox), (1, 3, 2, 3));
     let key = NamespacedName::new("default", "nginx-deployment");
     let to_five =
         Edit::Scale { workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key), replicas: 5 };
-    assert_eq!(edit(&mut simulator, &to_five).unwrap(), "deployment/nginx-deployment scaled");
-    assert_eq!(status(&simulator), (1, 3, 2, 5));
+    assert_eq!(edit(&mut sandbox, &to_five).unwrap(), "deployment/nginx-deployment scaled");
+    assert_eq!(status(&sandbox), (1, 3, 2, 5));
 }
 
 #[test]
 fn budget_is_recomputed_when_a_covered_pod_is_relabeled_or_deleted() {
     let other = "{apiVersion: v1, kind: Pod, metadata: {name: other, labels: {app: nginx}}, spec: {containers: [{name: c, \
                  image: i}]}}\n---\n";
-    let mut simulator = with_all_controllers(&(nodes(1) + &budget("minAvailable: 1") + other));
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(status(&simulator), (0, 1, 1, 1));
-    apply(&mut simulator, &other.replace("nginx", "apache"));
-    assert_eq!(status(&simulator), (0, 0, 1, 0));
-    apply(&mut simulator, other);
-    assert_eq!(status(&simulator), (0, 1, 1, 1));
+    let mut sandbox = with_all_controllers(&(nodes(1) + &budget("minAvailable: 1") + other));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(status(&sandbox), (0, 1, 1, 1));
+    apply(&mut sandbox, &other.replace("nginx", "apache"));
+    assert_eq!(status(&sandbox), (0, 0, 1, 0));
+    apply(&mut sandbox, other);
+    assert_eq!(status(&sandbox), (0, 1, 1, 1));
     let pod = NamespacedName::new("default", "other");
-    simulator.edit(&Edit::DeletePod(pod)).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(status(&simulator), (0, 0, 1, 0));
+    sandbox.edit(&Edit::DeletePod(pod)).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(status(&sandbox), (0, 0, 1, 0));
 }
 
 #[test]
 fn drain_never_evicts_more_than_a_budget_allows() {
     let manifest = nodes(3) + &budget("maxUnavailable: 1") + &deployment(6, "nginx:1", "");
-    let mut simulator = with_all_controllers(&manifest);
-    run_for(&mut simulator, 60 * SECOND);
-    let message =
-        edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
+    let mut sandbox = with_all_controllers(&manifest);
+    run_for(&mut sandbox, 60 * SECOND);
+    let message = edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
     assert_eq!(message, "node/n-1 cordoned; evicting 2 pods as their budgets allow");
-    run_checked(&mut simulator, Duration::from_secs(120), |simulator| {
+    run_checked(&mut sandbox, Duration::from_secs(120), |sandbox| {
         let healthy =
-            pods(simulator, "nginx").iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count();
+            pods(sandbox, "nginx").iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count();
         assert!(healthy >= 5, "{healthy} of 6 are healthy");
     });
-    assert!(pods(&simulator, "nginx").iter().all(|pod| &*pod.spec.node_name != "n-1"));
-    assert_eq!(pods(&simulator, "nginx").len(), 6);
-    let controller_events = controller_events(&simulator);
+    assert!(pods(&sandbox, "nginx").iter().all(|pod| &*pod.spec.node_name != "n-1"));
+    assert_eq!(pods(&sandbox, "nginx").len(), 6);
+    let controller_events = controller_events(&sandbox);
     assert!(controller_events.contains(&"Drained n-1".to_owned()));
     assert!(controller_events.iter().any(|event| event.starts_with("EvictionRefused")));
 }
@@ -106,31 +105,31 @@ fn drain_never_evicts_more_than_a_budget_allows() {
 #[test]
 fn drain_requires_force_for_pods_without_a_controller() {
     let bare = "{apiVersion: v1, kind: Pod, metadata: {name: alone}, spec: {nodeName: n-1, containers: [{name: c, image: i}]}}";
-    let mut simulator = with_all_controllers(&(nodes(1) + bare));
+    let mut sandbox = with_all_controllers(&(nodes(1) + bare));
     let drain = |mode| Edit::Drain { node: "n-1".into(), mode };
     assert_eq!(
-        edit(&mut simulator, &drain(DrainMode::Default)).unwrap_err(),
+        edit(&mut sandbox, &drain(DrainMode::Default)).unwrap_err(),
         "cannot drain n-1: these pods have no controller: default/alone; `:drain n-1 --force` deletes them"
     );
-    assert!(!simulator.api().objects().node(&"n-1".into()).unwrap().spec.unschedulable);
-    edit(&mut simulator, &drain(DrainMode::Force)).unwrap();
-    run_for(&mut simulator, 10 * SECOND);
-    assert!(super::fixture::pod(&simulator, "alone").is_none());
+    assert!(!sandbox.api().objects().node(&"n-1".into()).unwrap().spec.unschedulable);
+    edit(&mut sandbox, &drain(DrainMode::Force)).unwrap();
+    run_for(&mut sandbox, 10 * SECOND);
+    assert!(super::fixture::pod(&sandbox, "alone").is_none());
 }
 
 #[test]
 fn run_does_not_wait_for_a_drain_that_a_budget_blocks_forever() {
     let manifest = nodes(2) + &budget("maxUnavailable: 0") + &deployment(4, "nginx:1", "");
-    let mut simulator = with_all_controllers(&manifest);
-    run_for(&mut simulator, 60 * SECOND);
-    edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
-    run_until_idle(&mut simulator);
-    assert_eq!(pods(&simulator, "nginx").iter().filter(|pod| &*pod.spec.node_name == "n-1").count(), 2);
-    simulator
+    let mut sandbox = with_all_controllers(&manifest);
+    run_for(&mut sandbox, 60 * SECOND);
+    edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
+    run_until_idle(&mut sandbox);
+    assert_eq!(pods(&sandbox, "nginx").iter().filter(|pod| &*pod.spec.node_name == "n-1").count(), 2);
+    sandbox
         .edit(&Edit::Delete { kind: Kind::PodDisruptionBudget, key: NamespacedName::new("default", "web") })
         .unwrap();
-    run_until_idle(&mut simulator);
-    assert!(pods(&simulator, "nginx").iter().all(|pod| &*pod.spec.node_name == "n-2"));
+    run_until_idle(&mut sandbox);
+    assert!(pods(&sandbox, "nginx").iter().all(|pod| &*pod.spec.node_name == "n-2"));
 }
 
 /// A pod whose controller is not in the cluster is still replaced, provided that its budget allows the
@@ -141,16 +140,16 @@ fn drained_pod_with_a_missing_controller_is_rescheduled() {
                  apps/v1, kind: ReplicaSet, name: shop, uid: u, controller: true}]}, spec: {nodeName: n-1, containers: \
                  [{name: c, image: i}]}, status: {phase: Running, conditions: [{type: Ready, status: 'True'}]}}\n---\n";
     let drain = Edit::Drain { node: "n-1".into(), mode: DrainMode::ForceAndReplace };
-    let mut simulator = with_all_controllers(&(nodes(2) + owned));
-    simulator.edit(&drain).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    let found = pods(&simulator, "shop");
+    let mut sandbox = with_all_controllers(&(nodes(2) + owned));
+    sandbox.edit(&drain).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    let found = pods(&sandbox, "shop");
     let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
     assert_eq!(node_names, ["n-2"]);
-    let mut simulator = with_all_controllers(&(nodes(2) + &budget("minAvailable: 1") + owned));
-    simulator.edit(&drain).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    let found = pods(&simulator, "shop");
+    let mut sandbox = with_all_controllers(&(nodes(2) + &budget("minAvailable: 1") + owned));
+    sandbox.edit(&drain).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    let found = pods(&sandbox, "shop");
     let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
     assert_eq!(node_names, ["n-1"]);
 }
@@ -163,11 +162,11 @@ fn eviction_of_an_unready_pod_follows_the_unhealthy_pod_eviction_policy() {
     let unready = "{apiVersion: v1, kind: Pod, metadata: {name: sick, labels: {app: nginx}, annotations: \
                 {sandbox.schedscope.dev/ready-time: 10h}}, spec: {containers: [{name: c, image: i}]}}\n---\n";
     for (policy, is_gone) in [("", false), (", unhealthyPodEvictionPolicy: AlwaysAllow", true)] {
-        let mut simulator =
+        let mut sandbox =
             with_all_controllers(&(nodes(1) + &budget(&format!("minAvailable: 1{policy}")) + unready));
-        run_for(&mut simulator, 60 * SECOND);
-        edit(&mut simulator, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Force }).unwrap();
-        run_for(&mut simulator, 60 * SECOND);
-        assert_eq!(super::fixture::pod(&simulator, "sick").is_none(), is_gone, "{policy}");
+        run_for(&mut sandbox, 60 * SECOND);
+        edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Force }).unwrap();
+        run_for(&mut sandbox, 60 * SECOND);
+        assert_eq!(super::fixture::pod(&sandbox, "sick").is_none(), is_gone, "{policy}");
     }
 }

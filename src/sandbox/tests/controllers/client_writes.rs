@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use schedscope_api::NamespacedName;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, DeleteOptions};
 use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, UpdateScope};
@@ -15,23 +15,23 @@ use super::fixture::{SECOND, names, nodes, run_for, with_all_controllers};
 
 const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: default}}\n---\n";
 
-fn request(simulator: &mut Simulator, verb: ClientVerb) {
+fn request(sandbox: &mut Sandbox, verb: ClientVerb) {
     let resource = ResourceId::of("apps", "deployments").unwrap();
     let key = NamespacedName::new("default", "web");
-    let result = simulator.execute_request(&ClientRequest { resource, key, verb });
-    drain(simulator);
+    let result = sandbox.execute_request(&ClientRequest { resource, key, verb });
+    drain(sandbox);
     result.unwrap_or_else(|status| panic!("{status:?}"));
 }
 
-fn document(simulator: &Simulator) -> Arc<Value> {
+fn document(sandbox: &Sandbox) -> Arc<Value> {
     let resource = ResourceId::of("apps", "deployments").unwrap();
-    unstructured::get(simulator.api(), resource, &NamespacedName::new("default", "web")).unwrap()
+    unstructured::get(sandbox.api(), resource, &NamespacedName::new("default", "web")).unwrap()
 }
 
 #[test]
 fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
-    let mut simulator = with_all_controllers(&(NAMESPACE.to_owned() + &nodes(2)));
-    simulator.enable_change_feed();
+    let mut sandbox = with_all_controllers(&(NAMESPACE.to_owned() + &nodes(2)));
+    sandbox.enable_change_feed();
     let labels = json!({"app": "web"});
     let deployment = json!({
         "metadata": {"name": "web"},
@@ -44,17 +44,17 @@ fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
             },
         },
     });
-    request(&mut simulator, ClientVerb::Create(Arc::new(deployment)));
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(names(&simulator, "web-").len(), 3);
-    assert_eq!(document(&simulator)["status"]["readyReplicas"], 3);
-    let mut larger = Value::clone(&document(&simulator));
+    request(&mut sandbox, ClientVerb::Create(Arc::new(deployment)));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(names(&sandbox, "web-").len(), 3);
+    assert_eq!(document(&sandbox)["status"]["readyReplicas"], 3);
+    let mut larger = Value::clone(&document(&sandbox));
     larger["spec"]["replicas"] = json!(5);
-    request(&mut simulator, ClientVerb::Update(Arc::new(larger), UpdateScope::Main));
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(names(&simulator, "web-").len(), 5);
-    request(&mut simulator, ClientVerb::Delete(DeleteOptions::default()));
-    run_for(&mut simulator, 60 * SECOND);
-    assert!(names(&simulator, "web-").is_empty());
-    assert!(simulator.controllers_view().unwrap().workloads.is_empty());
+    request(&mut sandbox, ClientVerb::Update(Arc::new(larger), UpdateScope::Main));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(names(&sandbox, "web-").len(), 5);
+    request(&mut sandbox, ClientVerb::Delete(DeleteOptions::default()));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert!(names(&sandbox, "web-").is_empty());
+    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
 }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Time};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::controllers::manager::{ControllerSettings, WorkloadRow};
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{drain, frameworks};
@@ -19,11 +19,11 @@ pub const START: Time = Time::from_secs(1_767_225_600);
 pub const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns a sandbox for `manifest` with all simulated controllers enabled.
-pub fn with_all_controllers(manifest: &str) -> Simulator {
+pub fn with_all_controllers(manifest: &str) -> Sandbox {
     with_controllers(manifest, "all", 1)
 }
 
-pub fn with_controllers(manifest: &str, enabled: &str, seed: u64) -> Simulator {
+pub fn with_controllers(manifest: &str, enabled: &str, seed: u64) -> Sandbox {
     let sources = [Source { name: "test.yaml".to_owned(), text: manifest.to_owned() }];
     let mut loaded = load(&sources).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(loaded.controller_object_errors.total, 0, "{}", loaded.controller_object_errors);
@@ -34,71 +34,70 @@ pub fn with_controllers(manifest: &str, enabled: &str, seed: u64) -> Simulator {
     let settings = ControllerSettings::default().with_enabled(enabled).unwrap();
     let controllers = Controllers::new(seed).with_manager(settings, objects);
     let options = SchedulerOptions { seed, ..SchedulerOptions::default() };
-    let mut simulator =
-        Simulator::new(frameworks(None, &Calls::default(), &options.gates), options, api, START)
-            .unwrap()
-            .with_controllers(controllers);
-    drain(&mut simulator);
-    simulator
+    let mut sandbox = Sandbox::new(frameworks(None, &Calls::default(), &options.gates), options, api, START)
+        .unwrap()
+        .with_controllers(controllers);
+    drain(&mut sandbox);
+    sandbox
 }
 
 /// Advances time by `time`, running all pending cycles before each timer.
-pub fn run_for(simulator: &mut Simulator, time: Duration) {
-    run_checked(simulator, time, |_| {});
+pub fn run_for(sandbox: &mut Sandbox, time: Duration) {
+    run_checked(sandbox, time, |_| {});
 }
 
 /// Advances time like `run_for`, calling `check` after each timer and each batch of cycles.
-pub fn run_checked(simulator: &mut Simulator, time: Duration, mut check: impl FnMut(&Simulator)) {
-    let end = simulator.now() + time;
-    drain(simulator);
-    check(simulator);
-    while simulator.next_timeout().is_some_and(|(at, _)| at <= end) {
-        simulator.go_to_next_timeout();
-        check(simulator);
-        drain(simulator);
-        check(simulator);
+pub fn run_checked(sandbox: &mut Sandbox, time: Duration, mut check: impl FnMut(&Sandbox)) {
+    let end = sandbox.now() + time;
+    drain(sandbox);
+    check(sandbox);
+    while sandbox.next_timeout().is_some_and(|(at, _)| at <= end) {
+        sandbox.go_to_next_timeout();
+        check(sandbox);
+        drain(sandbox);
+        check(sandbox);
     }
-    simulator.advance_time_to(end);
-    drain(simulator);
-    check(simulator);
+    sandbox.advance_time_to(end);
+    drain(sandbox);
+    check(sandbox);
 }
 
-pub fn pods(simulator: &Simulator, prefix: &str) -> Vec<Arc<Pod>> {
-    let all = simulator.api().objects().pods.values();
+pub fn pods(sandbox: &Sandbox, prefix: &str) -> Vec<Arc<Pod>> {
+    let all = sandbox.api().objects().pods.values();
     all.filter(|pod| pod.metadata.name.starts_with(prefix)).cloned().collect()
 }
 
-pub fn names(simulator: &Simulator, prefix: &str) -> Vec<String> {
-    pods(simulator, prefix).iter().map(|pod| pod.metadata.name.to_string()).collect()
+pub fn names(sandbox: &Sandbox, prefix: &str) -> Vec<String> {
+    pods(sandbox, prefix).iter().map(|pod| pod.metadata.name.to_string()).collect()
 }
 
-pub fn pod(simulator: &Simulator, name: &str) -> Option<Arc<Pod>> {
-    simulator.api().objects().pods.get(&NamespacedName::new("default", name)).cloned()
+pub fn pod(sandbox: &Sandbox, name: &str) -> Option<Arc<Pod>> {
+    sandbox.api().objects().pods.get(&NamespacedName::new("default", name)).cloned()
 }
 
 pub fn is_ready(pod: &Pod) -> bool {
     pod.condition("Ready").is_some_and(|condition| condition.status == "True")
 }
 
-pub fn row(simulator: &Simulator, name: &str) -> WorkloadRow {
-    let view = simulator.controllers_view().unwrap();
+pub fn row(sandbox: &Sandbox, name: &str) -> WorkloadRow {
+    let view = sandbox.controllers_view().unwrap();
     view.workloads.into_iter().find(|row| *row.key.name == *name).unwrap()
 }
 
 /// Applies an edit, runs all pending cycles and returns the edit's message.
-pub fn edit(simulator: &mut Simulator, edit: &Edit) -> Result<String, String> {
-    let result = simulator.edit(edit);
-    drain(simulator);
+pub fn edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, String> {
+    let result = sandbox.edit(edit);
+    drain(sandbox);
     result.map(|outcome| outcome.to_string()).map_err(|error| error.to_string())
 }
 
-pub fn apply(simulator: &mut Simulator, text: &str) -> Result<String, String> {
-    edit(simulator, &Edit::Apply { source: "test".to_owned(), text: text.to_owned() })
+pub fn apply(sandbox: &mut Sandbox, text: &str) -> Result<String, String> {
+    edit(sandbox, &Edit::Apply { source: "test".to_owned(), text: text.to_owned() })
 }
 
 /// Returns the controllers' events, each as `reason object`.
-pub fn controller_events(simulator: &Simulator) -> Vec<String> {
-    let log = simulator.controllers().unwrap();
+pub fn controller_events(sandbox: &Sandbox) -> Vec<String> {
+    let log = sandbox.controllers().unwrap();
     log.events().iter().map(|event| format!("{} {}", event.reason, event.object.name)).collect()
 }
 

@@ -16,35 +16,35 @@ const SIZE: &str = "sandbox.schedscope.dev/image-size: '500M'";
 
 #[test]
 fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
-    let mut simulator = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "")));
-    assert_eq!(&*pod(&simulator, "one").unwrap().spec.node_name, "n-1");
+    let mut sandbox = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "")));
+    assert_eq!(&*pod(&sandbox, "one").unwrap().spec.node_name, "n-1");
     // Pulling 500 MB at 50 MB/s takes 10 s, and starting takes another 1 to 2 s.
-    run_for(&mut simulator, 10 * SECOND);
-    assert_eq!(pod(&simulator, "one").unwrap().status.phase, "Pending");
-    run_for(&mut simulator, 3 * SECOND);
-    let one = pod(&simulator, "one").unwrap();
+    run_for(&mut sandbox, 10 * SECOND);
+    assert_eq!(pod(&sandbox, "one").unwrap().status.phase, "Pending");
+    run_for(&mut sandbox, 3 * SECOND);
+    let one = pod(&sandbox, "one").unwrap();
     assert_eq!(one.status.phase, "Running");
     assert!(is_ready(&one));
     // The kubelet reports the image, under both of its names, in its next status update.
-    run_for(&mut simulator, 10 * SECOND);
-    let node = simulator.api().objects().node(&"n-1".into()).unwrap().clone();
+    run_for(&mut sandbox, 10 * SECOND);
+    let node = sandbox.api().objects().node(&"n-1".into()).unwrap().clone();
     let images: Vec<(&str, i64)> =
         node.status.images.iter().map(|image| (&*image.names[0], image.size_bytes)).collect();
     assert_eq!(images, [("registry.example.com/app:1", 500_000_000)]);
-    super::fixture::apply(&mut simulator, &bare("two", SIZE, "")).unwrap();
-    run_for(&mut simulator, 3 * SECOND);
-    assert_eq!(pod(&simulator, "two").unwrap().status.phase, "Running");
+    super::fixture::apply(&mut sandbox, &bare("two", SIZE, "")).unwrap();
+    run_for(&mut sandbox, 3 * SECOND);
+    assert_eq!(pod(&sandbox, "two").unwrap().status.phase, "Running");
 }
 
 #[test]
 fn images_are_pulled_serially() {
     let second = bare("two", SIZE, "").replace("app:1", "other:1");
-    let mut simulator = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "") + &second));
-    run_for(&mut simulator, 13 * SECOND);
-    let phases = ["one", "two"].map(|name| pod(&simulator, name).unwrap().status.phase.clone());
+    let mut sandbox = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "") + &second));
+    run_for(&mut sandbox, 13 * SECOND);
+    let phases = ["one", "two"].map(|name| pod(&sandbox, name).unwrap().status.phase.clone());
     assert_eq!(phases.iter().filter(|phase| *phase == "Running").count(), 1);
-    run_for(&mut simulator, 10 * SECOND);
-    assert!(["one", "two"].iter().all(|name| is_ready(&pod(&simulator, name).unwrap())));
+    run_for(&mut sandbox, 10 * SECOND);
+    assert!(["one", "two"].iter().all(|name| is_ready(&pod(&sandbox, name).unwrap())));
 }
 
 #[test]
@@ -55,19 +55,17 @@ fn finished_pod_is_removed_or_restarted_according_to_its_restart_policy() {
         + &bare("never", time, ", restartPolicy: Never")
         + &bare("on-failure", &failed, ", restartPolicy: OnFailure")
         + &bare("always", &failed, "");
-    let mut simulator = with_all_controllers(&manifest);
-    run_for(&mut simulator, Duration::from_secs(45));
-    assert!(pod(&simulator, "never").is_none());
-    assert!(controller_events(&simulator).contains(&"Completed never".to_owned()));
-    run_for(&mut simulator, Duration::from_secs(300));
+    let mut sandbox = with_all_controllers(&manifest);
+    run_for(&mut sandbox, Duration::from_secs(45));
+    assert!(pod(&sandbox, "never").is_none());
+    assert!(controller_events(&sandbox).contains(&"Completed never".to_owned()));
+    run_for(&mut sandbox, Duration::from_secs(300));
     for name in ["on-failure", "always"] {
-        assert_eq!(pod(&simulator, name).unwrap().status.phase, "Running", "{name}");
-        let restarts = controller_events(&simulator)
-            .iter()
-            .filter(|event| **event == format!("Restarted {name}"))
-            .count();
+        assert_eq!(pod(&sandbox, name).unwrap().status.phase, "Running", "{name}");
+        let restarts =
+            controller_events(&sandbox).iter().filter(|event| **event == format!("Restarted {name}")).count();
         assert!((3..10).contains(&restarts), "{name} was restarted {restarts} times");
-        assert!(controller_events(&simulator).contains(&format!("BackOff {name}")));
+        assert!(controller_events(&sandbox).contains(&format!("BackOff {name}")));
     }
 }
 
@@ -77,26 +75,26 @@ fn a_deleted_pod_stops_within_its_grace_period() {
         + &bare("quick", "", "")
         + &bare("slow", "sandbox.schedscope.dev/stop-time: 20s", "")
         + &bare("stubborn", "sandbox.schedscope.dev/stop-time: 500s", ", terminationGracePeriodSeconds: 40");
-    let mut simulator = with_all_controllers(&manifest);
-    run_for(&mut simulator, 30 * SECOND);
+    let mut sandbox = with_all_controllers(&manifest);
+    run_for(&mut sandbox, 30 * SECOND);
     for name in ["quick", "slow", "stubborn"] {
-        simulator.edit(&Edit::DeletePod(NamespacedName::new("default", name))).unwrap();
+        sandbox.edit(&Edit::DeletePod(NamespacedName::new("default", name))).unwrap();
     }
-    let found = |simulator: &_| ["quick", "slow", "stubborn"].map(|name| pod(simulator, name).is_some());
-    assert_eq!(found(&simulator), [true, true, true]);
-    run_for(&mut simulator, 3 * SECOND);
-    assert_eq!(found(&simulator), [false, true, true]);
-    run_for(&mut simulator, 20 * SECOND);
-    assert_eq!(found(&simulator), [false, false, true]);
-    run_for(&mut simulator, 20 * SECOND);
-    assert_eq!(found(&simulator), [false, false, false]);
+    let found = |sandbox: &_| ["quick", "slow", "stubborn"].map(|name| pod(sandbox, name).is_some());
+    assert_eq!(found(&sandbox), [true, true, true]);
+    run_for(&mut sandbox, 3 * SECOND);
+    assert_eq!(found(&sandbox), [false, true, true]);
+    run_for(&mut sandbox, 20 * SECOND);
+    assert_eq!(found(&sandbox), [false, false, true]);
+    run_for(&mut sandbox, 20 * SECOND);
+    assert_eq!(found(&sandbox), [false, false, false]);
 }
 
 #[test]
 fn initially_running_pods_keep_running() {
     let running = bare("there", "", ", nodeName: n-1");
-    let mut simulator = with_all_controllers(&(nodes(1) + &running));
-    assert!(is_ready(&pod(&simulator, "there").unwrap()));
-    run_for(&mut simulator, Duration::from_secs(3_600));
-    assert!(pod(&simulator, "there").is_some());
+    let mut sandbox = with_all_controllers(&(nodes(1) + &running));
+    assert!(is_ready(&pod(&sandbox, "there").unwrap()));
+    run_for(&mut sandbox, Duration::from_secs(3_600));
+    assert!(pod(&sandbox, "there").is_some());
 }

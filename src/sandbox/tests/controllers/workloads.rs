@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, WorkloadSelector};
-use schedscope_sandbox::simulator::Simulator;
 
 use super::fixture::{
     SECOND, apply, controller_events, deployment, edit, is_ready, names, nodes, pod, pods, row, run_checked,
@@ -16,17 +16,17 @@ fn key(name: &str) -> NamespacedName {
     NamespacedName::new("default", name)
 }
 
-fn ready(simulator: &Simulator, prefix: &str) -> usize {
-    pods(simulator, prefix).iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count()
+fn ready(sandbox: &Sandbox, prefix: &str) -> usize {
+    pods(sandbox, prefix).iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count()
 }
 
 #[test]
 fn deployment_creates_a_replica_set_that_creates_pods() {
-    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")));
-    run_for(&mut simulator, 60 * SECOND);
-    let found = pods(&simulator, "nginx-deployment-");
+    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")));
+    run_for(&mut sandbox, 60 * SECOND);
+    let found = pods(&sandbox, "nginx-deployment-");
     assert_eq!(found.len(), 3);
-    let sets = &simulator.api().objects().replica_sets;
+    let sets = &sandbox.api().objects().replica_sets;
     assert_eq!(sets.len(), 1);
     let set = sets.values().next().unwrap();
     let owner = set.metadata.controller().unwrap();
@@ -39,7 +39,7 @@ fn deployment_creates_a_replica_set_that_creates_pods() {
         let suffix = pod.metadata.name.strip_prefix(&format!("{}-", set.metadata.name)).unwrap();
         assert!(suffix.len() == 5 && suffix.chars().all(|c| "bcdfghjklmnpqrstvwxz2456789".contains(c)));
     }
-    let row = row(&simulator, "nginx-deployment");
+    let row = row(&sandbox, "nginx-deployment");
     assert_eq!((row.desired, row.current, row.ready, row.pending), (3, 3, 3, 0));
 }
 
@@ -53,17 +53,17 @@ fn rollout_respects_max_surge_and_max_unavailable() {
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 20%}}", 10, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 0}}", 10, 9),
     ] {
-        let mut simulator = with_all_controllers(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)));
-        run_for(&mut simulator, 60 * SECOND);
-        assert_eq!(ready(&simulator, "nginx"), 10);
-        apply(&mut simulator, &deployment(10, "nginx:1.16.1", strategy)).unwrap();
-        run_checked(&mut simulator, Duration::from_secs(600), |simulator| {
-            let active = pods(simulator, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
+        let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)));
+        run_for(&mut sandbox, 60 * SECOND);
+        assert_eq!(ready(&sandbox, "nginx"), 10);
+        apply(&mut sandbox, &deployment(10, "nginx:1.16.1", strategy)).unwrap();
+        run_checked(&mut sandbox, Duration::from_secs(600), |sandbox| {
+            let active = pods(sandbox, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
             assert!(active <= max, "{active} pods with {strategy:?}");
-            let ready = ready(simulator, "nginx");
+            let ready = ready(sandbox, "nginx");
             assert!(ready >= least, "{ready} pods are ready with {strategy:?}");
         });
-        let found = pods(&simulator, "nginx");
+        let found = pods(&sandbox, "nginx");
         assert_eq!(found.len(), 10);
         assert!(found.iter().all(|pod| &*pod.spec.containers[0].image == "nginx:1.16.1"));
     }
@@ -73,57 +73,57 @@ fn rollout_respects_max_surge_and_max_unavailable() {
 #[test]
 fn recreate_strategy_terminates_all_pods_before_creating_new_ones() {
     let strategy = "strategy: {type: Recreate}";
-    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", strategy)));
-    run_for(&mut simulator, 60 * SECOND);
-    apply(&mut simulator, &deployment(4, "nginx:2", strategy)).unwrap();
-    run_checked(&mut simulator, 60 * SECOND, |simulator| {
+    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", strategy)));
+    run_for(&mut sandbox, 60 * SECOND);
+    apply(&mut sandbox, &deployment(4, "nginx:2", strategy)).unwrap();
+    run_checked(&mut sandbox, 60 * SECOND, |sandbox| {
         let images: BTreeSet<String> =
-            pods(simulator, "nginx").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
+            pods(sandbox, "nginx").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
         assert!(images.len() <= 1, "{images:?} at the same time");
     });
-    assert_eq!(ready(&simulator, "nginx"), 4);
+    assert_eq!(ready(&sandbox, "nginx"), 4);
 }
 
 #[test]
 fn rollback_reuses_the_earlier_replica_set() {
-    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(2, "nginx:1", "")));
-    run_for(&mut simulator, 60 * SECOND);
-    let first = simulator.api().objects().replica_sets.keys().next().unwrap().clone();
-    apply(&mut simulator, &deployment(2, "nginx:2", "")).unwrap();
-    run_for(&mut simulator, 120 * SECOND);
-    assert_eq!(simulator.api().objects().replica_sets.len(), 2);
-    apply(&mut simulator, &deployment(2, "nginx:1", "")).unwrap();
-    run_for(&mut simulator, 120 * SECOND);
-    assert_eq!(simulator.api().objects().replica_sets.len(), 2);
-    let found = pods(&simulator, "nginx");
+    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(2, "nginx:1", "")));
+    run_for(&mut sandbox, 60 * SECOND);
+    let first = sandbox.api().objects().replica_sets.keys().next().unwrap().clone();
+    apply(&mut sandbox, &deployment(2, "nginx:2", "")).unwrap();
+    run_for(&mut sandbox, 120 * SECOND);
+    assert_eq!(sandbox.api().objects().replica_sets.len(), 2);
+    apply(&mut sandbox, &deployment(2, "nginx:1", "")).unwrap();
+    run_for(&mut sandbox, 120 * SECOND);
+    assert_eq!(sandbox.api().objects().replica_sets.len(), 2);
+    let found = pods(&sandbox, "nginx");
     assert_eq!(found.len(), 2);
     assert!(found.iter().all(|pod| pod.metadata.controller().unwrap().name == *first.name));
 }
 
 #[test]
 fn a_deployment_is_scaled_and_restarted() {
-    let mut simulator = with_all_controllers(&(nodes(3) + &deployment(3, "nginx:1", "")));
-    run_for(&mut simulator, 60 * SECOND);
+    let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(3, "nginx:1", "")));
+    run_for(&mut sandbox, 60 * SECOND);
     let scale = |replicas| Edit::Scale {
         workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
         replicas,
     };
-    edit(&mut simulator, &scale(8)).unwrap();
-    run_for(&mut simulator, 30 * SECOND);
-    assert_eq!(ready(&simulator, "nginx"), 8);
-    edit(&mut simulator, &scale(2)).unwrap();
-    run_for(&mut simulator, 30 * SECOND);
-    let before = names(&simulator, "nginx");
+    edit(&mut sandbox, &scale(8)).unwrap();
+    run_for(&mut sandbox, 30 * SECOND);
+    assert_eq!(ready(&sandbox, "nginx"), 8);
+    edit(&mut sandbox, &scale(2)).unwrap();
+    run_for(&mut sandbox, 30 * SECOND);
+    let before = names(&sandbox, "nginx");
     assert_eq!(before.len(), 2);
     let restart = Edit::RestartWorkload { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
-    assert_eq!(edit(&mut simulator, &restart).unwrap(), "deployment/nginx-deployment restarted");
-    run_for(&mut simulator, 60 * SECOND);
-    let after = names(&simulator, "nginx");
+    assert_eq!(edit(&mut sandbox, &restart).unwrap(), "deployment/nginx-deployment restarted");
+    run_for(&mut sandbox, 60 * SECOND);
+    let after = names(&sandbox, "nginx");
     assert_eq!(after.len(), 2);
     assert!(after.iter().all(|name| !before.contains(name)));
     assert_eq!(
         edit(
-            &mut simulator,
+            &mut sandbox,
             &Edit::Scale {
                 workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("lost")),
                 replicas: 1
@@ -135,10 +135,10 @@ fn a_deployment_is_scaled_and_restarted() {
 }
 
 /// Returns `spec.replicas` of all ReplicaSets, oldest first.
-fn replica_set_sizes(simulator: &Simulator) -> Vec<i32> {
-    let mut sets: Vec<_> = simulator.api().objects().replica_sets.values().collect();
+fn replica_set_sizes(sandbox: &Sandbox) -> Vec<i32> {
+    let mut sets: Vec<_> = sandbox.api().objects().replica_sets.values().collect();
     sets.sort_by_key(|set| set.metadata.creation_timestamp);
-    let rows = simulator.controllers_view().unwrap().workloads;
+    let rows = sandbox.controllers_view().unwrap().workloads;
     let size = |name: &str| rows.iter().find(|row| *row.key.name == *name).map_or(0, |row| row.desired);
     sets.iter().map(|set| size(&set.metadata.name)).collect()
 }
@@ -149,12 +149,12 @@ fn blocked_deployment(replicas: u32, spec: &str) -> String {
 }
 
 /// Starts a Deployment and then a rollout that cannot progress.
-fn blocked_rollout(replicas: u32, strategy: &str) -> Simulator {
-    let mut simulator = with_all_controllers(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)));
-    run_for(&mut simulator, 60 * SECOND);
-    apply(&mut simulator, &blocked_deployment(replicas, strategy)).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    simulator
+fn blocked_rollout(replicas: u32, strategy: &str) -> Sandbox {
+    let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)));
+    run_for(&mut sandbox, 60 * SECOND);
+    apply(&mut sandbox, &blocked_deployment(replicas, strategy)).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    sandbox
 }
 
 fn rolling_update(max_surge: &str, max_unavailable: &str) -> String {
@@ -166,11 +166,11 @@ fn rolling_update(max_surge: &str, max_unavailable: &str) -> String {
 #[test]
 fn scaling_during_a_rollout_is_proportional() {
     let strategy = rolling_update("3", "2");
-    let mut simulator = blocked_rollout(10, &strategy);
-    assert_eq!(replica_set_sizes(&simulator), [8, 5]);
-    apply(&mut simulator, &blocked_deployment(15, &strategy)).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(replica_set_sizes(&simulator), [11, 7]);
+    let mut sandbox = blocked_rollout(10, &strategy);
+    assert_eq!(replica_set_sizes(&sandbox), [8, 5]);
+    apply(&mut sandbox, &blocked_deployment(15, &strategy)).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(replica_set_sizes(&sandbox), [11, 7]);
 }
 
 /// The expected sizes were recorded from kube-controller-manager v1.34.3.
@@ -183,12 +183,12 @@ fn a_paused_rollout_is_scaled_as_by_kube_controller_manager() {
         (4, rolling_update("2", "1"), vec![(4, [3, 3]), (5, [3, 4])]),
         (4, rolling_update("2", "1"), vec![(3, [2, 3])]),
     ] {
-        let mut simulator = blocked_rollout(replicas, &strategy);
+        let mut sandbox = blocked_rollout(replicas, &strategy);
         for (replicas, expected) in steps {
             let paused = format!("paused: true\n  {strategy}");
-            apply(&mut simulator, &blocked_deployment(replicas, &paused)).unwrap();
-            run_for(&mut simulator, 60 * SECOND);
-            assert_eq!(replica_set_sizes(&simulator), expected, "{replicas} replicas with {strategy}");
+            apply(&mut sandbox, &blocked_deployment(replicas, &paused)).unwrap();
+            run_for(&mut sandbox, 60 * SECOND);
+            assert_eq!(replica_set_sizes(&sandbox), expected, "{replicas} replicas with {strategy}");
         }
     }
 }
@@ -197,44 +197,44 @@ fn a_paused_rollout_is_scaled_as_by_kube_controller_manager() {
 #[test]
 fn a_paused_rollout_removes_old_replicas_once_all_new_ones_are_available() {
     let strategy = rolling_update("4", "0") + "\n  minReadySeconds: 100";
-    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", &strategy)));
-    run_for(&mut simulator, 200 * SECOND);
-    apply(&mut simulator, &deployment(4, "nginx:2", &strategy)).unwrap();
-    apply(&mut simulator, &deployment(4, "nginx:2", &format!("paused: true\n  {strategy}"))).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(replica_set_sizes(&simulator), [4, 4]);
-    run_for(&mut simulator, 200 * SECOND);
-    assert_eq!(replica_set_sizes(&simulator), [0, 4]);
+    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", &strategy)));
+    run_for(&mut sandbox, 200 * SECOND);
+    apply(&mut sandbox, &deployment(4, "nginx:2", &strategy)).unwrap();
+    apply(&mut sandbox, &deployment(4, "nginx:2", &format!("paused: true\n  {strategy}"))).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(replica_set_sizes(&sandbox), [4, 4]);
+    run_for(&mut sandbox, 200 * SECOND);
+    assert_eq!(replica_set_sizes(&sandbox), [0, 4]);
 }
 
 #[test]
 fn deleted_pods_are_replaced_and_deleting_the_owner_cascades() {
-    let mut simulator = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "")));
-    run_for(&mut simulator, 60 * SECOND);
-    let deleted = names(&simulator, "nginx")[0].clone();
-    simulator.edit(&Edit::DeletePod(key(&deleted))).unwrap();
-    run_for(&mut simulator, 30 * SECOND);
-    let found = names(&simulator, "nginx");
+    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "")));
+    run_for(&mut sandbox, 60 * SECOND);
+    let deleted = names(&sandbox, "nginx")[0].clone();
+    sandbox.edit(&Edit::DeletePod(key(&deleted))).unwrap();
+    run_for(&mut sandbox, 30 * SECOND);
+    let found = names(&sandbox, "nginx");
     assert_eq!(found.len(), 3);
     assert!(!found.contains(&deleted));
     let delete = Edit::DeleteWorkload { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
-    assert_eq!(edit(&mut simulator, &delete).unwrap(), "deployment \"nginx-deployment\" deleted");
-    run_for(&mut simulator, 30 * SECOND);
-    assert!(names(&simulator, "nginx").is_empty());
-    assert!(simulator.api().objects().replica_sets.is_empty());
+    assert_eq!(edit(&mut sandbox, &delete).unwrap(), "deployment \"nginx-deployment\" deleted");
+    run_for(&mut sandbox, 30 * SECOND);
+    assert!(names(&sandbox, "nginx").is_empty());
+    assert!(sandbox.api().objects().replica_sets.is_empty());
 }
 
 #[test]
 fn preempted_pod_of_a_deployment_is_replaced() {
     let filler = deployment(4, "nginx:1", "").replace("cpu: 100m", "cpu: '1'");
-    let mut simulator = with_all_controllers(&(nodes(1) + &filler));
-    run_for(&mut simulator, 60 * SECOND);
+    let mut sandbox = with_all_controllers(&(nodes(1) + &filler));
+    run_for(&mut sandbox, 60 * SECOND);
     let urgent = "{apiVersion: v1, kind: Pod, metadata: {name: urgent}, spec: {priority: 1000, containers: [{name: c, image: i, \
                   resources: {requests: {cpu: '2'}}}]}}";
-    apply(&mut simulator, urgent).unwrap();
-    run_for(&mut simulator, 30 * SECOND);
-    assert_eq!(&*pod(&simulator, "urgent").unwrap().spec.node_name, "n-1");
-    let found = pods(&simulator, "nginx");
+    apply(&mut sandbox, urgent).unwrap();
+    run_for(&mut sandbox, 30 * SECOND);
+    assert_eq!(&*pod(&sandbox, "urgent").unwrap().spec.node_name, "n-1");
+    let found = pods(&sandbox, "nginx");
     assert_eq!(found.len(), 4);
     assert_eq!(found.iter().filter(|pod| pod.is_assigned()).count(), 2);
 }
@@ -289,20 +289,20 @@ spec:
 /// is applied to a Pod, all of its predecessors must be Running and Ready."
 #[test]
 fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
-    let mut simulator = with_all_controllers(&(nodes(2) + STATEFUL_SET));
-    run_checked(&mut simulator, Duration::from_secs(120), |simulator| {
-        let found = names(simulator, "web-");
+    let mut sandbox = with_all_controllers(&(nodes(2) + STATEFUL_SET));
+    run_checked(&mut sandbox, Duration::from_secs(120), |sandbox| {
+        let found = names(sandbox, "web-");
         let expected: Vec<String> = (0..found.len()).map(|n| format!("web-{n}")).collect();
         assert_eq!(found, expected);
-        let all = pods(simulator, "web-");
+        let all = pods(sandbox, "web-");
         let n_before = all.len().saturating_sub(1);
         assert!(all.iter().take(n_before).all(|pod| is_ready(pod)), "a predecessor is not ready");
     });
-    assert_eq!(names(&simulator, "web-"), ["web-0", "web-1", "web-2"]);
+    assert_eq!(names(&sandbox, "web-"), ["web-0", "web-1", "web-2"]);
     let claims: Vec<String> =
-        simulator.api().objects().persistent_volume_claims.keys().map(|key| key.name.to_string()).collect();
+        sandbox.api().objects().persistent_volume_claims.keys().map(|key| key.name.to_string()).collect();
     assert_eq!(claims, ["www-web-0", "www-web-1", "www-web-2"]);
-    let one = pod(&simulator, "web-1").unwrap();
+    let one = pod(&sandbox, "web-1").unwrap();
     assert_eq!(one.claim_names().collect::<Vec<_>>(), ["www-web-1"]);
     assert_eq!(
         one.metadata.labels.get("statefulset.kubernetes.io/pod-name").map(|name| &**name),
@@ -313,28 +313,28 @@ fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
         workload: WorkloadSelector::Simulated(WorkloadKind::StatefulSet, key("web")),
         replicas: 1,
     };
-    edit(&mut simulator, &scale).unwrap();
-    run_checked(&mut simulator, 60 * SECOND, |simulator| {
-        let terminating = pods(simulator, "web-").iter().filter(|pod| pod.is_terminating()).count();
+    edit(&mut sandbox, &scale).unwrap();
+    run_checked(&mut sandbox, 60 * SECOND, |sandbox| {
+        let terminating = pods(sandbox, "web-").iter().filter(|pod| pod.is_terminating()).count();
         assert!(terminating <= 1, "{terminating} pods go at the same time");
     });
-    assert_eq!(names(&simulator, "web-"), ["web-0"]);
+    assert_eq!(names(&sandbox, "web-"), ["web-0"]);
     // "Deleting and/or scaling a StatefulSet down will not delete the volumes associated with the StatefulSet."
-    assert_eq!(simulator.api().objects().persistent_volume_claims.len(), 3);
+    assert_eq!(sandbox.api().objects().persistent_volume_claims.len(), 3);
 }
 
 #[test]
 fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
-    let mut simulator = with_all_controllers(&(nodes(2) + STATEFUL_SET));
-    run_for(&mut simulator, 120 * SECOND);
+    let mut sandbox = with_all_controllers(&(nodes(2) + STATEFUL_SET));
+    run_for(&mut sandbox, 120 * SECOND);
     let changed = STATEFUL_SET.replace("0.24", "0.25").replace(
         "  serviceName:",
         "  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1}}\n  serviceName:",
     );
-    apply(&mut simulator, &changed).unwrap();
-    run_for(&mut simulator, 200 * SECOND);
+    apply(&mut sandbox, &changed).unwrap();
+    run_for(&mut sandbox, 200 * SECOND);
     let images: Vec<String> =
-        pods(&simulator, "web-").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
+        pods(&sandbox, "web-").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
     let projections = |version: &str| format!("registry.k8s.io/nginx-slim:{version}");
     assert_eq!(images, [projections("0.24"), projections("0.25"), projections("0.25")]);
 }
@@ -343,8 +343,8 @@ fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
 #[test]
 fn a_parallel_stateful_set_starts_all_pods_at_once() {
     let parallel = STATEFUL_SET.replace("  serviceName:", "  podManagementPolicy: Parallel\n  serviceName:");
-    let simulator = with_all_controllers(&(nodes(2) + &parallel));
-    assert_eq!(names(&simulator, "web-"), ["web-0", "web-1", "web-2"]);
+    let sandbox = with_all_controllers(&(nodes(2) + &parallel));
+    assert_eq!(names(&sandbox, "web-"), ["web-0", "web-1", "web-2"]);
 }
 
 const DAEMON_SET: &str = "
@@ -387,33 +387,33 @@ fn daemon_set_runs_a_pod_on_every_eligible_node() {
     let gpu = control
         .replace("name: control}", "name: gpu}")
         .replace("node-role.kubernetes.io/control-plane", "gpu");
-    let mut simulator = with_all_controllers(&(nodes(2) + control + &gpu + DAEMON_SET));
-    run_for(&mut simulator, 60 * SECOND);
-    let on = |simulator: &Simulator| -> Vec<String> {
+    let mut sandbox = with_all_controllers(&(nodes(2) + control + &gpu + DAEMON_SET));
+    run_for(&mut sandbox, 60 * SECOND);
+    let on = |sandbox: &Sandbox| -> Vec<String> {
         let mut on: Vec<String> =
-            pods(simulator, "fluentd").iter().map(|pod| pod.spec.node_name.to_string()).collect();
+            pods(sandbox, "fluentd").iter().map(|pod| pod.spec.node_name.to_string()).collect();
         on.sort();
         on
     };
-    assert_eq!(on(&simulator), ["control", "n-1", "n-2"]);
+    assert_eq!(on(&sandbox), ["control", "n-1", "n-2"]);
     // A cordoned node keeps its pod, and a new node gets one although it is cordoned.
-    simulator.edit(&Edit::Cordon("n-1".into())).unwrap();
-    run_for(&mut simulator, 10 * SECOND);
-    assert_eq!(on(&simulator).len(), 3);
+    sandbox.edit(&Edit::Cordon("n-1".into())).unwrap();
+    run_for(&mut sandbox, 10 * SECOND);
+    assert_eq!(on(&sandbox).len(), 3);
     let new =
         nodes(3).split("---\n").nth(2).unwrap().replace("status:", "spec: {unschedulable: true}, status:");
-    apply(&mut simulator, &new).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(on(&simulator), ["control", "n-1", "n-2", "n-3"]);
-    simulator.edit(&Edit::DeleteNode("n-2".into())).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert_eq!(on(&simulator), ["control", "n-1", "n-3"]);
+    apply(&mut sandbox, &new).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(on(&sandbox), ["control", "n-1", "n-2", "n-3"]);
+    sandbox.edit(&Edit::DeleteNode("n-2".into())).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(on(&sandbox), ["control", "n-1", "n-3"]);
     // The pods are updated one at a time.
-    apply(&mut simulator, &DAEMON_SET.replace("v5.0.1", "v5.0.2")).unwrap();
-    run_checked(&mut simulator, Duration::from_secs(200), |simulator| {
-        assert!(ready(simulator, "fluentd") >= 2);
+    apply(&mut sandbox, &DAEMON_SET.replace("v5.0.1", "v5.0.2")).unwrap();
+    run_checked(&mut sandbox, Duration::from_secs(200), |sandbox| {
+        assert!(ready(sandbox, "fluentd") >= 2);
     });
-    assert!(pods(&simulator, "fluentd").iter().all(|pod| pod.spec.containers[0].image.ends_with("v5.0.2")));
+    assert!(pods(&sandbox, "fluentd").iter().all(|pod| pod.spec.containers[0].image.ends_with("v5.0.2")));
 }
 
 fn job(spec: &str, annotations: &str) -> String {
@@ -442,15 +442,15 @@ const RUN: &str = "sandbox.schedscope.dev/run-time: 20s";
 
 #[test]
 fn a_job_runs_until_enough_pods_have_succeeded() {
-    let mut simulator = with_all_controllers(&(nodes(2) + &job("completions: 5\n  parallelism: 2", RUN)));
+    let mut sandbox = with_all_controllers(&(nodes(2) + &job("completions: 5\n  parallelism: 2", RUN)));
     let mut max = 0;
-    run_checked(&mut simulator, Duration::from_secs(300), |simulator| {
-        max = max.max(pods(simulator, "pi-").len());
+    run_checked(&mut sandbox, Duration::from_secs(300), |sandbox| {
+        max = max.max(pods(sandbox, "pi-").len());
     });
     assert_eq!(max, 2);
-    assert_eq!(row(&simulator, "pi").note, "complete: 5 succeeded");
-    assert!(names(&simulator, "pi-").is_empty());
-    assert!(controller_events(&simulator).contains(&"Completed pi".to_owned()));
+    assert_eq!(row(&sandbox, "pi").note, "complete: 5 succeeded");
+    assert!(names(&sandbox, "pi-").is_empty());
+    assert!(controller_events(&sandbox).contains(&"Completed pi".to_owned()));
 }
 
 /// "the Job tracks the set of completed indexes". Each index is retried until it succeeds.
@@ -458,10 +458,10 @@ fn a_job_runs_until_enough_pods_have_succeeded() {
 fn an_indexed_job_completes_every_index() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: 40%");
     let spec = "completions: 4\n  parallelism: 4\n  completionMode: Indexed\n  backoffLimit: 50";
-    let mut simulator = with_all_controllers(&(nodes(2) + &job(spec, &failing)));
+    let mut sandbox = with_all_controllers(&(nodes(2) + &job(spec, &failing)));
     let mut seen = BTreeSet::new();
-    run_checked(&mut simulator, Duration::from_secs(7_200), |simulator| {
-        let found = pods(simulator, "pi-");
+    run_checked(&mut sandbox, Duration::from_secs(7_200), |sandbox| {
+        let found = pods(sandbox, "pi-");
         let indexes: BTreeSet<String> = found
             .iter()
             .map(|pod| pod.metadata.annotations["batch.kubernetes.io/job-completion-index"].to_string())
@@ -474,11 +474,7 @@ fn an_indexed_job_completes_every_index() {
         seen.extend(indexes);
     });
     assert_eq!(seen.into_iter().collect::<Vec<_>>(), ["0", "1", "2", "3"]);
-    assert!(
-        row(&simulator, "pi").note.starts_with("complete: 4 succeeded"),
-        "{}",
-        row(&simulator, "pi").note
-    );
+    assert!(row(&sandbox, "pi").note.starts_with("complete: 4 succeeded"), "{}", row(&sandbox, "pi").note);
 }
 
 /// "The back-off limit is set by default to 6. Failed Pods associated with the Job are recreated by the Job controller
@@ -486,22 +482,22 @@ fn an_indexed_job_completes_every_index() {
 #[test]
 fn job_fails_at_its_backoff_limit_or_deadline() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: Failed");
-    let mut simulator = with_all_controllers(&(nodes(1) + &job("backoffLimit: 2", &failing)));
-    run_for(&mut simulator, Duration::from_secs(600));
-    assert_eq!(row(&simulator, "pi").note, "failed: BackoffLimitExceeded, 3 failed");
+    let mut sandbox = with_all_controllers(&(nodes(1) + &job("backoffLimit: 2", &failing)));
+    run_for(&mut sandbox, Duration::from_secs(600));
+    assert_eq!(row(&sandbox, "pi").note, "failed: BackoffLimitExceeded, 3 failed");
     let deadline = job("activeDeadlineSeconds: 10", RUN);
-    let mut simulator = with_all_controllers(&(nodes(1) + &deadline));
-    run_for(&mut simulator, Duration::from_secs(60));
-    assert_eq!(row(&simulator, "pi").note, "failed: DeadlineExceeded");
+    let mut sandbox = with_all_controllers(&(nodes(1) + &deadline));
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert_eq!(row(&sandbox, "pi").note, "failed: DeadlineExceeded");
 }
 
 #[test]
 fn finished_job_is_deleted_after_its_ttl() {
-    let mut simulator = with_all_controllers(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)));
-    run_for(&mut simulator, Duration::from_secs(60));
-    assert_eq!(row(&simulator, "pi").note, "complete: 1 succeeded");
-    run_for(&mut simulator, Duration::from_secs(120));
-    assert!(simulator.controllers_view().unwrap().workloads.is_empty());
+    let mut sandbox = with_all_controllers(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)));
+    run_for(&mut sandbox, Duration::from_secs(60));
+    assert_eq!(row(&sandbox, "pi").note, "complete: 1 succeeded");
+    run_for(&mut sandbox, Duration::from_secs(120));
+    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
 }
 
 const CRON_JOB: &str = "
@@ -527,9 +523,9 @@ spec:
 #[test]
 fn cron_job_creates_a_job_every_minute_and_keeps_three() {
     let cron = CRON_JOB.replace("POLICY", "Allow").replace("TIME", "10s");
-    let mut simulator = with_all_controllers(&(nodes(1) + &cron));
-    run_for(&mut simulator, Duration::from_secs(10 * 60 + 50));
-    let jobs: Vec<String> = simulator
+    let mut sandbox = with_all_controllers(&(nodes(1) + &cron));
+    run_for(&mut sandbox, Duration::from_secs(10 * 60 + 50));
+    let jobs: Vec<String> = sandbox
         .controllers_view()
         .unwrap()
         .workloads
@@ -546,10 +542,10 @@ fn cron_job_creates_a_job_every_minute_and_keeps_three() {
 fn cron_job_respects_its_concurrency_policy() {
     for (policy, max) in [("Forbid", 1), ("Replace", 1), ("Allow", 3)] {
         let cron = CRON_JOB.replace("POLICY", policy).replace("TIME", "150s");
-        let mut simulator = with_all_controllers(&(nodes(1) + &cron));
+        let mut sandbox = with_all_controllers(&(nodes(1) + &cron));
         let mut seen = 0;
-        run_checked(&mut simulator, Duration::from_secs(20 * 60), |simulator| {
-            seen = seen.max(pods(simulator, "hello").iter().filter(|pod| !pod.is_terminating()).count());
+        run_checked(&mut sandbox, Duration::from_secs(20 * 60), |sandbox| {
+            seen = seen.max(pods(sandbox, "hello").iter().filter(|pod| !pod.is_terminating()).count());
         });
         assert_eq!(seen, max, "{policy}");
     }
@@ -586,12 +582,12 @@ fn pods_in_a_dump_are_adopted_by_their_workloads() {
 /// In the sandbox, the StatefulSet object that the scheduler reads is the workload itself.
 #[test]
 fn deleting_the_stateful_set_object_deletes_the_workload() {
-    let mut simulator = with_all_controllers(&(nodes(1) + STATEFUL_SET));
-    run_for(&mut simulator, 120 * SECOND);
-    simulator.edit(&Edit::Delete { kind: Kind::StatefulSet, key: key("web") }).unwrap();
-    run_for(&mut simulator, 60 * SECOND);
-    assert!(names(&simulator, "web-").is_empty());
-    assert!(simulator.controllers_view().unwrap().workloads.is_empty());
+    let mut sandbox = with_all_controllers(&(nodes(1) + STATEFUL_SET));
+    run_for(&mut sandbox, 120 * SECOND);
+    sandbox.edit(&Edit::Delete { kind: Kind::StatefulSet, key: key("web") }).unwrap();
+    run_for(&mut sandbox, 60 * SECOND);
+    assert!(names(&sandbox, "web-").is_empty());
+    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
 }
 
 const GROUP: &str = "
@@ -612,34 +608,34 @@ spec:
 #[test]
 fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
     let big = deployment(6, "nginx:1", "").replace("cpu: 100m", "cpu: '2'");
-    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &big));
-    let n_nodes = |simulator: &Simulator| simulator.api().objects().nodes.len();
-    assert_eq!((n_nodes(&simulator), ready(&simulator, "nginx")), (1, 0));
-    run_for(&mut simulator, 60 * SECOND);
+    let mut sandbox = with_all_controllers(&(nodes(1) + GROUP + &big));
+    let n_nodes = |sandbox: &Sandbox| sandbox.api().objects().nodes.len();
+    assert_eq!((n_nodes(&sandbox), ready(&sandbox, "nginx")), (1, 0));
+    run_for(&mut sandbox, 60 * SECOND);
     // Six 2-CPU pods need three 4-CPU nodes.
-    assert_eq!(n_nodes(&simulator), 3);
-    assert_eq!(ready(&simulator, "nginx"), 6);
+    assert_eq!(n_nodes(&sandbox), 3);
+    assert_eq!(ready(&sandbox, "nginx"), 6);
     let scale = Edit::Scale {
         workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
         replicas: 1,
     };
-    edit(&mut simulator, &scale).unwrap();
-    run_for(&mut simulator, Duration::from_secs(900));
-    assert_eq!(n_nodes(&simulator), 1);
-    assert_eq!(ready(&simulator, "nginx"), 1);
+    edit(&mut sandbox, &scale).unwrap();
+    run_for(&mut sandbox, Duration::from_secs(900));
+    assert_eq!(n_nodes(&sandbox), 1);
+    assert_eq!(ready(&sandbox, "nginx"), 1);
 }
 
 #[test]
 fn the_autoscaler_adds_no_node_that_would_not_help() {
     let selective = deployment(2, "nginx:1", "")
         .replace("      containers:", "      nodeSelector: {pool: gold}\n      containers:");
-    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &selective));
-    run_for(&mut simulator, Duration::from_secs(300));
-    assert_eq!(simulator.api().objects().nodes.len(), 1);
+    let mut sandbox = with_all_controllers(&(nodes(1) + GROUP + &selective));
+    run_for(&mut sandbox, Duration::from_secs(300));
+    assert_eq!(sandbox.api().objects().nodes.len(), 1);
     let huge = deployment(2, "nginx:1", "").replace("cpu: 100m", "cpu: '5'");
-    let mut simulator = with_all_controllers(&(nodes(1) + GROUP + &huge));
-    run_for(&mut simulator, Duration::from_secs(300));
-    assert_eq!(simulator.api().objects().nodes.len(), 1);
+    let mut sandbox = with_all_controllers(&(nodes(1) + GROUP + &huge));
+    run_for(&mut sandbox, Duration::from_secs(300));
+    assert_eq!(sandbox.api().objects().nodes.len(), 1);
 }
 
 #[test]

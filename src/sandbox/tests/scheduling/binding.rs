@@ -1,30 +1,31 @@
 //! Tests for Reserve, Permit, PreBind, Bind and PostBind, with plugins that wait, fail or are slow.
 
 use schedscope_api::{Duration, NamespacedName, Object, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{
-    START, annotations, drain, events, frameworks, node, node_of, pod, pod_of, sandbox_with_test_plugins,
+    START, annotations, api_of, drain, events, frameworks, node, node_of, pod, pod_of,
+    sandbox_with_test_plugins,
 };
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
-fn advance(simulator: &mut Simulator, seconds: u64) {
-    let to = simulator.now() + Duration::from_secs(seconds);
-    simulator.advance_to(to, |_| true);
+fn advance(sandbox: &mut Sandbox, seconds: u64) {
+    let to = sandbox.now() + Duration::from_secs(seconds);
+    sandbox.advance_to(to, |_| true);
 }
 
-fn one_pod(pairs: &[(&str, &str)]) -> (Simulator, Calls) {
+fn one_pod(pairs: &[(&str, &str)]) -> (Sandbox, Calls) {
     sandbox_with_test_plugins(&(node("a", "4") + &pod("web", "1", &annotations(pairs), "")))
 }
 
 #[test]
 fn rejection_at_reserve_unreserves_every_plugin_in_reverse_order() {
-    let (mut simulator, calls) = one_pod(&[("reserve-a", "unschedulable,success")]);
-    simulator.step_cycle();
+    let (mut sandbox, calls) = one_pod(&[("reserve-a", "unschedulable,success")]);
+    sandbox.step_cycle();
     assert_eq!(
         calls.take(),
         [
@@ -34,64 +35,68 @@ fn rejection_at_reserve_unreserves_every_plugin_in_reverse_order() {
         ]
     );
     assert_eq!(
-        events(&simulator),
+        events(&sandbox),
         ["FailedScheduling default/web: 0/1 nodes are available: 1 TestReserveA says unschedulable."]
     );
-    let view = simulator.scheduler().view();
-    assert_eq!(view.counts.assigned, 0, "what was assumed is forgotten");
+    let view = sandbox.scheduler().view();
+    assert_eq!(view.counts.assigned, 0, "the assumed pod is removed from the cache");
     assert_eq!(view.unschedulable_pods[0].unschedulable_plugins, ["TestReserveA".into()]);
 }
 
 #[test]
 fn a_pod_waits_at_permit_until_every_plugin_allows_it() {
-    let (mut simulator, _) = one_pod(&[("permit-a", "wait=60s"), ("permit-b", "wait=60s")]);
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
-    assert_eq!((view.counts.waiting, view.counts.assigned), (1, 1), "it holds its place while it waits");
-    assert_eq!(node_of(&simulator, "web"), "");
-    assert_eq!(pod_of(&simulator, "web").unwrap().status.nominated_node_name.as_ref(), "a");
+    let (mut sandbox, _) = one_pod(&[("permit-a", "wait=60s"), ("permit-b", "wait=60s")]);
+    sandbox.step_cycle();
+    let view = sandbox.scheduler().view();
+    assert_eq!((view.counts.waiting, view.counts.assigned), (1, 1), "a waiting pod stays assumed");
+    assert_eq!(node_of(&sandbox, "web"), "");
+    assert_eq!(pod_of(&sandbox, "web").unwrap().status.nominated_node_name.as_ref(), "a");
     let uid = view.waiting[0].pod.uid().clone();
     for plugin in ["TestPermitA", "TestPermitB"] {
-        assert_eq!(node_of(&simulator, "web"), "");
+        assert_eq!(node_of(&sandbox, "web"), "");
         let command = Command::AllowWaitingPod { uid: uid.clone(), plugin: plugin.to_owned() };
-        simulator.input(Input::Command(command));
+        sandbox.input(Input::Command(command));
     }
-    assert_eq!(node_of(&simulator, "web"), "a");
+    assert_eq!(node_of(&sandbox, "web"), "a");
 }
 
 #[test]
 fn permit_timeout_rejects_the_pod_with_plugin_and_duration() {
-    let (mut simulator, _) = one_pod(&[("permit-a", "wait=10s,success")]);
-    simulator.step_cycle();
-    advance(&mut simulator, 11);
+    let (mut sandbox, _) = one_pod(&[("permit-a", "wait=10s,success")]);
+    sandbox.step_cycle();
+    advance(&mut sandbox, 11);
     assert_eq!(
-        events(&simulator),
+        events(&sandbox),
         [
             "FailedScheduling default/web: 0/1 nodes are available: 1 rejected due to timeout after waiting 10s at \
              plugin TestPermitA."
         ]
     );
-    assert_eq!(pod_of(&simulator, "web").unwrap().status.nominated_node_name.as_ref(), "", "given up");
+    assert_eq!(
+        pod_of(&sandbox, "web").unwrap().status.nominated_node_name.as_ref(),
+        "",
+        "the nomination is cleared"
+    );
 }
 
 #[test]
 fn deleting_a_waiting_pod_releases_its_reservation() {
-    let (mut simulator, _) = one_pod(&[("permit-a", "wait=60s")]);
-    simulator.step_cycle();
-    simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "web"))).unwrap();
-    let view = simulator.scheduler().view();
+    let (mut sandbox, _) = one_pod(&[("permit-a", "wait=60s")]);
+    sandbox.step_cycle();
+    sandbox.edit(&Edit::DeletePod(NamespacedName::new("default", "web"))).unwrap();
+    let view = sandbox.scheduler().view();
     assert_eq!((view.counts.waiting, view.counts.assigned), (0, 0));
 }
 
 #[test]
 fn slow_pre_bind_does_not_block_the_next_cycle() {
     let slow = pod("slow", "1", &annotations(&[("prebind", "slow=5s")]), ", priority: 5");
-    let (mut simulator, calls) =
+    let (mut sandbox, calls) =
         sandbox_with_test_plugins(&(node("a", "4") + &slow + &pod("web", "1", "", "")));
-    drain(&mut simulator);
-    assert_eq!((node_of(&simulator, "slow"), node_of(&simulator, "web")), (String::new(), "a".to_owned()));
-    advance(&mut simulator, 5);
-    assert_eq!(node_of(&simulator, "slow"), "a");
+    drain(&mut sandbox);
+    assert_eq!((node_of(&sandbox, "slow"), node_of(&sandbox, "web")), (String::new(), "a".to_owned()));
+    advance(&mut sandbox, 5);
+    assert_eq!(node_of(&sandbox, "slow"), "a");
     assert_eq!(
         calls.take().iter().filter(|line| line.contains(" PreBind ")).collect::<Vec<_>>(),
         [
@@ -103,23 +108,21 @@ fn slow_pre_bind_does_not_block_the_next_cycle() {
 
 #[test]
 fn an_error_in_pre_bind_names_the_plugin_and_backs_off_as_an_error() {
-    let (mut simulator, _) = one_pod(&[("prebind", "error,success")]);
-    simulator.step_cycle();
+    let (mut sandbox, _) = one_pod(&[("prebind", "error,success")]);
+    sandbox.step_cycle();
     assert_eq!(
-        events(&simulator),
+        events(&sandbox),
         ["FailedScheduling default/web: running PreBind plugin \"TestPreBind\": TestPreBind says error"]
     );
-    assert!(simulator.scheduler().view().backoff_q[0].is_error_backoff);
-    advance(&mut simulator, 3);
-    drain(&mut simulator);
-    assert_eq!(node_of(&simulator, "web"), "a");
+    assert!(sandbox.scheduler().view().backoff_q[0].is_error_backoff);
+    advance(&mut sandbox, 3);
+    drain(&mut sandbox);
+    assert_eq!(node_of(&sandbox, "web"), "a");
 }
 
 /// Returns a scheduler without a sandbox, so that the test controls the result of each effect.
-fn bare(manifest: &str) -> Scheduler {
-    let sources = [schedscope_api::manifest::Source { name: "test".to_owned(), text: manifest.to_owned() }];
-    let loaded = schedscope_api::manifest::load(&sources).unwrap();
-    let (api, _) = schedscope_sandbox::store::SandboxApi::from_manifests(loaded, &sources, START).unwrap();
+fn standalone_scheduler(manifest: &str) -> Scheduler {
+    let api = api_of(manifest);
     let profiles = frameworks(None, &Calls::default(), &FeatureGates::default());
     let mut scheduler = Scheduler::new(profiles, SchedulerOptions::default()).unwrap();
     for object in api.objects().iter() {
@@ -131,7 +134,7 @@ fn bare(manifest: &str) -> Scheduler {
 
 #[test]
 fn a_bound_pod_stays_assumed_until_the_watch_reports_it() {
-    let mut scheduler = bare(&(node("a", "4") + &pod("web", "3", "", "")));
+    let mut scheduler = standalone_scheduler(&(node("a", "4") + &pod("web", "3", "", "")));
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
     let effect = scheduler.poll_effect().expect("a binding");
     assert!(matches!(&effect.kind, EffectKind::Bind { node, .. } if node.as_ref() == "a"));
@@ -142,7 +145,7 @@ fn a_bound_pod_stays_assumed_until_the_watch_reports_it() {
     assert_eq!(scheduler.view().counts.assigned, 1);
     let key = NamespacedName::new("default", "web");
     let old = scheduler.objects().pods.get(&key).cloned().unwrap();
-    assert!(!old.is_assigned(), "the scheduler knows the pod as the watch reported it");
+    assert!(!old.is_assigned(), "the stored pod changes only on a watch event");
     let mut new = (*old).clone();
     new.spec.node_name = "a".into();
     scheduler.handle(START, Input::Updated { old: Object::Pod(old), new: Object::from(new) });
@@ -151,7 +154,7 @@ fn a_bound_pod_stays_assumed_until_the_watch_reports_it() {
 
 #[test]
 fn failed_binding_forgets_the_pod_and_retries_after_the_error_backoff() {
-    let mut scheduler = bare(&(node("a", "4") + &pod("web", "3", "", "")));
+    let mut scheduler = standalone_scheduler(&(node("a", "4") + &pod("web", "3", "", "")));
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
     let effect = scheduler.poll_effect().expect("a binding");
     let failure = ApiFailure { reason: ApiFailureReason::Conflict, message: "already bound".to_owned() };
@@ -169,7 +172,7 @@ fn failed_binding_forgets_the_pod_and_retries_after_the_error_backoff() {
     };
     assert_eq!(condition.reason, "SchedulerError");
     assert_eq!(scheduler.poll_effect(), None);
-    assert!(!scheduler.can_schedule(), "an error backoff is never cut short");
+    assert!(!scheduler.can_schedule(), "an error backoff is never skipped");
     let until = scheduler.poll_timeout().expect("the end of the backoff");
     scheduler.handle(until, Input::Timeout);
     assert!(scheduler.can_schedule());
@@ -177,7 +180,8 @@ fn failed_binding_forgets_the_pod_and_retries_after_the_error_backoff() {
 
 #[test]
 fn bindings_may_complete_in_any_order() {
-    let mut scheduler = bare(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
+    let mut scheduler =
+        standalone_scheduler(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
     let first = scheduler.poll_effect().expect("a binding");
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
@@ -192,13 +196,13 @@ fn bindings_may_complete_in_any_order() {
 
 #[test]
 fn manual_allow_applies_to_every_pending_permit_plugin() {
-    let (mut simulator, _) = one_pod(&[("permit-a", "wait=60s"), ("permit-b", "wait=90s")]);
-    simulator.step_cycle();
-    let said = simulator.edit(&Edit::Allow(NamespacedName::new("default", "web"))).unwrap();
-    assert_eq!(said.to_string(), "pod default/web was allowed on behalf of TestPermitA, TestPermitB");
-    drain(&mut simulator);
-    assert_eq!(node_of(&simulator, "web"), "a");
-    let again = simulator.edit(&Edit::Allow(NamespacedName::new("default", "web")));
+    let (mut sandbox, _) = one_pod(&[("permit-a", "wait=60s"), ("permit-b", "wait=90s")]);
+    sandbox.step_cycle();
+    let outcome = sandbox.edit(&Edit::Allow(NamespacedName::new("default", "web"))).unwrap();
+    assert_eq!(outcome.to_string(), "pod default/web was allowed on behalf of TestPermitA, TestPermitB");
+    drain(&mut sandbox);
+    assert_eq!(node_of(&sandbox, "web"), "a");
+    let again = sandbox.edit(&Edit::Allow(NamespacedName::new("default", "web")));
     assert_eq!(
         again.unwrap_err().to_string(),
         "pod default/web is not waiting at Permit: there is nothing to allow or reject"
@@ -207,14 +211,14 @@ fn manual_allow_applies_to_every_pending_permit_plugin() {
 
 #[test]
 fn manual_reject_is_attributed_to_the_first_pending_permit_plugin() {
-    let (mut simulator, _) = one_pod(&[("permit-a", "wait=60s")]);
-    simulator.step_cycle();
-    simulator.edit(&Edit::Reject(NamespacedName::new("default", "web"))).unwrap();
+    let (mut sandbox, _) = one_pod(&[("permit-a", "wait=60s")]);
+    sandbox.step_cycle();
+    sandbox.edit(&Edit::Reject(NamespacedName::new("default", "web"))).unwrap();
     assert_eq!(
-        events(&simulator),
+        events(&sandbox),
         ["FailedScheduling default/web: 0/1 nodes are available: 1 rejected by hand."]
     );
-    let view = simulator.scheduler().view();
+    let view = sandbox.scheduler().view();
     assert_eq!(view.unschedulable_pods[0].unschedulable_plugins, [Str::from("TestPermitA")]);
-    assert_eq!((view.counts.waiting, view.counts.assigned), (0, 0), "its place is given back");
+    assert_eq!((view.counts.waiting, view.counts.assigned), (0, 0), "the reservation is released");
 }

@@ -47,7 +47,7 @@ fn cluster_effects(effects: &[Effect]) -> Vec<String> {
 }
 
 /// Completes all effects successfully.
-fn answer(scheduler: &mut Scheduler, effects: Vec<Effect>) {
+fn complete(scheduler: &mut Scheduler, effects: Vec<Effect>) {
     for Effect { id, kind } in effects {
         if !matches!(kind, EffectKind::Event(_)) {
             scheduler.handle(START, Input::EffectDone { id, result: Ok(()) });
@@ -59,8 +59,8 @@ fn binding(name: &str) -> BackgroundTask {
     BackgroundTask::Binding(Uid::from(format!("pod/default/{name}")))
 }
 
-fn strands(scheduler: &Scheduler) -> Vec<BackgroundTask> {
-    scheduler.ready_tasks().into_iter().map(|turn| turn.task).collect()
+fn ready_tasks(scheduler: &Scheduler) -> Vec<BackgroundTask> {
+    scheduler.ready_tasks().into_iter().map(|ready| ready.task).collect()
 }
 
 #[test]
@@ -69,14 +69,14 @@ fn binding_cycles_advance_in_the_order_that_the_driver_chooses() {
     let mut scheduler = scheduler(&manifest, "");
     command(&mut scheduler, Command::ScheduleOne);
     command(&mut scheduler, Command::ScheduleOne);
-    assert!(effects(&mut scheduler).is_empty(), "nothing goes on by itself");
-    assert_eq!(strands(&scheduler), [binding("one"), binding("two")], "the first attempt is first in line");
+    assert!(effects(&mut scheduler).is_empty(), "no task advances without a command");
+    assert_eq!(ready_tasks(&scheduler), [binding("one"), binding("two")], "tasks are listed in cycle order");
     for name in ["two", "one"] {
         command(&mut scheduler, Command::ResumeTask(binding(name)));
         let cluster_effects = cluster_effects(&effects(&mut scheduler));
         assert_eq!(cluster_effects, [format!("bind {name} to a")]);
     }
-    assert!(strands(&scheduler).is_empty(), "both wait for the answer to their call");
+    assert!(ready_tasks(&scheduler).is_empty(), "both wait for the result of their call");
 }
 
 #[test]
@@ -86,16 +86,16 @@ fn waiting_pod_times_out_only_on_a_timeout_input() {
     command(&mut scheduler, Command::ScheduleOne);
     command(&mut scheduler, Command::ResumeTask(binding("web")));
     let nomination = effects(&mut scheduler);
-    assert_eq!(cluster_effects(&nomination), ["patch web"], "it tells where it is about to go");
-    answer(&mut scheduler, nomination);
+    assert_eq!(cluster_effects(&nomination), ["patch web"], "the nominated node is patched");
+    complete(&mut scheduler, nomination);
     command(&mut scheduler, Command::ResumeTask(binding("web")));
     let late = START + Duration::from_secs(6);
     scheduler.handle(late, Input::Command(Command::Activate(Vec::new())));
-    assert!(strands(&scheduler).is_empty());
+    assert!(ready_tasks(&scheduler).is_empty());
     scheduler.handle(late, Input::Timeout);
-    let turns = scheduler.ready_tasks();
-    assert_eq!(turns.len(), 1);
-    assert_eq!((turns[0].since, turns[0].has_waited), (START + Duration::from_secs(5), true));
+    let tasks = scheduler.ready_tasks();
+    assert_eq!(tasks.len(), 1);
+    assert_eq!((tasks[0].since, tasks[0].has_waited), (START + Duration::from_secs(5), true));
 }
 
 #[test]
@@ -106,20 +106,20 @@ fn victims_are_evicted_one_at_a_time_and_before_bindings() {
     command(&mut scheduler, Command::ScheduleOne);
     let report = effects(&mut scheduler);
     assert_eq!(cluster_effects(&report), ["patch high"]);
-    answer(&mut scheduler, report);
+    complete(&mut scheduler, report);
     let preemption = BackgroundTask::Preemption(Uid::from("pod/default/high"));
     for victim in ["v1", "v2"] {
-        assert_eq!(strands(&scheduler), std::slice::from_ref(&preemption));
+        assert_eq!(ready_tasks(&scheduler), std::slice::from_ref(&preemption));
         command(&mut scheduler, Command::ResumeTask(preemption.clone()));
         let condition = effects(&mut scheduler);
         assert_eq!(cluster_effects(&condition), [format!("patch {victim}")]);
-        assert!(strands(&scheduler).is_empty(), "one victim at a time");
-        answer(&mut scheduler, condition);
+        assert!(ready_tasks(&scheduler).is_empty(), "one victim at a time");
+        complete(&mut scheduler, condition);
         let deletion = effects(&mut scheduler);
         assert_eq!(cluster_effects(&deletion), [format!("delete {victim}")]);
-        answer(&mut scheduler, deletion);
+        complete(&mut scheduler, deletion);
     }
-    assert!(strands(&scheduler).is_empty(), "the preemption is over");
+    assert!(ready_tasks(&scheduler).is_empty(), "the preemption is over");
 }
 
 #[test]
@@ -131,13 +131,13 @@ fn without_async_preemption_the_cycle_waits_for_its_evictions() {
     let condition = effects(&mut scheduler);
     assert_eq!(cluster_effects(&condition), ["patch v1"]);
     assert!(scheduler.is_in_cycle() && !scheduler.can_schedule());
-    answer(&mut scheduler, condition);
+    complete(&mut scheduler, condition);
     let deletion = effects(&mut scheduler);
     assert_eq!(cluster_effects(&deletion), ["delete v1"]);
     let key = schedscope_api::NamespacedName::new("default", "v1");
-    let gone = scheduler.objects().pods.get(&key).cloned().unwrap();
-    scheduler.handle(START, Input::Deleted(Object::Pod(gone)));
-    answer(&mut scheduler, deletion);
+    let victim = scheduler.objects().pods.get(&key).cloned().unwrap();
+    scheduler.handle(START, Input::Deleted(Object::Pod(victim)));
+    complete(&mut scheduler, deletion);
     assert!(!scheduler.is_in_cycle());
     assert_eq!(
         cluster_effects(&effects(&mut scheduler)),
@@ -145,5 +145,5 @@ fn without_async_preemption_the_cycle_waits_for_its_evictions() {
         "the failed attempt is reported last"
     );
     let high = &scheduler.view().backoff_q[0];
-    assert_eq!(high.pod.metadata.name.as_ref(), "high", "the deletion came while it was in flight");
+    assert_eq!(high.pod.metadata.name.as_ref(), "high", "the victim was deleted while the pod was in flight");
 }

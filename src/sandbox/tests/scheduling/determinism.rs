@@ -1,53 +1,53 @@
 //! Tests that equal inputs produce equal outputs.
 
 use schedscope_api::Duration;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::sample;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{build, drain, sandbox};
+use schedscope_sandbox::testkit::sandboxes::{build, drain, node, node_of, sandbox};
 use schedscope_scheduler::SchedulerOptions;
 
-fn sample_sandbox(options: SchedulerOptions) -> Simulator {
+fn sample_sandbox(options: SchedulerOptions) -> Sandbox {
     build(&sample::source().text, None, &Calls::default(), options)
 }
 
 /// Runs a short sequence of phases, cycles, time advances and edits, and returns the digest after each step.
-fn digests_of_a_story(mut simulator: Simulator) -> Vec<u64> {
+fn digests_of_a_session(mut cluster: Sandbox) -> Vec<u64> {
     let mut digests = Vec::new();
-    let mut note = |simulator: &Simulator| digests.push(simulator.scheduler().digest());
-    note(&simulator);
+    let mut record = |cluster: &Sandbox| digests.push(cluster.scheduler().digest());
+    record(&cluster);
     for _ in 0..5 {
-        simulator.step_phase();
-        note(&simulator);
+        cluster.step_phase();
+        record(&cluster);
     }
     for _ in 0..6 {
-        simulator.step_cycle();
-        note(&simulator);
+        cluster.step_cycle();
+        record(&cluster);
     }
-    simulator.edit(&Edit::Cordon("b-2".into())).unwrap();
-    note(&simulator);
-    let to = simulator.now() + Duration::from_secs(4);
-    simulator.advance_to(to, |simulator| {
-        drain(simulator);
+    cluster.edit(&Edit::Cordon("b-2".into())).unwrap();
+    record(&cluster);
+    let to = cluster.now() + Duration::from_secs(4);
+    cluster.advance_to(to, |cluster| {
+        drain(cluster);
         true
     });
-    note(&simulator);
-    simulator.edit(&Edit::Uncordon("b-2".into())).unwrap();
-    drain(&mut simulator);
-    note(&simulator);
+    record(&cluster);
+    cluster.edit(&Edit::Uncordon("b-2".into())).unwrap();
+    drain(&mut cluster);
+    record(&cluster);
     digests
 }
 
 #[test]
 fn equal_inputs_give_equal_digests() {
-    let story = || digests_of_a_story(sample_sandbox(SchedulerOptions::default()));
-    let first = story();
-    assert_eq!(first, story());
+    let digests = || digests_of_a_session(sample_sandbox(SchedulerOptions::default()));
+    let first = digests();
+    assert_eq!(first, digests());
     let mut distinct = first.clone();
     distinct.dedup();
-    assert_eq!(distinct.len(), first.len(), "every step shows in the digest");
+    assert_eq!(distinct.len(), first.len(), "every step changes the digest");
 }
 
 #[test]
@@ -66,42 +66,41 @@ fn clone_continues_like_the_original() {
 #[test]
 fn tracing_does_not_change_state() {
     let traced = SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() };
-    let blind = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
+    let untraced = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
     let digest = |options| {
-        let mut simulator = sample_sandbox(options);
-        run_until_idle(&mut simulator);
-        simulator.scheduler().digest()
+        let mut cluster = sample_sandbox(options);
+        run_until_idle(&mut cluster);
+        cluster.scheduler().digest()
     };
-    assert_eq!(digest(traced), digest(blind));
+    assert_eq!(digest(traced), digest(untraced));
 }
 
 #[test]
 fn stepping_by_phase_gives_the_same_placements_as_whole_cycles() {
-    let placed = |step: fn(&mut Simulator) -> bool| {
-        let mut simulator = sample_sandbox(SchedulerOptions::default());
-        while step(&mut simulator) {}
-        let pods = simulator.api().objects().pods.clone();
+    let placed = |step: fn(&mut Sandbox) -> bool| {
+        let mut cluster = sample_sandbox(SchedulerOptions::default());
+        while step(&mut cluster) {}
+        let pods = cluster.api().objects().pods.clone();
         pods.into_iter().map(|(key, pod)| (key, pod.spec.node_name.clone())).collect::<Vec<_>>()
     };
-    assert_eq!(placed(Simulator::step_phase), placed(Simulator::step_cycle));
+    assert_eq!(placed(Sandbox::step_phase), placed(Sandbox::step_cycle));
 }
 
 #[test]
 fn the_seed_decides_ties_and_nothing_else() {
     let manifest =
         "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: c, image: i}]}\n";
-    let nodes: String =
-        (0..8).map(|i| schedscope_sandbox::testkit::sandboxes::node(&format!("n{i}"), "4")).collect();
+    let nodes: String = (0..8).map(|i| node(&format!("n{i}"), "4")).collect();
     let host = |seed| {
         let options = SchedulerOptions { seed, ..SchedulerOptions::default() };
-        let mut simulator = build(&(nodes.clone() + manifest), None, &Calls::default(), options);
-        simulator.step_cycle();
-        schedscope_sandbox::testkit::sandboxes::node_of(&simulator, "web")
+        let mut cluster = build(&(nodes.clone() + manifest), None, &Calls::default(), options);
+        cluster.step_cycle();
+        node_of(&cluster, "web")
     };
     assert_eq!(host(7), host(7));
     let hosts: std::collections::BTreeSet<String> = (0..40).map(host).collect();
     assert!(hosts.len() > 4, "eight equal nodes, forty seeds: {hosts:?}");
-    let mut alone = sandbox(&(schedscope_sandbox::testkit::sandboxes::node("only", "4") + manifest));
-    alone.step_cycle();
-    assert_eq!(schedscope_sandbox::testkit::sandboxes::node_of(&alone, "web"), "only");
+    let mut single_node = sandbox(&(node("only", "4") + manifest));
+    single_node.step_cycle();
+    assert_eq!(node_of(&single_node, "web"), "only");
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schedscope_api::Duration;
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{START, frameworks, node, pod};
+use schedscope_sandbox::testkit::sandboxes::{START, api_of, frameworks, node, pod};
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderVerb};
@@ -34,9 +34,7 @@ fn scheduler(extenders: Vec<Extender>, manifest: &str) -> Scheduler {
     let options = SchedulerOptions { extenders, ..SchedulerOptions::default() };
     let mut scheduler =
         Scheduler::new(frameworks(None, &Calls::default(), &FeatureGates::default()), options).unwrap();
-    let sources = [schedscope_api::manifest::Source { name: "test".to_owned(), text: manifest.to_owned() }];
-    let loaded = schedscope_api::manifest::load(&sources).unwrap();
-    let (api, _) = schedscope_sandbox::store::SandboxApi::from_manifests(loaded, &sources, START).unwrap();
+    let api = api_of(manifest);
     for object in api.objects().iter() {
         scheduler.handle(START, Input::Added(object));
     }
@@ -54,7 +52,7 @@ fn calls(scheduler: &mut Scheduler) -> Vec<(Effect, ExtenderVerb, String)> {
         .collect()
 }
 
-fn answer(scheduler: &mut Scheduler, effect: &Effect, body: &str) {
+fn respond(scheduler: &mut Scheduler, effect: &Effect, body: &str) {
     let answer = ExtenderAnswer::Http { status: 200, body: body.to_owned() };
     scheduler.handle(START, Input::ExtenderAnswered { id: effect.id, answer });
 }
@@ -64,15 +62,15 @@ fn filter_and_prioritize_are_called_in_order_and_select_the_node() {
     let manifest = node("a", "4") + &node("b", "4") + &node("c", "4") + &pod("web", "1", "", "");
     let mut scheduler = scheduler(vec![extender(["filter", "prioritize", "", ""], false)], &manifest);
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let asked = calls(&mut scheduler);
-    let [(filter, ExtenderVerb::Filter, body)] = asked.as_slice() else { panic!("{asked:?}") };
+    let pending = calls(&mut scheduler);
+    let [(filter, ExtenderVerb::Filter, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert!(body.contains(r#""NodeNames":["a","b","c"]"#), "{body}");
-    assert!(!scheduler.can_schedule(), "the attempt waits for the answer");
-    answer(&mut scheduler, filter, r#"{"NodeNames":["a","c"],"FailedNodes":{"b":"too hot"}}"#);
-    let asked = calls(&mut scheduler);
-    let [(prioritize, ExtenderVerb::Prioritize, body)] = asked.as_slice() else { panic!("{asked:?}") };
+    assert!(!scheduler.can_schedule(), "the cycle waits for the response");
+    respond(&mut scheduler, filter, r#"{"NodeNames":["a","c"],"FailedNodes":{"b":"too hot"}}"#);
+    let pending = calls(&mut scheduler);
+    let [(prioritize, ExtenderVerb::Prioritize, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert!(body.contains(r#""NodeNames":["a","c"]"#), "{body}");
-    answer(&mut scheduler, prioritize, r#"[{"Host":"c","Score":7}]"#);
+    respond(&mut scheduler, prioritize, r#"[{"Host":"c","Score":7}]"#);
     let bound = std::iter::from_fn(|| scheduler.poll_effect()).find_map(|effect| match effect.kind {
         EffectKind::Bind { node, .. } => Some(node),
         _ => None,
@@ -87,8 +85,12 @@ fn extender_rejection_is_in_the_message_and_attributed_to_extender() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
     let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let asked = calls(&mut scheduler);
-    answer(&mut scheduler, &asked[0].0, r#"{"NodeNames":[],"FailedAndUnresolvableNodes":{"a":"too hot"}}"#);
+    let pending = calls(&mut scheduler);
+    respond(
+        &mut scheduler,
+        &pending[0].0,
+        r#"{"NodeNames":[],"FailedAndUnresolvableNodes":{"a":"too hot"}}"#,
+    );
     let view = scheduler.view();
     let CycleOutcome::Unschedulable { message, .. } = &view.cycle.as_ref().unwrap().outcome else { panic!() };
     assert!(message.starts_with("0/1 nodes are available: 1 too hot."), "{message}");
@@ -101,9 +103,9 @@ fn extender_error_fails_the_cycle_unless_ignorable() {
     for ignorable in [false, true] {
         let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], ignorable)], &manifest);
         scheduler.handle(START, Input::Command(Command::ScheduleOne));
-        let asked = calls(&mut scheduler);
+        let pending = calls(&mut scheduler);
         let failed = ExtenderAnswer::Http { status: 500, body: String::new() };
-        scheduler.handle(START, Input::ExtenderAnswered { id: asked[0].0.id, answer: failed });
+        scheduler.handle(START, Input::ExtenderAnswered { id: pending[0].0.id, answer: failed });
         let outcome = scheduler.view().cycle.unwrap().outcome.clone();
         if ignorable {
             assert!(matches!(outcome, CycleOutcome::Binding { .. }), "{outcome:?}");
@@ -120,10 +122,10 @@ fn extender_can_replace_the_default_binder() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
     let mut scheduler = scheduler(vec![extender(["", "", "", "bind"], false)], &manifest);
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let asked = calls(&mut scheduler);
-    let [(bind, ExtenderVerb::Bind, body)] = asked.as_slice() else { panic!("{asked:?}") };
+    let pending = calls(&mut scheduler);
+    let [(bind, ExtenderVerb::Bind, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert!(body.contains(r#""Node":"a""#), "{body}");
-    answer(&mut scheduler, bind, "{}");
+    respond(&mut scheduler, bind, "{}");
     assert_eq!(scheduler.view().counts.bound, 1);
 }
 
@@ -136,11 +138,11 @@ fn stepping_waits_for_the_response_of_each_extender() {
         scheduler.handle(START, Input::Command(Command::NextPhase));
     }
     for body in [r#"{"NodeNames":["a","b"]}"#, r#"{"NodeNames":["b"]}"#] {
-        let asked = calls(&mut scheduler);
-        assert_eq!(asked.len(), 1);
+        let pending = calls(&mut scheduler);
+        assert_eq!(pending.len(), 1);
         scheduler.handle(START, Input::Command(Command::NextPhase));
-        assert!(calls(&mut scheduler).is_empty(), "a step while the answer is awaited does nothing");
-        answer(&mut scheduler, &asked[0].0, body);
+        assert!(calls(&mut scheduler).is_empty(), "a step does nothing until the response arrives");
+        respond(&mut scheduler, &pending[0].0, body);
     }
     let trace = scheduler.view().cycle.unwrap();
     assert_eq!(trace.filter.as_ref().unwrap().n_feasible(), 1);
@@ -155,29 +157,29 @@ fn nominated_node_is_sent_alone_first_and_all_nodes_if_it_fails() {
         let body: serde_json::Value = serde_json::from_str(body).unwrap();
         body["NodeNames"].to_string()
     };
-    let asked_first = |scheduler: &mut Scheduler| {
+    let first_call = |scheduler: &mut Scheduler| {
         scheduler.handle(START, Input::Command(Command::ScheduleOne));
-        let asked = calls(scheduler);
-        let [(effect, ExtenderVerb::Filter, body)] = asked.as_slice() else { panic!("{asked:?}") };
+        let pending = calls(scheduler);
+        let [(effect, ExtenderVerb::Filter, body)] = pending.as_slice() else { panic!("{pending:?}") };
         assert_eq!(nodes(body), r#"["b"]"#);
         effect.clone()
     };
 
     let mut passes = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
-    let first = asked_first(&mut passes);
-    answer(&mut passes, &first, r#"{"NodeNames":["b"]}"#);
+    let first = first_call(&mut passes);
+    respond(&mut passes, &first, r#"{"NodeNames":["b"]}"#);
     assert!(calls(&mut passes).is_empty());
     assert_eq!(passes.view().cycle.unwrap().selection.as_ref().unwrap().host.as_ref(), "b");
 
     // An error in the call for the nominated node is ignored.
     let mut fails = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
-    let first = asked_first(&mut fails);
+    let first = first_call(&mut fails);
     let failed = ExtenderAnswer::Failed("no connection".to_owned());
     fails.handle(START, Input::ExtenderAnswered { id: first.id, answer: failed });
-    let asked = calls(&mut fails);
-    let [(second, ExtenderVerb::Filter, body)] = asked.as_slice() else { panic!("{asked:?}") };
+    let pending = calls(&mut fails);
+    let [(second, ExtenderVerb::Filter, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert_eq!(nodes(body), r#"["a","b"]"#);
-    answer(&mut fails, second, r#"{"NodeNames":["a"]}"#);
+    respond(&mut fails, second, r#"{"NodeNames":["a"]}"#);
     assert_eq!(fails.view().cycle.unwrap().selection.as_ref().unwrap().host.as_ref(), "a");
 }
 
@@ -186,12 +188,16 @@ fn extender_can_report_nodes_that_were_not_in_the_request() {
     let manifest = node("a", "4") + &node("small", "1") + &pod("web", "2", "", "");
     let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let asked = calls(&mut scheduler);
-    answer(&mut scheduler, &asked[0].0, r#"{"NodeNames":[],"FailedNodes":{"small":"not mine","x":"gone"}}"#);
+    let pending = calls(&mut scheduler);
+    respond(
+        &mut scheduler,
+        &pending[0].0,
+        r#"{"NodeNames":[],"FailedNodes":{"small":"not mine","x":"gone"}}"#,
+    );
     let trace = scheduler.view().cycle.unwrap();
     let CycleOutcome::Unschedulable { message, .. } = &trace.outcome else { panic!("{:?}", trace.outcome) };
     // Node a was dropped without a reason.
     assert!(message.starts_with("0/2 nodes are available: 1 gone, 1 not mine."), "{message}");
-    let said = &trace.filter.as_ref().unwrap().by_extenders;
-    assert_eq!(said.keys().map(AsRef::as_ref).collect::<Vec<&str>>(), ["small", "x"]);
+    let rejections = &trace.filter.as_ref().unwrap().by_extenders;
+    assert_eq!(rejections.keys().map(AsRef::as_ref).collect::<Vec<&str>>(), ["small", "x"]);
 }

@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Namespace;
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str};
-use schedscope_sandbox::simulator::Simulator;
-use schedscope_sandbox::store::SandboxApi;
-use schedscope_sandbox::testkit::sandboxes::{START, drain, events, node, node_of, pod};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::testkit::sandboxes::{START, api_of, drain, events, node, node_of, pod};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::{
@@ -23,9 +21,9 @@ struct NamespaceMaker;
 
 /// The Namespaces that the plugin has observed.
 #[derive(Clone, Debug, Default)]
-struct Known(Vec<Str>);
+struct ObservedNamespaces(Vec<Str>);
 
-impl Digestible for Known {
+impl Digestible for ObservedNamespaces {
     fn digest(&self, digest: &mut Digest) {
         self.0.iter().for_each(|name| {
             digest.str(name);
@@ -33,7 +31,7 @@ impl Digestible for Known {
     }
 }
 
-impl PluginState for Known {
+impl PluginState for ObservedNamespaces {
     fn kinds(&self) -> &'static [Kind] {
         &[Kind::Namespace]
     }
@@ -56,7 +54,7 @@ impl Plugin for NamespaceMaker {
         "NamespaceMaker"
     }
     fn add_states(&self, states: &mut PluginStates) {
-        states.add(Known::default());
+        states.add(ObservedNamespaces::default());
     }
     fn as_pre_bind(&self) -> Option<&dyn PreBindPlugin> {
         Some(self)
@@ -67,7 +65,7 @@ impl Plugin for NamespaceMaker {
 }
 
 #[derive(Debug)]
-struct Asked;
+struct WriteRequested;
 
 impl PreBindPlugin for NamespaceMaker {
     fn pre_bind_pre_flight(
@@ -94,8 +92,8 @@ impl PreBindPlugin for NamespaceMaker {
                 Err(failure) => Status::error(failure),
             });
         }
-        if state.read::<Asked>().is_none() {
-            state.write(self.name(), Asked);
+        if state.read::<WriteRequested>().is_none() {
+            state.write(self.name(), WriteRequested);
             let write = creation(&format!("for-{}", pod.pod.metadata.name));
             handle.request(HandleRequest::Write { pod: pod.uid().clone(), plugin: self.name(), write });
         }
@@ -111,20 +109,21 @@ impl PostFilterPlugin for NamespaceMaker {
         pod: &PodInfo,
         _: &NodeToStatus,
     ) -> (Option<PostFilterResult>, Status) {
-        let known = handle.state(|known: &Known| known.0.len()).expect("the plugin's state");
-        let said = match handle.write(creation(&format!("stuck-{}", pod.pod.metadata.name))) {
+        let observed =
+            handle.state(|observed: &ObservedNamespaces| observed.0.len()).expect("the plugin's state");
+        let reason = match handle.write(creation(&format!("stuck-{}", pod.pod.metadata.name))) {
             None => "nothing yet".to_owned(),
-            Some(Ok(object)) => format!("made {}, {known} known", object.metadata().name),
+            Some(Ok(object)) => format!("made {}, {observed} known", object.metadata().name),
             Some(Err(failure)) => failure.to_string(),
         };
-        (None, Status::unschedulable(said))
+        (None, Status::unschedulable(reason))
     }
     fn may_write(&self, _: &CycleState) -> bool {
         true
     }
 }
 
-fn sandbox(manifest: &str) -> Simulator {
+fn sandbox(manifest: &str) -> Sandbox {
     const CONFIG: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
@@ -138,51 +137,50 @@ profiles:
     let config = SchedulerConfig::load(CONFIG, options).unwrap();
     let profiles =
         config.profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
-    let sources = [Source { name: "test".to_owned(), text: manifest.to_owned() }];
-    let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
-    Simulator::new(profiles, SchedulerOptions::default(), api, START).unwrap()
+    let api = api_of(manifest);
+    Sandbox::new(profiles, SchedulerOptions::default(), api, START).unwrap()
 }
 
-fn has_namespace(simulator: &Simulator, name: &str) -> bool {
-    simulator.api().objects().namespaces.contains_key(&NamespacedName::cluster(name))
+fn has_namespace(cluster: &Sandbox, name: &str) -> bool {
+    cluster.api().objects().namespaces.contains_key(&NamespacedName::cluster(name))
 }
 
 #[test]
 fn pod_is_bound_after_the_pre_bind_write_succeeds() {
-    let mut simulator = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
-    drain(&mut simulator);
-    assert!(has_namespace(&simulator, "for-web"));
-    assert_eq!(node_of(&simulator, "web"), "a");
+    let mut cluster = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
+    drain(&mut cluster);
+    assert!(has_namespace(&cluster, "for-web"));
+    assert_eq!(node_of(&cluster, "web"), "a");
 }
 
 #[test]
 fn failed_pre_bind_write_fails_the_attempt_with_the_server_message() {
     let taken = "apiVersion: v1\nkind: Namespace\nmetadata: {name: for-web}\n---\n";
-    let mut simulator = sandbox(&(taken.to_owned() + &node("a", "4") + &pod("web", "1", "", "")));
-    simulator.step_cycle();
+    let mut cluster = sandbox(&(taken.to_owned() + &node("a", "4") + &pod("web", "1", "", "")));
+    cluster.step_cycle();
     assert_eq!(
-        events(&simulator),
+        events(&cluster),
         [
             "FailedScheduling default/web: running PreBind plugin \"NamespaceMaker\": namespaces \"for-web\" already \
           exists"
         ]
     );
-    assert_eq!(node_of(&simulator, "web"), "");
+    assert_eq!(node_of(&cluster, "web"), "");
 }
 
 #[test]
 fn post_filter_is_run_again_with_the_outcome_of_its_write() {
-    let mut simulator = sandbox(&(node("a", "4") + &pod("big", "8", "", "")));
-    simulator.step_cycle();
-    assert!(has_namespace(&simulator, "stuck-big"));
-    let note = &events(&simulator)[0];
+    let mut cluster = sandbox(&(node("a", "4") + &pod("big", "8", "", "")));
+    cluster.step_cycle();
+    assert!(has_namespace(&cluster, "stuck-big"));
+    let note = &events(&cluster)[0];
     assert!(note.contains("made stuck-big, 1 known"), "{note}");
 }
 
 #[test]
 fn plugin_state_is_part_of_the_digest() {
-    let simulator = sandbox(&node("a", "4"));
-    let mut scheduler = simulator.scheduler().clone();
+    let cluster = sandbox(&node("a", "4"));
+    let mut scheduler = cluster.scheduler().clone();
     let mut quiet = scheduler.clone();
     let Object::Namespace(namespace) = creation("later").object else { unreachable!() };
     let input = schedscope_scheduler::input::Input::Added(Object::Namespace(namespace));

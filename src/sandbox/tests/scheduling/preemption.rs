@@ -21,25 +21,25 @@ fn lowest_priority_victim_is_evicted_and_the_preemptor_is_bound() {
         + &running("old-a", "3", "a", ", priority: 5")
         + &running("old-b", "3", "b", ", priority: 1")
         + &pod("urgent", "2", "", ", priority: 100");
-    let mut simulator = sandbox(&manifest);
-    simulator.step_cycle();
-    let urgent = pod_of(&simulator, "urgent").unwrap();
-    assert_eq!(urgent.status.nominated_node_name.as_ref(), "b", "the victim of lower priority is there");
-    assert!(pod_of(&simulator, "old-b").unwrap().is_terminating());
-    assert!(!pod_of(&simulator, "old-a").unwrap().is_terminating());
-    let condition = pod_of(&simulator, "old-b").unwrap().condition("DisruptionTarget").cloned().unwrap();
+    let mut cluster = sandbox(&manifest);
+    cluster.step_cycle();
+    let urgent = pod_of(&cluster, "urgent").unwrap();
+    assert_eq!(urgent.status.nominated_node_name.as_ref(), "b", "b has the victim with the lower priority");
+    assert!(pod_of(&cluster, "old-b").unwrap().is_terminating());
+    assert!(!pod_of(&cluster, "old-a").unwrap().is_terminating());
+    let condition = pod_of(&cluster, "old-b").unwrap().condition("DisruptionTarget").cloned().unwrap();
     assert_eq!(condition.message, "default-scheduler: preempting to accommodate a higher priority pod");
-    assert!(!simulator.step_cycle(), "the preemptor waits for the end of its victim");
+    assert!(!cluster.step_cycle(), "the preemptor waits for its victim to terminate");
 
-    let to = simulator.now() + Duration::from_secs(6);
-    simulator.advance_to(to, |_| true);
-    drain(&mut simulator);
-    assert_eq!(node_of(&simulator, "urgent"), "b");
-    assert_eq!(pod_of(&simulator, "old-b"), None);
-    let said = events(&simulator);
+    let to = cluster.now() + Duration::from_secs(6);
+    cluster.advance_to(to, |_| true);
+    drain(&mut cluster);
+    assert_eq!(node_of(&cluster, "urgent"), "b");
+    assert_eq!(pod_of(&cluster, "old-b"), None);
+    let events = events(&cluster);
     assert!(
-        said.iter().any(|line| line.starts_with("Preempted default/old-b: Preempted by pod ")),
-        "{said:?}"
+        events.iter().any(|line| line.starts_with("Preempted default/old-b: Preempted by pod ")),
+        "{events:?}"
     );
 }
 
@@ -49,17 +49,14 @@ fn nomination_reserves_capacity_against_lower_priority_pods() {
         + &running("old", "4", "a", ", priority: 1")
         + &pod("urgent", "3", "", ", priority: 100")
         + &pod("small", "2", "", ", priority: 50");
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    let to = simulator.now() + Duration::from_secs(20);
-    simulator.advance_to(to, |simulator| {
-        while simulator.step_cycle() {}
+    let mut cluster = sandbox(&manifest);
+    drain(&mut cluster);
+    let to = cluster.now() + Duration::from_secs(20);
+    cluster.advance_to(to, |cluster| {
+        while cluster.step_cycle() {}
         true
     });
-    assert_eq!(
-        (node_of(&simulator, "urgent"), node_of(&simulator, "small")),
-        ("a".to_owned(), String::new())
-    );
+    assert_eq!((node_of(&cluster, "urgent"), node_of(&cluster, "small")), ("a".to_owned(), String::new()));
 }
 
 #[test]
@@ -67,11 +64,11 @@ fn preemption_policy_never_evicts_no_pods() {
     let manifest = node("a", "4")
         + &running("old", "4", "a", ", priority: 1")
         + &pod("polite", "3", "", ", priority: 100, preemptionPolicy: Never");
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    assert!(!pod_of(&simulator, "old").unwrap().is_terminating());
+    let mut cluster = sandbox(&manifest);
+    drain(&mut cluster);
+    assert!(!pod_of(&cluster, "old").unwrap().is_terminating());
     assert_eq!(
-        events(&simulator),
+        events(&cluster),
         [
             "FailedScheduling default/polite: 0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: not eligible \
              due to preemptionPolicy=Never."
@@ -80,14 +77,14 @@ fn preemption_policy_never_evicts_no_pods() {
 }
 
 /// Drains the effects and returns the bindings, deletions and status patches for the pod `name`.
-fn asks(scheduler: &mut Scheduler, name: &str) -> Vec<Effect> {
+fn effects_for(scheduler: &mut Scheduler, name: &str) -> Vec<Effect> {
     let effects: Vec<Effect> = std::iter::from_fn(|| scheduler.poll_effect()).collect();
-    let is_of = |effect: &Effect| match &effect.kind {
+    let is_for_pod = |effect: &Effect| match &effect.kind {
         EffectKind::Bind { pod, .. } | EffectKind::DeletePod { pod, .. } => pod.name.as_ref() == name,
         EffectKind::PatchPodStatus { pod, .. } => pod.name.as_ref() == name,
         _ => false,
     };
-    effects.into_iter().filter(is_of).collect()
+    effects.into_iter().filter(is_for_pod).collect()
 }
 
 /// A victim's deletion event can requeue the preemptor before the delete call returns. If the node is full
@@ -97,7 +94,7 @@ fn pod_preempts_again_before_its_first_eviction_call_returns() {
     let gates = FeatureGates::default();
     let profiles = frameworks_with_test_plugins(&Calls::default(), &gates);
     let mut scheduler = Scheduler::new(profiles, SchedulerOptions::default()).unwrap();
-    let tell = |scheduler: &mut Scheduler, manifest: &str| {
+    let add_pods = |scheduler: &mut Scheduler, manifest: &str| {
         for object in api_of(manifest).objects().iter().filter(|object| matches!(object, Object::Pod(_))) {
             scheduler.handle(START, Input::Added(object));
         }
@@ -105,38 +102,38 @@ fn pod_preempts_again_before_its_first_eviction_call_returns() {
     for object in api_of(&node("a", "2")).objects().iter() {
         scheduler.handle(START, Input::Added(object));
     }
-    let done = |scheduler: &mut Scheduler, effect: &Effect| {
+    let complete = |scheduler: &mut Scheduler, effect: &Effect| {
         scheduler.handle(START, Input::EffectDone { id: effect.id, result: Ok(()) });
     };
-    let gone = |scheduler: &mut Scheduler, name: &str| {
+    let delete = |scheduler: &mut Scheduler, name: &str| {
         let mut pods = scheduler.objects().pods.values();
         let pod = pods.find(|pod| pod.metadata.name.as_ref() == name).unwrap().clone();
         scheduler.handle(START, Input::Deleted(Object::Pod(pod)));
     };
-    tell(&mut scheduler, &running("first", "2", "a", ""));
-    tell(&mut scheduler, &pod("urgent", "2", "", ", priority: 100"));
+    add_pods(&mut scheduler, &running("first", "2", "a", ""));
+    add_pods(&mut scheduler, &pod("urgent", "2", "", ", priority: 100"));
 
     let mut evictions = Vec::new();
     for victim in ["first", "second"] {
         scheduler.handle(START, Input::Command(Command::ScheduleOne));
-        let marks = asks(&mut scheduler, victim);
-        done(&mut scheduler, &marks[0]);
-        evictions.extend(asks(&mut scheduler, victim));
-        gone(&mut scheduler, victim);
+        let patches = effects_for(&mut scheduler, victim);
+        complete(&mut scheduler, &patches[0]);
+        evictions.extend(effects_for(&mut scheduler, victim));
+        delete(&mut scheduler, victim);
         if victim == "first" {
-            tell(&mut scheduler, &running("second", "2", "a", ""));
+            add_pods(&mut scheduler, &running("second", "2", "a", ""));
         }
     }
     assert_eq!(
         evictions.len(),
         2,
-        "both have been evicted, and no eviction has been answered: {evictions:?}"
+        "both have been evicted, and no eviction call has returned: {evictions:?}"
     );
     for eviction in &evictions {
-        done(&mut scheduler, eviction);
+        complete(&mut scheduler, eviction);
     }
     scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let last = asks(&mut scheduler, "urgent");
+    let last = effects_for(&mut scheduler, "urgent");
     assert!(matches!(last.last().unwrap().kind, EffectKind::Bind { .. }), "{last:?}");
-    assert!(!scheduler.has_pending_effects() || last.len() == 1, "nothing else is under way");
+    assert!(!scheduler.has_pending_effects() || last.len() == 1, "no other effect is pending");
 }

@@ -5,13 +5,12 @@
 //! time.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
-use schedscope_recording::Header;
-use schedscope_recording::recorder::input_log::TooLong;
-use schedscope_recording::recorder::{InputLog, RecorderStats};
+use schedscope_recording::recorder::{InputLog, SharedInputLog};
+use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
@@ -23,12 +22,12 @@ use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::ControllersView;
 use crate::controllers::{ControllerEventLog, Controllers, workload_status};
 use crate::edit::{self, Edit, EditError, EditOutcome};
-use crate::extender_cache::Answered;
-use crate::replay::ReplayState;
+use crate::extender::{RequestKey, StoredResponse};
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
-use crate::store::SandboxApi;
 use crate::store::object_limit::ObjectLimit;
+use crate::store::requests::{self, ClientRequest, RequestResult};
+use crate::store::{SandboxApi, writes};
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
 pub const TICK: Duration = Duration::from_micros(1);
@@ -45,69 +44,37 @@ impl ExtenderTransport for NoTransport {
 
 /// A simulated cluster with its scheduler.
 #[derive(Clone, Debug)]
-pub struct Simulator {
-    pub(super) scheduler: Scheduler,
-    pub(super) api: SandboxApi,
-    pub(super) now: Time,
-    pub(super) start: Time,
+pub struct Sandbox {
+    scheduler: Scheduler,
+    pub(crate) api: SandboxApi,
+    pub(crate) now: Time,
+    start: Time,
     /// Effects from the core that have not been executed yet.
-    pub(super) effects: VecDeque<Effect>,
+    effects: VecDeque<Effect>,
     transport: Arc<dyn ExtenderTransport>,
-    pub(super) controllers: Controllers,
+    pub(crate) controllers: Controllers,
     /// The running scenario, if any.
-    pub(super) scenario: Option<Scenario>,
-    /// Set while a recording is being replayed.
-    pub(super) following: Option<ReplayState>,
-    /// Data captured during the current operation, if capturing is enabled.
-    pub(super) notes: Option<OperationCapture>,
-    /// Watch events of the last operation.
-    pub(super) last_events: Vec<WatchEvent>,
-    recording: InputLogHandle,
+    pub(crate) scenario: Option<Scenario>,
+    /// Set between `begin_capture` and `end_capture`.
+    capture: Option<Capture>,
+    /// Watch events of the last capture.
+    last_events: Vec<WatchEvent>,
+    input_log: Option<SharedInputLog>,
     /// The configuration of the scheduler's latest restart, if any.
-    pub(super) configuration: Option<Arc<str>>,
-    /// Changes not yet drained by the API server, if the API is served.
-    pub(super) change_feed: Option<ChangeFeed>,
+    pub(crate) configuration: Option<Arc<str>>,
+    change_feed: ChangeFeed,
 }
 
-/// An input log shared by a simulator and its clones.
-pub type SharedInputLog = Arc<Mutex<InputLog>>;
-
-/// A simulator's handle to the input log. A clone shares the log but does not record until it is activated,
-/// because it may be a checkpoint being re-executed or a what-if copy.
-#[derive(Debug, Default)]
-struct InputLogHandle {
-    shared: Option<SharedInputLog>,
-    is_active: bool,
-    /// Number, in the recording, of the last input that the scheduler handled.
-    behind: u64,
-}
-
-impl Clone for InputLogHandle {
-    fn clone(&self) -> Self {
-        Self { shared: self.shared.clone(), is_active: false, behind: self.behind }
-    }
-}
-
-impl InputLogHandle {
-    fn lock(&self) -> Option<MutexGuard<'_, InputLog>> {
-        self.shared.as_ref().map(|tap| tap.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-}
-
-/// Data captured during an operation.
+/// The extender calls and watch events of one operation.
 #[derive(Clone, Debug, Default)]
-pub struct OperationCapture {
-    /// Extender responses received.
-    pub answers: Vec<Answered>,
-    /// Stored responses to use instead of calling the extenders.
-    pub queued_responses: VecDeque<ExtenderAnswer>,
-    /// Objects that changed.
-    pub changed: Vec<(Kind, NamespacedName)>,
-    /// Watch events for those changes.
-    pub events: Vec<WatchEvent>,
+struct Capture {
+    /// Responses to use instead of calling the extenders.
+    queued_responses: VecDeque<ExtenderAnswer>,
+    responses: Vec<StoredResponse>,
+    events: Vec<WatchEvent>,
 }
 
-impl Simulator {
+impl Sandbox {
     /// Creates a scheduler for a cluster and delivers every object to it like a watch's initial list, pending
     /// pods last.
     ///
@@ -131,28 +98,39 @@ impl Simulator {
         options: SchedulerOptions,
         mut api: SandboxApi,
         start: Time,
-        recording: Option<InputLog>,
+        log: Option<InputLog>,
     ) -> Result<Self, SchedulerError> {
         let scheduler = Scheduler::new(profiles, options)?;
         api.take_events();
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
         let (pending, settled): (Vec<_>, Vec<_>) = api.objects().iter().partition(is_pending);
-        let mut simulator = Self::fresh(scheduler, api, start, recording);
+        let mut sandbox =
+            Self { input_log: log.map(SharedInputLog::new), ..Self::from_parts(scheduler, api, start) };
         for object in settled {
-            simulator.handle(Input::Added(object));
+            sandbox.handle(Input::Added(object));
         }
         for object in pending {
-            simulator.now += TICK;
-            simulator.handle(Input::Added(object));
+            sandbox.now += TICK;
+            sandbox.handle(Input::Added(object));
         }
-        simulator.settle();
-        Ok(simulator)
+        sandbox.settle();
+        Ok(sandbox)
     }
 
-    /// Wraps a scheduler that has not received any input.
-    fn fresh(scheduler: Scheduler, api: SandboxApi, start: Time, recording: Option<InputLog>) -> Self {
-        let shared = recording.map(|tap| Arc::new(Mutex::new(tap)));
+    /// Creates a sandbox around a running scheduler, with the objects that it has observed and its pending effects.
+    /// Nothing is executed until [`Self::settle`] or the next operation.
+    pub fn resume(
+        scheduler: Scheduler,
+        start: Time,
+        now: Time,
+        effects: impl IntoIterator<Item = Effect>,
+    ) -> Self {
+        let api = SandboxApi::resumed(scheduler.objects().clone(), SandboxApi::default().quota, now);
+        Self { now, effects: effects.into_iter().collect(), ..Self::from_parts(scheduler, api, start) }
+    }
+
+    fn from_parts(scheduler: Scheduler, api: SandboxApi, start: Time) -> Self {
         Self {
             scheduler,
             api,
@@ -162,83 +140,56 @@ impl Simulator {
             transport: Arc::new(NoTransport),
             controllers: Controllers::default(),
             scenario: None,
-            following: None,
-            notes: None,
+            capture: None,
             last_events: Vec::new(),
-            recording: InputLogHandle { shared, is_active: true, behind: 0 },
+            input_log: None,
             configuration: None,
-            change_feed: None,
+            change_feed: ChangeFeed::default(),
         }
     }
 
-    /// Starts a new, recorded scheduler on the cluster of `other`, at the same simulated time.
+    /// Replaces the scheduler with one that has received no input, and records it to `log`.
     ///
-    /// Pending pods are added in an order that reproduces the queues of `other`: unschedulable pods are tried
-    /// and rejected again first, then the pods from activeQ and backoffQ are added. Other in-memory state is
-    /// lost: backoffs, attempt counts, pods waiting at Permit, and the random number generator.
-    pub fn restarted_with(
-        scheduler: Scheduler,
-        other: &Self,
-        (tap, is_active): (SharedInputLog, bool),
-        transport: Arc<dyn ExtenderTransport>,
-        notes: Option<OperationCapture>,
-    ) -> Self {
-        let mut api = other.api.clone();
-        api.take_events();
-        let view = other.scheduler.view();
+    /// Pending pods are added in an order that reproduces the queues: unschedulable pods are tried and rejected
+    /// again first, then the pods from activeQ and backoffQ are added. Other in-memory state is lost: backoffs,
+    /// attempt counts, pods waiting at Permit, and the random number generator.
+    pub fn restart_scheduler(&mut self, scheduler: Scheduler, log: SharedInputLog) {
+        let previous = std::mem::replace(&mut self.scheduler, scheduler);
+        self.input_log = Some(log);
+        self.effects.clear();
+        self.api.take_events();
+        let view = previous.view();
         let rows = view.unschedulable_pods.iter().chain(&view.active_q).chain(&view.backoff_q);
-        let waiting: Vec<NamespacedName> = rows.map(|row| row.pod.key()).collect();
+        let queued: Vec<NamespacedName> = rows.map(|row| row.pod.key()).collect();
         let n_rejected = view.unschedulable_pods.len();
-        let objects: Vec<Object> = api.objects().iter().collect();
-        let pods = api.objects().pods.clone();
-        let mut simulator = Self::fresh(scheduler, api, other.now, None).with_transport(transport);
-        simulator.recording = InputLogHandle { shared: Some(tap), is_active, behind: 0 };
-        simulator.notes = notes;
-        simulator.controllers.clone_from(&other.controllers);
-        simulator.scenario.clone_from(&other.scenario);
-        simulator.configuration.clone_from(&other.configuration);
-        simulator.change_feed.clone_from(&other.change_feed);
-        for object in objects {
-            if object.kind() != Kind::Pod || !waiting.contains(&object.key()) {
-                simulator.handle(Input::Added(object));
+        let objects = self.api.objects().clone();
+        for object in objects.iter() {
+            if object.kind() != Kind::Pod || !queued.contains(&object.key()) {
+                self.handle(Input::Added(object));
             }
         }
-        if let Some(configuration) = &simulator.configuration {
+        if let Some(configuration) = &self.configuration {
             let configuration = configuration.to_string();
-            simulator.handle(Input::Command(Command::Configure { configuration }));
+            self.handle(Input::Command(Command::Configure { configuration }));
         }
-        for input in edit::scheduler::copy_weights(&simulator.scheduler, &other.scheduler) {
-            simulator.input(input);
+        for input in edit::scheduler::copy_weights(&self.scheduler, &previous) {
+            self.input(input);
         }
-        for (n, key) in waiting.iter().enumerate() {
+        for (n, key) in queued.iter().enumerate() {
             if n == n_rejected {
-                simulator.settle();
+                self.settle();
                 for _ in 0..2 * n_rejected {
-                    if !simulator.step_cycle() {
+                    if !self.step_cycle() {
                         break;
                     }
                 }
             }
-            simulator.now += TICK;
-            if let Some(pod) = pods.get(key) {
-                simulator.handle(Input::Added(Arc::clone(pod).into()));
+            self.now += TICK;
+            if let Some(pod) = objects.pods.get(key) {
+                self.handle(Input::Added(Arc::clone(pod).into()));
             }
         }
-        simulator.settle();
-        simulator
-    }
-
-    /// Like `restarted_with`, but in place, keeping the start time.
-    pub(super) fn restart_in_place(&mut self, scheduler: Scheduler, tap: SharedInputLog, is_active: bool) {
-        let (notes, transport) = (self.notes.take(), Arc::clone(&self.transport));
-        let start = self.start;
-        *self = Self::restarted_with(scheduler, self, (tap, is_active), transport, notes);
-        self.start = start;
-    }
-
-    /// Attaches an input log and continues recording after input number `behind`.
-    pub(super) fn attach_input_log(&mut self, tap: SharedInputLog, is_active: bool, behind: u64) {
-        self.recording = InputLogHandle { shared: Some(tap), is_active, behind };
+        self.settle();
     }
 
     /// Whether nothing is in flight: no cycle, binding, eviction or pod waiting at Permit.
@@ -247,31 +198,6 @@ impl Simulator {
             && !self.scheduler.has_background_work()
             && self.effects.is_empty()
             && self.api.next_timeout().is_none()
-    }
-
-    /// Creates a simulator without a cluster, whose inputs come from a recording.
-    pub(super) fn without_cluster(scheduler: Scheduler, start: Time, following: ReplayState) -> Self {
-        Self {
-            scheduler,
-            api: SandboxApi::default(),
-            now: start,
-            start,
-            effects: VecDeque::new(),
-            transport: Arc::new(NoTransport),
-            controllers: Controllers::default(),
-            scenario: None,
-            following: Some(following),
-            notes: None,
-            last_events: Vec::new(),
-            recording: InputLogHandle::default(),
-            configuration: None,
-            change_feed: None,
-        }
-    }
-
-    /// Returns the header for recordings of the retained inputs, if it differs from the session's.
-    pub fn input_log_header(&self) -> Option<Header> {
-        self.with_input_log(|tap| tap.header().cloned()).flatten()
     }
 
     /// Sets the transport for extender calls.
@@ -330,7 +256,7 @@ impl Simulator {
         &self.scheduler
     }
 
-    /// Returns the scheduler mutably, to drain its problems or toggle tracing.
+    /// Returns the scheduler mutably, to drain its internal errors or toggle tracing.
     pub fn scheduler_mut(&mut self) -> &mut Scheduler {
         &mut self.scheduler
     }
@@ -345,14 +271,9 @@ impl Simulator {
         self.now
     }
 
-    /// Returns the watch events of the last operation.
+    /// Returns the watch events of the last captured operation.
     pub fn last_events(&self) -> &[WatchEvent] {
         &self.last_events
-    }
-
-    /// Clears the watch events of the last operation.
-    pub fn forget_events(&mut self) {
-        self.last_events.clear();
     }
 
     /// Returns the time at which the simulation started.
@@ -396,116 +317,96 @@ impl Simulator {
     }
 
     fn handle(&mut self, input: Input) {
-        let recorded = (self.recording.is_active && self.recording.shared.is_some()).then(|| input.clone());
-        self.scheduler.handle(self.now, input);
-        let n_before = self.effects.len();
-        self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
-        let Some(input) = recorded else { return };
-        let (behind, effects) = (self.recording.behind, self.effects.range(n_before..));
-        let number =
-            self.recording.lock().map(|mut tap| tap.took(behind, self.now, input, effects, &self.scheduler));
-        self.recording.behind = number.unwrap_or(behind);
+        let mut log = self.input_log.as_mut().filter(|log| log.is_active);
+        self.effects.extend(handle_input(&mut self.scheduler, self.now, input, log.as_mut_slice()));
     }
 
-    /// Calls a function with the input log, if there is one.
-    pub(crate) fn with_input_log<R>(&self, ask: impl FnOnce(&InputLog) -> R) -> Option<R> {
-        self.recording.lock().map(|tap| ask(&tap))
+    /// Starts capturing watch events and extender responses. The next extender calls receive `responses` instead
+    /// of using the transport.
+    pub fn begin_capture(&mut self, responses: impl IntoIterator<Item = ExtenderAnswer>) {
+        self.capture =
+            Some(Capture { queued_responses: responses.into_iter().collect(), ..Capture::default() });
+        self.last_events.clear();
     }
 
-    /// Returns the number of inputs recorded by this simulator and its clones.
-    pub fn n_recorded(&self) -> u64 {
-        self.recording.lock().map_or(0, |tap| tap.inputs())
+    /// Stops capturing. Returns the extender responses; the watch events become [`Self::last_events`].
+    pub fn end_capture(&mut self) -> Vec<StoredResponse> {
+        let capture = self.capture.take().unwrap_or_default();
+        self.last_events = capture.events;
+        capture.responses
     }
 
-    /// Returns the number, in the recording, of the last input that the scheduler handled.
-    pub(super) fn last_recorded_input(&self) -> u64 {
-        self.recording.behind
-    }
-
-    /// Whether inputs are written to the input log, if there is one. False on a clone used for inspection.
-    pub(super) const fn is_recording(&self) -> bool {
-        self.recording.is_active
-    }
-
-    /// Runs a closure and captures the resulting watch events ([`Self::last_events`]). Does not change
-    /// whether inputs are recorded.
+    /// Runs a closure and captures the resulting watch events as [`Self::last_events`].
     pub fn capture_events<R>(&mut self, operation: impl FnOnce(&mut Self) -> R) -> R {
-        self.notes = Some(OperationCapture::default());
-        let outcome = operation(self);
-        self.last_events = self.notes.take().unwrap_or_default().events;
-        outcome
+        self.begin_capture([]);
+        let result = operation(self);
+        self.end_capture();
+        result
     }
 
-    /// Enables recording for a new operation, or disables it for one that is already recorded.
-    pub(super) fn set_recording(&mut self, is_active: bool) {
-        self.recording.is_active = is_active;
+    /// Locks the input log, if there is one, at this sandbox's position. Drop the guard before the sandbox handles
+    /// another input.
+    pub fn input_log(&self) -> Option<MutexGuard<'_, InputLog>> {
+        self.input_log.as_ref().map(SharedInputLog::lock)
     }
 
-    /// Sets the position in the recording after re-executing up to input number `input`.
-    pub(super) fn set_last_recorded_input(&mut self, input: u64) {
-        self.recording.behind = input;
+    /// Returns the handle to the input log, to attach, activate or reposition it.
+    pub const fn input_log_handle(&mut self) -> &mut Option<SharedInputLog> {
+        &mut self.input_log
     }
 
-    /// Adds a marker to the recording, if there is one.
+    /// Whether inputs are logged. False on a clone and while an operation is re-executed.
+    pub(crate) fn is_recording(&self) -> bool {
+        self.input_log.as_ref().is_some_and(|log| log.is_active)
+    }
+
+    /// Adds a marker to the input log, if there is one.
     pub fn mark(&mut self, name: &str) {
-        if let Some(mut tap) = self.recording.lock() {
-            tap.marker(self.recording.behind, self.now, name, &self.scheduler);
+        if let Some(log) = &mut self.input_log {
+            log.mark(self.now, MarkKind::Marker, name, &self.scheduler);
         }
     }
 
-    /// Adds a note to the recording, if there is one.
+    /// Adds a note to the input log, if there is one.
     pub fn note(&mut self, text: &str) {
-        if let Some(mut tap) = self.recording.lock() {
-            tap.note(self.recording.behind, self.now, text);
+        if let Some(log) = &mut self.input_log {
+            log.mark(self.now, MarkKind::Note, text, &self.scheduler);
         }
-    }
-
-    /// Returns the recorder's statistics and error, if a recording is being written.
-    pub fn recording_state(&self) -> Option<(RecorderStats, Option<String>)> {
-        let tap = self.recording.lock().filter(|tap| tap.is_writing())?;
-        Some((tap.stats(), tap.failure()))
-    }
-
-    /// Whether the input log contains every input since the start.
-    pub fn is_input_log_complete(&self) -> bool {
-        self.recording.lock().is_some_and(|tap| tap.is_whole())
-    }
-
-    /// Whether there is an input log from which a recording can be made later.
-    pub fn has_input_log(&self) -> bool {
-        self.recording.shared.is_some()
-    }
-
-    /// Starts a recording that contains all inputs since the session's start and all future ones.
-    ///
-    /// # Errors
-    /// Returns an error if the past inputs are no longer retained.
-    pub fn begin_recording(&mut self, to: InputLog) -> Result<(), TooLong> {
-        self.recording.lock().ok_or(TooLong)?.begin(to)
-    }
-
-    /// Stops the recording. Another one can be started later.
-    pub fn stop_recording(&mut self, reason: &str) {
-        if let Some(mut tap) = self.recording.lock() {
-            tap.stop(self.recording.behind, &self.scheduler, reason);
-        }
-    }
-
-    /// Saves the inputs since the session's start, without recording future ones.
-    ///
-    /// # Errors
-    /// Returns an error if the past inputs are no longer retained.
-    pub fn save_recording(&self, to: InputLog, reason: &str) -> Result<(), TooLong> {
-        let tap = self.recording.lock().ok_or(TooLong)?;
-        tap.save(to, self.recording.behind, &self.scheduler, reason)
     }
 
     /// Ends the recording, if there is one, with a final digest of the scheduler.
     pub fn finish_recording(&mut self, reason: &str) {
-        if let Some(mut tap) = self.recording.lock() {
-            tap.finish(self.recording.behind, &self.scheduler, reason);
+        if let Some(log) = self.input_log.take() {
+            log.lock().finish(&self.scheduler, reason);
         }
-        self.recording.shared = None;
+    }
+
+    /// Enables the change feed and marks the API as served.
+    pub fn enable_change_feed(&mut self) {
+        self.change_feed.is_enabled = true;
+        self.api.set_served();
+        self.controllers.touch_workloads();
+        self.settle();
+    }
+
+    /// Drains the change feed.
+    pub fn drain_change_feed(&mut self) -> Vec<FeedEntry> {
+        self.change_feed.drain()
+    }
+
+    /// Executes a client request at the current time.
+    ///
+    /// # Errors
+    /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
+    pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
+        self.now += TICK;
+        let result = workload_status::validate(&self.controllers, &self.api, request)
+            .and_then(|()| requests::execute(&mut self.api, request, self.now));
+        if result.is_ok() {
+            workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
+        }
+        self.settle();
+        result
     }
 
     /// Returns the time and description of the next timer.
@@ -544,7 +445,7 @@ impl Simulator {
         let Some((at, _)) = self.next_timeout() else { return false };
         // Always advance, even if the timer is not in the future.
         self.now = at.max(self.now + TICK);
-        self.process_timers();
+        self.fire_timers();
         true
     }
 
@@ -552,7 +453,7 @@ impl Simulator {
     pub fn advance_time_to(&mut self, to: Time) {
         if to > self.now {
             self.now = to;
-            self.process_timers();
+            self.fire_timers();
         }
     }
 
@@ -565,11 +466,6 @@ impl Simulator {
         self.now = self.now.max(to);
     }
 
-    /// Fires the timers that are due at the current time.
-    pub fn time_out(&mut self) {
-        self.process_timers();
-    }
-
     /// Applies an external change to the cluster without advancing time.
     pub fn apply_external_change<R>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> R) -> R {
         let changed = change(&mut self.api, self.now);
@@ -577,7 +473,8 @@ impl Simulator {
         changed
     }
 
-    fn process_timers(&mut self) {
+    /// Fires the timers that are due at the current time.
+    pub fn fire_timers(&mut self) {
         self.api.advance(self.now);
         self.controllers.advance(&mut self.api, self.now);
         self.settle();
@@ -602,7 +499,7 @@ impl Simulator {
     }
 
     /// Changes the cluster, then executes all resulting work.
-    pub(super) fn change<T>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> T) -> T {
+    pub(crate) fn change<T>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> T) -> T {
         self.now += TICK;
         let outcome = change(&mut self.api, self.now);
         self.settle();
@@ -610,7 +507,7 @@ impl Simulator {
     }
 
     /// Delivers watch events to the core and executes its effects until neither remain.
-    pub(super) fn settle(&mut self) {
+    pub fn settle(&mut self) {
         loop {
             self.deliver_events();
             self.controllers.reconcile(&mut self.api, self.now);
@@ -618,8 +515,8 @@ impl Simulator {
                 continue;
             }
             match self.effects.pop_front() {
-                Some(effect) => self.carry_out(effect),
-                None if self.change_feed.is_some()
+                Some(effect) => self.execute_effect(effect),
+                None if self.change_feed.is_enabled
                     && workload_status::publish(&mut self.controllers, &mut self.api, self.now) => {}
                 None => return,
             }
@@ -627,40 +524,39 @@ impl Simulator {
     }
 
     fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
-        let Some(notes) = &mut self.notes else { return self.transport.call(call) };
-        let answer = notes.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
-        notes.answers.push(Answered::new(call, answer.clone()));
-        answer
+        let Some(capture) = &mut self.capture else { return self.transport.call(call) };
+        let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
+        capture.responses.push(StoredResponse { request: RequestKey::new(call), response: response.clone() });
+        response
     }
 
     fn deliver_events(&mut self) {
         for event in self.api.take_events() {
-            if let Some(notes) = &mut self.notes {
-                notes.changed.push((event.object().kind(), event.object().key()));
-                notes.events.push(event.clone());
+            if let Some(capture) = &mut self.capture {
+                capture.events.push(event.clone());
             }
             self.controllers.observe(&event, &mut self.api, self.now);
             if let Some(scenario) = &mut self.scenario {
                 scenario.observe(&event, self.now);
             }
-            if let Some(change_feed) = &mut self.change_feed {
-                change_feed.log.push(FeedEntry::Object(event.clone()));
-            }
+            self.change_feed.push(|| FeedEntry::Object(event.clone()));
             self.handle(watch_input(event));
         }
-        self.report_documents();
+        for change in self.api.take_unstructured_changes() {
+            self.change_feed.push(|| FeedEntry::Document(change));
+        }
     }
 
-    fn carry_out(&mut self, Effect { id, kind }: Effect) {
+    fn execute_effect(&mut self, Effect { id, kind }: Effect) {
         let result = match kind {
-            EffectKind::Event(event) => return self.report_event(event),
+            EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
             EffectKind::CallExtender(call) => {
                 let answer = self.call_extender(&call);
                 self.handle(Input::ExtenderAnswered { id, answer });
                 return;
             }
             EffectKind::Write(write) => {
-                let result = crate::store::writes::execute(&mut self.api, &write, self.now);
+                let result = writes::execute(&mut self.api, &write, self.now);
                 self.deliver_events();
                 let result = result.map_err(ApiFailure::from);
                 self.handle(Input::Written { id, result });

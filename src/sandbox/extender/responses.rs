@@ -68,8 +68,8 @@ pub(crate) fn node(api: &ObjectStore, name: &Str) -> Arc<Node> {
     if let Some(node) = api.node(name) {
         return Arc::clone(node);
     }
-    let room = [("cpu", "64"), ("memory", "256Gi"), ("pods", "110")];
-    let room: ResourceList = room
+    let capacity = [("cpu", "64"), ("memory", "256Gi"), ("pods", "110")];
+    let capacity: ResourceList = capacity
         .into_iter()
         .filter_map(|(resource, amount)| Some((Str::from(resource), amount.parse::<Quantity>().ok()?)))
         .collect();
@@ -79,7 +79,7 @@ pub(crate) fn node(api: &ObjectStore, name: &Str) -> Arc<Node> {
             labels: [(Str::from(HOSTNAME), name.clone())].into(),
             ..ObjectMeta::default()
         },
-        status: NodeStatus { capacity: room.clone(), allocatable: room, ..NodeStatus::default() },
+        status: NodeStatus { capacity: capacity.clone(), allocatable: capacity, ..NodeStatus::default() },
         ..Node::default()
     })
 }
@@ -121,9 +121,9 @@ pub fn filter(rule: &Rule, nodes: &[Arc<Node>], by_name: bool, api: &ObjectStore
         items: passing.iter().map(|node| rewritten(rule, node)).collect(),
     });
     let mut text = format!("{} {}", kind.as_str(), or_dash(&names));
-    for (what, reasons) in [("failed", &failed), ("unresolvable", &unresolvable)] {
+    for (label, reasons) in [("failed", &failed), ("unresolvable", &unresolvable)] {
         for (node, reason) in reasons {
-            text.push_str(&format!("; {what} {node}: {reason}"));
+            text.push_str(&format!("; {label} {node}: {reason}"));
         }
     }
     let result = FilterResult {
@@ -170,9 +170,9 @@ pub(crate) fn preempt(
 ) -> BTreeMap<Str, MetaVictims> {
     let is_dropped =
         |name: &Str| rule.drop.as_ref().is_some_and(|drop| drop.has(name, &node(api, name).metadata.labels));
-    let kept = sent.iter().filter(|(name, _)| !is_dropped(name));
+    let remaining = sent.iter().filter(|(name, _)| !is_dropped(name));
     let mut candidates: BTreeMap<Str, MetaVictims> =
-        kept.map(|(name, victims)| (name.clone(), victims.clone())).collect();
+        remaining.map(|(name, victims)| (name.clone(), victims.clone())).collect();
     for (name, victims) in &rule.victims {
         let pods = victims.pods.iter().map(|pod| MetaPod { uid: uid_of(api, pod) }).collect();
         candidates.insert(name.clone(), MetaVictims { pods, num_pdb_violations: victims.pdb_violations });
