@@ -14,8 +14,8 @@ use tokio::sync::oneshot;
 
 use schedscope_api::Kind;
 use schedscope_api::watch::WatchEvent;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::change_feed::FeedEntry;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::requests::{ClientRequest, RequestResult, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
@@ -137,8 +137,8 @@ impl Publisher {
     }
 
     /// Brings the watch cache up to date: applies `feed`, or reloads the sandbox if `n_restores` has changed.
-    pub fn publish(&mut self, simulator: &Simulator, feed: Vec<FeedEntry>, n_restores: u64) {
-        let (api, now) = (simulator.api(), simulator.now());
+    pub fn publish(&mut self, sandbox: &Sandbox, feed: Vec<FeedEntry>, n_restores: u64) {
+        let (api, now) = (sandbox.api(), sandbox.now());
         if n_restores == self.n_restores && feed.is_empty() && self.cache.now() == now {
             return;
         }

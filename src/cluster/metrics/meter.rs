@@ -61,13 +61,13 @@ impl SchedulerMeter {
     }
 
     fn bound(&self, measurement: Measurement<'_>, profile: &str) {
-        let Measurement::Bound { attempts, first_tried, was_flushed, since, .. } = measurement else {
+        let Measurement::Bound { attempts, since_first_attempt, was_flushed, since, .. } = measurement else {
             return;
         };
         let registry = &self.registry;
         self.attempt(profile, "scheduled", since);
         registry.observe(Metric::PodSchedulingAttempts, &[], f64::from(attempts));
-        if let Some(duration) = first_tried {
+        if let Some(duration) = since_first_attempt {
             let label = if attempts >= MAX_ATTEMPTS_LABEL {
                 format!("{MAX_ATTEMPTS_LABEL}+")
             } else {
@@ -141,7 +141,7 @@ impl Meter for SchedulerMeter {
             Measurement::PermitWait { code, since } => {
                 self.time(Metric::PermitWaitDurationSeconds, &[code.as_str()], since);
             }
-            Measurement::PreemptionTried => registry.add(Metric::PreemptionAttemptsTotal, &[], 1.0),
+            Measurement::PreemptionAttempted => registry.add(Metric::PreemptionAttemptsTotal, &[], 1.0),
             Measurement::PreemptionVictims { preemptor, node, n } => {
                 registry.observe(Metric::PreemptionVictims, &[], n as f64);
                 tracing::info!(v = 2, preemptor, node, numVictims = n, "Start the preemption asynchronously");
