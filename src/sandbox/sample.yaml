@@ -1,6 +1,6 @@
 # The sample cluster: 12 nodes in 3 zones, 43 running pods, and 15 pending pods that show every outcome.
-# It is an ordinary manifest: `schedscope sandbox -f` reads files like this one. What is said of a pending pod holds
-# for the pod by itself, and "then" for the whole queue worked off in order of priority.
+# It is an ordinary manifest for `schedscope sandbox -f`. The comment on a pending pod describes the result of scheduling
+# it alone; "In a full run" describes the result when the whole queue is scheduled in priority order.
 apiVersion: v1
 kind: List
 items:
@@ -12,7 +12,7 @@ items:
 - {apiVersion: v1, kind: Namespace, metadata: {name: monitoring}}
 - {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 
-# ---- Priorities: the platform before the shop's critical path before everything else; batch work comes last.
+# ---- PriorityClasses, highest first: the platform, the shop's critical path, the default, batch jobs.
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: platform}, value: 100000}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: critical}, value: 10000}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: patient}, value: 5000, preemptionPolicy: Never}
@@ -20,7 +20,7 @@ items:
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: batch}, value: 100}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: best-effort}, value: 10}
 
-# The import must not be disturbed now: it has one pod and needs one.
+# This budget allows no disruption: the import has one pod and requires one.
 - apiVersion: policy/v1
   kind: PodDisruptionBudget
   metadata: {name: import, namespace: batch}
@@ -28,7 +28,7 @@ items:
   status: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1}
 
 # ---- Nodes
-# The control plane keeps to itself.
+# The control plane node is tainted.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -74,7 +74,7 @@ items:
     capacity: {cpu: "4", memory: 16Gi, ephemeral-storage: 100Gi, pods: "110"}
     allocatable: {cpu: 3920m, memory: 14848Mi, ephemeral-storage: 90Gi, pods: "110"}
     conditions: [{type: Ready, status: "True", reason: KubeletReady}]
-# Four GPUs, for those who ask for them.
+# Four GPUs, for pods that request them.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -92,7 +92,7 @@ items:
     capacity: {cpu: "16", memory: 64Gi, ephemeral-storage: 100Gi, pods: "110", example.com/gpu: "4"}
     allocatable: {cpu: 15890m, memory: 60Gi, ephemeral-storage: 90Gi, pods: "110", example.com/gpu: "4"}
     conditions: [{type: Ready, status: "True", reason: KubeletReady}]
-# b-1 and b-2 are alike in every way, which makes ties.
+# b-1 and b-2 are identical, which produces ties.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -125,7 +125,7 @@ items:
     conditions: [{type: Ready, status: "True", reason: KubeletReady}]
     images:
     - {names: ["registry.example.com/shop/web:5.12.0"], sizeBytes: 184000000}
-# b-3 and c-4 are for the databases.
+# b-3 and c-4 are reserved for databases.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -143,7 +143,7 @@ items:
     capacity: {cpu: "8", memory: 64Gi, ephemeral-storage: 100Gi, pods: "110"}
     allocatable: {cpu: 7910m, memory: 60Gi, ephemeral-storage: 90Gi, pods: "110"}
     conditions: [{type: Ready, status: "True", reason: KubeletReady}]
-# Cordoned: somebody is about to replace its disk.
+# Cordoned for a disk replacement.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -176,7 +176,7 @@ items:
     conditions: [{type: Ready, status: "True", reason: KubeletReady}]
     images:
     - {names: ["registry.example.com/shop/web:5.12.0"], sizeBytes: 184000000}
-# A fast disk, and the large image of the search is here already.
+# Has a fast disk, and the large search image is already pulled.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -194,7 +194,7 @@ items:
     images:
     - {names: ["registry.example.com/shop/search:2.4.1"], sizeBytes: 912000000}
     - {names: ["registry.example.com/shop/web:5.12.0"], sizeBytes: 184000000}
-# A spot instance: avoided where another node will do.
+# A spot instance, which is avoided if another node is feasible.
 - apiVersion: v1
   kind: Node
   metadata:
@@ -690,7 +690,7 @@ items:
     - {name: nightly, image: "registry.example.com/batch/nightly:1.0.0", resources: {requests: {cpu: 500m, memory: 1Gi}}}
   status: {phase: Running, startTime: "2025-12-31T23:03:00Z"}
 
-# Terminating: it goes after 20 seconds.
+# Terminating: removed after 20 seconds.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -728,7 +728,7 @@ items:
 
 # ---- Pending pods
 
-# Fits at once: meant for b-4 alone, as the pods of a DaemonSet are, and tolerates that it is cordoned.
+# Schedulable: targets only b-4, like a DaemonSet pod, and tolerates the cordon.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -742,8 +742,8 @@ items:
     containers:
     - {name: log-agent, image: "registry.example.com/kube-system/log-agent:1.0.0", resources: {requests: {cpu: 100m, memory: 128Mi}}}
 
-# Preempts: in zone eu-1a either a-2 without import-1 or a-3 without nightly-1 has room. import-1 matters less,
-# but its disruption budget is used up: nightly-1 goes. Then: bound to a-3 when that is gone, after 3 seconds.
+# Preempts: in zone eu-1a, it fits on a-2 without import-1 or on a-3 without nightly-1. import-1 has a lower priority,
+# but its budget allows no disruption, so nightly-1 is evicted. In a full run: bound to a-3 after 3 seconds.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -756,7 +756,7 @@ items:
     containers:
     - {name: checkout, image: "registry.example.com/shop/checkout:1.0.0", resources: {requests: {cpu: 2500m, memory: 2Gi}}}
 
-# Would have to preempt and may not: its class has preemptionPolicy Never.
+# Requires preemption, but its PriorityClass has preemptionPolicy Never.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -768,7 +768,7 @@ items:
     containers:
     - {name: urgent, image: "registry.example.com/ml/urgent:1.0.0", resources: {requests: {cpu: 3500m, memory: 4Gi}}}
 
-# Fits at once, with a clear winner: c-2 has the disk that it prefers and the image that it needs.
+# Schedulable, with a clear winner: c-2 has the preferred disk and the image.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -780,7 +780,7 @@ items:
     containers:
     - {name: search, image: "registry.example.com/shop/search:2.4.1", resources: {requests: {cpu: 500m, memory: 1Gi}}}
 
-# Fits at once, with a tie: b-1 and b-2 have the same total.
+# Schedulable, with a tie: b-1 and b-2 have the same total score.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -791,7 +791,7 @@ items:
     containers:
     - {name: cart, image: "registry.example.com/shop/cart:1.0.0", resources: {requests: {cpu: 500m, memory: 512Mi}}}
 
-# Fits at once, on seven nodes. Then: on that of the twins which cart-4 has left alone.
+# Schedulable on seven nodes. In a full run: bound to b-1 or b-2, whichever was not selected for cart-4.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -801,7 +801,7 @@ items:
     containers:
     - {name: web, image: "registry.example.com/shop/web:5.12.0", resources: {requests: {cpu: 500m, memory: 512Mi}}}
 
-# Fits at once, though nobody would miss it.
+# Schedulable, with a low priority.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -813,7 +813,7 @@ items:
     containers:
     - {name: nightly, image: "registry.example.com/batch/nightly:1.0.0", resources: {requests: {cpu: 250m, memory: 512Mi}}}
 
-# Fits at once, on one node: of the two for databases b-3 lacks memory.
+# Schedulable on one node: b-3, the other database node, has insufficient memory.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -826,7 +826,7 @@ items:
     containers:
     - {name: redis, image: "registry.example.com/db/redis:1.0.0", resources: {requests: {cpu: 2, memory: 24Gi}}}
 
-# Fits at once, on the one node with GPUs.
+# Schedulable on the only node with GPUs.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -837,7 +837,7 @@ items:
     containers:
     - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 4, memory: 16Gi, example.com/gpu: "2"}, limits: {example.com/gpu: "2"}}}
 
-# Would fit by itself. Then: train-1 was first, and one GPU is left.
+# Schedulable alone. In a full run: train-1 is scheduled first, which leaves only one GPU.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -848,7 +848,7 @@ items:
     containers:
     - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 4, memory: 8Gi, example.com/gpu: "2"}, limits: {example.com/gpu: "2"}}}
 
-# Fits only after another leaves. Then: report-1 is gone after 20 seconds, and c-1 has room.
+# Schedulable only after a pod is removed. In a full run: fits on c-1 when report-1 is removed after 20 seconds.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -860,7 +860,7 @@ items:
     containers:
     - {name: report, image: "registry.example.com/batch/report:1.0.0", resources: {requests: {cpu: 3, memory: 4Gi}}}
 
-# Gated: nobody tries it before the gate is taken away.
+# Gated: not tried until its scheduling gate is removed.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -872,7 +872,7 @@ items:
     containers:
     - {name: release, image: "registry.example.com/batch/release:1.0.0", resources: {requests: {cpu: 500m, memory: 256Mi}}}
 
-# Unschedulable for four reasons at once: cordoned, tainted, in the wrong zone, too little cpu.
+# Unschedulable for four reasons: nodes are cordoned, tainted, in another zone, or have insufficient cpu.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -884,7 +884,7 @@ items:
     containers:
     - {name: legacy, image: "registry.example.com/shop/legacy:1.0.0", resources: {requests: {cpu: 6, memory: 4Gi}}}
 
-# Unschedulable: node-exporter-1 has the host port on c-2 already.
+# Unschedulable: node-exporter-1 already uses the host port on c-2.
 - apiVersion: v1
   kind: Pod
   metadata:
@@ -896,7 +896,7 @@ items:
     containers:
     - {name: node-exporter, image: "registry.example.com/monitoring/node-exporter:1.0.0", resources: {requests: {cpu: 100m, memory: 64Mi}}, ports: [{containerPort: 9100, hostPort: 9100}]}
 
-# Unschedulable: no node has such a disk.
+# Unschedulable: no node has the requested disk.
 - apiVersion: v1
   kind: Pod
   metadata:
