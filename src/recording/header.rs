@@ -8,7 +8,7 @@ use schedscope_api::{Duration, Time};
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
-use schedscope_scheduler::turns::TaskMode;
+use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 
 /// The version of the format that is written.
@@ -116,7 +116,7 @@ impl Header {
             redacted: false,
             seed: options.seed,
             tie_break: tie_break_text(options.tie_break).to_owned(),
-            turns: turns_text(options.turns).to_owned(),
+            turns: task_mode_text(options.task_mode).to_owned(),
             parallelism: options.parallelism,
             batching: options.is_batching,
             grouping: options.is_grouping,
@@ -129,10 +129,10 @@ impl Header {
             },
             gates: config.gates.changed().map(|(gate, on)| (gate.to_string(), on)).collect(),
             left_out: config.left_out.clone(),
-            configuration: without_keys(config.document.to_document()),
+            configuration: without_connection_settings(config.document.to_document()),
         };
-        let read = header.configuration(&|_| true)?;
-        if read.profiles == config.profiles && read.gates == config.gates {
+        let reloaded = header.configuration(&|_| true)?;
+        if reloaded.profiles == config.profiles && reloaded.gates == config.gates {
             Ok(header)
         } else {
             Err(HeaderError::RoundTripMismatch)
@@ -154,7 +154,7 @@ impl Header {
     /// Returns an error if this build cannot read the gates or the configuration.
     pub fn configuration(&self, has_plugin: &dyn Fn(&str) -> bool) -> Result<SchedulerConfig, HeaderError> {
         let gates = self.feature_gates()?;
-        let has_plugin = |name: &str| has_plugin(name) && self.left_out.iter().all(|out| out != name);
+        let has_plugin = |name: &str| has_plugin(name) && self.left_out.iter().all(|omitted| omitted != name);
         let text = self.configuration.to_string();
         SchedulerConfig::load(&text, LoadOptions { gates: &gates, has_plugin: &has_plugin })
             .map_err(|diagnostics| HeaderError::Configuration(diagnostics.to_string()))
@@ -188,7 +188,7 @@ impl Header {
                 TieBreak::Random
             },
             parallelism: self.parallelism,
-            turns: if self.turns == turns_text(TaskMode::OnCommand) {
+            task_mode: if self.turns == task_mode_text(TaskMode::OnCommand) {
                 TaskMode::OnCommand
             } else {
                 TaskMode::AtOnce
@@ -244,8 +244,8 @@ const fn tie_break_text(tie_break: TieBreak) -> &'static str {
     }
 }
 
-const fn turns_text(turns: TaskMode) -> &'static str {
-    match turns {
+const fn task_mode_text(mode: TaskMode) -> &'static str {
+    match mode {
         TaskMode::AtOnce => "atOnce",
         TaskMode::OnCommand => "onCommand",
     }
@@ -253,7 +253,7 @@ const fn turns_text(turns: TaskMode) -> &'static str {
 
 /// Removes the API server connection, leader election and extender TLS settings from a configuration. A
 /// replay makes no network calls.
-pub fn without_keys(mut document: Value) -> Value {
+pub fn without_connection_settings(mut document: Value) -> Value {
     if let Value::Object(fields) = &mut document {
         fields.shift_remove("clientConnection");
         fields.shift_remove("leaderElection");

@@ -3,6 +3,15 @@
 //! Each file or directory holds one plugin and starts with a description of its behavior. Plugins do not
 //! import each other; shared code is in [`helper`]. [`registry`] lists the available plugins.
 
+/// Implements the `as_*` methods of [`Plugin`](crate::framework::Plugin) for the listed extension points.
+macro_rules! implements {
+    ($($method:ident: $point:ident),+ $(,)?) => {
+        $(fn $method(&self) -> Option<&dyn $point> {
+            Some(self)
+        })+
+    };
+}
+
 pub mod default_binder;
 pub mod default_preemption;
 pub mod dynamic_resources;
@@ -12,7 +21,7 @@ pub mod gang_scheduling;
 pub mod helper;
 pub mod image_locality;
 pub mod inter_pod_affinity;
-pub mod names;
+
 pub mod node_affinity;
 pub mod node_declared_features;
 pub mod node_name;
@@ -30,3 +39,5 @@ pub mod topology_placement;
 pub mod volume_binding;
 pub mod volume_restrictions;
 pub mod volume_zone;
+
+pub use crate::config::plugin_names as names;

@@ -5,21 +5,21 @@
 
 use std::sync::Arc;
 
+use crate::config::FeatureGates;
 use crate::config::plugin_args::ResourceSpec;
-use crate::config::{FeatureGates, Gate};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
 use crate::framework::{Handle, NodeInfo, RequestOptions, Resource};
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
-    is_dra_extended_resource_name, node_matches,
+    is_dra_extended_resource_name, node_matches, selector_cache,
 };
 use schedscope_api::Str;
-use schedscope_api::objects::{DeviceClass, Node, Pod, ResourceList};
+use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
 
 /// The amounts of one resource on one node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Amounts {
     /// The requested amount, including the incoming pod.
     pub requested: i64,
@@ -27,14 +27,7 @@ pub(super) struct Amounts {
     pub allocated: i64,
     /// The allocatable amount. Never 0.
     pub allocatable: i64,
-    /// The resource's weight.
     pub weight: i64,
-}
-
-impl Amounts {
-    const fn none(weight: i64) -> Self {
-        Self { requested: 0, allocated: 0, allocatable: 0, weight }
-    }
 }
 
 /// The scored resources and the options for computing their amounts.
@@ -98,10 +91,7 @@ impl ResourceAllocationScorer {
             weight: spec.weight,
             is_scalar: is_scalar_resource_name(&spec.name),
         };
-        let selectors = SelectorCache::new(schedscope_cel::Features {
-            consumable_capacity: gates.is_enabled(Gate::DRAConsumableCapacity),
-            list_type_attributes: gates.is_enabled(Gate::DRAListTypeAttributes),
-        });
+        let selectors = selector_cache(gates);
         Self { resources: resources.iter().map(scored).collect(), options, use_requested, selectors }
     }
 
@@ -163,8 +153,11 @@ impl ResourceAllocationScorer {
         pods: impl Iterator<Item = &'a Pod>,
         nodes: &[Arc<NodeInfo>],
     ) -> Vec<Amounts> {
-        let mut sums: Vec<Amounts> =
-            self.resources.iter().map(|resource| Amounts::none(resource.weight)).collect();
+        let mut sums: Vec<Amounts> = self
+            .resources
+            .iter()
+            .map(|resource| Amounts { weight: resource.weight, ..Amounts::default() })
+            .collect();
         for pod in pods {
             for (sum, request) in sums.iter_mut().zip(self.requests_of(pod)) {
                 sum.requested = sum.requested.wrapping_add(request);
@@ -194,34 +187,25 @@ impl ResourceAllocationScorer {
         resource: &ScoredResource,
         devices: Option<&ScoredDevices>,
     ) -> (i64, i64) {
-        let (has, requested) = (node.allocatable(), node.requested());
-        let taken = if self.use_requested { requested } else { node.non_zero_requested() };
+        let (allocatable, requested) = (node.allocatable(), node.requested());
+        let used = if self.use_requested { requested } else { node.non_zero_requested() };
         let scalar = |amounts: &Resource| amounts.scalar_resources.get(&resource.name).copied().unwrap_or(0);
         match resource.amount {
-            ScoredAmount::Cpu => (has.milli_cpu, taken.milli_cpu),
-            ScoredAmount::Memory => (has.memory, taken.memory),
-            ScoredAmount::EphemeralStorage => (has.ephemeral_storage, requested.ephemeral_storage),
-            ScoredAmount::Scalar => match devices.filter(|_| scalar(has) == 0) {
-                Some(devices) => self.of_devices(devices, node, &resource.name),
-                None => (scalar(has), scalar(requested)),
+            ScoredAmount::Cpu => (allocatable.milli_cpu, used.milli_cpu),
+            ScoredAmount::Memory => (allocatable.memory, used.memory),
+            ScoredAmount::EphemeralStorage => (allocatable.ephemeral_storage, requested.ephemeral_storage),
+            ScoredAmount::Scalar => match devices.filter(|_| scalar(allocatable) == 0) {
+                Some(devices) => self.count_devices(devices, node, &resource.name).unwrap_or((0, 0)),
+                None => (scalar(allocatable), scalar(requested)),
             },
         }
     }
 
-    /// Returns the total and allocated number of the node's devices that back a resource, or `(0, 0)` if they
-    /// cannot be determined (`calculateDRAExtendedResourceAllocatableRequest`).
-    fn of_devices(&self, devices: &ScoredDevices, node: &NodeInfo, resource: &str) -> (i64, i64) {
+    /// Returns the total and allocated number of the node's devices that back a resource, or `None` if a selector
+    /// fails (`calculateDRAExtendedResourceAllocatableRequest`).
+    fn count_devices(&self, devices: &ScoredDevices, node: &NodeInfo, resource: &str) -> Option<(i64, i64)> {
         // DIVERGES: kube-scheduler exits where NodeResourcesBalancedAllocation scores devices of a class with selectors.
-        let (Some(class), Some(node)) = (devices.classes.class(resource), node.node()) else { return (0, 0) };
-        self.count_devices(devices, node, class).unwrap_or((0, 0))
-    }
-
-    fn count_devices(
-        &self,
-        devices: &ScoredDevices,
-        node: &Node,
-        class: &DeviceClass,
-    ) -> Result<(i64, i64), String> {
+        let (class, node) = (devices.classes.class(resource)?, node.node()?);
         let (mut capacity, mut allocated) = (0, 0);
         for slice in devices.slices.for_node(node.name()) {
             let spec = &slice.slice.spec;
@@ -231,13 +215,13 @@ impl ResourceAllocationScorer {
             if !is_per_device
                 && (is_named || selector.is_some())
                 && spec.all_nodes != Some(true)
-                && !node_matches(node, name, None, selector)?
+                && !node_matches(node, name, None, selector).ok()?
             {
                 continue;
             }
             let in_use = devices.allocated.pool(&PoolId::of(&slice.slice));
             for (index, device) in spec.devices.iter().enumerate() {
-                if is_per_device && !device_matches(node, device)? {
+                if is_per_device && !device_matches(node, device).ok()? {
                     continue;
                 }
                 if self.is_of_class(slice, index, class)? {
@@ -248,17 +232,17 @@ impl ResourceAllocationScorer {
                 }
             }
         }
-        Ok((capacity, allocated))
+        Some((capacity, allocated))
     }
 
-    fn is_of_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Result<bool, String> {
+    /// Whether the device matches all selectors of the class, or `None` if one of them fails.
+    fn is_of_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Option<bool> {
         for selector in class.spec.selectors.iter().filter_map(|selector| selector.cel.as_ref()) {
-            let selector = self.selectors.get_or_compile(&selector.expression);
-            let selector = selector.map_err(|error| error.to_string())?;
-            if !slice.matches_as_whole(index, &selector).map_err(|error| error.to_string())? {
-                return Ok(false);
+            let selector = self.selectors.get_or_compile(&selector.expression).ok()?;
+            if !slice.matches_as_whole(index, &selector).ok()? {
+                return Some(false);
             }
         }
-        Ok(true)
+        Some(true)
     }
 }

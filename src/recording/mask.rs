@@ -1,0 +1,266 @@
+//! Masks potentially sensitive fields of objects before they are recorded.
+//!
+//! Fields that the scheduler never reads (managedFields, env, args, data) are already dropped when an object
+//! is loaded. The remaining free text is in annotations and volume options. Plugins read a few annotations;
+//! every other value is replaced by its digest. The scheduler only checks whether those values changed, which
+//! the digest preserves.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde_json::{Map, Value};
+
+use schedscope_api::objects::{Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
+use schedscope_api::{Digest, Object, Str, Url};
+
+/// Annotations that plugins of kube-scheduler read.
+pub const READ_ANNOTATIONS: &[&str] = &[
+    "pv.kubernetes.io/bind-completed",
+    "pv.kubernetes.io/bound-by-controller",
+    "pv.kubernetes.io/migrated-to",
+    "pv.kubernetes.io/provisioned-by",
+    "resource.kubernetes.io/extended-resource-claim",
+    "resource.kubernetes.io/pod-claim-name",
+    "storage.alpha.kubernetes.io/migrated-plugins",
+    "volume.beta.kubernetes.io/storage-class",
+    "volume.beta.kubernetes.io/storage-provisioner",
+    "volume.kubernetes.io/selected-node",
+    "volume.kubernetes.io/storage-provisioner",
+];
+
+/// The prefix of a masked value, followed by its digest.
+const MASK_PREFIX: &str = "hidden:";
+
+/// Options for masking objects.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Masking {
+    /// Annotations to preserve in addition to [`READ_ANNOTATIONS`], for custom plugins.
+    pub preserved_annotations: BTreeSet<String>,
+}
+
+impl Masking {
+    /// Returns the object in its masked form, for recording.
+    pub fn object<'a>(&self, object: &'a Object) -> Cow<'a, Object> {
+        let masks_annotations = self.has_unmasked_annotations(&object.metadata().annotations);
+        let masks_volumes = matches!(object, Object::Pod(pod) if has_unmasked_options(pod));
+        let masks_parameters = has_unmasked_parameters(object);
+        // The metadata that a template copies to its claims.
+        let masks_template = matches!(object, Object::ResourceClaimTemplate(template)
+            if self.has_unmasked_annotations(&template.spec.metadata.annotations));
+        let masks_runtime_fields = has_runtime_fields(object);
+        let masks_urls = has_url_credentials(object);
+        if !(masks_annotations
+            || masks_volumes
+            || masks_parameters
+            || masks_template
+            || masks_runtime_fields
+            || masks_urls)
+        {
+            return Cow::Borrowed(object);
+        }
+        let mut object = object.clone();
+        if masks_annotations {
+            self.mask_annotations(object.metadata_mut());
+        }
+        if masks_volumes && let Object::Pod(pod) = &mut object {
+            mask_options(Arc::make_mut(pod));
+        }
+        if masks_parameters {
+            mask_parameters(&mut object);
+        }
+        if masks_urls {
+            redact_urls(&mut object);
+        }
+        if masks_runtime_fields {
+            mask_runtime_fields(&mut object);
+        }
+        if masks_template && let Object::ResourceClaimTemplate(template) = &mut object {
+            self.mask_annotations(&mut Arc::make_mut(template).spec.metadata);
+        }
+        Cow::Owned(object)
+    }
+
+    fn preserves(&self, key: &str) -> bool {
+        READ_ANNOTATIONS.contains(&key) || self.preserved_annotations.contains(key)
+    }
+
+    fn has_unmasked_annotations(&self, annotations: &Labels) -> bool {
+        annotations.iter().any(|(key, text)| !self.preserves(key) && !is_masked(text))
+    }
+
+    fn mask_annotations(&self, metadata: &mut ObjectMeta) {
+        for (key, text) in &mut metadata.annotations {
+            if !self.preserves(key) && !is_masked(text) {
+                *text = Str::from(masked(text));
+            }
+        }
+    }
+}
+
+/// Returns whether an object has fields that only kubelets and controllers read.
+fn has_runtime_fields(object: &Object) -> bool {
+    match object {
+        Object::Pod(pod) => pod.spec.restart_policy.is_some(),
+        Object::PodDisruptionBudget(budget) => {
+            let status = &budget.status;
+            budget.spec.unhealthy_pod_eviction_policy.is_some()
+                || [status.current_healthy, status.desired_healthy, status.expected_pods] != [0; 3]
+        }
+        _ => false,
+    }
+}
+
+fn mask_runtime_fields(object: &mut Object) {
+    match object {
+        Object::Pod(pod) => Arc::make_mut(pod).spec.restart_policy = None,
+        Object::PodDisruptionBudget(budget) => {
+            let budget = Arc::make_mut(budget);
+            budget.spec.unhealthy_pod_eviction_policy = None;
+            budget.status.current_healthy = 0;
+            budget.status.desired_healthy = 0;
+            budget.status.expected_pods = 0;
+        }
+        _ => {}
+    }
+}
+
+/// Returns whether a value is already masked.
+fn is_masked(text: &str) -> bool {
+    text.strip_prefix(MASK_PREFIX)
+        .is_some_and(|digits| digits.len() == 16 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
+fn masked(text: &str) -> String {
+    format!("{MASK_PREFIX}{:016x}", Digest::new().str(text).finish())
+}
+
+/// The fields of volume sources that hold a URL.
+const URLS: &[(&str, &str)] = &[("gitRepo", "repository"), ("azureDisk", "diskURI"), ("scaleIO", "gateway")];
+
+/// Returns the redacted URL if the value is a URL with credentials.
+fn redacted_url(value: &Value) -> Option<Value> {
+    let url = Url::from(value.as_str()?);
+    (url.redacted() != url.expose_secret()).then(|| url.redacted().into())
+}
+
+fn has_url_credentials(object: &Object) -> bool {
+    let has_credentials = |source: Option<&Value>, field: &str| {
+        source.and_then(|source| source.get(field)).and_then(redacted_url).is_some()
+    };
+    match object {
+        Object::Pod(pod) => (pod.spec.volumes.iter())
+            .any(|volume| URLS.iter().any(|(source, field)| has_credentials(volume.get(*source), field))),
+        Object::PersistentVolume(volume) => has_credentials(volume.spec.azure_disk.as_ref(), "diskURI"),
+        _ => false,
+    }
+}
+
+fn redact_urls(object: &mut Object) {
+    let redact = |source: Option<&mut Value>, field: &str| {
+        if let Some(url) = source.and_then(|source| source.get_mut(field))
+            && let Some(redacted) = redacted_url(url)
+        {
+            *url = redacted;
+        }
+    };
+    match object {
+        Object::Pod(pod) => {
+            for volume in &mut Arc::make_mut(pod).spec.volumes {
+                URLS.iter().for_each(|(source, field)| redact(volume.get_mut(*source), field));
+            }
+        }
+        Object::PersistentVolume(volume) => redact(Arc::make_mut(volume).spec.azure_disk.as_mut(), "diskURI"),
+        _ => {}
+    }
+}
+
+/// Volume sources and their fields that hold driver-specific options.
+const OPTIONS: &[(&str, &str)] = &[("csi", "volumeAttributes"), ("flexVolume", "options")];
+
+fn has_unmasked_options(pod: &Pod) -> bool {
+    pod.spec.volumes.iter().any(|volume| {
+        OPTIONS.iter().any(|(source, options)| {
+            let options = volume.get(*source).and_then(|source| source.get(*options));
+            options.and_then(Value::as_object).is_some_and(has_unmasked_values)
+        }) || volume
+            .get("ephemeral")
+            .and_then(|source| source.pointer(TEMPLATE_ANNOTATIONS))
+            .and_then(Value::as_object)
+            .is_some_and(has_unmasked_values)
+    })
+}
+
+/// JSON pointer to the annotations in an ephemeral volume's claim template.
+const TEMPLATE_ANNOTATIONS: &str = "/volumeClaimTemplate/metadata/annotations";
+
+fn has_unmasked_values(options: &Map<String, Value>) -> bool {
+    options.values().any(|value| !value.as_str().is_some_and(is_masked))
+}
+
+fn mask_options(pod: &mut Pod) {
+    for volume in &mut pod.spec.volumes {
+        for (source, options) in OPTIONS {
+            mask_all(volume.get_mut(*source).and_then(|source| source.get_mut(*options)));
+        }
+        mask_all(volume.get_mut("ephemeral").and_then(|source| source.pointer_mut(TEMPLATE_ANNOTATIONS)));
+    }
+}
+
+fn mask_all(options: Option<&mut Value>) {
+    let Some(options) = options.and_then(Value::as_object_mut) else { return };
+    for value in options.values_mut().filter(|value| !value.as_str().is_some_and(is_masked)) {
+        *value = Value::String(match &*value {
+            Value::String(text) => masked(text),
+            other => masked(&other.to_string()),
+        });
+    }
+}
+
+/// Returns whether an object has unmasked opaque device parameters. They may contain anything, and the
+/// scheduler only copies them.
+fn has_unmasked_parameters(object: &Object) -> bool {
+    let is_unmasked = |opaque: &Option<OpaqueDeviceConfiguration>| {
+        let parameters = opaque.as_ref().map(|opaque| &opaque.parameters);
+        parameters
+            .is_some_and(|parameters| !parameters.is_null() && !parameters.as_str().is_some_and(is_masked))
+    };
+    match object {
+        Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_unmasked(&config.opaque)),
+        Object::ResourceClaim(claim) => {
+            let allocation = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.config);
+            claim.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
+                || allocation.into_iter().any(|config| is_unmasked(&config.opaque))
+        }
+        Object::ResourceClaimTemplate(template) => {
+            template.spec.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
+        }
+        _ => false,
+    }
+}
+
+fn mask_parameters(object: &mut Object) {
+    let mask = |opaque: &mut Option<OpaqueDeviceConfiguration>| {
+        let Some(opaque) = opaque else { return };
+        if !opaque.parameters.is_null() && !opaque.parameters.as_str().is_some_and(is_masked) {
+            opaque.parameters = Value::String(masked(&opaque.parameters.to_string()));
+        }
+    };
+    match object {
+        Object::DeviceClass(class) => {
+            Arc::make_mut(class).spec.config.iter_mut().for_each(|config| mask(&mut config.opaque));
+        }
+        Object::ResourceClaim(claim) => {
+            let claim = Arc::make_mut(claim);
+            claim.spec.devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
+            if let Some(allocation) = &mut claim.status.allocation {
+                allocation.devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
+            }
+        }
+        Object::ResourceClaimTemplate(template) => {
+            let devices = &mut Arc::make_mut(template).spec.spec.devices;
+            devices.config.iter_mut().for_each(|config| mask(&mut config.opaque));
+        }
+        _ => {}
+    }
+}
