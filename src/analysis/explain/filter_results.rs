@@ -5,7 +5,7 @@
 use schedscope_api::objects::{Node, Pod, Taint};
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::framework::{Code, HostPort, HostPortInfo, NodeInfo, PodInfo, Status, host_ports};
-use schedscope_scheduler::plugins::helper::taints::repels;
+use schedscope_scheduler::plugins::helper::taints::blocks_scheduling;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -140,7 +140,7 @@ fn fit_rejected(pod: &PodInfo, node: &NodeInfo, status: &Status) -> ExplanationP
 }
 
 fn hard_taints(node: &Node) -> impl Iterator<Item = &Taint> {
-    node.spec.taints.iter().filter(|taint| repels(taint))
+    node.spec.taints.iter().filter(|taint| blocks_scheduling(taint))
 }
 
 fn taint_rejected(pod: &PodInfo, node: &NodeInfo) -> Option<ExplanationParts> {

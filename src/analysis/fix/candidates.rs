@@ -14,7 +14,7 @@ use schedscope_sandbox::edit::cluster::{CONDITION_TAINTS, HOSTNAME};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::full_evaluation::Rejection;
-use schedscope_scheduler::plugins::helper::taints::{any_tolerates, repels};
+use schedscope_scheduler::plugins::helper::taints::{any_tolerates, blocks_scheduling};
 use schedscope_scheduler::plugins::inter_pod_affinity::explain_affinity;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::plugins::pod_topology_spread::explain_spread;
@@ -76,7 +76,7 @@ fn taints(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
         .spec
         .taints
         .iter()
-        .filter(|taint| repels(taint) && !any_tolerates(tolerations, taint, false))
+        .filter(|taint| blocks_scheduling(taint) && !any_tolerates(tolerations, taint, false))
         .collect();
     if untolerated.is_empty() {
         return Vec::new();
@@ -140,7 +140,7 @@ fn fit(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let missing = shortages(&cx.trace.pod_info, node);
     let mut changes = Vec::new();
     changes.extend(lower_requests(cx.pod, &missing));
-    if missing.iter().all(|demand| demand.requested <= missing.allocatable) {
+    if missing.iter().all(|demand| demand.requested <= demand.allocatable) {
         changes.extend(evict_for_resources(cx, node, &missing));
     }
     changes
@@ -225,7 +225,7 @@ pub(super) fn format_quantity(resource: &str, amount: i64) -> String {
 
 fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let Some(object) = node.node() else { return Vec::new() };
-    let mismatched: Vec<(&Str, &Str)> = cx
+    let unmet: Vec<(&Str, &Str)> = cx
         .pod
         .spec
         .node_selector
@@ -235,18 +235,14 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let required =
         cx.pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref()?.required.as_ref());
     let mut changes = Vec::new();
-    let drop_selector: Vec<PatchOp> =
-        if mismatched.len() == cx.pod.spec.node_selector.len() && !mismatched.is_empty() {
-            vec![PatchOp::remove("/spec/nodeSelector")]
-        } else {
-            mismatched
-                .iter()
-                .map(|(name, _)| PatchOp::remove(format!("/spec/nodeSelector/{}", key(name))))
-                .collect()
-        };
-    let selector_text: Vec<String> = mismatched.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let drop_selector: Vec<PatchOp> = if unmet.len() == cx.pod.spec.node_selector.len() && !unmet.is_empty() {
+        vec![PatchOp::remove("/spec/nodeSelector")]
+    } else {
+        unmet.iter().map(|(name, _)| PatchOp::remove(format!("/spec/nodeSelector/{}", key(name)))).collect()
+    };
+    let selector_text: Vec<String> = unmet.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let selector_text = selector_text.join(", ");
-    if !mismatched.is_empty() {
+    if !unmet.is_empty() {
         changes.push(Change::of_pod(
             ChangeKind::DropNodeSelector,
             format!("drop {selector_text} from the node selector"),
@@ -254,13 +250,13 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
             drop_selector.clone(),
         ));
         let labels: Vec<(String, String)> =
-            mismatched.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+            unmet.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
         changes.push(label(node, &labels));
     }
     let Some(required) = required else { return changes };
     for part in affinity_terms::relax_node_affinity(required, object) {
         let Remediation::PatchPod(ops) = &part.remediation else { continue };
-        if mismatched.is_empty() {
+        if unmet.is_empty() {
             changes.push(part);
         } else {
             let description =
@@ -277,7 +273,7 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
         5,
         vec![drop_affinity.clone()],
     ));
-    if !mismatched.is_empty() {
+    if !unmet.is_empty() {
         let mut ops = drop_selector;
         ops.push(drop_affinity);
         changes.push(Change::of_pod(

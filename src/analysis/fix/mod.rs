@@ -2,7 +2,7 @@
 //! sandbox.
 //!
 //! kube-scheduler has no equivalent. Candidates come from the plugins' results for every node
-//! ([`Scheduler::read`](schedscope_scheduler::Scheduler::read)): the changes for all plugins that reject a node
+//! ([`Scheduler::evaluate_fully`](schedscope_scheduler::Scheduler::evaluate_fully)): the changes for all plugins that reject a node
 //! are combined and tried cheapest first. A set is first checked against the plugins
 //! ([`Probe`](schedscope_scheduler::full_evaluation::Probe)) and then verified by applying it to a clone of the sandbox
 //! and running that until it is idle. The result is compared with a run without the changes.

@@ -147,6 +147,11 @@ impl Scenario {
             || self.arrivals.iter().any(|arrivals| arrivals.next().is_some())
     }
 
+    /// Whether the scenario has ended.
+    pub const fn is_over(&self) -> bool {
+        self.is_evaluated
+    }
+
     /// Starts or drops a pod's lifetime in response to a watch event.
     pub(super) fn observe(&mut self, event: &WatchEvent, now: Time) {
         if self.waiting.is_empty() {
