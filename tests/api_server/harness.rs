@@ -37,14 +37,14 @@ status:
 "#;
 
 /// A served sandbox. The process is stopped on drop.
-pub struct Served {
+pub struct ServedSandbox {
     child: Child,
     dir: TempDir,
     pub runtime: Runtime,
     pub client: Client,
 }
 
-impl Served {
+impl ServedSandbox {
     /// Serves a cluster without a console.
     pub fn start(manifest: &str, args: &[&str]) -> Self {
         let dir = TempDir::new().unwrap();
@@ -133,7 +133,7 @@ impl Served {
     }
 }
 
-impl Drop for Served {
+impl Drop for ServedSandbox {
     fn drop(&mut self) {
         kill("TERM", self.child.id());
         let _ = self.child.wait();

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::harness::{CLUSTER, Served};
+use super::harness::{CLUSTER, ServedSandbox};
 use crate::support::wait::{DEADLINE, wait_for};
 
 const MORE: &str = r#"
@@ -34,7 +34,7 @@ spec:
 
 struct Kubectl<'a> {
     program: PathBuf,
-    served: &'a Served,
+    served: &'a ServedSandbox,
 }
 
 impl Kubectl<'_> {
@@ -47,14 +47,14 @@ impl Kubectl<'_> {
             .env("HOME", self.served.kubeconfig().parent().unwrap())
             .output()
             .unwrap();
-        let said = [output.stdout, output.stderr].concat();
-        (output.status.success(), String::from_utf8_lossy(&said).into_owned())
+        let printed = [output.stdout, output.stderr].concat();
+        (output.status.success(), String::from_utf8_lossy(&printed).into_owned())
     }
 
     fn must(&self, args: &str) -> String {
-        let (is_good, said) = self.run(args);
-        assert!(is_good, "kubectl {args}: {said}");
-        said
+        let (is_success, printed) = self.run(args);
+        assert!(is_success, "kubectl {args}: {printed}");
+        printed
     }
 }
 
@@ -62,32 +62,41 @@ impl Kubectl<'_> {
 #[ignore = "needs kubectl, built with Go"]
 fn kubectl_works_on_a_sandbox() {
     let program = crate::cluster::kubectl();
-    let served = Served::start(CLUSTER, &["--speed", "10"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "10"]);
     let kubectl = Kubectl { program, served: &served };
     let file = served.file("more.yaml", MORE);
     let file = file.display();
 
-    let said = kubectl.must(&format!("apply -f {file}"));
-    assert!(said.contains("deployment.apps/web created") && said.contains("pod/one created"), "{said}");
-    assert!(!said.contains("arning"), "{said}");
+    let printed = kubectl.must(&format!("apply -f {file}"));
+    assert!(
+        printed.contains("deployment.apps/web created") && printed.contains("pod/one created"),
+        "{printed}"
+    );
+    assert!(!printed.contains("arning"), "{printed}");
     served.until_bound("one");
-    let said = kubectl.must(&format!("apply -f {file}"));
-    assert!(said.contains("pod/one unchanged") && said.contains("deployment.apps/web unchanged"), "{said}");
+    let printed = kubectl.must(&format!("apply -f {file}"));
+    assert!(
+        printed.contains("pod/one unchanged") && printed.contains("deployment.apps/web unchanged"),
+        "{printed}"
+    );
 
-    let said = kubectl.must("get pods -n shop -o wide");
-    assert!(said.starts_with("NAME") && said.contains("NOMINATED NODE") && said.contains("node-"), "{said}");
-    let said = kubectl.must("get nodes");
-    assert!(said.contains("node-1   Ready    <none>"), "{said}");
+    let printed = kubectl.must("get pods -n shop -o wide");
+    assert!(
+        printed.starts_with("NAME") && printed.contains("NOMINATED NODE") && printed.contains("node-"),
+        "{printed}"
+    );
+    let printed = kubectl.must("get nodes");
+    assert!(printed.contains("node-1   Ready    <none>"), "{printed}");
     kubectl.must("get all -A");
     kubectl.must("api-resources");
     assert!(kubectl.must("get pod one -n shop -o jsonpath={.spec.containers[0].image}").contains("i:1"));
     assert!(kubectl.must("auth can-i create pods").contains("yes"));
 
     wait_for("a failure", || kubectl.must("get events -n shop").contains("FailedScheduling"));
-    let said = kubectl.must("get events -n shop --sort-by=.lastTimestamp");
-    assert!(said.contains("FailedScheduling"), "{said}");
-    let said = kubectl.must("describe pod big -n shop");
-    assert!(said.contains("FailedScheduling") && said.contains("0/2 nodes are available"), "{said}");
+    let printed = kubectl.must("get events -n shop --sort-by=.lastTimestamp");
+    assert!(printed.contains("FailedScheduling"), "{printed}");
+    let printed = kubectl.must("describe pod big -n shop");
+    assert!(printed.contains("FailedScheduling") && printed.contains("0/2 nodes are available"), "{printed}");
     kubectl.must("describe node node-1");
     kubectl.must("describe deployment web -n shop");
 
@@ -105,8 +114,8 @@ fn kubectl_works_on_a_sandbox() {
     kubectl.must("patch deployment web -n shop -p {\"spec\":{\"replicas\":1}}");
     kubectl.must("create configmap settings -n shop --from-literal=a=b");
     kubectl.must("create namespace extra");
-    let said = kubectl.must("create deployment more --image=i -n extra --dry-run=server -o yaml");
-    assert!(said.contains("revisionHistoryLimit: 10"), "{said}");
+    let printed = kubectl.must("create deployment more --image=i -n extra --dry-run=server -o yaml");
+    assert!(printed.contains("revisionHistoryLimit: 10"), "{printed}");
     kubectl.must("run quick --image=i:1 -n extra");
 
     let node = kubectl.must("get pod one -n shop -o jsonpath={.spec.nodeName}");
@@ -115,21 +124,24 @@ fn kubectl_works_on_a_sandbox() {
     assert!(!is_there, "it was evicted");
     kubectl.must(&format!("uncordon {node}"));
 
-    let (is_good, said) = kubectl.run("logs big -n shop");
-    assert!(!is_good && said.contains("no container runs in a sandbox"), "{said}");
-    let (is_good, said) = kubectl.run("get pod lost -n shop");
-    assert!(!is_good && said.contains("Error from server (NotFound): pods \"lost\" not found"), "{said}");
+    let (is_success, printed) = kubectl.run("logs big -n shop");
+    assert!(!is_success && printed.contains("no container runs in a sandbox"), "{printed}");
+    let (is_success, printed) = kubectl.run("get pod lost -n shop");
+    assert!(
+        !is_success && printed.contains("Error from server (NotFound): pods \"lost\" not found"),
+        "{printed}"
+    );
     kubectl.must("delete pod big -n shop");
     kubectl.must("delete deployment web -n shop");
     kubectl.must("delete configmap settings -n shop");
     kubectl.must(&format!("delete namespace extra --timeout={}s", DEADLINE.as_secs()));
     let widget = "apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\n";
-    let (_, said) = kubectl.run(&format!("apply -f {}", served.file("widget.yaml", widget).display()));
-    assert!(said.contains("no matches for kind \"Widget\" in version \"example.com/v1\""), "{said}");
+    let (_, printed) = kubectl.run(&format!("apply -f {}", served.file("widget.yaml", widget).display()));
+    assert!(printed.contains("no matches for kind \"Widget\" in version \"example.com/v1\""), "{printed}");
     let wrong = served.file("wrong.yaml", &MORE.replace("labels: {app: web}", "labels: {app: other}"));
-    let (_, said) = kubectl.run(&format!("apply -f {}", wrong.display()));
+    let (_, printed) = kubectl.run(&format!("apply -f {}", wrong.display()));
     let why = "The Deployment \"web\" is invalid: spec.template.metadata.labels: ";
-    assert!(said.contains(why), "{said}");
-    let said = kubectl.must(&format!("apply --server-side -f {file}"));
-    assert!(said.contains("serverside-applied"), "{said}");
+    assert!(printed.contains(why), "{printed}");
+    let printed = kubectl.must(&format!("apply --server-side -f {file}"));
+    assert!(printed.contains("serverside-applied"), "{printed}");
 }

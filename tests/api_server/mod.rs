@@ -4,7 +4,7 @@
 
 mod harness;
 mod kubectl;
-mod past;
+mod rewind;
 mod scheduler;
 mod verbs;
 mod watches;

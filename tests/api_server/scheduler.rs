@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{Api, ListParams, PostParams};
 
-use super::harness::{Served, pod};
+use super::harness::{ServedSandbox, pod};
 use crate::cluster::controlplane;
 use crate::support::wait::{wait_for, wait_for_with};
 
@@ -43,7 +43,7 @@ fn cluster() -> String {
 #[ignore = "needs kube-scheduler, built with Go"]
 fn a_real_scheduler_schedules_a_thousand_pods_in_a_sandbox() {
     let program = controlplane();
-    let served = Served::start(&cluster(), &["--no-scheduler"]);
+    let served = ServedSandbox::start(&cluster(), &["--no-scheduler"]);
     let log = served.file("scheduler.log", "");
     let flag = |name: &str| format!("--{name}={}", served.kubeconfig().display());
     let _scheduler = Scheduler(

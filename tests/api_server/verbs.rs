@@ -10,12 +10,12 @@ use kube::api::{
 use kube::discovery::{Discovery, Scope};
 use serde_json::{Value, json};
 
-use super::harness::{CLUSTER, Served, pod};
+use super::harness::{CLUSTER, ServedSandbox, pod};
 use crate::support::wait::wait_for;
 
 const JSON: &str = "application/json";
 
-fn refusal(error: kube::Error) -> (u16, String, String) {
+fn error_status(error: kube::Error) -> (u16, String, String) {
     match error {
         kube::Error::Api(status) => (status.code, status.reason.clone(), status.message.clone()),
         other => panic!("{other}"),
@@ -24,7 +24,7 @@ fn refusal(error: kube::Error) -> (u16, String, String) {
 
 #[test]
 fn discovery_finds_every_group_in_both_forms() {
-    let served = Served::start(CLUSTER, &[]);
+    let served = ServedSandbox::start(CLUSTER, &[]);
     served.runtime.block_on(async {
         for discovery in [
             Discovery::new(served.client.clone()).run().await.unwrap(),
@@ -53,7 +53,7 @@ fn discovery_finds_every_group_in_both_forms() {
 
 #[test]
 fn objects_can_be_created_read_updated_and_deleted() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let maps: Api<ConfigMap> = Api::namespaced(served.client.clone(), "shop");
     served.runtime.block_on(async {
         let map = |name: &str, value: &str| -> ConfigMap {
@@ -62,18 +62,18 @@ fn objects_can_be_created_read_updated_and_deleted() {
         let params = PostParams::default();
         let made = maps.create(&params, &map("m", "1")).await.unwrap();
         assert!(made.metadata.uid.is_some() && made.metadata.creation_timestamp.is_some());
-        let (code, reason, message) = refusal(maps.create(&params, &map("m", "1")).await.unwrap_err());
+        let (code, reason, message) = error_status(maps.create(&params, &map("m", "1")).await.unwrap_err());
         assert_eq!((code, reason.as_str()), (409, "AlreadyExists"));
         assert_eq!(message, "configmaps \"m\" already exists");
         let mut changed = made.clone();
         changed.data.as_mut().unwrap().insert("b".to_owned(), "2".to_owned());
         let changed = maps.replace("m", &params, &changed).await.unwrap();
         assert_ne!(changed.metadata.resource_version, made.metadata.resource_version);
-        let (code, reason, _) = refusal(maps.replace("m", &params, &made).await.unwrap_err());
+        let (code, reason, _) = error_status(maps.replace("m", &params, &made).await.unwrap_err());
         assert_eq!((code, reason.as_str()), (409, "Conflict"));
         assert_eq!(maps.get("m").await.unwrap(), changed);
         maps.delete("m", &DeleteParams::default()).await.unwrap();
-        let (code, reason, message) = refusal(maps.get("m").await.unwrap_err());
+        let (code, reason, message) = error_status(maps.get("m").await.unwrap_err());
         assert_eq!(
             (code, reason.as_str(), message.as_str()),
             (404, "NotFound", "configmaps \"m\" not found")
@@ -95,7 +95,7 @@ fn objects_can_be_created_read_updated_and_deleted() {
 
 #[test]
 fn invalid_requests_fail_like_on_a_real_api_server() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let pods = "/api/v1/namespaces/shop/pods";
     let refused = |method: &str, path: &str, content_type: &str, body: &Value| {
         let (code, status) = served.call(method, path, content_type, body);
@@ -137,7 +137,7 @@ fn invalid_requests_fail_like_on_a_real_api_server() {
 
 #[test]
 fn api_requires_the_token_and_the_kubeconfig_is_private() {
-    let served = Served::start(CLUSTER, &[]);
+    let served = ServedSandbox::start(CLUSTER, &[]);
     let mode = std::fs::metadata(served.kubeconfig()).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let text = std::fs::read_to_string(served.kubeconfig()).unwrap();
@@ -165,8 +165,8 @@ fn api_requires_the_token_and_the_kubeconfig_is_private() {
         .output()
         .unwrap();
     assert_eq!(elsewhere.status.code(), Some(2));
-    let said = String::from_utf8_lossy(&elsewhere.stderr).into_owned();
-    assert!(said.contains("is not a loopback address"), "{said}");
+    let stderr = String::from_utf8_lossy(&elsewhere.stderr).into_owned();
+    assert!(stderr.contains("is not a loopback address"), "{stderr}");
     let other = served.file("other", "clusters: []");
     let refused = std::process::Command::new(env!("CARGO_BIN_EXE_schedscope"))
         .args(["sandbox", "--no-console", "--serve-api", "--kubeconfig-out"])
@@ -179,7 +179,7 @@ fn api_requires_the_token_and_the_kubeconfig_is_private() {
 
 #[test]
 fn lists_support_selectors_and_pagination() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     for n in 0..5 {
         served.create_pod(&format!("p{n}"), "1");
     }
@@ -213,7 +213,7 @@ fn lists_support_selectors_and_pagination() {
 
 #[test]
 fn all_patch_types_are_supported() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     served.create_pod("a", "1");
     let pods: Api<Pod> = Api::namespaced(served.client.clone(), "shop");
     let nodes: Api<Node> = Api::all(served.client.clone());
@@ -250,13 +250,13 @@ fn all_patch_types_are_supported() {
         let map = maps.patch("m", &PatchParams::apply("test"), &Patch::Apply(applied)).await.unwrap();
         assert_eq!(map.data.unwrap()["a"], "1");
         let lost = pods.patch("lost", &params, &Patch::Merge(json!({}))).await.unwrap_err();
-        assert_eq!(refusal(lost).0, 404);
+        assert_eq!(error_status(lost).0, 404);
     });
 }
 
 #[test]
 fn pods_are_scheduled_and_evictions_respect_pdbs() {
-    let served = Served::start(CLUSTER, &["--speed", "10"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "10"]);
     served.create_pod("a", "1");
     served.create_pod("b", "1");
     served.until_bound("a");
@@ -268,7 +268,7 @@ fn pods_are_scheduled_and_evictions_respect_pdbs() {
     served.create("/apis/policy/v1/namespaces/shop/poddisruptionbudgets", &budget);
     let pods: Api<Pod> = Api::namespaced(served.client.clone(), "shop");
     let evict = || served.runtime.block_on(pods.evict("a", &EvictParams::default()));
-    let (code, reason, message) = refusal(evict().unwrap_err());
+    let (code, reason, message) = error_status(evict().unwrap_err());
     assert_eq!((code, reason.as_str()), (429, "TooManyRequests"));
     assert_eq!(message, "Cannot evict pod as it would violate the pod's disruption budget.");
     served.call("DELETE", "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/web", JSON, &Value::Null);
@@ -282,7 +282,7 @@ fn pods_are_scheduled_and_evictions_respect_pdbs() {
 
 #[test]
 fn deleting_a_namespace_deletes_its_contents() {
-    let served = Served::start(CLUSTER, &["--speed", "5"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "5"]);
     served.create_pod("a", "1");
     served.until_bound("a");
     let (code, namespace) = served.call("DELETE", "/api/v1/namespaces/shop", JSON, &Value::Null);
@@ -294,7 +294,7 @@ fn deleting_a_namespace_deletes_its_contents() {
 
 #[test]
 fn deployment_can_be_scaled_and_deletion_cascades() {
-    let served = Served::start(CLUSTER, &["--no-scheduler", "--controllers=none"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler", "--controllers=none"]);
     let deployments: Api<Deployment> = Api::namespaced(served.client.clone(), "shop");
     let template =
         json!({"metadata": {"labels": {"app": "x"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}});
@@ -328,7 +328,7 @@ fn deployment_can_be_scaled_and_deletion_cascades() {
 
 #[test]
 fn a_dry_run_changes_nothing() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let path = "/api/v1/namespaces/shop/pods";
     let (code, made) = served.call("POST", &format!("{path}?dryRun=All"), JSON, &pod("a", "1"));
     assert_eq!((code, made["spec"]["schedulerName"].as_str()), (201, Some("default-scheduler")));
@@ -340,7 +340,7 @@ fn a_dry_run_changes_nothing() {
 
 #[test]
 fn tables_have_the_kubectl_columns() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     served.create_pod("a", "1");
     let accept = [("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io,application/json")];
     let table =
@@ -366,7 +366,7 @@ fn tables_have_the_kubectl_columns() {
 
 #[test]
 fn deployment_controller_creates_scales_and_deletes_pods() {
-    let served = Served::start(CLUSTER, &["--speed", "20"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "20"]);
     let path = "/apis/apps/v1/namespaces/shop/deployments";
     let deployment = json!({
         "metadata": {"name": "web"},

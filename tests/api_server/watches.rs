@@ -6,12 +6,12 @@ use kube::api::{Api, ListParams, WatchEvent, WatchParams};
 use kube::runtime::watcher;
 use serde_json::{Value, json};
 
-use super::harness::{CLUSTER, Served, pod};
+use super::harness::{CLUSTER, ServedSandbox, pod};
 use crate::support::wait::{DEADLINE, wait_for};
 
 #[test]
 fn watchers_see_the_pod_lifecycle_with_and_without_streaming_lists() {
-    let served = Served::start(CLUSTER, &["--speed", "10"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "10"]);
     served.create_pod("first", "1");
     for config in [watcher::Config::default(), watcher::Config::default().streaming_lists()] {
         let pods: Api<Pod> = Api::namespaced(served.client.clone(), "shop");
@@ -65,7 +65,7 @@ fn watchers_see_the_pod_lifecycle_with_and_without_streaming_lists() {
 
 #[test]
 fn unschedulable_pod_has_failed_scheduling_events() {
-    let served = Served::start(CLUSTER, &[]);
+    let served = ServedSandbox::start(CLUSTER, &[]);
     served.create_pod("big", "64");
     let events: Api<Event> = Api::namespaced(served.client.clone(), "shop");
     let selected = ListParams::default().fields("involvedObject.name=big,reason=FailedScheduling");
@@ -81,7 +81,7 @@ fn unschedulable_pod_has_failed_scheduling_events() {
 
 #[test]
 fn watch_honors_resource_version_and_field_selectors() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let pods: Api<Pod> = Api::namespaced(served.client.clone(), "shop");
     served.create_pod("a", "1");
     let version = served.runtime.block_on(pods.list(&ListParams::default())).unwrap();
@@ -121,7 +121,7 @@ fn watch_honors_resource_version_and_field_selectors() {
 
 #[test]
 fn expired_resource_version_is_410_and_future_one_is_504() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let (code, text) = served.send("GET", "/api/v1/pods?watch=true&resourceVersion=5", &[], b"");
     let event: Value = serde_json::from_str(text.trim()).unwrap();
     assert_eq!(
@@ -134,7 +134,7 @@ fn expired_resource_version_is_410_and_future_one_is_504() {
 
 #[test]
 fn bookmark_marks_the_end_of_initial_events() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let path = "/api/v1/nodes?watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&\
                 allowWatchBookmarks=true&timeoutSeconds=1";
     let (_, text) = served.send("GET", path, &[], b"");

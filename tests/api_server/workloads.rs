@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::harness::{CLUSTER, Served};
+use super::harness::{CLUSTER, ServedSandbox};
 use crate::support::wait::wait_for;
 
 const JSON: &str = "application/json";
@@ -12,13 +12,13 @@ const JOBS: &str = "/apis/batch/v1/namespaces/shop/jobs";
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/shop/deployments";
 const SETS: &str = "/apis/apps/v1/namespaces/shop/replicasets";
 
-fn items(served: &Served, path: &str) -> Vec<Value> {
+fn items(served: &ServedSandbox, path: &str) -> Vec<Value> {
     served.get(path).1["items"].as_array().cloned().unwrap_or_default()
 }
 
 #[test]
 fn finished_pods_are_listed_until_their_job_is_deleted() {
-    let served = Served::start(CLUSTER, &["--speed", "20"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "20"]);
     let job = json!({
         "metadata": {"name": "sums"},
         "spec": {"completions": 2, "parallelism": 2, "template": {
@@ -56,7 +56,7 @@ fn finished_pods_are_listed_until_their_job_is_deleted() {
 
 #[test]
 fn orphaning_deletion_keeps_dependents_without_an_owner() {
-    let served = Served::start(CLUSTER, &["--speed", "20"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "20"]);
     let deployment = json!({
         "metadata": {"name": "web"},
         "spec": {"replicas": 2, "selector": {"matchLabels": {"app": "web"}}, "template": {
@@ -82,7 +82,7 @@ fn orphaning_deletion_keeps_dependents_without_an_owner() {
 
 #[test]
 fn workload_patches_are_validated_and_pods_get_the_full_template() {
-    let served = Served::start(CLUSTER, &["--speed", "20"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "20"]);
     let deployment = json!({
         "metadata": {"name": "web"},
         "spec": {"selector": {"matchLabels": {"app": "web"}}, "template": {
@@ -123,7 +123,7 @@ spec: {{nodeName: node-1, containers: [{{name: c, image: i}}]}}
 status: {{phase: Failed}}
 "
     );
-    let served = Served::start(&manifest, &["--no-scheduler"]);
+    let served = ServedSandbox::start(&manifest, &["--no-scheduler"]);
     let (_, settings) = served.get("/api/v1/namespaces/shop/configmaps/settings");
     assert_eq!(
         (settings["data"]["mode"].as_str(), settings["metadata"]["uid"].as_str()),
@@ -138,7 +138,7 @@ status: {{phase: Failed}}
 
 #[test]
 fn validation_errors_name_the_object_and_the_field() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     let deployment = json!({
         "metadata": {"name": "web"},
         "spec": {"selector": {"matchLabels": {"app": "a"}}, "template": {
@@ -153,9 +153,9 @@ fn validation_errors_name_the_object_and_the_field() {
 
     let mut pod = super::harness::pod("q", "-2");
     let (code, status) = served.call("POST", PODS, JSON, &pod);
-    let said = "Pod \"q\" is invalid: spec.containers[0].resources.requests[cpu]: Invalid value: \"-2\": must be \
+    let expected_message = "Pod \"q\" is invalid: spec.containers[0].resources.requests[cpu]: Invalid value: \"-2\": must be \
                 greater than or equal to 0";
-    assert_eq!((code, status["message"].as_str()), (422, Some(said)));
+    assert_eq!((code, status["message"].as_str()), (422, Some(expected_message)));
     assert_eq!(status["details"]["name"], "q");
     assert_eq!(status["details"]["causes"][0]["field"], "spec.containers[0].resources.requests[cpu]");
 
@@ -181,7 +181,7 @@ fn initial_manifest_can_be_applied_again() {
             "volumes": [{"name": "data", "emptyDir": {}}],
         },
     });
-    let served = Served::start(&format!("{CLUSTER}---\n{own}\n"), &[]);
+    let served = ServedSandbox::start(&format!("{CLUSTER}---\n{own}\n"), &[]);
     served.until_bound("own");
     let path = format!("{PODS}/own");
     let (code, pod) = served.call("PATCH", &path, "application/strategic-merge-patch+json", &own);
@@ -191,7 +191,7 @@ fn initial_manifest_can_be_applied_again() {
 
 #[test]
 fn deleting_a_node_deletes_its_pods_and_controllers_replace_them() {
-    let served = Served::start(CLUSTER, &["--speed", "50"]);
+    let served = ServedSandbox::start(CLUSTER, &["--speed", "50"]);
     let deployment = json!({
         "metadata": {"name": "web"},
         "spec": {"replicas": 4, "selector": {"matchLabels": {"app": "web"}}, "template": {
@@ -207,7 +207,7 @@ fn deleting_a_node_deletes_its_pods_and_controllers_replace_them() {
 
 #[test]
 fn node_without_conditions_is_shown_as_ready() {
-    let served = Served::start(CLUSTER, &["--no-scheduler"]);
+    let served = ServedSandbox::start(CLUSTER, &["--no-scheduler"]);
     served.create(
         "/api/v1/nodes",
         &json!({"metadata": {"name": "bare"}, "status": {"capacity": {"cpu": "1"}}}),

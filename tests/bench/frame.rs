@@ -3,10 +3,10 @@
 //!
 //!     cargo bench --bench frame [-- TEXT]
 //!
-//! Each output line is a scene whose name contains TEXT: a key or a new view, followed by a frame. The
+//! Each output line is a case whose name contains TEXT: a key or a new view, followed by a frame. The
 //! columns are the time to render the frame into its buffer; the total time of the background jobs; the time
 //! and bytes to update a terminal from the previous frame; and the console's peak memory, including views
-//! that it kept alive. Without `--bench`, as under `cargo test`, the cluster is small and the scenes are
+//! that it kept alive. Without `--bench`, as under `cargo test`, the cluster is small and the cases are
 //! short.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
@@ -30,13 +30,14 @@ use schedscope::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, ScorePlugin, Status,
 };
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::sandbox::simulator::Simulator;
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::view::View;
-use schedscope::session::{RunState, SessionView, Speed};
-use schedscope::tui::keymap::{Key, load as keymap};
-use schedscope::tui::shell::{Look, Shell};
+use schedscope::session::SessionView;
+use schedscope::tui::keymap::Key;
+use schedscope::tui::settings::Appearance;
+use schedscope::tui::shell::Shell;
 use schedscope::tui::theme::{ColorDepth, Theme};
 
 use large::{Scale, manifest, percentile};
@@ -44,7 +45,7 @@ use large::{Scale, manifest, percentile};
 #[global_allocator]
 static HEAP: PeakAlloc = PeakAlloc;
 
-/// Number of scheduling cycles to run. Scenes loop through their views.
+/// Number of scheduling cycles to run. Cases loop through their views.
 const N_VIEWS: usize = 12;
 const START: Time = Time::from_secs(1_767_225_600);
 /// The frame time target at the 99th percentile.
@@ -111,24 +112,9 @@ impl ScorePlugin for Arbitrary {
     }
 }
 
-fn session(simulator: &Simulator) -> Arc<SessionView> {
-    Arc::new(SessionView {
-        known: Default::default(),
-        moment: Default::default(),
-        live: None,
-        aside: None,
-        source: "large".into(),
-        run_state: RunState::Paused,
-        speed: Speed::Times(1),
-        elapsed: simulator.elapsed(),
-        next_timeout: None,
-        scheduler: Arc::new(simulator.scheduler().view()),
-        notice: None,
-        debug: Default::default(),
-        branches: Default::default(),
-        comparison: None,
-        failure: None,
-    })
+fn session(sandbox: &Sandbox) -> Arc<SessionView> {
+    let view = SessionView::new("large".into(), Arc::new(sandbox.scheduler().view()));
+    Arc::new(SessionView { elapsed: sandbox.elapsed(), ..view })
 }
 
 /// Returns the views of consecutive cycles. The first is of a pod that fits and is scored, the last of a
@@ -151,11 +137,11 @@ fn views(scale: Scale) -> Vec<Arc<SessionView>> {
     let profiles: Vec<Framework> =
         profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
     let options = SchedulerOptions { percentage_of_nodes_to_score: 100, ..SchedulerOptions::default() };
-    let mut simulator = Simulator::new(profiles, options, api, START).unwrap();
+    let mut sandbox = Sandbox::new(profiles, options, api, START).unwrap();
     let mut views: Vec<_> = (0..N_VIEWS)
         .map(|_| {
-            simulator.step_cycle();
-            session(&simulator)
+            sandbox.step_cycle();
+            session(&sandbox)
         })
         .collect();
     let trace = |view: &SessionView| view.scheduler.cycle.clone().unwrap();
@@ -175,9 +161,9 @@ fn own_copy(view: &SessionView) -> Arc<SessionView> {
     })
 }
 
-/// The measurements of one scene.
+/// The measurements of one case.
 #[derive(Default)]
-struct Measured {
+struct Measurements {
     frame: Vec<Duration>,
     jobs: Vec<Duration>,
     terminal: Vec<Duration>,
@@ -185,47 +171,47 @@ struct Measured {
 }
 
 /// A console with its previous and next frame buffers.
-struct Stage {
+struct Console {
     shell: Shell,
     drawn: Buffer,
     next: Buffer,
     out: Vec<u8>,
 }
 
-impl Stage {
+impl Console {
     fn new(view: &Arc<SessionView>, (width, height): (u16, u16)) -> Self {
         let theme = Theme::dark(ColorDepth::TrueColor);
         // Include the cost of computing and highlighting changes.
-        let look = Look { is_motion_reduced: false, ..Look::new(theme, false) };
-        let mut shell = Shell::new(Arc::clone(view), look, keymap::built_in());
+        let appearance = Appearance { is_motion_reduced: false, ..Appearance::with_theme(theme, false) };
+        let mut shell = Shell::new(Arc::clone(view), appearance);
         shell.enable_background_jobs();
         let area = Rect::new(0, 0, width, height);
         Self { shell, drawn: Buffer::empty(area), next: Buffer::empty(area), out: Vec::new() }
     }
 
     fn keys(&mut self, keys: &str) {
-        for word in keys.split_whitespace() {
-            self.frame(|shell| press(shell, word), &mut Measured::default());
+        for key in keys.split_whitespace() {
+            self.frame(|shell| press(shell, key), &mut Measurements::default());
         }
     }
 
     /// Draws a frame, runs the jobs that it queued, and redraws until they produce nothing new.
-    fn frame(&mut self, action: impl FnOnce(&mut Shell), measured: &mut Measured) {
+    fn frame(&mut self, action: impl FnOnce(&mut Shell), measured: &mut Measurements) {
         self.draw(action, measured);
-        let mut beside = Duration::ZERO;
+        let mut job_time = Duration::ZERO;
         loop {
             let started = Instant::now();
             let jobs = self.shell.take_jobs().into_iter().map(|job| usize::from(job.run()));
-            let n_made: usize = std::thread::spawn(|| jobs.sum()).join().unwrap();
-            beside += started.elapsed();
-            if n_made == 0 {
-                return measured.jobs.push(beside);
+            let n_changed: usize = std::thread::spawn(|| jobs.sum()).join().unwrap();
+            job_time += started.elapsed();
+            if n_changed == 0 {
+                return measured.jobs.push(job_time);
             }
             self.draw(|_| {}, measured);
         }
     }
 
-    fn draw(&mut self, action: impl FnOnce(&mut Shell), measured: &mut Measured) {
+    fn draw(&mut self, action: impl FnOnce(&mut Shell), measured: &mut Measurements) {
         let started = Instant::now();
         action(&mut self.shell);
         self.shell.draw(&mut self.next);
@@ -242,21 +228,21 @@ impl Stage {
 }
 
 /// Presses a key, or types the text after `=`, with `_` for a space.
-fn press(shell: &mut Shell, word: &str) {
-    match word.strip_prefix('=') {
+fn press(shell: &mut Shell, key: &str) {
+    match key.strip_prefix('=') {
         Some(text) => shell.on_paste(&text.replace('_', " ")),
-        None => shell.on_key(Key::parse(word).unwrap()),
+        None => shell.on_key(Key::parse(key).unwrap()),
     };
 }
 
-/// A benchmark scene: its setup keys and the input before each frame.
-struct Scene {
+/// A benchmark case: its setup keys and the input before each frame.
+struct Case {
     name: String,
     keys: &'static str,
-    each: Each,
+    input: FrameInput,
 }
 
-enum Each {
+enum FrameInput {
     /// No input: the frame is redrawn.
     Nothing,
     /// These keys, one per frame.
@@ -267,48 +253,48 @@ enum Each {
     ViewsAndKeys(&'static str),
 }
 
-fn scenes() -> Vec<Scene> {
-    const DOWN: Each = Each::Keys("j j pgdn j k");
-    let scene = |name: &str, keys, each| Scene { name: name.to_owned(), keys, each };
-    let mut scenes = vec![
-        scene("queues, still", "", Each::Nothing),
-        scene("queues, filtered, moving", "/ 9 enter", DOWN),
-        scene("queues, filtered, newer views", "/ 9 enter", Each::View),
-        scene("queues, typing a filter", "/", Each::Keys("p e n backspace backspace backspace")),
-        scene("queues, far down, newer views", "J k", Each::View),
-        scene("matrix, still", "3", Each::Nothing),
-        scene("matrix, zoomed, newer views", "3 z", Each::View),
-        scene("matrix, all rows, moving", "3 }", DOWN),
-        scene("matrix, filtered, moving", "3 / =zone:zone-3 enter", DOWN),
-        scene("matrix, filtered, newer views", "3 / =zone:zone-3 enter", Each::View),
-        scene(
+fn cases() -> Vec<Case> {
+    const DOWN: FrameInput = FrameInput::Keys("j j pgdn j k");
+    let case = |name: &str, keys, input| Case { name: name.to_owned(), keys, input };
+    let mut cases = vec![
+        case("queues, still", "", FrameInput::Nothing),
+        case("queues, filtered, moving", "/ 9 enter", DOWN),
+        case("queues, filtered, newer views", "/ 9 enter", FrameInput::View),
+        case("queues, typing a filter", "/", FrameInput::Keys("p e n backspace backspace backspace")),
+        case("queues, far down, newer views", "J k", FrameInput::View),
+        case("matrix, still", "3", FrameInput::Nothing),
+        case("matrix, zoomed, newer views", "3 z", FrameInput::View),
+        case("matrix, all rows, moving", "3 }", DOWN),
+        case("matrix, filtered, moving", "3 / =zone:zone-3 enter", DOWN),
+        case("matrix, filtered, newer views", "3 / =zone:zone-3 enter", FrameInput::View),
+        case(
             "matrix, typing a filter",
             "3 / =label:disk=",
-            Each::Keys("s s d backspace backspace backspace"),
+            FrameInput::Keys("s s d backspace backspace backspace"),
         ),
-        scene("matrix, columns", "3", Each::Keys("right right left")),
-        scene("matrix, sorting", "3", Each::Keys("S S S S O I")),
-        scene("matrix, by zone, newer views", "3 S S S", Each::View),
-        scene("matrix verdicts, moving", "3 M }", DOWN),
-        scene("matrix verdicts, sorting", "3 M }", Each::Keys("S S S S O I")),
-        scene("matrix verdicts, newer views", "3 M", Each::ViewsAndKeys("M")),
-        scene("nodes, filtered, moving", "5 / 7 enter", DOWN),
-        scene("nodes, typing a filter", "5 /", Each::Keys("z o n backspace backspace backspace")),
-        scene("nodes packed, newer views", "5 m m", Each::View),
-        scene("details of a cell, still", "3 enter", Each::Nothing),
-        scene("details of a node, newer views", "5 j j enter", Each::View),
-        scene("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", Each::View),
-        scene(
+        case("matrix, columns", "3", FrameInput::Keys("right right left")),
+        case("matrix, sorting", "3", FrameInput::Keys("S S S S O I")),
+        case("matrix, by zone, newer views", "3 S S S", FrameInput::View),
+        case("matrix verdicts, moving", "3 M }", DOWN),
+        case("matrix verdicts, sorting", "3 M }", FrameInput::Keys("S S S S O I")),
+        case("matrix verdicts, newer views", "3 M", FrameInput::ViewsAndKeys("M")),
+        case("nodes, filtered, moving", "5 / 7 enter", DOWN),
+        case("nodes, typing a filter", "5 /", FrameInput::Keys("z o n backspace backspace backspace")),
+        case("nodes packed, newer views", "5 m m", FrameInput::View),
+        case("details of a cell, still", "3 enter", FrameInput::Nothing),
+        case("details of a node, newer views", "5 j j enter", FrameInput::View),
+        case("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", FrameInput::View),
+        case(
             "details of a pod, newer views",
             ": =open_pod_running-004999-checkout-api-24366b47-x2k4q enter",
-            Each::View,
+            FrameInput::View,
         ),
-        scene("details of spread, newer views", "j enter m", Each::View),
-        scene("finder, opening", "", Each::Keys("ctrl-p esc")),
-        scene("finder, typing", "ctrl-p", Each::Keys("r u n 4 9 backspace backspace ctrl-u")),
-        scene("command, completing a pod", ": =why_", Each::Keys("r 4 9 backspace backspace backspace")),
-        scene("help, moving", "?", DOWN),
-        scene("every pane by turns", "", Each::ViewsAndKeys("tab")),
+        case("details of spread, newer views", "j enter m", FrameInput::View),
+        case("finder, opening", "", FrameInput::Keys("ctrl-p esc")),
+        case("finder, typing", "ctrl-p", FrameInput::Keys("r u n 4 9 backspace backspace ctrl-u")),
+        case("command, completing a pod", ": =why_", FrameInput::Keys("r 4 9 backspace backspace backspace")),
+        case("help, moving", "?", DOWN),
+        case("every pane by turns", "", FrameInput::ViewsAndKeys("tab")),
     ];
     let panes = [
         ("queues", "1"),
@@ -319,17 +305,17 @@ fn scenes() -> Vec<Scene> {
         ("log", "7"),
         ("timeline", "8"),
     ];
-    scenes.extend(panes.map(|(pane, key)| scene(&format!("{pane}, moving"), key, DOWN)));
-    scenes.extend(panes.map(|(pane, key)| scene(&format!("{pane}, newer views"), key, Each::View)));
-    scenes
+    cases.extend(panes.map(|(pane, key)| case(&format!("{pane}, moving"), key, DOWN)));
+    cases.extend(panes.map(|(pane, key)| case(&format!("{pane}, newer views"), key, FrameInput::View)));
+    cases
 }
 
-fn measure(scene: &Scene, views: &[Arc<SessionView>], size: (u16, u16), n_frames: usize) -> Measured {
-    let mut stage = Stage::new(&views[0], size);
-    stage.frame(|_| {}, &mut Measured::default());
-    stage.keys(scene.keys);
-    stage.frame(|_| {}, &mut Measured::default());
-    let mut measured = Measured::default();
+fn measure(case: &Case, views: &[Arc<SessionView>], size: (u16, u16), n_frames: usize) -> Measurements {
+    let mut console = Console::new(&views[0], size);
+    console.frame(|_| {}, &mut Measurements::default());
+    console.keys(case.keys);
+    console.frame(|_| {}, &mut Measurements::default());
+    let mut measured = Measurements::default();
     let nth = |keys: &'static str, i: usize| keys.split(' ').cycle().nth(i).unwrap();
     // Allocate on another thread, as a session does: the allocator reclaims memory on the allocating thread.
     let newer = |i: usize| {
@@ -337,25 +323,25 @@ fn measure(scene: &Scene, views: &[Arc<SessionView>], size: (u16, u16), n_frames
         std::thread::spawn(move || own_copy(&view)).join().unwrap()
     };
     for i in 0..n_frames {
-        let (view, key) = match scene.each {
-            Each::Nothing => (None, None),
-            Each::Keys(keys) => (None, Some(nth(keys, i))),
-            Each::View => (Some(newer(i)), None),
-            Each::ViewsAndKeys(_) if i % 2 == 0 => (Some(newer(i / 2)), None),
-            Each::ViewsAndKeys(keys) => (None, Some(nth(keys, i / 2))),
+        let (view, key) = match case.input {
+            FrameInput::Nothing => (None, None),
+            FrameInput::Keys(keys) => (None, Some(nth(keys, i))),
+            FrameInput::View => (Some(newer(i)), None),
+            FrameInput::ViewsAndKeys(_) if i % 2 == 0 => (Some(newer(i / 2)), None),
+            FrameInput::ViewsAndKeys(keys) => (None, Some(nth(keys, i / 2))),
         };
         let action = |shell: &mut Shell| match (view, key) {
             (Some(view), _) => shell.on_view(view),
             (None, Some(key)) => press(shell, key),
             (None, None) => {}
         };
-        stage.frame(action, &mut measured);
+        console.frame(action, &mut measured);
     }
     measured
 }
 
 fn main() {
-    let (scale, wanted) = large::wanted();
+    let (scale, filter) = large::arguments();
     let views = views(scale);
     println!(
         "{} nodes, {} pods; all times in microseconds, the target is {} at the 99th percentile",
@@ -365,20 +351,20 @@ fn main() {
     );
     println!(
         "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8}  {:>8} {:>7} {:>7}  {:>5}",
-        "scene", "size", "p50", "p99", "most", "jobs p99", "term p99", "B p50", "B most", "MB"
+        "case", "size", "p50", "p99", "most", "jobs p99", "term p99", "B p50", "B most", "MB"
     );
     let mut n_slow = 0;
-    for scene in scenes().iter().filter(|scene| scene.name.contains(&wanted)) {
+    for case in cases().iter().filter(|case| case.name.contains(&filter)) {
         for size in [(120, 36), (200, 60)] {
             HEAP.reset_peak_usage();
             let before = HEAP.current_usage();
-            let Measured { mut frame, mut jobs, mut terminal, mut bytes } =
-                measure(scene, &views, size, scale.n_frames);
+            let Measurements { mut frame, mut jobs, mut terminal, mut bytes } =
+                measure(case, &views, size, scale.n_frames);
             let p99 = percentile(&mut frame, 99);
             n_slow += usize::from(p99 > TARGET);
             println!(
                 "{:<34} {:>8}  {:>7} {:>7} {:>7}  {:>8}  {:>8} {:>7} {:>7}  {:>5}{}",
-                scene.name,
+                case.name,
                 format!("{}x{}", size.0, size.1),
                 percentile(&mut frame, 50).as_micros(),
                 p99.as_micros(),
@@ -392,5 +378,5 @@ fn main() {
             );
         }
     }
-    println!("{n_slow} scenes above the target");
+    println!("{n_slow} cases above the target");
 }

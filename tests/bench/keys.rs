@@ -5,14 +5,14 @@
 //!
 //! A key is timed from its write until a terminal emulator shows a complete frame with its effect. Keys are
 //! sent at varying delays after the previous frame, including none. Bursts of keys, as from a macro or a slow
-//! link, are timed from the first key. Each scene toggles between two states, and the slower direction is
+//! link, are timed from the first key. Each case toggles between two states, and the slower direction is
 //! reported.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark may end at once")]
 
 mod large;
-#[expect(dead_code, reason = "tests ask more of a terminal")]
+#[expect(dead_code, reason = "only the tests use the rest")]
 #[path = "../support/pty.rs"]
 mod pty;
 #[expect(dead_code, reason = "only the terminal uses it here")]
@@ -22,7 +22,7 @@ mod wait;
 use std::time::{Duration, Instant};
 
 use large::{manifest, percentile};
-use pty::Stage;
+use pty::PtyCommand;
 
 /// The key latency target at the 99th percentile.
 const TARGET: Duration = Duration::from_millis(30);
@@ -30,11 +30,11 @@ const TARGET: Duration = Duration::from_millis(30);
 const OPEN_RUNNING: &str = ":open pod running-004999-checkout-api-24366b47-x2k4q\r";
 const OPEN_PENDING: &str = ":open pod pending-019999-checkout-api-ad7b0aad-x2k4q\r";
 
-/// Each scene: name, setup keys, keys that make a text appear, that text, and keys that remove it.
-const SCENES: &[(&str, &str, &str, &str, &str)] = &[
+/// Each case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
+const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("help", "1", "?", "help · queues", "?"),
     ("sorting the matrix", "3", "I", "reversed", "I"),
-    ("the packing picture", "5", "M", "packing", "m"),
+    ("the packing view", "5", "M", "packing", "m"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("a filter's first letter", "1/", "z", "unschedulable 0 of", "\x7f"),
     ("filtering the nodes", "5z/-04", "9", "node-04990", "\x7f"),
@@ -71,13 +71,13 @@ const SCENES: &[(&str, &str, &str, &str, &str)] = &[
         "│ pod default/gated-017000",
         "1/\x15gated-003000\r\r",
     ),
-    ("asking to pause and run", "1", " ", "‖ paus", " "),
+    ("pause and resume", "1", " ", "‖ paus", " "),
     // This also waits for the scheduler to finish its current cycle, view or checkpoint.
     ("until it has paused", "1", " ", "paused", " "),
 ];
 
 fn main() {
-    let (scale, wanted) = large::wanted();
+    let (scale, filter) = large::arguments();
     // A small cluster would become idle, and timings of an unoptimized build are meaningless.
     if cfg!(debug_assertions) {
         return println!("run it with cargo bench");
@@ -86,16 +86,17 @@ fn main() {
     let path = directory.path().join("cluster.yaml");
     std::fs::write(&path, manifest(scale)).unwrap();
     println!("all times in microseconds, the target is {} at the 99th percentile", TARGET.as_micros());
-    println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "scene", "p50", "p99", "most", "attempts/s");
-    for (name, way, on, text, off) in SCENES.iter().copied().filter(|(name, ..)| name.contains(&wanted)) {
-        let mut terminal = Stage::new(&["sandbox", "-f", &path.display().to_string()]).size(200, 60).start();
+    println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "case", "p50", "p99", "most", "attempts/s");
+    for (name, setup, on, text, off) in CASES.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
+        let mut terminal =
+            PtyCommand::new(&["sandbox", "-f", &path.display().to_string()]).size(200, 60).start();
         terminal.wait_console();
         // Verdicts and scores have separate sort orders, so set both while paused. The first cycle fails,
         // which shows verdicts.
         terminal.send(":speed max\rn").wait_text("matrix · filter");
         terminal.send("3SSn").wait_text("matrix · score");
         terminal.send("SSr").wait_text("▶ running");
-        terminal.send(way);
+        terminal.send(setup);
         std::thread::sleep(Duration::from_millis(500));
         let began = Instant::now();
         let mut took = Vec::new();
@@ -116,10 +117,10 @@ fn main() {
         let screen = terminal.text();
         let n_attempts: f64 =
             screen.split("cycle ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
-        let (mut there, mut back): (Vec<_>, Vec<_>) =
+        let (mut forward, mut back): (Vec<_>, Vec<_>) =
             took.chunks_exact(2).map(|pair| (pair[0], pair[1])).unzip();
         let [p50, p99, most] = [50, 99, 100]
-            .map(|percent| percentile(&mut there, percent).max(percentile(&mut back, percent)).as_micros());
+            .map(|percent| percentile(&mut forward, percent).max(percentile(&mut back, percent)).as_micros());
         let rate = n_attempts / began.elapsed().as_secs_f64();
         let remark = if p99 > TARGET.as_micros() { "  slow" } else { "" };
         println!("{name:<24} {p50:>7} {p99:>7} {most:>7}  {rate:>10.0}{remark}");

@@ -1,6 +1,6 @@
 //! The cluster for console benchmarks: 5,000 nodes and 100,000 pods.
 
-/// The size of the cluster and of each scene.
+/// The size of the cluster and of each case.
 #[derive(Clone, Copy)]
 pub struct Scale {
     pub n_nodes: usize,
@@ -14,9 +14,9 @@ const LARGE: Scale =
     Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 200 };
 const SMALL: Scale = Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_frames: 4 };
 
-/// Returns the scale and the scene name filter from the command line. The cluster is large under `--bench`
+/// Returns the scale and the case name filter from the command line. The cluster is large under `--bench`
 /// and small otherwise, as under `cargo test`.
-pub fn wanted() -> (Scale, String) {
+pub fn arguments() -> (Scale, String) {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let scale = if arguments.iter().any(|argument| argument == "--bench") { LARGE } else { SMALL };
     (scale, arguments.into_iter().find(|argument| !argument.starts_with('-')).unwrap_or_default())

@@ -100,12 +100,12 @@ fn constraint(rng: &mut Rng) -> Value {
     constraint
 }
 
-fn pod(rng: &mut Rng, name: &str, shy: usize) -> Arc<Pod> {
+fn pod(rng: &mut Rng, name: &str, affinity_one_in: usize) -> Arc<Pod> {
     let mut pod = json!({
         "metadata": {"name": name, "uid": name, "namespace": pick(rng, &NAMESPACES), "labels": labels(rng)},
         "spec": {},
     });
-    if one_in(rng, shy) {
+    if one_in(rng, affinity_one_in) {
         pod["spec"]["affinity"] = affinity(rng);
     }
     if one_in(rng, 2) {
@@ -143,9 +143,11 @@ impl Cluster {
     pub fn random(rng: &mut Rng) -> Self {
         let n_nodes = 1 + rng.below(7);
         let nodes: Vec<_> = (0..n_nodes).map(|i| node(rng, &format!("n{i}"))).collect();
-        let shy = [2, 4, 1000][rng.below(3)];
+        let affinity_one_in = [2, 4, 1000][rng.below(3)];
         let n_running = rng.below(15);
-        let running = (0..n_running).map(|i| (rng.below(n_nodes), pod(rng, &format!("r{i}"), shy))).collect();
+        let running = (0..n_running)
+            .map(|i| (rng.below(n_nodes), pod(rng, &format!("r{i}"), affinity_one_in)))
+            .collect();
         let pending = (0..3).map(|i| pod(rng, &format!("p{i}"), 2)).collect();
         let teams = NAMESPACES.map(|name| {
             let labels = [json!({}), json!({"team": "x"}), json!({"team": "y"})];
@@ -173,7 +175,7 @@ impl Cluster {
     }
 
     /// Returns a snapshot built incrementally, by adding the pods one at a time to empty nodes.
-    pub fn followed_snapshot(&self) -> Snapshot {
+    pub fn incremental_snapshot(&self) -> Snapshot {
         let empty = self.nodes.iter().cloned().map(NodeInfo::with_node).map(Arc::new).collect();
         let mut snapshot = Snapshot::new(empty);
         assert_eq!(snapshot.pods().classes().count(), 0);

@@ -9,8 +9,8 @@ mod rules;
 
 use schedscope::api::Rng;
 use schedscope::config::FeatureGates;
-use schedscope::config::topology_args::{InterPodAffinityArgs, PodTopologySpreadArgs};
-use schedscope::framework::testing::TestWorld;
+use schedscope::config::plugin_args::{InterPodAffinityArgs, PodTopologySpreadArgs};
+use schedscope::framework::testing::HandleFixture;
 use schedscope::framework::{CycleState, Plugin, PodInfo, Snapshot};
 use schedscope::plugins::inter_pod_affinity::InterPodAffinity;
 use schedscope::plugins::pod_topology_spread::PodTopologySpread;
@@ -18,9 +18,9 @@ use schedscope::plugins::pod_topology_spread::PodTopologySpread;
 use cluster::Cluster;
 
 /// Returns whether each node passes the plugin's filter.
-fn filtered(plugin: &dyn Plugin, world: &TestWorld, pod: &PodInfo) -> Vec<bool> {
+fn filtered(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &PodInfo) -> Vec<bool> {
     let mut state = CycleState::new();
-    let (handle, nodes) = (world.handle(), world.snapshot.list());
+    let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
     let (_, status) = plugin.as_pre_filter().unwrap().pre_filter(&handle, &mut state, pod, nodes);
     assert!(status.is_success() || status.is_skip(), "{status:?}");
     let filter = plugin.as_filter().unwrap();
@@ -29,9 +29,9 @@ fn filtered(plugin: &dyn Plugin, world: &TestWorld, pod: &PodInfo) -> Vec<bool> 
 }
 
 /// Returns the plugin's raw score for each node, or `None` if the plugin is skipped.
-fn scored(plugin: &dyn Plugin, world: &TestWorld, pod: &PodInfo) -> Option<Vec<i64>> {
+fn scored(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &PodInfo) -> Option<Vec<i64>> {
     let mut state = CycleState::new();
-    let (handle, nodes) = (world.handle(), world.snapshot.list());
+    let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
     let status = plugin.as_pre_score().unwrap().pre_score(&handle, &mut state, pod, nodes);
     if status.is_skip() {
         return None;
@@ -43,26 +43,29 @@ fn scored(plugin: &dyn Plugin, world: &TestWorld, pod: &PodInfo) -> Option<Vec<i
 
 fn compare(seed: u64) {
     let cluster = Cluster::random(&mut Rng::new(seed));
-    let world =
-        TestWorld { objects: cluster.objects(), snapshot: cluster.snapshot(), ..TestWorld::default() };
+    let fixture = HandleFixture {
+        objects: cluster.objects(),
+        snapshot: cluster.snapshot(),
+        ..HandleFixture::default()
+    };
     let affinity = InterPodAffinity::new(InterPodAffinityArgs::default());
     let spread = PodTopologySpread::new(PodTopologySpreadArgs::System, &FeatureGates::default());
     for pod in &cluster.pending {
-        let place = format!("seed {seed}, {}", pod.metadata.name);
+        let context = format!("seed {seed}, {}", pod.metadata.name);
         let info = PodInfo::new(pod.clone());
-        assert_eq!(filtered(&affinity, &world, &info), rules::affinity_filter(&cluster, pod), "{place}");
-        assert_eq!(filtered(&spread, &world, &info), rules::spread_filter(&cluster, pod), "{place}");
+        assert_eq!(filtered(&affinity, &fixture, &info), rules::affinity_filter(&cluster, pod), "{context}");
+        assert_eq!(filtered(&spread, &fixture, &info), rules::spread_filter(&cluster, pod), "{context}");
         let by_rule = rules::affinity_score(&cluster, pod);
-        match scored(&affinity, &world, &info) {
-            Some(scores) => assert_eq!(scores, by_rule, "{place}"),
-            None => assert!(by_rule.iter().all(|score| *score == 0), "{place}"),
+        match scored(&affinity, &fixture, &info) {
+            Some(scores) => assert_eq!(scores, by_rule, "{context}"),
+            None => assert!(by_rule.iter().all(|score| *score == 0), "{context}"),
         }
-        if let Some(scores) = scored(&spread, &world, &info) {
-            assert_eq!(scores, rules::spread_score(&cluster, pod), "{place}");
+        if let Some(scores) = scored(&spread, &fixture, &info) {
+            assert_eq!(scores, rules::spread_score(&cluster, pod), "{context}");
         }
     }
     // An incrementally updated snapshot has the same pod index as a fresh one.
-    assert_eq!(cluster.followed_snapshot().pods(), Snapshot::new(world.snapshot.list().to_vec()).pods());
+    assert_eq!(cluster.incremental_snapshot().pods(), Snapshot::new(fixture.snapshot.list().to_vec()).pods());
 }
 
 #[test]

@@ -15,7 +15,7 @@ const APPS: [&str; 3] = ["web", "db", "mail"];
 
 /// A pod on a node.
 #[derive(Clone, Debug)]
-struct Running {
+struct RunningPod {
     name: String,
     node: usize,
     cpu: i64,
@@ -34,9 +34,9 @@ struct Budget {
 
 /// Node CPU capacities, running pods, budgets, and the preemptor's request and priority.
 #[derive(Clone, Debug)]
-struct World {
+struct PreemptionCase {
     nodes: Vec<i64>,
-    running: Vec<Running>,
+    running: Vec<RunningPod>,
     budgets: Vec<Budget>,
     cpu: i64,
     priority: i64,
@@ -53,7 +53,7 @@ fn node_name(node: usize) -> String {
     format!("n{node}")
 }
 
-impl World {
+impl PreemptionCase {
     fn random(rng: &mut Rng) -> Self {
         let nodes: Vec<i64> = (0..2 + rng.below(4)).map(|_| 2 + rng.below(5) as i64).collect();
         let mut running = Vec::new();
@@ -62,7 +62,7 @@ impl World {
             while free > 0 && rng.below(8) > 0 {
                 let cpu = 1 + (rng.below(2) as i64).min(free - 1);
                 free -= cpu;
-                running.push(Running {
+                running.push(RunningPod {
                     name: format!("r{:02}", running.len()),
                     node,
                     cpu,
@@ -110,7 +110,7 @@ impl World {
             item["status"] = json!({"startTime": format!("2025-12-31T00:00:0{}Z", running.started)});
             items.push(item);
         }
-        items.push(pod("wanting", "none", self.cpu, self.priority));
+        items.push(pod("preemptor", "none", self.cpu, self.priority));
         json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()
     }
 
@@ -134,16 +134,16 @@ impl World {
         if self.fits(node, &[]) || self.cpu > self.nodes[node] {
             return None;
         }
-        let lesser = |pod: &Running| pod.node == node && pod.priority < self.priority;
-        let mut gone: Vec<usize> = (0..self.running.len()).filter(|i| lesser(&self.running[*i])).collect();
-        if gone.is_empty() || !self.fits(node, &gone) {
+        let lesser = |pod: &RunningPod| pod.node == node && pod.priority < self.priority;
+        let mut removed: Vec<usize> = (0..self.running.len()).filter(|i| lesser(&self.running[*i])).collect();
+        if removed.is_empty() || !self.fits(node, &removed) {
             return None;
         }
-        self.by_importance(&mut gone);
+        self.by_importance(&mut removed);
         // The most important pods consume each budget first; a pod that finds it exhausted violates it.
         let mut left: Vec<i64> = self.budgets.iter().map(|budget| budget.allowed).collect();
         let (mut violating, mut others) = (Vec::new(), Vec::new());
-        for pod in gone.clone() {
+        for pod in removed.clone() {
             let mut violates = false;
             for (budget, left) in self.budgets.iter().zip(&mut left) {
                 if budget.app == self.running[pod].app {
@@ -157,16 +157,16 @@ impl World {
         let mut violations = 0;
         for (candidates, counts) in [(violating, true), (others, false)] {
             for pod in candidates {
-                let without: Vec<usize> = gone.iter().copied().filter(|other| *other != pod).collect();
+                let without: Vec<usize> = removed.iter().copied().filter(|other| *other != pod).collect();
                 if self.fits(node, &without) {
-                    gone = without;
+                    removed = without;
                 } else if counts {
                     violations += 1;
                 }
             }
         }
-        self.by_importance(&mut gone);
-        Some(Victims { pods: gone, violations })
+        self.by_importance(&mut removed);
+        Some(Victims { pods: removed, violations })
     }
 
     /// Returns the nodes that tie for best after applying all criteria in order.
@@ -188,26 +188,26 @@ impl World {
 
 /// Compares one random cluster with the reference. Returns whether preemption was possible.
 fn compare(seed: u64) -> bool {
-    let world = World::random(&mut Rng::new(seed));
-    let text = world.manifest();
+    let reference = PreemptionCase::random(&mut Rng::new(seed));
+    let text = reference.manifest();
     let sources = CaseSources {
         manifests: vec![Source { name: "cluster.json".to_owned(), text }],
         ..CaseSources::default()
     };
     let case = Case::new(&sources).unwrap();
-    let decision = case.decide(&NamespacedName::new("default", "wanting")).unwrap();
-    let fits_somewhere = (0..world.nodes.len()).any(|node| world.fits(node, &[]));
-    let place = format!("seed {seed}: {world:?}");
-    assert_eq!(decision.outcome, if fits_somewhere { "fits" } else { "unschedulable" }, "{place}");
+    let decision = case.decide(&NamespacedName::new("default", "preemptor")).unwrap();
+    let fits_somewhere = (0..reference.nodes.len()).any(|node| reference.fits(node, &[]));
+    let context = format!("seed {seed}: {reference:?}");
+    assert_eq!(decision.outcome, if fits_somewhere { "fits" } else { "unschedulable" }, "{context}");
     if fits_somewhere {
         return false;
     }
     let candidates: BTreeMap<usize, Victims> =
-        (0..world.nodes.len()).filter_map(|node| Some((node, world.victims_on(node)?))).collect();
+        (0..reference.nodes.len()).filter_map(|node| Some((node, reference.victims_on(node)?))).collect();
     let expected: BTreeMap<String, (Vec<String>, i64)> = candidates
         .iter()
         .map(|(node, victims)| {
-            let names = victims.pods.iter().map(|pod| format!("default/{}", world.running[*pod].name));
+            let names = victims.pods.iter().map(|pod| format!("default/{}", reference.running[*pod].name));
             (node_name(*node), (names.collect(), victims.violations))
         })
         .collect();
@@ -223,13 +223,17 @@ fn compare(seed: u64) -> bool {
         .collect();
     let expected: BTreeMap<String, (Vec<String>, i64)> =
         expected.into_iter().map(|(node, victims)| (node, sorted(victims))).collect();
-    assert_eq!(found, expected, "{place}");
-    let best = world.best(&candidates);
-    assert_eq!(decision.nominated_node.is_empty(), best.is_empty(), "{place}");
+    assert_eq!(found, expected, "{context}");
+    let best = reference.best(&candidates);
+    assert_eq!(decision.nominated_node.is_empty(), best.is_empty(), "{context}");
     if !best.is_empty() {
-        assert!(best.contains(&decision.nominated_node), "{} of {best:?}: {place}", decision.nominated_node);
-        assert_eq!(sorted((decision.evicted, 0)).0, expected[&decision.nominated_node].0, "{place}");
-        assert!(best.len() == 1 || decision.nominated_tie.len() == best.len(), "{place}");
+        assert!(
+            best.contains(&decision.nominated_node),
+            "{} of {best:?}: {context}",
+            decision.nominated_node
+        );
+        assert_eq!(sorted((decision.evicted, 0)).0, expected[&decision.nominated_node].0, "{context}");
+        assert!(best.len() == 1 || decision.nominated_tie.len() == best.len(), "{context}");
     }
     !best.is_empty()
 }

@@ -9,8 +9,8 @@ use super::cluster::Cluster;
 /// The owner of an affinity term. A pending pod's namespace selectors are resolved to names and then matched
 /// against empty labels; a running pod's are matched against the labels of the other pod's namespace.
 #[derive(Clone, Copy, PartialEq)]
-enum Asker {
-    Waiting,
+enum TermOwner {
+    Pending,
     Running,
 }
 
@@ -21,7 +21,13 @@ fn namespace_labels(cluster: &Cluster, namespace: &str) -> Labels {
 }
 
 /// Returns whether a term of `owner` matches `other`.
-fn speaks_of(cluster: &Cluster, asker: Asker, owner: &Pod, term: &PodAffinityTerm, other: &Pod) -> bool {
+fn term_matches(
+    cluster: &Cluster,
+    term_owner: TermOwner,
+    owner: &Pod,
+    term: &PodAffinityTerm,
+    other: &Pod,
+) -> bool {
     let namespace = other.metadata.namespace.as_ref();
     let is_own = term.namespaces.is_empty() && term.namespace_selector.is_none();
     let selected = Selector::from_label_selector(term.namespace_selector.as_ref()).unwrap();
@@ -29,7 +35,7 @@ fn speaks_of(cluster: &Cluster, asker: Asker, owner: &Pod, term: &PodAffinityTer
     let is_in = is_own && owner.metadata.namespace.as_ref() == namespace
         || term.namespaces.iter().any(|name| name == namespace)
         || selected.matches(&labels)
-        || asker == Asker::Waiting && selected.matches(&Labels::new());
+        || term_owner == TermOwner::Pending && selected.matches(&Labels::new());
     let selector = Selector::from_label_selector(term.label_selector.as_ref()).unwrap();
     is_in && selector.matches(&other.metadata.labels)
 }
@@ -61,7 +67,7 @@ fn is_same_domain(a: &Node, b: &Node, key: &str) -> bool {
 pub fn affinity_filter(cluster: &Cluster, pod: &Pod) -> Vec<bool> {
     let terms = required(pod, false);
     let matches_all =
-        |other: &Pod| terms.iter().all(|term| speaks_of(cluster, Asker::Waiting, pod, term, other));
+        |other: &Pod| terms.iter().all(|term| term_matches(cluster, TermOwner::Pending, pod, term, other));
     let matching: Vec<&Node> = cluster
         .running
         .iter()
@@ -79,11 +85,11 @@ pub fn affinity_filter(cluster: &Cluster, pod: &Pod) -> Vec<bool> {
             let there = &cluster.nodes[*position];
             let own = required(pod, true).iter().any(|term| {
                 is_same_domain(node, there, &term.topology_key)
-                    && speaks_of(cluster, Asker::Waiting, pod, term, other)
+                    && term_matches(cluster, TermOwner::Pending, pod, term, other)
             });
             let theirs = required(other, true).iter().any(|term| {
                 is_same_domain(node, there, &term.topology_key)
-                    && speaks_of(cluster, Asker::Running, other, term, pod)
+                    && term_matches(cluster, TermOwner::Running, other, term, pod)
             });
             !own && !theirs
         });
@@ -99,14 +105,14 @@ pub fn affinity_score(cluster: &Cluster, pod: &Pod) -> Vec<i64> {
         let mut sum = 0;
         for (position, other) in &cluster.running {
             let there = &cluster.nodes[*position];
-            let own = preferred(pod).into_iter().map(|(term, weight)| (Asker::Waiting, term, weight));
+            let own = preferred(pod).into_iter().map(|(term, weight)| (TermOwner::Pending, term, weight));
             let theirs = required(other, false).iter().map(|term| (term, 1)).chain(preferred(other));
-            let theirs = theirs.map(|(term, weight)| (Asker::Running, term, weight));
-            for (asker, term, weight) in own.chain(theirs) {
+            let theirs = theirs.map(|(term, weight)| (TermOwner::Running, term, weight));
+            for (term_owner, term, weight) in own.chain(theirs) {
                 let (owner, about): (&Pod, &Pod) =
-                    if asker == Asker::Waiting { (pod, other) } else { (other, pod) };
+                    if term_owner == TermOwner::Pending { (pod, other) } else { (other, pod) };
                 if is_same_domain(node, there, &term.topology_key)
-                    && speaks_of(cluster, asker, owner, term, about)
+                    && term_matches(cluster, term_owner, owner, term, about)
                 {
                     sum += weight;
                 }

@@ -1,24 +1,24 @@
 //! Tests KubeSchedulerConfiguration on the command line. Its validation is tested elsewhere.
 
-use super::{Stage, dumps, placements, shop};
+use super::{TestDir, dumps, placements, shop};
 
-fn stage() -> Stage {
+fn dir() -> TestDir {
     let configuration = std::fs::read_to_string(dumps().join("scheduler.yaml")).unwrap();
-    Stage::with(&[("scheduler.yaml", &configuration), ("dump.yaml", &shop()), ("broken.yaml", "kind: [")])
+    TestDir::with(&[("scheduler.yaml", &configuration), ("dump.yaml", &shop()), ("broken.yaml", "kind: [")])
 }
 
 #[test]
 fn configured_profiles_schedule_their_pods() {
-    let stage = stage();
+    let dir = dir();
     // One pod in the dump has the scheduler name volcano, for which this configuration has a profile.
     let gang = |report: &serde_json::Value| placements(report)[0].1.to_owned();
-    assert_eq!(gang(&stage.json(&["-f", "dump.yaml"])), "ignored");
-    assert_eq!(gang(&stage.json(&["--config", "scheduler.yaml", "-f", "dump.yaml"])), "bound");
+    assert_eq!(gang(&dir.json(&["-f", "dump.yaml"])), "ignored");
+    assert_eq!(gang(&dir.json(&["--config", "scheduler.yaml", "-f", "dump.yaml"])), "bound");
 }
 
 #[test]
 fn invalid_config_fails_every_command_before_any_output() {
-    let stage = stage();
+    let dir = dir();
     for args in [
         &["run", "--config", "broken.yaml"][..],
         &["run", "--feature-gates", "NoSuchGate=true"],
@@ -30,29 +30,29 @@ fn invalid_config_fails_every_command_before_any_output() {
         &["config", "validate", "nowhere.yaml"],
         &["run", "--config", "-", "-f", "-"],
     ] {
-        let done = stage.run(args);
-        assert_eq!((done.code, done.out.as_str()), (2, ""), "{args:?}: {done:?}");
-        assert!(!done.said.is_empty() && !done.said.contains("panicked"), "{args:?}: {done:?}");
+        let done = dir.run(args);
+        assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{args:?}: {done:?}");
+        assert!(!done.stderr.is_empty() && !done.stderr.contains("panicked"), "{args:?}: {done:?}");
     }
 }
 
 #[test]
 fn config_view_output_round_trips() {
-    let stage = stage();
-    let printed = stage.run(&["config", "view", "-o", "yaml", "scheduler.yaml"]);
+    let dir = dir();
+    let printed = dir.run(&["config", "view", "-o", "yaml", "scheduler.yaml"]);
     assert_eq!(printed.code, 0, "{printed:?}");
     // The second document lists the enabled plugins and is not a configuration.
-    let configuration = printed.out.split("\n---\n").next().unwrap();
-    stage.write("again.yaml", configuration);
-    let again = stage.run(&["config", "view", "-o", "yaml", "again.yaml"]);
-    assert_eq!((again.code, again.out), (0, printed.out));
+    let configuration = printed.stdout.split("\n---\n").next().unwrap();
+    dir.write("again.yaml", configuration);
+    let again = dir.run(&["config", "view", "-o", "yaml", "again.yaml"]);
+    assert_eq!((again.code, again.stdout), (0, printed.stdout));
 }
 
 #[test]
 fn control_characters_in_a_config_are_escaped() {
     let evil = "\\e]2;pwned\\a\\u202e\\u009b31m";
     let head = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("name.yaml", &format!("{head}profiles: [{{schedulerName: \"x{evil}\"}}]\n")),
         ("field.yaml", &format!("{head}\"x{evil}\": 1\n")),
         (
@@ -68,8 +68,8 @@ fn control_characters_in_a_config_are_escaped() {
             &["config", "validate", file],
             &["run", "--config", file],
         ] {
-            let done = stage.run(args);
-            let text = done.out + &done.said;
+            let done = dir.run(args);
+            let text = done.stdout + &done.stderr;
             let hidden = text.chars().find(|c| (c.is_control() && *c != '\n') || *c == '\u{202e}');
             assert_eq!(hidden, None, "{args:?}: {text:?}");
         }

@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Stage, placements, shop, text};
+use super::{TestDir, placements, shop, text};
 
 /// The expected pod, state and node.
 const DECISIONS: [(&str, &str, &str); 9] = [
@@ -27,17 +27,17 @@ fn items() -> Vec<Value> {
 }
 
 #[track_caller]
-fn assert_decides(stage: &Stage, args: &[&str]) {
-    let report = stage.json(args);
+fn assert_decides(dir: &TestDir, args: &[&str]) {
+    let report = dir.json(args);
     assert_eq!(placements(&report), DECISIONS, "{args:?}");
     assert_eq!(report["evicted"], json!(["batch/crunch-2938420-x2q7v"]));
 }
 
 #[test]
 fn dump_is_scheduled_like_kube_scheduler() {
-    let stage = Stage::with(&[("dump.yaml", &shop())]);
-    assert_decides(&stage, &["-f", "dump.yaml"]);
-    let report = stage.json(&["-f", "dump.yaml"]);
+    let dir = TestDir::with(&[("dump.yaml", &shop())]);
+    assert_decides(&dir, &["-f", "dump.yaml"]);
+    let report = dir.json(&["-f", "dump.yaml"]);
     let message = |name: &str| {
         let pods = report["pods"].as_array().unwrap();
         text(&pods.iter().find(|pod| pod["pod"] == name).unwrap()["message"]).to_owned()
@@ -66,8 +66,8 @@ fn dump_is_scheduled_like_kube_scheduler() {
 
 #[test]
 fn ignored_kinds_are_counted_and_reported_once() {
-    let stage = Stage::with(&[("dump.yaml", &shop())]);
-    let done = stage.run(&["run", "-f", "dump.yaml"]);
+    let dir = TestDir::with(&[("dump.yaml", &shop())]);
+    let done = dir.run(&["run", "-f", "dump.yaml"]);
     assert_eq!(done.code, 1);
     for kind in [
         "monitoring.coreos.com/v1/ServiceMonitor (2)",
@@ -75,18 +75,18 @@ fn ignored_kinds_are_counted_and_reported_once() {
         "cilium.io/v2/CiliumNode (1)",
         "v1/ConfigMap (1)",
     ] {
-        assert_eq!(done.said.matches(kind).count(), 1, "{kind} in\n{}", done.said);
+        assert_eq!(done.stderr.matches(kind).count(), 1, "{kind} in\n{}", done.stderr);
     }
-    assert!(!done.out.contains("Certificate"), "{}", done.out);
+    assert!(!done.stdout.contains("Certificate"), "{}", done.stdout);
 }
 
 #[test]
 fn every_dump_format_gives_the_same_result() {
     let items = items();
     let list = |kind: &str, items: Vec<Value>| json!({"apiVersion": "v1", "kind": kind, "metadata": {"resourceVersion": ""}, "items": items});
-    let stage = Stage::new();
-    stage.write("dump.json", serde_json::to_string_pretty(&list("List", items.clone())).unwrap());
-    stage.write("compact.json", serde_json::to_string(&list("List", items.clone())).unwrap());
+    let dir = TestDir::new();
+    dir.write("dump.json", serde_json::to_string_pretty(&list("List", items.clone())).unwrap());
+    dir.write("compact.json", serde_json::to_string(&list("List", items.clone())).unwrap());
 
     // Typed lists, whose items have neither kind nor apiVersion, as the API server sends them.
     let (nodes, rest): (Vec<_>, Vec<_>) = items.iter().cloned().partition(|item| item["kind"] == "Node");
@@ -100,35 +100,32 @@ fn every_dump_format_gives_the_same_result() {
         };
         items.into_iter().map(strip).collect()
     };
-    stage.write("typed/1-nodes.json", serde_json::to_string(&list("NodeList", bare(nodes))).unwrap());
-    stage.write("typed/2-rest.json", serde_json::to_string(&list("List", rest)).unwrap());
-    stage.write("typed/3-pods.json", serde_json::to_string(&list("PodList", bare(pods))).unwrap());
+    dir.write("typed/1-nodes.json", serde_json::to_string(&list("NodeList", bare(nodes))).unwrap());
+    dir.write("typed/2-rest.json", serde_json::to_string(&list("List", rest)).unwrap());
+    dir.write("typed/3-pods.json", serde_json::to_string(&list("PodList", bare(pods))).unwrap());
 
     // One document per object; JSON is valid YAML.
     let documents: Vec<String> =
         items.iter().map(|item| serde_json::to_string_pretty(item).unwrap()).collect();
-    stage.write("documents.yaml", documents.join("\n---\n"));
+    dir.write("documents.yaml", documents.join("\n---\n"));
     for (i, document) in documents.iter().enumerate() {
-        stage.write(&format!("directory/{i:03}.yaml"), document);
+        dir.write(&format!("directory/{i:03}.yaml"), document);
     }
 
-    assert_decides(&stage, &["-f", "dump.json"]);
-    assert_decides(&stage, &["-f", "compact.json"]);
-    assert_decides(&stage, &["-f", "typed"]);
-    assert_decides(
-        &stage,
-        &["-f", "typed/3-pods.json", "-f", "typed/1-nodes.json", "-f", "typed/2-rest.json"],
-    );
-    assert_decides(&stage, &["-f", "documents.yaml"]);
-    assert_decides(&stage, &["-f", "directory"]);
-    let done = stage.run_with(&["run", "-o", "json", "-f", "-"], shop().replace('\n', "\r\n"));
-    assert_eq!(placements(&serde_json::from_str(&done.out).unwrap()), DECISIONS);
+    assert_decides(&dir, &["-f", "dump.json"]);
+    assert_decides(&dir, &["-f", "compact.json"]);
+    assert_decides(&dir, &["-f", "typed"]);
+    assert_decides(&dir, &["-f", "typed/3-pods.json", "-f", "typed/1-nodes.json", "-f", "typed/2-rest.json"]);
+    assert_decides(&dir, &["-f", "documents.yaml"]);
+    assert_decides(&dir, &["-f", "directory"]);
+    let done = dir.run_with(&["run", "-o", "json", "-f", "-"], shop().replace('\n', "\r\n"));
+    assert_eq!(placements(&serde_json::from_str(&done.stdout).unwrap()), DECISIONS);
 }
 
 #[test]
 fn finished_pods_are_ignored() {
-    let stage = Stage::with(&[("dump.yaml", &shop())]);
-    let report = stage.json(&["-f", "dump.yaml"]);
+    let dir = TestDir::with(&[("dump.yaml", &shop())]);
+    let report = dir.json(&["-f", "dump.yaml"]);
     let names: Vec<_> = placements(&report).into_iter().map(|(name, ..)| name.to_owned()).collect();
     assert!(!names.iter().any(|name| name.starts_with("batch/report")), "{names:?}");
 }

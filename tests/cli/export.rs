@@ -5,47 +5,50 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Stage, shop};
+use super::{TestDir, shop};
 
-fn recorded() -> Stage {
-    let stage = Stage::with(&[("shop.yaml", &shop())]);
-    let done = stage.run(&["run", "-f", "shop.yaml", "--record", "a.rec"]);
-    assert!(done.said.contains(" inputs to a.rec"), "{done:?}");
-    stage
+fn recorded() -> TestDir {
+    let dir = TestDir::with(&[("shop.yaml", &shop())]);
+    let done = dir.run(&["run", "-f", "shop.yaml", "--record", "a.rec"]);
+    assert!(done.stderr.contains(" inputs to a.rec"), "{done:?}");
+    dir
 }
 
 #[test]
 fn recording_exports_as_asciicast_markdown_and_svg() {
-    let stage = recorded();
-    let asciicast = stage.run(&["export", "a.rec", "--cast"]);
-    assert_eq!((asciicast.code, &*asciicast.said), (0, ""));
-    let header: Value = serde_json::from_str(asciicast.out.lines().next().unwrap()).unwrap();
+    let dir = recorded();
+    let asciicast = dir.run(&["export", "a.rec", "--cast"]);
+    assert_eq!((asciicast.code, &*asciicast.stderr), (0, ""));
+    let header: Value = serde_json::from_str(asciicast.stdout.lines().next().unwrap()).unwrap();
     assert_eq!((&header["version"], &header["term"]["cols"]), (&json!(3), &json!(120)));
-    let report = stage.run(&["export", "a.rec", "--markdown", "--from", "1", "--to", "cycle:2"]);
+    let report = dir.run(&["export", "a.rec", "--markdown", "--from", "1", "--to", "cycle:2"]);
     assert_eq!(report.code, 0, "{report:?}");
-    assert!(report.out.starts_with("# shop.yaml\n") && report.out.contains("## Summary: "), "{report:?}");
-    let done = stage.run(&[
+    assert!(
+        report.stdout.starts_with("# shop.yaml\n") && report.stdout.contains("## Summary: "),
+        "{report:?}"
+    );
+    let done = dir.run(&[
         "export", "a.rec", "--svg", "--at", "1", "--size", "80x24", "--theme", "light", "-o", "a.svg",
     ]);
-    assert_eq!((done.code, &*done.out, &*done.said), (0, "", ""));
-    let picture = fs::read_to_string(stage.path().join("a.svg")).unwrap();
-    assert!(picture.starts_with("<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"738\""));
-    let again = stage.run(&["export", "a.rec", "--svg", "-o", "a.svg"]);
+    assert_eq!((done.code, &*done.stdout, &*done.stderr), (0, "", ""));
+    let svg = fs::read_to_string(dir.path().join("a.svg")).unwrap();
+    assert!(svg.starts_with("<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"738\""));
+    let again = dir.run(&["export", "a.rec", "--svg", "-o", "a.svg"]);
     assert_eq!(again.code, 2, "{again:?}");
-    assert_eq!(fs::read_to_string(stage.path().join("a.svg")).unwrap(), picture, "nothing is replaced");
+    assert_eq!(fs::read_to_string(dir.path().join("a.svg")).unwrap(), svg, "nothing is replaced");
 }
 
 #[test]
 fn failed_export_reports_an_error_and_leaves_no_file() {
-    let stage = recorded();
+    let dir = recorded();
     let refused = |args: &[&str], code: i32, words: &str| {
         let mut all = vec!["export"];
         all.extend(args);
         all.extend(["-o", "out"]);
-        let done = stage.run(&all);
+        let done = dir.run(&all);
         assert_eq!(done.code, code, "{args:?}: {done:?}");
-        assert!(done.said.contains(words), "{args:?}: {done:?}");
-        assert!(!stage.path().join("out").exists(), "{args:?}");
+        assert!(done.stderr.contains(words), "{args:?}: {done:?}");
+        assert!(!dir.path().join("out").exists(), "{args:?}");
     };
     refused(&["a.rec", "--cast", "--to", "marker:x"], 2, "has no marker \"x\": it has no markers");
     refused(&["a.rec", "--cast", "--size", "20x5"], 2, "--size: \"20x5\" is not a size such as 120x36");
@@ -54,22 +57,22 @@ fn failed_export_reports_an_error_and_leaves_no_file() {
     refused(&["a.rec"], 2, "<--cast|--markdown|--svg>");
     refused(&["a.rec", "--cast", "--svg"], 2, "cannot be used with");
     refused(&["shop.yaml", "--cast"], 2, "it is not a recording");
-    let mut bytes = fs::read(stage.path().join("a.rec")).unwrap();
+    let mut bytes = fs::read(dir.path().join("a.rec")).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
-    stage.write("damaged.rec", &bytes);
+    dir.write("damaged.rec", &bytes);
     refused(&["damaged.rec", "--markdown"], 4, "is damaged");
 }
 
 #[test]
 fn truncated_recording_is_exported_up_to_the_truncation() {
-    let stage = recorded();
-    let bytes = fs::read(stage.path().join("a.rec")).unwrap();
-    stage.write("cut.rec", &bytes[..bytes.len() - 40]);
-    let done = stage.run(&["export", "cut.rec", "--markdown"]);
+    let dir = recorded();
+    let bytes = fs::read(dir.path().join("a.rec")).unwrap();
+    dir.write("cut.rec", &bytes[..bytes.len() - 40]);
+    let done = dir.run(&["export", "cut.rec", "--markdown"]);
     assert_eq!(done.code, 1, "{done:?}");
-    assert!(done.said.contains("it is truncated at byte"), "{done:?}");
-    assert!(done.out.contains("The recording is incomplete: it is truncated"), "{done:?}");
+    assert!(done.stderr.contains("it is truncated at byte"), "{done:?}");
+    assert!(done.stdout.contains("The recording is incomplete: it is truncated"), "{done:?}");
 }
 
 #[test]
@@ -93,18 +96,18 @@ fn recordings_and_asciicasts_are_the_same_on_one_cpu() {
 
 /// Checks that the program, started by `command`, writes the same bytes in several time zones and locales.
 fn assert_reproducible(command: impl Fn() -> Command) {
-    let stage = recorded();
+    let dir = recorded();
     let places: &[&[(&str, &str)]] = &[
         &[("TZ", "Asia/Kathmandu"), ("LANG", "tr_TR.UTF-8"), ("LC_ALL", "tr_TR.UTF-8")],
         &[("TZ", "America/St_Johns"), ("LANG", "C"), ("LC_ALL", "C"), ("NO_COLOR", "1"), ("TERM", "dumb")],
         &[("TZ", "UTC"), ("COLORTERM", "truecolor"), ("LC_ALL", "ar_EG.UTF-8"), ("COLUMNS", "40")],
     ];
-    let asciicast = stage.run(&["export", "a.rec", "--cast"]).out;
-    let checked = stage.run(&["replay", "--check", "a.rec"]).out;
+    let asciicast = dir.run(&["export", "a.rec", "--cast"]).stdout;
+    let checked = dir.run(&["replay", "--check", "a.rec"]).stdout;
     for (number, place) in places.iter().enumerate() {
         let run = |args: &[&str]| {
             let mut command = command();
-            command.args(args).current_dir(stage.path()).envs(place.iter().copied());
+            command.args(args).current_dir(dir.path()).envs(place.iter().copied());
             let done = command.output().unwrap_or_else(|error| panic!("cannot run {command:?}: {error}"));
             String::from_utf8(done.stdout).unwrap()
         };
@@ -112,7 +115,7 @@ fn assert_reproducible(command: impl Fn() -> Command) {
         assert!(run(&["export", "a.rec", "--cast"]) == asciicast, "{place:?}");
         let name = format!("{number}.rec");
         run(&["run", "-f", "shop.yaml", "--record", &name]);
-        let read = |name: &str| fs::read(stage.path().join(name)).unwrap();
+        let read = |name: &str| fs::read(dir.path().join(name)).unwrap();
         assert!(read(&name) == read("a.rec"), "{place:?}");
     }
 }
@@ -133,36 +136,39 @@ fn snapshot() -> Value {
 
 #[test]
 fn simulator_snapshot_can_be_run_and_imported() {
-    let stage = Stage::with(&[("snapshot.json", &snapshot().to_string())]);
-    let done = stage.run(&["run", "-f", "snapshot.json"]);
+    let dir = TestDir::with(&[("snapshot.json", &snapshot().to_string())]);
+    let done = dir.run(&["run", "-f", "snapshot.json"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.out.contains("shop/web") && done.out.contains("1 bound, 0 pending"), "{done:?}");
-    assert!(done.said.contains("snapshot.json: its schedulerConfig is not read"), "{done:?}");
-    let done = stage.run(&["import", "snapshot.json", "-o", "a.rec"]);
+    assert!(done.stdout.contains("shop/web") && done.stdout.contains("1 bound, 0 pending"), "{done:?}");
+    assert!(done.stderr.contains("snapshot.json: its schedulerConfig is not read"), "{done:?}");
+    let done = dir.run(&["import", "snapshot.json", "-o", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.said.contains(" inputs to a.rec"), "{done:?}");
-    assert_eq!(stage.run(&["replay", "--check", "a.rec"]).code, 0);
+    assert!(done.stderr.contains(" inputs to a.rec"), "{done:?}");
+    assert_eq!(dir.run(&["replay", "--check", "a.rec"]).code, 0);
 
     let mut wrong = snapshot();
     wrong["nodes"][0]["status"]["allocatable"]["cpu"] = "lots".into();
     wrong["pods"][0]["metadata"]["name"] = Value::Null;
-    stage.write("wrong.json", serde_json::to_string_pretty(&wrong).unwrap());
+    dir.write("wrong.json", serde_json::to_string_pretty(&wrong).unwrap());
     for args in [&["run", "-f", "wrong.json"] as &[&str], &["import", "wrong.json", "-o", "wrong.rec"]] {
-        let done = stage.run(args);
+        let done = dir.run(args);
         assert_eq!(done.code, 2, "{done:?}");
         for word in ["wrong.json", "Node n1", "status.allocatable", "lots", "Pod pods[0]", ":30:18"] {
-            assert!(done.said.contains(word), "{word} is not in {}", done.said);
+            assert!(done.stderr.contains(word), "{word} is not in {}", done.stderr);
         }
-        assert!(!stage.path().join("wrong.rec").exists());
+        assert!(!dir.path().join("wrong.rec").exists());
     }
     let mut wrong = snapshot();
     wrong["schedulerConfig"]["profiles"][0]["plugins"] = json!({"fliter": {}});
-    stage.write("config.json", wrong.to_string());
-    let done = stage.run(&["import", "config.json", "-o", "b.rec"]);
+    dir.write("config.json", wrong.to_string());
+    let done = dir.run(&["import", "config.json", "-o", "b.rec"]);
     assert_eq!(done.code, 2, "{done:?}");
-    assert!(done.said.contains("config.json: schedulerConfig") && done.said.contains("fliter"), "{done:?}");
-    assert!(done.said.contains("--config"), "{done:?}");
-    assert!(!stage.path().join("b.rec").exists());
+    assert!(
+        done.stderr.contains("config.json: schedulerConfig") && done.stderr.contains("fliter"),
+        "{done:?}"
+    );
+    assert!(done.stderr.contains("--config"), "{done:?}");
+    assert!(!dir.path().join("b.rec").exists());
 }
 
 #[test]
@@ -185,19 +191,19 @@ fn simulator_record_is_imported_with_its_timestamps() {
             "Delete",
             json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "one", "namespace": "default"}}),
         );
-    let stage = Stage::with(&[("record.jsonl", &text)]);
-    let done = stage.run(&["import", "record.jsonl", "-o", "a.rec"]);
+    let dir = TestDir::with(&[("record.jsonl", &text)]);
+    let done = dir.run(&["import", "record.jsonl", "-o", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert_eq!(stage.run(&["replay", "--check", "a.rec"]).code, 0);
-    let recording = fs::read_to_string(stage.path().join("a.rec")).unwrap();
+    assert_eq!(dir.run(&["replay", "--check", "a.rec"]).code, 0);
+    let recording = fs::read_to_string(dir.path().join("a.rec")).unwrap();
     assert!(recording.contains("\"start\":\"1740986880.957176231\""), "{recording}");
-    let report = stage.run(&["export", "a.rec", "--markdown"]).out;
+    let report = dir.run(&["export", "a.rec", "--markdown"]).stdout;
     assert!(report.contains(": default/one, bound to n1\n"), "{report}");
     assert!(report.contains(": default/two, unschedulable\n"), "{report}");
     let bound = report.lines().find(|line| line.contains("default/two | bound to n1")).expect(&report);
     // The second pod was bound five minutes later, after the first was deleted.
     assert!(bound.contains("| 5m1"), "{bound}");
-    let again = stage.run(&["import", "record.jsonl", "-o", "a.rec"]);
+    let again = dir.run(&["import", "record.jsonl", "-o", "a.rec"]);
     assert_eq!(again.code, 2, "{again:?}");
-    assert_eq!(fs::read_to_string(stage.path().join("a.rec")).unwrap(), recording, "nothing is replaced");
+    assert_eq!(fs::read_to_string(dir.path().join("a.rec")).unwrap(), recording, "nothing is replaced");
 }

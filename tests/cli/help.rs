@@ -1,32 +1,32 @@
 //! Tests help, version and usage errors.
 
-use super::{Done, Stage};
+use super::{RunOutput, TestDir};
 
-fn run(args: &[&str]) -> Done {
-    Stage::new().run(args)
+fn run(args: &[&str]) -> RunOutput {
+    TestDir::new().run(args)
 }
 
 #[test]
 fn help_lists_commands_and_exit_codes_within_100_columns() {
     for args in [&["--help"][..], &["-h"], &["help"]] {
         let done = run(args);
-        assert_eq!((done.code, done.said.as_str()), (0, ""));
+        assert_eq!((done.code, done.stderr.as_str()), (0, ""));
         for word in ["sandbox", "run", "Exit codes: 0", "--theme", "--keymap"] {
-            assert!(done.out.contains(word), "{args:?}: {word} is not in\n{}", done.out);
+            assert!(done.stdout.contains(word), "{args:?}: {word} is not in\n{}", done.stdout);
         }
-        let widest = done.out.lines().map(|line| line.chars().count()).max().unwrap();
+        let widest = done.stdout.lines().map(|line| line.chars().count()).max().unwrap();
         assert!(widest <= 100, "{widest} columns");
     }
 }
 
 #[test]
 fn subcommand_help_lists_only_its_own_flags() {
-    let sandbox = run(&["sandbox", "--help"]).out;
+    let sandbox = run(&["sandbox", "--help"]).stdout;
     assert!(
         ["-f, --filename", "--seed", "--theme", "--log-file"].iter().all(|word| sandbox.contains(word)),
         "{sandbox}"
     );
-    let run = run(&["run", "--help"]).out;
+    let run = run(&["run", "--help"]).stdout;
     assert!(
         ["-f, --filename", "--seed", "-o, --output", "table", "json"].iter().all(|word| run.contains(word)),
         "{run}"
@@ -40,7 +40,7 @@ fn subcommand_help_lists_only_its_own_flags() {
 #[test]
 fn version_matches_the_crate_version() {
     for flag in ["--version", "-V"] {
-        assert_eq!(run(&[flag]).out, format!("schedscope {}\n", env!("CARGO_PKG_VERSION")));
+        assert_eq!(run(&[flag]).stdout, format!("schedscope {}\n", env!("CARGO_PKG_VERSION")));
     }
 }
 
@@ -61,21 +61,21 @@ fn invalid_arguments_are_rejected_with_a_hint() {
         (&["sandbox", "run"], &["run"]),
     ] {
         let done = run(args);
-        assert_eq!((done.code, done.out.as_str()), (2, ""), "{args:?}: {done:?}");
+        assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{args:?}: {done:?}");
         for word in words {
-            assert!(done.said.contains(word), "{args:?}: {word} is not in\n{}", done.said);
+            assert!(done.stderr.contains(word), "{args:?}: {word} is not in\n{}", done.stderr);
         }
-        assert!(done.said.contains("--help"), "{args:?}: no way on in\n{}", done.said);
+        assert!(done.stderr.contains("--help"), "{args:?}: no way on in\n{}", done.stderr);
     }
 }
 
 #[test]
 fn theme_from_the_environment_is_validated() {
-    let stage = Stage::new();
+    let dir = TestDir::new();
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_schedscope"))
         .arg("sandbox")
         .env("SCHEDSCOPE_THEME", "mauve")
-        .current_dir(stage.path())
+        .current_dir(dir.path())
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(2));

@@ -1,6 +1,6 @@
 //! Tests loading clusters from files, directories and standard input.
 
-use super::{DOES_NOT_FIT, FITS, NODE, Stage, placements};
+use super::{DOES_NOT_FIT, FITS, NODE, TestDir, placements};
 
 fn both() -> String {
     format!("{NODE}---\n{FITS}")
@@ -8,27 +8,26 @@ fn both() -> String {
 
 #[test]
 fn sample_cluster_is_used_without_a_file() {
-    let report = Stage::new().json(&[]);
+    let report = TestDir::new().json(&[]);
     assert_eq!(placements(&report).len(), 15);
     assert_eq!(placements(&report).iter().filter(|(_, state, _)| *state == "bound").count(), 9);
 }
 
 #[test]
 fn files_directories_and_stdin_are_merged() {
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("node.yaml", NODE),
         ("pods/a.yml", FITS),
         ("pods/b.json", "{}"),
         ("pods/notes.txt", "{"),
     ]);
-    stage.write(
+    dir.write(
         "pods/b.json",
         r#"{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "json"}, "spec": {"containers": []}}"#,
     );
-    let done =
-        stage.run_with(&["run", "-o", "json", "-f", "node.yaml", "-f", "pods", "-f", "-"], DOES_NOT_FIT);
+    let done = dir.run_with(&["run", "-o", "json", "-f", "node.yaml", "-f", "pods", "-f", "-"], DOES_NOT_FIT);
     assert_eq!(done.code, 1, "{done:?}");
-    let report = serde_json::from_str(&done.out).unwrap();
+    let report = serde_json::from_str(&done.stdout).unwrap();
     assert_eq!(
         placements(&report),
         [("default/json", "bound", "n1"), ("shop/huge", "pending", ""), ("shop/web", "bound", "n1")]
@@ -37,37 +36,37 @@ fn files_directories_and_stdin_are_merged() {
 
 #[test]
 fn crlf_bom_and_utf16_input_is_accepted() {
-    let stage = Stage::new();
+    let dir = TestDir::new();
     let crlf = both().replace('\n', "\r\n");
-    stage.write("crlf.yaml", &crlf);
-    stage.write("bom.yaml", format!("\u{feff}{crlf}"));
+    dir.write("crlf.yaml", &crlf);
+    dir.write("bom.yaml", format!("\u{feff}{crlf}"));
     let utf16: Vec<u8> =
         [0xff, 0xfe].into_iter().chain(crlf.encode_utf16().flat_map(u16::to_le_bytes)).collect();
-    stage.write("utf16.yaml", utf16);
+    dir.write("utf16.yaml", utf16);
     for name in ["crlf.yaml", "bom.yaml", "utf16.yaml"] {
-        assert_eq!(placements(&stage.json(&["-f", name])), [("shop/web", "bound", "n1")], "{name}");
+        assert_eq!(placements(&dir.json(&["-f", name])), [("shop/web", "bound", "n1")], "{name}");
     }
 }
 
 #[test]
 fn empty_input_is_rejected_but_an_empty_list_is_accepted() {
-    let stage = Stage::with(&[("empty.yaml", ""), ("comments.yaml", "# nothing yet\n---\n---\n")]);
+    let dir = TestDir::with(&[("empty.yaml", ""), ("comments.yaml", "# nothing yet\n---\n---\n")]);
     for args in [&["run", "-f", "empty.yaml"][..], &["run", "-f", "comments.yaml"], &["run", "-f", "-"]] {
-        let done = stage.run(args);
-        assert_eq!((done.code, done.out.as_str()), (2, ""), "{args:?}: {done:?}");
-        assert!(done.said.contains("no object"), "{done:?}");
+        let done = dir.run(args);
+        assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{args:?}: {done:?}");
+        assert!(done.stderr.contains("no object"), "{done:?}");
     }
-    let done = stage.run_with(&["run", "-f", "-"], "apiVersion: v1\nkind: List\nitems: []\n");
+    let done = dir.run_with(&["run", "-f", "-"], "apiVersion: v1\nkind: List\nitems: []\n");
     assert_eq!(done.code, 0, "{done:?}");
 }
 
 #[test]
 fn cluster_without_nodes_or_without_pods_is_valid() {
-    let stage = Stage::with(&[("pod.yaml", FITS), ("node.yaml", NODE)]);
-    let report = stage.json(&["-f", "pod.yaml"]);
+    let dir = TestDir::with(&[("pod.yaml", FITS), ("node.yaml", NODE)]);
+    let report = dir.json(&["-f", "pod.yaml"]);
     assert_eq!(placements(&report), [("shop/web", "pending", "")]);
     assert_eq!(report["pods"][0]["message"], "no nodes available to schedule pods");
-    assert_eq!(placements(&stage.json(&["-f", "node.yaml"])), []);
+    assert_eq!(placements(&dir.json(&["-f", "node.yaml"])), []);
 }
 
 #[test]
@@ -92,8 +91,8 @@ kind: Pod
 metadata: {name: z-important}
 spec: {priorityClassName: high, containers: [{name: c, image: i, resources: {requests: {cpu: '1'}}}]}
 ";
-    let stage = Stage::with(&[("c.yaml", text)]);
-    let report = stage.json(&["-f", "c.yaml"]);
+    let dir = TestDir::with(&[("c.yaml", text)]);
+    let report = dir.json(&["-f", "c.yaml"]);
     assert_eq!(
         placements(&report),
         [("default/a-first", "pending", ""), ("default/z-important", "bound", "n1")]
@@ -108,8 +107,8 @@ fn seed_determines_tie_breaking() {
         text.push_str("---\n");
     }
     text.push_str(FITS);
-    let stage = Stage::with(&[("c.yaml", &text)]);
-    let node = |seed: &str| placements(&stage.json(&["-f", "c.yaml", "--seed", seed]))[0].2.to_owned();
+    let dir = TestDir::with(&[("c.yaml", &text)]);
+    let node = |seed: &str| placements(&dir.json(&["-f", "c.yaml", "--seed", seed]))[0].2.to_owned();
     assert_eq!(node("7"), node("7"));
     let nodes: std::collections::BTreeSet<_> = (1..12).map(|seed| node(&seed.to_string())).collect();
     assert!(nodes.len() > 1, "eight equal nodes, eleven seeds, one answer: {nodes:?}");
@@ -118,29 +117,29 @@ fn seed_determines_tie_breaking() {
 #[test]
 fn last_duplicate_object_wins_with_a_warning() {
     let twice = format!("{NODE}---\n{DOES_NOT_FIT}---\n{}", DOES_NOT_FIT.replace("'64'", "'2'"));
-    let stage = Stage::with(&[("c.yaml", &twice)]);
-    let done = stage.run(&["run", "-f", "c.yaml"]);
+    let dir = TestDir::with(&[("c.yaml", &twice)]);
+    let done = dir.run(&["run", "-f", "c.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.said.contains("document 3: Pod shop/huge is a duplicate"), "{}", done.said);
+    assert!(done.stderr.contains("document 3: Pod shop/huge is a duplicate"), "{}", done.stderr);
 }
 
 #[test]
 fn workloads_without_controllers_and_pods_on_missing_nodes_warn() {
-    let stage = Stage::with(&[(
+    let dir = TestDir::with(&[(
         "workloads.yaml",
         "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {selector: {matchLabels: {a: b}}, \
          serviceName: db, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}}\n---\n\
          apiVersion: v1\nkind: Pod\nmetadata: {name: lost}\nspec: {nodeName: ghost, containers: [{name: c, image: i}]}\n",
     )]);
-    let done = stage.run(&["run", "-f", "workloads.yaml"]);
+    let done = dir.run(&["run", "-f", "workloads.yaml"]);
     assert!(
-        done.said
+        done.stderr
             .contains("no pods are created for StatefulSet (1): use --controllers to run their controllers"),
         "{done:?}"
     );
-    assert!(done.said.contains("on nodes that do not exist: default/lost on ghost"), "{done:?}");
-    let living = stage.run(&["run", "-f", "workloads.yaml", "--controllers"]);
-    assert!(!living.said.contains("no pods are created"), "{living:?}");
+    assert!(done.stderr.contains("on nodes that do not exist: default/lost on ghost"), "{done:?}");
+    let living = dir.run(&["run", "-f", "workloads.yaml", "--controllers"]);
+    assert!(!living.stderr.contains("no pods are created"), "{living:?}");
 }
 
 #[test]
@@ -171,9 +170,9 @@ spec:
 ",
         NODE
     );
-    let stage = Stage::with(&[("cluster.yaml", &cluster)]);
+    let dir = TestDir::with(&[("cluster.yaml", &cluster)]);
     let count_pods_and_bound = |flag| {
-        let result = stage.json(&["-f", "cluster.yaml", flag]);
+        let result = dir.json(&["-f", "cluster.yaml", flag]);
         let pods = result["pods"].as_array().unwrap();
         (pods.len(), pods.iter().filter(|pod| pod["node"] == "n1").count())
     };
@@ -181,7 +180,7 @@ spec:
     assert_eq!(count_pods_and_bound("--controllers=resources"), (1, 1));
     assert_eq!(count_pods_and_bound("--controllers"), (2, 2));
     for flag in ["--controllers=", "--controllers=bogus", "--controllers=resources,workloads"] {
-        let done = stage.run(&["run", "-f", "cluster.yaml", flag]);
-        assert!(done.code == 2 && done.said.contains("expected none, resources, or"), "{done:?}");
+        let done = dir.run(&["run", "-f", "cluster.yaml", flag]);
+        assert!(done.code == 2 && done.stderr.contains("expected none, resources, or"), "{done:?}");
     }
 }

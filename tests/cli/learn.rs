@@ -3,11 +3,11 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use super::{Done, Stage, done};
+use super::{RunOutput, TestDir, done};
 
-impl Stage {
+impl TestDir {
     /// Runs `learn` with its progress stored in the test's directory.
-    fn learn(&self, args: &[&str], stdin: &str) -> Done {
+    fn learn(&self, args: &[&str], stdin: &str) -> RunOutput {
         let mut child = Command::new(env!("CARGO_BIN_EXE_schedscope"))
             .arg("learn")
             .args(args)
@@ -31,30 +31,34 @@ const CLUSTER: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: a}\n\
 
 #[test]
 fn check_reports_custom_lesson_results_through_exit_codes() {
-    let stage = Stage::with(&[("mine/one/lesson.toml", LESSON), ("mine/one/c.yaml", CLUSTER)]);
-    let done = stage.learn(&["--check", "mine"], "");
-    assert_eq!((done.code, done.said.as_str()), (0, ""));
-    assert_eq!(done.out, "one: a\n1 lesson, 1 question: the engine answers as expected\n");
-    stage.write("mine/two.toml", LESSON.replace("'a'", "'b'").replace("c.yaml", "one/c.yaml"));
-    let done = stage.learn(&["--check", "mine"], "");
+    let dir = TestDir::with(&[("mine/one/lesson.toml", LESSON), ("mine/one/c.yaml", CLUSTER)]);
+    let done = dir.learn(&["--check", "mine"], "");
+    assert_eq!((done.code, done.stderr.as_str()), (0, ""));
+    assert_eq!(done.stdout, "one: a\n1 lesson, 1 question: the engine answers as expected\n");
+    dir.write("mine/two.toml", LESSON.replace("'a'", "'b'").replace("c.yaml", "one/c.yaml"));
+    let done = dir.learn(&["--check", "mine"], "");
     assert_eq!(done.code, 1);
     assert!(
-        done.out.contains("mine/two.toml:8:10: question 1, expect: expected \"b\", but the scheduler computed chosen(web) = a"),
+        done.stdout.contains("mine/two.toml:8:10: question 1, expect: expected \"b\", but the scheduler computed chosen(web) = a"),
         "{}",
-        done.out
+        done.stdout
     );
-    stage.write("mine/two.toml", LESSON.replace("chosen(web)", "winner(web)"));
-    let done = stage.learn(&["--check", "mine"], "");
+    dir.write("mine/two.toml", LESSON.replace("chosen(web)", "winner(web)"));
+    let done = dir.learn(&["--check", "mine"], "");
     assert_eq!(done.code, 2);
-    assert!(done.said.contains("mine/two.toml:7:10: question 1, answer: unknown function"), "{}", done.said);
-    assert_eq!(stage.learn(&["--check", "nothing"], "").code, 2);
+    assert!(
+        done.stderr.contains("mine/two.toml:7:10: question 1, answer: unknown function"),
+        "{}",
+        done.stderr
+    );
+    assert_eq!(dir.learn(&["--check", "nothing"], "").code, 2);
 }
 
 #[test]
 fn lesson_runs_in_plain_mode_and_saves_progress() {
-    let stage = Stage::new();
-    let done = stage.learn(&["--plain", "filter"], "answer 3\nanswer 1\nanswer\nanswer no\nquit\n");
-    assert_eq!(done.code, 0, "{}", done.said);
+    let dir = TestDir::new();
+    let done = dir.learn(&["--plain", "filter"], "answer 3\nanswer 1\nanswer\nanswer no\nquit\n");
+    assert_eq!(done.code, 0, "{}", done.stderr);
     for words in [
         "Resource requests",
         "Not 3.",
@@ -62,18 +66,18 @@ fn lesson_runs_in_plain_mode_and_saves_progress() {
         "Could preemption help",
         "1 of 2 correct on the first try",
     ] {
-        assert!(done.out.contains(words), "{words:?} is not in\n{}", done.out);
+        assert!(done.stdout.contains(words), "{words:?} is not in\n{}", done.stdout);
     }
     let n = schedscope::tui::lessons::bundled::course().unwrap().len();
-    let list = stage.learn(&["--list"], "").out;
+    let list = dir.learn(&["--list"], "").stdout;
     assert!(list.contains("done 1/2") && list.contains(&format!("1 of {n} lessons are done")), "{list}");
-    assert_eq!(stage.learn(&["--forget"], "").code, 0);
-    assert!(stage.learn(&["--list"], "").out.contains(&format!("0 of {n} lessons are done")));
+    assert_eq!(dir.learn(&["--forget"], "").code, 0);
+    assert!(dir.learn(&["--list"], "").stdout.contains(&format!("0 of {n} lessons are done")));
 }
 
 #[test]
 fn learn_without_a_terminal_suggests_plain_mode() {
-    let done = Stage::new().learn(&[], "");
+    let done = TestDir::new().learn(&[], "");
     assert_eq!(done.code, 2);
-    assert!(done.said.contains("--plain"), "{}", done.said);
+    assert!(done.stderr.contains("--plain"), "{}", done.stderr);
 }

@@ -1,18 +1,18 @@
 //! Command-line tests: inputs, outputs, streams and exit codes.
 
-mod advice;
+mod analysis;
 mod config;
 mod dump;
 mod export;
 mod gallery;
 mod help;
 mod input;
+mod invalid_input;
 mod learn;
 mod output;
 #[cfg(unix)]
 mod readme;
 mod recording;
-mod refused;
 mod security;
 mod shells;
 mod whatif;
@@ -24,30 +24,30 @@ use std::process::{Command, Output, Stdio};
 use serde_json::Value;
 
 /// A temporary directory in which the program is run.
-struct Stage {
+struct TestDir {
     directory: tempfile::TempDir,
 }
 
 /// The exit code, standard output and standard error of a run.
 #[derive(Debug)]
-struct Done {
+struct RunOutput {
     code: i32,
-    out: String,
-    said: String,
+    stdout: String,
+    stderr: String,
 }
 
-impl Stage {
+impl TestDir {
     fn new() -> Self {
         Self { directory: tempfile::tempdir().unwrap() }
     }
 
     /// Creates a directory with these files.
     fn with(files: &[(&str, &str)]) -> Self {
-        let stage = Self::new();
+        let dir = Self::new();
         for (name, text) in files {
-            stage.write(name, text);
+            dir.write(name, text);
         }
-        stage
+        dir
     }
 
     fn path(&self) -> &Path {
@@ -61,12 +61,12 @@ impl Stage {
     }
 
     /// Runs the program without a terminal and with empty standard input.
-    fn run(&self, args: &[&str]) -> Done {
+    fn run(&self, args: &[&str]) -> RunOutput {
         self.run_with(args, "")
     }
 
     /// Like `run`, with `stdin` as standard input.
-    fn run_with(&self, args: &[&str], stdin: impl AsRef<[u8]>) -> Done {
+    fn run_with(&self, args: &[&str], stdin: impl AsRef<[u8]>) -> RunOutput {
         let mut child = Command::new(env!("CARGO_BIN_EXE_schedscope"))
             .args(args)
             .current_dir(self.path())
@@ -93,15 +93,15 @@ impl Stage {
     fn json_of(&self, args: &[&str]) -> Value {
         let done = self.run(&[args, &["-o", "json"]].concat());
         assert!(done.code < 2, "{done:?}");
-        serde_json::from_str(&done.out).unwrap()
+        serde_json::from_str(&done.stdout).unwrap()
     }
 }
 
-fn done(output: Output) -> Done {
-    Done {
+fn done(output: Output) -> RunOutput {
+    RunOutput {
         code: output.status.code().unwrap(),
-        out: String::from_utf8(output.stdout).unwrap(),
-        said: String::from_utf8(output.stderr).unwrap(),
+        stdout: String::from_utf8(output.stdout).unwrap(),
+        stderr: String::from_utf8(output.stderr).unwrap(),
     }
 }
 

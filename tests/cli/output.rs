@@ -5,10 +5,10 @@ use std::process::{Command, Stdio};
 
 use serde_json::json;
 
-use super::{DOES_NOT_FIT, FITS, NODE, Stage, text};
+use super::{DOES_NOT_FIT, FITS, NODE, TestDir, text};
 
-fn both() -> Stage {
-    Stage::with(&[
+fn both() -> TestDir {
+    TestDir::with(&[
         ("fits.yaml", &format!("{NODE}---\n{FITS}")),
         ("mixed.yaml", &format!("{NODE}---\n{FITS}---\n{DOES_NOT_FIT}")),
         ("broken.yaml", "kind: ["),
@@ -17,18 +17,18 @@ fn both() -> Stage {
 
 #[test]
 fn exit_code_reports_whether_all_pods_are_bound() {
-    let stage = both();
-    assert_eq!(stage.run(&["run", "-f", "fits.yaml"]).code, 0);
-    assert_eq!(stage.run(&["run", "-f", "mixed.yaml"]).code, 1);
-    assert_eq!(stage.run(&["run", "-f", "broken.yaml"]).code, 2);
-    assert_eq!(stage.run(&["run", "-o", "json", "-f", "fits.yaml"]).code, 0);
-    assert_eq!(stage.run(&["run", "-o", "json", "-f", "mixed.yaml"]).code, 1);
+    let dir = both();
+    assert_eq!(dir.run(&["run", "-f", "fits.yaml"]).code, 0);
+    assert_eq!(dir.run(&["run", "-f", "mixed.yaml"]).code, 1);
+    assert_eq!(dir.run(&["run", "-f", "broken.yaml"]).code, 2);
+    assert_eq!(dir.run(&["run", "-o", "json", "-f", "fits.yaml"]).code, 0);
+    assert_eq!(dir.run(&["run", "-o", "json", "-f", "mixed.yaml"]).code, 1);
 }
 
 #[test]
 fn table_output_is_aligned_and_has_a_summary() {
     let done = both().run(&["run", "-f", "mixed.yaml"]);
-    let lines: Vec<&str> = done.out.lines().collect();
+    let lines: Vec<&str> = done.stdout.lines().collect();
     assert_eq!(lines[0], "POD        NODE  STATE    MESSAGE");
     assert!(
         lines[1].starts_with("shop/huge  -     pending  0/1 nodes are available: 1 Insufficient cpu. "),
@@ -39,16 +39,16 @@ fn table_output_is_aligned_and_has_a_summary() {
     assert_eq!(lines[3], "");
     assert!(lines[4].starts_with("1 bound, 1 pending; "), "{}", lines[4]);
     assert_eq!(lines.len(), 5);
-    assert_eq!(done.said, "");
-    assert!(done.out.lines().all(|line| line == line.trim_end()), "blanks at the end of a line");
+    assert_eq!(done.stderr, "");
+    assert!(done.stdout.lines().all(|line| line == line.trim_end()), "blanks at the end of a line");
 }
 
 #[test]
 fn json_output_has_a_stable_schema() {
-    let stage = both();
-    let done = stage.run(&["run", "-o", "json", "-f", "mixed.yaml"]);
-    assert_eq!((done.out.lines().count(), done.said.as_str()), (1, ""));
-    let report = stage.json(&["-f", "mixed.yaml"]);
+    let dir = both();
+    let done = dir.run(&["run", "-o", "json", "-f", "mixed.yaml"]);
+    assert_eq!((done.stdout.lines().count(), done.stderr.as_str()), (1, ""));
+    let report = dir.json(&["-f", "mixed.yaml"]);
     let keys: Vec<_> = report.as_object().unwrap().keys().collect();
     assert_eq!(keys, ["schema", "pods", "evicted", "attempts", "simulatedMilliseconds"]);
     assert_eq!(report["schema"], "schedscope.dev/run/v1");
@@ -62,7 +62,7 @@ fn json_output_has_a_stable_schema() {
 
 #[test]
 fn sample_report_has_only_known_keys_and_states() {
-    let report = Stage::new().json(&[]);
+    let report = TestDir::new().json(&[]);
     let states: BTreeSet<_> =
         report["pods"].as_array().unwrap().iter().map(|pod| text(&pod["state"])).collect();
     assert_eq!(states, BTreeSet::from(["bound", "gated", "pending"]));
@@ -78,10 +78,10 @@ fn sample_report_has_only_known_keys_and_states() {
 
 #[test]
 fn output_is_deterministic() {
-    let stage = Stage::new();
+    let dir = TestDir::new();
     for format in ["table", "json"] {
         let args = ["run", "-o", format];
-        assert_eq!(stage.run(&args).out, stage.run(&args).out);
+        assert_eq!(dir.run(&args).stdout, dir.run(&args).stdout);
     }
 }
 
@@ -105,8 +105,8 @@ fn closed_stdout_pipe_is_not_an_error() {
 #[test]
 fn full_stdout_is_an_error_and_full_stderr_is_ignored() {
     let full = || std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
-    let run = |args: &[&str], out: Stdio, said: Stdio| {
-        Command::new(env!("CARGO_BIN_EXE_schedscope")).args(args).stdout(out).stderr(said).output().unwrap()
+    let run = |args: &[&str], out: Stdio, err: Stdio| {
+        Command::new(env!("CARGO_BIN_EXE_schedscope")).args(args).stdout(out).stderr(err).output().unwrap()
     };
     let output = run(&["run"], full().into(), Stdio::piped());
     assert_eq!(output.status.code(), Some(2));

@@ -9,7 +9,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::Command;
 
-use super::{Stage, dumps};
+use super::{TestDir, dumps};
 use crate::support::pty::{self, program};
 
 const KUBECTL: &str = "#!/bin/sh
@@ -66,9 +66,9 @@ fn examples() -> Vec<Example> {
 }
 
 /// Creates a directory with the stub programs and the dump files that the commands need.
-fn stage() -> Stage {
-    let stage = Stage::new();
-    let bin = stage.path().join("bin");
+fn dir() -> TestDir {
+    let dir = TestDir::new();
+    let bin = dir.path().join("bin");
     fs::create_dir(&bin).unwrap();
     symlink(program(), bin.join("schedscope")).unwrap();
     for (name, script) in [("kubectl", KUBECTL), ("cargo", CARGO)] {
@@ -76,14 +76,14 @@ fn stage() -> Stage {
         fs::set_permissions(bin.join(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
     for name in ["broken.yaml", "scheduler.yaml"] {
-        fs::copy(dumps().join(name), stage.path().join(name)).unwrap();
+        fs::copy(dumps().join(name), dir.path().join(name)).unwrap();
     }
-    stage
+    dir
 }
 
 /// Returns a shell script that runs `command` in the test's directory, with the stubs on `PATH`.
-fn shell(stage: &Stage, command: &str) -> String {
-    let directory = stage.path().display();
+fn shell(dir: &TestDir, command: &str) -> String {
+    let directory = dir.path().display();
     let (root, dump) = (env!("CARGO_MANIFEST_DIR"), dumps().join("shop.yaml"));
     format!(
         "cd '{directory}'; PATH='{directory}/bin':\"$PATH\"; ROOT='{root}'; DUMP='{}'; export PATH ROOT DUMP; {command}",
@@ -95,9 +95,9 @@ fn shell(stage: &Stage, command: &str) -> String {
 fn every_command_runs_as_written() {
     let examples = examples();
     assert!(examples.len() >= 4, "{examples:?}");
-    let stage = stage();
+    let dir = dir();
     for Example { command, output } in &examples {
-        let terminal = pty::Stage::of(Path::new("sh"), &["-c", &shell(&stage, command)]).start();
+        let terminal = pty::TestDir::of(Path::new("sh"), &["-c", &shell(&dir, command)]).start();
         let is_over = |terminal: &pty::Terminal| terminal.text().contains("<exit ");
         terminal
             .wait_until("a console or an end", || terminal.screen().alternate_screen() || is_over(&terminal));
@@ -107,11 +107,11 @@ fn every_command_runs_as_written() {
             terminal.send("q");
         }
         let code = terminal.wait_exit();
-        let is_refused = output.iter().any(|line| line.starts_with("schedscope: "));
-        let is_wanted = if is_refused { code == 2 } else { code <= 1 };
-        assert!(is_wanted, "$ {command}\nexit code {code}\n{}", terminal.text());
+        let is_rejected = output.iter().any(|line| line.starts_with("schedscope: "));
+        let is_expected = if is_rejected { code == 2 } else { code <= 1 };
+        assert!(is_expected, "$ {command}\nexit code {code}\n{}", terminal.text());
         if !output.is_empty() {
-            let script = shell(&stage, &format!("{{ {command}\n}} 2>&1"));
+            let script = shell(&dir, &format!("{{ {command}\n}} 2>&1"));
             let done = Command::new("sh").args(["-c", &script]).output().unwrap();
             assert_prints(command, output, &String::from_utf8(done.stdout).unwrap());
         }

@@ -2,50 +2,50 @@
 
 use std::fs;
 
-use super::{Stage, shop, text};
+use super::{TestDir, shop, text};
 
 /// Creates a directory with the shop dump and a recording of it.
-fn recorded(name: &str) -> Stage {
-    let stage = Stage::with(&[("shop.yaml", &shop())]);
-    let done = stage.run(&["run", "-f", "shop.yaml", "--record", name]);
-    assert!(done.said.contains(&format!(" inputs to {name}")), "{done:?}");
-    stage
+fn recorded(name: &str) -> TestDir {
+    let dir = TestDir::with(&[("shop.yaml", &shop())]);
+    let done = dir.run(&["run", "-f", "shop.yaml", "--record", name]);
+    assert!(done.stderr.contains(&format!(" inputs to {name}")), "{done:?}");
+    dir
 }
 
 #[test]
 fn replay_check_reports_its_result_through_the_exit_code() {
     for name in ["a.rec", "a.rec.zst"] {
-        let stage = recorded(name);
-        let done = stage.run(&["replay", "--check", name]);
-        assert_eq!((done.code, &*done.said), (0, ""), "{done:?}");
+        let dir = recorded(name);
+        let done = dir.run(&["replay", "--check", name]);
+        assert_eq!((done.code, &*done.stderr), (0, ""), "{done:?}");
         assert!(
-            done.out.starts_with("equal: ") && done.out.ends_with("the recording ends: at rest\n"),
+            done.stdout.starts_with("equal: ") && done.stdout.ends_with("the recording ends: at rest\n"),
             "{done:?}"
         );
 
-        let whole = fs::read(stage.path().join(name)).unwrap();
-        stage.write("cut.rec", &whole[..whole.len() - 30]);
-        let done = stage.run(&["replay", "--check", "cut.rec"]);
+        let whole = fs::read(dir.path().join(name)).unwrap();
+        dir.write("cut.rec", &whole[..whole.len() - 30]);
+        let done = dir.run(&["replay", "--check", "cut.rec"]);
         assert_eq!(done.code, 1, "{done:?}");
-        assert!(done.said.contains("it is truncated at byte"), "{done:?}");
+        assert!(done.stderr.contains("it is truncated at byte"), "{done:?}");
 
         let mut damaged = whole.clone();
         damaged[whole.len() / 2] ^= 1;
-        stage.write("damaged.rec", &damaged);
-        let done = stage.run(&["replay", "--check", "damaged.rec"]);
+        dir.write("damaged.rec", &damaged);
+        let done = dir.run(&["replay", "--check", "damaged.rec"]);
         assert_eq!(done.code, 4, "{done:?}");
-        assert!(done.said.contains("is damaged"), "{done:?}");
+        assert!(done.stderr.contains("is damaged"), "{done:?}");
     }
-    let stage = recorded("a.rec");
-    let text = fs::read_to_string(stage.path().join("a.rec")).unwrap();
+    let dir = recorded("a.rec");
+    let text = fs::read_to_string(dir.path().join("a.rec")).unwrap();
     let seed_of_another = resealed(&text.replacen("\"seed\":1", "\"seed\":2", 1));
-    stage.write("other.rec", seed_of_another);
-    let done = stage.run(&["replay", "--check", "other.rec"]);
+    dir.write("other.rec", seed_of_another);
+    let done = dir.run(&["replay", "--check", "other.rec"]);
     assert_eq!(done.code, 3, "{done:?}");
-    assert!(done.said.contains("the replay differs: input "), "{done:?}");
-    let done = stage.run(&["replay", "--check", "shop.yaml"]);
-    assert_eq!((done.code, &*done.out), (2, ""), "{done:?}");
-    let done = stage.run(&["replay", "--check", "nowhere.rec"]);
+    assert!(done.stderr.contains("the replay differs: input "), "{done:?}");
+    let done = dir.run(&["replay", "--check", "shop.yaml"]);
+    assert_eq!((done.code, &*done.stdout), (2, ""), "{done:?}");
+    let done = dir.run(&["replay", "--check", "nowhere.rec"]);
     assert_eq!(done.code, 2, "{done:?}");
 }
 
@@ -64,9 +64,9 @@ fn resealed(text: &str) -> String {
 
 #[test]
 fn replay_check_json_has_a_schema() {
-    let stage = recorded("a.rec");
-    let done = stage.run(&["replay", "--check", "-o", "json", "a.rec"]);
-    let report: serde_json::Value = serde_json::from_str(&done.out).unwrap();
+    let dir = recorded("a.rec");
+    let done = dir.run(&["replay", "--check", "-o", "json", "a.rec"]);
+    let report: serde_json::Value = serde_json::from_str(&done.stdout).unwrap();
     assert_eq!(text(&report["schema"]), "schedscope.dev/replay-check/v1");
     assert_eq!(text(&report["result"]), "equal");
     assert!(report["inputs"].as_u64().unwrap() > 10 && report["error"].is_null());
@@ -74,49 +74,49 @@ fn replay_check_json_has_a_schema() {
 
 #[test]
 fn recording_does_not_affect_the_run_or_overwrite_files() {
-    let stage = recorded("a.rec");
-    let plain = stage.run(&["run", "-f", "shop.yaml"]);
-    let second = stage.run(&["run", "-f", "shop.yaml", "--record", "b.rec"]);
-    assert_eq!((plain.code, &plain.out), (second.code, &second.out));
-    let read = |name: &str| fs::read(stage.path().join(name)).unwrap();
+    let dir = recorded("a.rec");
+    let plain = dir.run(&["run", "-f", "shop.yaml"]);
+    let second = dir.run(&["run", "-f", "shop.yaml", "--record", "b.rec"]);
+    assert_eq!((plain.code, &plain.stdout), (second.code, &second.stdout));
+    let read = |name: &str| fs::read(dir.path().join(name)).unwrap();
     assert!(read("a.rec") == read("b.rec"), "equal runs give equal recordings");
-    let third = stage.run(&["run", "-f", "shop.yaml", "--record", "b.rec"]);
+    let third = dir.run(&["run", "-f", "shop.yaml", "--record", "b.rec"]);
     assert_eq!(third.code, 2);
-    assert!(third.said.contains("b.rec: the file already exists"), "{third:?}");
+    assert!(third.stderr.contains("b.rec: the file already exists"), "{third:?}");
     assert!(read("a.rec") == read("b.rec"));
 }
 
 #[test]
 fn redacted_recording_passes_replay_check() {
-    let stage = recorded("a.rec");
-    let done = stage.run(&["redact", "a.rec", "b.rec.zst"]);
+    let dir = recorded("a.rec");
+    let done = dir.run(&["redact", "a.rec", "b.rec.zst"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.out.contains("the decisions are unchanged\nwhat remains:\n- "), "{done:?}");
-    assert_eq!(stage.run(&["replay", "--check", "b.rec.zst"]).code, 0);
-    let at_once = stage.run(&["run", "-f", "shop.yaml", "--record", "c.rec", "--redact"]);
-    assert!(at_once.said.contains(" inputs to c.rec"), "{at_once:?}");
-    assert_eq!(stage.run(&["replay", "--check", "c.rec"]).code, 0);
-    let again = stage.run(&["redact", "a.rec", "c.rec"]);
+    assert!(done.stdout.contains("the decisions are unchanged\nwhat remains:\n- "), "{done:?}");
+    assert_eq!(dir.run(&["replay", "--check", "b.rec.zst"]).code, 0);
+    let at_once = dir.run(&["run", "-f", "shop.yaml", "--record", "c.rec", "--redact"]);
+    assert!(at_once.stderr.contains(" inputs to c.rec"), "{at_once:?}");
+    assert_eq!(dir.run(&["replay", "--check", "c.rec"]).code, 0);
+    let again = dir.run(&["redact", "a.rec", "c.rec"]);
     assert_eq!(again.code, 2, "{again:?}");
-    let none = stage.run(&["redact", "shop.yaml", "d.rec"]);
+    let none = dir.run(&["redact", "shop.yaml", "d.rec"]);
     assert_eq!(none.code, 2, "{none:?}");
-    assert!(!stage.path().join("d.rec").exists(), "nothing is left of what failed");
+    assert!(!dir.path().join("d.rec").exists(), "nothing is left of what failed");
 }
 
 #[test]
 fn diff_compares_two_recordings() {
-    let stage = recorded("a.rec");
-    let done = stage.run(&["run", "-f", "shop.yaml", "--seed", "99", "--record", "b.rec"]);
+    let dir = recorded("a.rec");
+    let done = dir.run(&["run", "-f", "shop.yaml", "--seed", "99", "--record", "b.rec"]);
     assert!(done.code <= 1);
-    let same = stage.run(&["diff", "a.rec", "a.rec"]);
+    let same = dir.run(&["diff", "a.rec", "a.rec"]);
     assert_eq!(same.code, 0, "{same:?}");
-    assert!(same.out.contains("0 pods with a different outcome, "), "{same:?}");
-    let other = stage.run(&["diff", "a.rec", "b.rec", "-o", "json"]);
+    assert!(same.stdout.contains("0 pods with a different outcome, "), "{same:?}");
+    let other = dir.run(&["diff", "a.rec", "b.rec", "-o", "json"]);
     assert!(other.code <= 1, "{other:?}");
-    let report: serde_json::Value = serde_json::from_str(&other.out).unwrap();
+    let report: serde_json::Value = serde_json::from_str(&other.stdout).unwrap();
     assert_eq!(text(&report["schema"]), "schedscope.dev/diff/v1");
     assert_eq!(report["moved"].as_array().unwrap().is_empty(), other.code == 0);
-    assert_eq!(stage.run(&["diff", "a.rec", "shop.yaml"]).code, 2);
+    assert_eq!(dir.run(&["diff", "a.rec", "shop.yaml"]).code, 2);
 }
 
 const PACKING: &str = "apiVersion: kubescheduler.config.k8s.io/v1
@@ -142,9 +142,9 @@ fn two_nodes() -> String {
 
 #[test]
 fn diff_compares_a_recording_with_another_configuration() {
-    let stage = Stage::with(&[("two.yaml", &two_nodes()), ("packing.yaml", PACKING)]);
-    stage.run(&["run", "-f", "two.yaml", "--record", "a.rec"]);
-    let done = stage.run(&["diff", "--config", "packing.yaml", "a.rec"]);
+    let dir = TestDir::with(&[("two.yaml", &two_nodes()), ("packing.yaml", PACKING)]);
+    dir.run(&["run", "-f", "two.yaml", "--record", "a.rec"]);
+    let done = dir.run(&["diff", "--config", "packing.yaml", "a.rec"]);
     assert_eq!(done.code, 1, "{done:?}");
     for line in [
         "default/web-0\n  A: big after",
@@ -156,44 +156,43 @@ fn diff_compares_a_recording_with_another_configuration() {
         "\nwaits A: 3 pods, median ",
         "3 pods with a different outcome, 0 unchanged\n",
     ] {
-        assert!(done.out.contains(line), "{line:?}: {}", done.out);
+        assert!(done.stdout.contains(line), "{line:?}: {}", done.stdout);
     }
-    let json = stage.run(&["diff", "--config", "packing.yaml", "-o", "json", "--record", "b.rec", "a.rec"]);
-    let document: serde_json::Value = serde_json::from_str(&json.out).unwrap();
+    let json = dir.run(&["diff", "--config", "packing.yaml", "-o", "json", "--record", "b.rec", "a.rec"]);
+    let document: serde_json::Value = serde_json::from_str(&json.stdout).unwrap();
     assert_eq!(document["schema"], "schedscope.dev/diff/v1");
     assert_eq!(document["moved"][0]["a"]["node"], "big");
     assert!(document["moved"][0]["b"]["why"]["here"]["points"]["NodeResourcesFit"].is_i64());
     assert_eq!(document["nodes"].as_array().map(Vec::len), Some(2));
     assert_eq!(document["waits"]["b"]["pods"], 3);
     // The saved run is a valid recording, and comparing it with the first gives the same report.
-    let check = stage.run(&["replay", "--check", "b.rec"]);
+    let check = dir.run(&["replay", "--check", "b.rec"]);
     assert_eq!(check.code, 0, "{check:?}");
-    let again = stage.run(&["diff", "a.rec", "b.rec"]);
-    assert_eq!((again.code, again.out), (1, done.out));
+    let again = dir.run(&["diff", "a.rec", "b.rec"]);
+    assert_eq!((again.code, again.stdout), (1, done.stdout));
 }
 
 #[test]
 fn diff_with_the_recorded_configuration_finds_no_differences() {
-    let stage = recorded("a.rec");
-    stage
-        .write("own.yaml", b"apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n");
-    let done = stage.run(&["diff", "--config", "own.yaml", "a.rec"]);
+    let dir = recorded("a.rec");
+    dir.write("own.yaml", b"apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n");
+    let done = dir.run(&["diff", "--config", "own.yaml", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.out.contains("0 pods with a different outcome"), "{done:?}");
+    assert!(done.stdout.contains("0 pods with a different outcome"), "{done:?}");
     for wrong in [
         &["diff", "a.rec"][..],
         &["diff", "--config", "own.yaml", "a.rec", "a.rec"],
         &["diff", "--config", "nowhere.yaml", "a.rec"],
         &["diff", "--record", "c.rec", "a.rec", "a.rec"],
     ] {
-        let done = stage.run(wrong);
-        assert_eq!((done.code, &*done.out), (2, ""), "{wrong:?}: {done:?}");
+        let done = dir.run(wrong);
+        assert_eq!((done.code, &*done.stdout), (2, ""), "{wrong:?}: {done:?}");
     }
 }
 
 #[test]
 fn replay_rejects_the_record_flag_and_explains_how_to_record() {
-    let done = Stage::with(&[]).run(&["replay", "preemption-pdb", "--record", "x.rec"]);
-    assert_eq!((done.code, done.out.as_str()), (2, ""), "{done:?}");
-    assert!(done.said.contains(":record in the console after :leave"), "{done:?}");
+    let done = TestDir::with(&[]).run(&["replay", "preemption-pdb", "--record", "x.rec"]);
+    assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{done:?}");
+    assert!(done.stderr.contains(":record in the console after :leave"), "{done:?}");
 }

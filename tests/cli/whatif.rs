@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Stage, text};
+use super::{TestDir, text};
 
 const CLUSTER: &str = "apiVersion: v1
 kind: Node
@@ -41,8 +41,8 @@ profiles:
       scoringStrategy: {type: MostAllocated, resources: [{name: cpu, weight: 1}, {name: memory, weight: 1}]}
 ";
 
-fn stage() -> Stage {
-    Stage::with(&[("cluster.yaml", CLUSTER), ("pack.yaml", BIN_PACKING)])
+fn dir() -> TestDir {
+    TestDir::with(&[("cluster.yaml", CLUSTER), ("pack.yaml", BIN_PACKING)])
 }
 
 fn parsed(out: &str) -> Value {
@@ -51,26 +51,26 @@ fn parsed(out: &str) -> Value {
 
 #[test]
 fn whatif_drain_reports_unschedulable_and_moved_pods() {
-    let done = stage().run(&["whatif", "drain", "a", "-f", "cluster.yaml"]);
-    assert_eq!((done.code, done.said.as_str()), (1, ""));
-    let lines: Vec<&str> = done.out.lines().collect();
+    let done = dir().run(&["whatif", "drain", "a", "-f", "cluster.yaml"]);
+    assert_eq!((done.code, done.stderr.as_str()), (1, ""));
+    let lines: Vec<&str> = done.stdout.lines().collect();
     assert_eq!(lines[0], "What if: drain a");
     assert_eq!(lines[1], "  node/a drained: 2 pods are recreated");
-    assert!(done.out.contains("1 pod no longer fits:\n  shop/web-1-"), "{}", done.out);
-    assert!(done.out.contains(
+    assert!(done.stdout.contains("1 pod no longer fits:\n  shop/web-1-"), "{}", done.stdout);
+    assert!(done.stdout.contains(
         ", currently on a: 0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were unschedulable"
     ));
-    assert!(done.out.contains("1 pod moves:\n  shop/web-1-"), "{}", done.out);
-    assert!(done.out.contains(": a -> b"), "{}", done.out);
+    assert!(done.stdout.contains("1 pod moves:\n  shop/web-1-"), "{}", done.stdout);
+    assert!(done.stdout.contains(": a -> b"), "{}", done.stdout);
     let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(lines.iter().any(|line| words(line) == "scheduled pods 2 1"), "{}", done.out);
+    assert!(lines.iter().any(|line| words(line) == "scheduled pods 2 1"), "{}", done.stdout);
 }
 
 #[test]
 fn whatif_json_has_a_schema_and_before_and_after_totals() {
-    let done = stage().run(&["whatif", "add", "1", "like", "b", "-o", "json", "-f", "cluster.yaml"]);
+    let done = dir().run(&["whatif", "add", "1", "like", "b", "-o", "json", "-f", "cluster.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
-    let report = parsed(&done.out);
+    let report = parsed(&done.stdout);
     assert_eq!(report["schema"], "schedscope.dev/whatif/v1");
     assert_eq!(report["changes"], json!(["add 1 like b"]));
     assert_eq!((&report["before"]["nodes"], &report["after"]["nodes"]), (&json!(2), &json!(3)));
@@ -81,16 +81,16 @@ fn whatif_json_has_a_schema_and_before_and_after_totals() {
 
 #[test]
 fn whatif_combines_changes_and_rejects_invalid_ones() {
-    let stage = stage();
+    let dir = dir();
     let done =
-        stage.run(&["whatif", "drain", "a", "add", "2", "like", "a", "-o", "markdown", "-f", "cluster.yaml"]);
+        dir.run(&["whatif", "drain", "a", "add", "2", "like", "a", "-o", "markdown", "-f", "cluster.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.out.starts_with("### What if: drain a, add 2 like a\n"), "{}", done.out);
-    assert!(done.out.contains("|  | BEFORE | AFTER |\n| --- | ---: | ---: |\n"), "{}", done.out);
+    assert!(done.stdout.starts_with("### What if: drain a, add 2 like a\n"), "{}", done.stdout);
+    assert!(done.stdout.contains("|  | BEFORE | AFTER |\n| --- | ---: | ---: |\n"), "{}", done.stdout);
     let wrong = |args: &[&str]| {
-        let done = stage.run(&[&["whatif"], args, &["-f", "cluster.yaml"]].concat());
+        let done = dir.run(&[&["whatif"], args, &["-f", "cluster.yaml"]].concat());
         assert_eq!(done.code, 2, "{done:?}");
-        done.said
+        done.stderr
     };
     assert!(wrong(&["drain", "lost"]).contains("drain lost: nodes \"lost\" not found"));
     assert!(wrong(&["explode", "a"]).contains("unknown change \"explode\"; changes are: drain NODE"));
@@ -99,7 +99,7 @@ fn whatif_combines_changes_and_rejects_invalid_ones() {
 
 #[test]
 fn whatif_works_at_a_position_in_a_recording() {
-    let done = Stage::new().run(&[
+    let done = TestDir::new().run(&[
         "whatif",
         "weight",
         "NodeResourcesFit=5",
@@ -109,44 +109,43 @@ fn whatif_works_at_a_position_in_a_recording() {
         "json",
     ]);
     assert!(done.code < 2, "{done:?}");
-    assert_eq!(parsed(&done.out)["changes"], json!(["weight NodeResourcesFit=5"]));
+    assert_eq!(parsed(&done.stdout)["changes"], json!(["weight NodeResourcesFit=5"]));
 }
 
 #[test]
 fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
-    let stage = stage();
-    stage.write(
+    let dir = dir();
+    dir.write(
         "pods.yaml",
-        stage.run(&["generate", "--nodes", "6", "--pods", "40", "--pending", "40", "--mix", "web"]).out,
+        dir.run(&["generate", "--nodes", "6", "--pods", "40", "--pending", "40", "--mix", "web"]).stdout,
     );
-    let done = stage.run(&["compare", "--configs", "default,pack.yaml", "-f", "pods.yaml", "-o", "json"]);
-    assert_eq!((done.code, done.said.as_str()), (0, ""));
-    let report = parsed(&done.out);
+    let done = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "pods.yaml", "-o", "json"]);
+    assert_eq!((done.code, done.stderr.as_str()), (0, ""));
+    let report = parsed(&done.stdout);
     assert_eq!(report["schema"], "schedscope.dev/compare/v1");
     let of = |index: usize| &report["configurations"][index];
     assert_eq!((text(&of(0)["name"]), text(&of(1)["name"])), ("default", "pack.yaml"));
     let deviation = |index: usize| of(index)["resources"][0]["deviationPermille"].as_u64().unwrap();
     assert!(deviation(1) >= deviation(0), "packing is less even: {report}");
-    let table =
-        stage.run(&["compare", "--configs", "default,pack.yaml", "-f", "cluster.yaml", "--reschedule"]);
+    let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "cluster.yaml", "--reschedule"]);
     assert_eq!(table.code, 0, "{table:?}");
-    assert!(table.out.starts_with("CONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.out);
+    assert!(table.stdout.starts_with("CONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.stdout);
     assert!(
-        table.out.contains("Balance: standard deviation of node cpu utilization\n  default    "),
+        table.stdout.contains("Balance: standard deviation of node cpu utilization\n  default    "),
         "{}",
-        table.out
+        table.stdout
     );
-    let recorded = stage.run(&["compare", "--configs", "pack.yaml", "--rec", "backoff-storm", "-o", "json"]);
+    let recorded = dir.run(&["compare", "--configs", "pack.yaml", "--rec", "backoff-storm", "-o", "json"]);
     assert_eq!(recorded.code, 0, "{recorded:?}");
-    assert_eq!(parsed(&recorded.out)["configurations"][0]["name"], "as recorded");
+    assert_eq!(parsed(&recorded.stdout)["configurations"][0]["name"], "as recorded");
     let scenario =
-        stage.run(&["compare", "--configs", "default,pack.yaml", "--scenario", "noisy-batch", "-o", "json"]);
+        dir.run(&["compare", "--configs", "default,pack.yaml", "--scenario", "noisy-batch", "-o", "json"]);
     assert_eq!(scenario.code, 0, "{scenario:?}");
-    let scenario = parsed(&scenario.out);
+    let scenario = parsed(&scenario.stdout);
     assert!(scenario["configurations"][1]["waits"]["pods"].as_u64().unwrap() > 100);
     // Like `compare`, `run` stops at the end of the scenario's duration.
-    let run = stage.run(&["run", "--scenario", "noisy-batch", "-o", "json"]);
-    let run = parsed(&run.out);
+    let run = dir.run(&["run", "--scenario", "noisy-batch", "-o", "json"]);
+    let run = parsed(&run.stdout);
     assert_eq!(run["simulatedMilliseconds"], 3_600_000);
     let of = |field: &str| scenario["configurations"][0][field].as_u64().unwrap();
     let pods = run["pods"].as_array().unwrap();
@@ -156,58 +155,58 @@ fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
 
 #[test]
 fn generate_is_deterministic_and_its_output_loads_without_warnings() {
-    let stage = Stage::new();
+    let dir = TestDir::new();
     let flags =
         ["generate", "--nodes", "30", "--pods", "300", "--mix", "web,db,gpu,devices,system", "--seed", "4"];
-    let one = stage.run(&flags);
-    assert_eq!((one.code, one.out == stage.run(&flags).out), (0, true));
-    assert!(one.said.starts_with("schedscope: 30 nodes, "), "{}", one.said);
-    let directory = stage.run(&[&flags as &[&str], &["-o", "out"]].concat());
-    assert_eq!((directory.code, directory.out.as_str()), (0, ""));
-    let run = stage.run(&["run", "-f", "out", "-o", "json"]);
-    assert_eq!(run.said, "");
+    let one = dir.run(&flags);
+    assert_eq!((one.code, one.stdout == dir.run(&flags).stdout), (0, true));
+    assert!(one.stderr.starts_with("schedscope: 30 nodes, "), "{}", one.stderr);
+    let directory = dir.run(&[&flags as &[&str], &["-o", "out"]].concat());
+    assert_eq!((directory.code, directory.stdout.as_str()), (0, ""));
+    let run = dir.run(&["run", "-f", "out", "-o", "json"]);
+    assert_eq!(run.stderr, "");
     assert!(run.code < 2);
-    let again = stage.run(&[&flags as &[&str], &["-o", "out"]].concat());
+    let again = dir.run(&[&flags as &[&str], &["-o", "out"]].concat());
     assert_eq!(again.code, 2, "already exists and is not overwritten");
-    assert!(stage.run(&["generate", "--mix", "wep"]).said.contains("unknown workload type \"wep\""));
-    assert!(stage.run(&["generate", "--utilization", "7"]).said.contains("a fraction such as 0.6 or 60%"));
+    assert!(dir.run(&["generate", "--mix", "wep"]).stderr.contains("unknown workload type \"wep\""));
+    assert!(dir.run(&["generate", "--utilization", "7"]).stderr.contains("a fraction such as 0.6 or 60%"));
 }
 
 #[test]
 fn scenario_expectations_determine_the_exit_code() {
-    let scenario = |wanted: &str| {
+    let scenario = |n_placed: &str| {
         format!(
             "cluster: {{files: cluster.yaml}}\nsteps:\n- {{at: 10s, do: drain a}}\nfinally:\n- {{pods: 'shop/*', \
-             placed: {wanted}}}\n"
+             placed: {n_placed}}}\n"
         )
     };
-    let stage = stage();
-    stage.write("good.yaml", scenario("1"));
-    stage.write("bad.yaml", scenario("2"));
-    stage.write("wrong.yaml", "cluster: {files: cluster.yaml}\nsteps:\n- {at: 10s, du: drain a}\n");
-    let good = stage.run(&["run", "--scenario", "good.yaml"]);
+    let dir = dir();
+    dir.write("good.yaml", scenario("1"));
+    dir.write("bad.yaml", scenario("2"));
+    dir.write("wrong.yaml", "cluster: {files: cluster.yaml}\nsteps:\n- {at: 10s, du: drain a}\n");
+    let good = dir.run(&["run", "--scenario", "good.yaml"]);
     assert_eq!(good.code, 0, "{good:?}");
-    assert!(good.out.ends_with("good: all 1 expectations are met\n"), "{}", good.out);
-    let bad = stage.run(&["run", "--scenario", "bad.yaml"]);
+    assert!(good.stdout.ends_with("good: all 1 expectations are met\n"), "{}", good.stdout);
+    let bad = dir.run(&["run", "--scenario", "bad.yaml"]);
     assert_eq!(bad.code, 1);
-    assert!(bad.out.contains("line 5: expected 2 of pods shop/* on a node, but 1 are"), "{}", bad.out);
-    assert!(bad.out.ends_with("bad: 1 of 1 expectations are not met\n"), "{}", bad.out);
-    let wrong = stage.run(&["run", "--scenario", "wrong.yaml"]);
+    assert!(bad.stdout.contains("line 5: expected 2 of pods shop/* on a node, but 1 are"), "{}", bad.stdout);
+    assert!(bad.stdout.ends_with("bad: 1 of 1 expectations are not met\n"), "{}", bad.stdout);
+    let wrong = dir.run(&["run", "--scenario", "wrong.yaml"]);
     assert_eq!(wrong.code, 2);
     assert!(
-        wrong.said.contains("wrong.yaml:3: steps[0].du: unknown field; valid fields are at, do,"),
+        wrong.stderr.contains("wrong.yaml:3: steps[0].du: unknown field; valid fields are at, do,"),
         "{}",
-        wrong.said
+        wrong.stderr
     );
-    let lost = stage.run(&["run", "--scenario", "lost"]);
-    assert!(lost.said.contains("zone-outage"), "{}", lost.said);
+    let lost = dir.run(&["run", "--scenario", "lost"]);
+    assert!(lost.stderr.contains("zone-outage"), "{}", lost.stderr);
 }
 
 #[test]
 fn scenario_workloads_are_run_by_controllers() {
-    let stage = stage();
-    stage.write(
-        "living.yaml",
+    let dir = dir();
+    dir.write(
+        "workloads.yaml",
         "cluster: {files: cluster.yaml}
 controllers: {enabled: 'kubelets,workloads', jobTime: 30s}
 lasts: 10m
@@ -237,19 +236,19 @@ finally:
 - {pods: 'default/report-*', count: 0}
 ",
     );
-    let done = stage.run(&["run", "--scenario", "living.yaml"]);
+    let done = dir.run(&["run", "--scenario", "workloads.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
 }
 
 #[test]
 fn script_runs_against_its_directory() {
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("case/cluster.yaml", super::NODE),
         ("case/pending.yaml", super::FITS),
         ("script.txt", "# one pod\ndrain\nqueue\n"),
     ]);
-    let done = stage.run(&["run", "--script", "script.txt", "-f", "case"]);
+    let done = dir.run(&["run", "--script", "script.txt", "-f", "case"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.out.starts_with("# start\n"), "{}", done.out);
-    assert!(done.out.contains("> drain\n  cycle shop/web attempt=1 from=activeQ\n"), "{}", done.out);
+    assert!(done.stdout.starts_with("# start\n"), "{}", done.stdout);
+    assert!(done.stdout.contains("> drain\n  cycle shop/web attempt=1 from=activeQ\n"), "{}", done.stdout);
 }

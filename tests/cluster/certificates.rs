@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::harness::{ControlPlane, Options};
-use super::served::Served;
+use super::serve_process::ServeProcess;
 use crate::support::wait::wait_for;
 
 /// A certificate authority whose certificate is stored in a file.
@@ -68,9 +68,9 @@ fn text(path: &Path) -> String {
 
 /// Requests `/metrics` with an optional client certificate and returns the status code and body, or `None` if
 /// the connection fails. If `root` is set, it is the only trusted server certificate.
-fn ask(
+fn send_request(
     cluster: &ControlPlane,
-    served: &Served,
+    served: &ServeProcess,
     identity: Option<&Identity>,
     headers: &[(&str, &str)],
     root: Option<&Path>,
@@ -103,11 +103,11 @@ fn ask(
 
 fn status(
     cluster: &ControlPlane,
-    served: &Served,
+    served: &ServeProcess,
     identity: Option<&Identity>,
     headers: &[(&str, &str)],
 ) -> u16 {
-    ask(cluster, served, identity, headers, None).map_or(0, |(status, _)| status)
+    send_request(cluster, served, identity, headers, None).map_or(0, |(status, _)| status)
 }
 
 /// Grants `group` permission to read `/metrics`.
@@ -135,15 +135,15 @@ fn client_ca_file_authenticates_clients_and_is_reloaded() {
         (Authority::new(directory.path(), "first"), Authority::new(directory.path(), "second"));
     let file = directory.path().join("clients.crt");
     std::fs::copy(&first.file, &file).unwrap();
-    let served = Served::start(&cluster, &["--leader-elect=false", "--client-ca-file", &text(&file)]);
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false", "--client-ca-file", &text(&file)]);
     let reader = first.client("reader", "ann", "readers");
     let stranger = first.client("stranger", "bob", "");
     let other = second.client("other", "ann", "readers");
     let of = |identity| status(&cluster, &served, Some(identity), &[]);
     assert_eq!((of(&reader), of(&stranger), of(&other)), (200, 403, 401));
     assert_eq!(status(&cluster, &served, None, &[]), 403);
-    let (_, refusal) = ask(&cluster, &served, Some(&stranger), &[], None).unwrap();
-    assert!(refusal.contains("User \\\"bob\\\" cannot get path"), "{refusal}");
+    let (_, denial) = send_request(&cluster, &served, Some(&stranger), &[], None).unwrap();
+    assert!(denial.contains("User \\\"bob\\\" cannot get path"), "{denial}");
     // Request headers are ignored unless the client is a front proxy.
     assert_eq!(
         status(
@@ -161,9 +161,9 @@ fn client_ca_file_authenticates_clients_and_is_reloaded() {
     std::fs::write(&file, "nonsense").unwrap();
     wait_for("it is reported", || served.log().contains("Unable to load new content"));
     assert_eq!((of(&other), of(&reader)), (200, 401));
-    let (_, metrics) = ask(&cluster, &served, Some(&other), &[], None).unwrap();
+    let (_, metrics) = send_request(&cluster, &served, Some(&other), &[], None).unwrap();
     let line = "workqueue_retries_total{name=\"DynamicCABundle-client-ca-bundle\"} ";
-    let retries = metrics.lines().find_map(|known| known.strip_prefix(line));
+    let retries = metrics.lines().find_map(|fixture| fixture.strip_prefix(line));
     assert!(retries.is_some_and(|n| n != "0"), "{retries:?}");
 }
 
@@ -182,7 +182,7 @@ fn client_ca_and_front_proxy_settings_are_loaded_from_the_cluster() {
     );
     let cluster = ControlPlane::start(Options { flags: &flags, ..Options::default() });
     let_read(&cluster, "readers");
-    let served = Served::start(&cluster, &["--leader-elect=false"]);
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false"]);
     let reader = clients.client("reader", "ann", "readers");
     let proxy = proxies.client("proxy", "front-proxy", "");
     let impostor = proxies.client("impostor", "test-user", "");
@@ -191,8 +191,9 @@ fn client_ca_and_front_proxy_settings_are_loaded_from_the_cluster() {
     let ann: [(&str, &str); 2] = [("X-Remote-User", "ann"), ("X-Remote-Group", "readers")];
     assert_eq!(of(&proxy, &ann), 200);
     assert_eq!(of(&proxy, &[("X-Remote-User", "bob")]), 403);
-    let (_, refusal) = ask(&cluster, &served, Some(&proxy), &[("X-Remote-User", "bob")], None).unwrap();
-    assert!(refusal.contains("User \\\"bob\\\""), "{refusal}");
+    let (_, denial) =
+        send_request(&cluster, &served, Some(&proxy), &[("X-Remote-User", "bob")], None).unwrap();
+    assert!(denial.contains("User \\\"bob\\\""), "{denial}");
     // A proxy is unauthorized without a user header or if its name is not allowed. Headers from other clients
     // are ignored.
     assert_eq!(of(&proxy, &[]), 401);
@@ -200,7 +201,7 @@ fn client_ca_and_front_proxy_settings_are_loaded_from_the_cluster() {
     assert_eq!(status(&cluster, &served, None, &ann), 403);
 
     // The work queues are exactly those that kube-scheduler has in this configuration.
-    let (_, metrics) = ask(&cluster, &served, Some(&reader), &[], None).unwrap();
+    let (_, metrics) = send_request(&cluster, &served, Some(&reader), &[], None).unwrap();
     let names: Vec<&str> = metrics
         .lines()
         .filter_map(|line| line.strip_prefix("workqueue_adds_total{name=\"")?.split('"').next())
@@ -219,12 +220,12 @@ fn serving_certificate_is_generated_in_cert_dir_and_reloaded() {
     let cluster = ControlPlane::start(Options::default());
     let directory = TempDir::new().unwrap();
     let certs = directory.path().join("certs");
-    let served = Served::start(&cluster, &["--leader-elect=false", "--cert-dir", &text(&certs)]);
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false", "--cert-dir", &text(&certs)]);
     let (cert, key) = (certs.join("kube-scheduler.crt"), certs.join("kube-scheduler.key"));
     assert_eq!((super::serve::mode_of(&cert), super::serve::mode_of(&key)), (0o644, 0o600));
     let first = directory.path().join("first.crt");
     std::fs::copy(&cert, &first).unwrap();
-    let shows = |root: &Path| ask(&cluster, &served, None, &[], Some(root)).is_some();
+    let shows = |root: &Path| send_request(&cluster, &served, None, &[], Some(root)).is_some();
     assert!(shows(&first));
 
     // The certificate is written before its key. The old pair stays in use until both match.
@@ -240,12 +241,12 @@ fn serving_certificate_is_generated_in_cert_dir_and_reloaded() {
     drop(served);
 
     // The next instance reuses the existing pair.
-    let served = Served::start(&cluster, &["--leader-elect=false", "--cert-dir", &text(&certs)]);
-    assert!(ask(&cluster, &served, None, &[], Some(&second)).is_some());
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false", "--cert-dir", &text(&certs)]);
+    assert!(send_request(&cluster, &served, None, &[], Some(&second)).is_some());
 }
 
 /// A control plane with audit logging and a client CA, and a client certificate for the user `ann`.
-struct Known {
+struct ClientCertFixture {
     directory: TempDir,
     authority: Authority,
     cluster: ControlPlane,
@@ -254,7 +255,7 @@ struct Known {
     kubeconfig: PathBuf,
 }
 
-impl Known {
+impl ClientCertFixture {
     fn start() -> Self {
         let directory = TempDir::new().unwrap();
         let authority = Authority::new(directory.path(), "clients");
@@ -269,7 +270,8 @@ impl Known {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn kubeconfig_client_certificate_is_reloaded() {
-    let Known { directory: _dir, authority, cluster, own, kubeconfig } = Known::start();
+    let ClientCertFixture { directory: _dir, authority, cluster, own, kubeconfig } =
+        ClientCertFixture::start();
     let user = json!({"client-certificate": text(&own.cert), "client-key": text(&own.key)});
     std::fs::write(&kubeconfig, cluster.kubeconfig_text(&user)).unwrap();
     let flags = [
@@ -277,7 +279,7 @@ fn kubeconfig_client_certificate_is_reloaded() {
         "--leader-elect-renew-deadline=3s",
         "--leader-elect-retry-period=1s",
     ];
-    let served = Served::start_as(&cluster, &kubeconfig, &flags);
+    let served = ServeProcess::start_as(&cluster, &kubeconfig, &flags);
     let renews = |name: &str| {
         cluster.audit().iter().any(|line: &Value| {
             line["user"]["username"] == name
@@ -294,7 +296,8 @@ fn kubeconfig_client_certificate_is_reloaded() {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn kubectl_flags_set_client_certificate_and_impersonation() {
-    let Known { directory: _dir, authority: _, cluster, own, kubeconfig } = Known::start();
+    let ClientCertFixture { directory: _dir, authority: _, cluster, own, kubeconfig } =
+        ClientCertFixture::start();
     std::fs::write(&kubeconfig, cluster.kubeconfig_text(&json!({}))).unwrap();
     let (cert, key) = (text(&own.cert), text(&own.key));
     let flags = ["--client-certificate", &cert, "--client-key", &key];

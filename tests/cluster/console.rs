@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Options, wait_for_withheld_binding};
-use crate::support::pty::{Stage, Terminal};
+use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::wait_for;
 
 fn config() -> tempfile::NamedTempFile {
@@ -30,7 +30,7 @@ fn console(cluster: &ControlPlane, config: &Path, audit: &Path) -> Terminal {
     let text = |path: &Path| path.to_str().unwrap().to_owned();
     let (kubeconfig, config, audit) = (text(&kubeconfig), text(config), text(audit));
     let arguments = ["live", "--paused", "--kubeconfig", &kubeconfig, "--config", &config, "--audit", &audit];
-    Stage::new(&arguments).start()
+    PtyCommand::new(&arguments).start()
 }
 
 fn audit_lines(path: &Path) -> Vec<Value> {
@@ -74,8 +74,8 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.send("A").wait_text("Type test to arm.").wait_text("admin (reported by the API server)");
     terminal.wait_text("no other scheduler holds a lease for these names");
     let text = terminal.text();
-    for wanted in ["context  test", "serves   ours", "kube-system/kube-scheduler"] {
-        assert!(text.contains(wanted), "{wanted} is missing:\n{text}");
+    for expected in ["context  test", "serves   ours", "kube-system/kube-scheduler"] {
+        assert!(text.contains(expected), "{expected} is missing:\n{text}");
     }
     terminal.send("yes\r").wait_text("does not match test");
     terminal.send("\x15test\r").wait_text("\u{2500} ARMED \u{2500}");
@@ -144,7 +144,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert_eq!(n_of("create", "pods/binding", "declined"), 1);
     assert!(n_of("create", "pods/binding", "withheld") >= 2, "{lines:#?}");
     let confirmed: Vec<&Value> = lines.iter().filter(|line| line["resource"] == "pods/binding").collect();
-    let asked = confirmed.iter().filter(|line| line["confirmedBy"].is_string()).count();
-    assert_eq!(asked, 2, "the declined and the confirmed one name who said so");
+    let n_confirmed = confirmed.iter().filter(|line| line["confirmedBy"].is_string()).count();
+    assert_eq!(n_confirmed, 2, "the declined and the confirmed one name who said so");
     assert!(lines.iter().all(|line| line["context"] == "test"));
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::harness::{ControlPlane, Options};
-use crate::support::pty::Stage;
+use crate::support::pty::PtyCommand;
 use crate::support::wait::wait_for;
 
 /// A plugin that reports each run to stderr and a log file, prompts if interactive, and returns a token valid
@@ -36,7 +36,7 @@ fn kubeconfig(cluster: &ControlPlane, directory: &Path, mode: &str) -> String {
 }
 
 /// Returns the plugin's log, one line per run: whether the run was interactive, and the input read.
-fn asked(directory: &Path) -> Vec<String> {
+fn invocations(directory: &Path) -> Vec<String> {
     let text = std::fs::read_to_string(directory.join("plugin.log")).unwrap_or_default();
     text.lines().map(|line| line.trim().to_owned()).collect()
 }
@@ -48,21 +48,21 @@ fn exec_plugin_prompts_before_console_opens_and_never_writes_to_screen() {
     cluster.create_node("n0", "z0");
     let directory = tempfile::tempdir().unwrap();
     let kubeconfig = kubeconfig(&cluster, directory.path(), "IfAvailable");
-    let mut terminal = Stage::new(&["live", "--kubeconfig", &kubeconfig]).start();
+    let mut terminal = PtyCommand::new(&["live", "--kubeconfig", &kubeconfig]).start();
     terminal.wait_text("which word?");
     terminal.send("sesame\r").wait_text("observes only");
-    assert_eq!(asked(directory.path()), ["asks sesame"]);
+    assert_eq!(invocations(directory.path()), ["asks sesame"]);
     // Requests, such as the lookup of other schedulers, still succeed after the token has expired.
     wait_for("it is asked again", || {
         terminal.send("A").wait_text("reported by the API server");
         terminal.escape().wait_gone("reported by the API server");
         assert!(!terminal.text().contains("noise"), "{}", terminal.text());
-        asked(directory.path()).len() >= 3
+        invocations(directory.path()).len() >= 3
     });
     assert!(
-        asked(directory.path()).iter().skip(1).all(|line| line == "silent"),
+        invocations(directory.path()).iter().skip(1).all(|line| line == "silent"),
         "{:?}",
-        asked(directory.path())
+        invocations(directory.path())
     );
     cluster.create_pod("p", "default-scheduler", "100m");
     terminal.wait_text("default/p");
@@ -84,27 +84,27 @@ fn interactive_exec_plugin_is_refused_while_console_owns_terminal() {
         .stdin(std::process::Stdio::null())
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(!output.status.success() && said.contains("standard input is not a terminal"), "{said}");
-    assert_eq!(asked(directory.path()), Vec::<String>::new());
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(!output.status.success() && stderr.contains("standard input is not a terminal"), "{stderr}");
+    assert_eq!(invocations(directory.path()), Vec::<String>::new());
 
     let log = directory.path().join("log");
     let arguments = ["live", "--kubeconfig", &kubeconfig, "--log-file", log.to_str().unwrap()];
-    let mut terminal = Stage::new(&arguments).start();
+    let mut terminal = PtyCommand::new(&arguments).start();
     terminal.wait_text("which word?");
     terminal.send("sesame\r").wait_text("observes only");
     // Once the token has expired, the lookup of other schedulers fails with a message about the plugin.
-    let refusal = "requires input";
+    let error_text = "requires input";
     wait_for("the token expires", || {
         terminal.send("A").wait("the result of the lookup", |screen| {
-            ["reported by the API server", refusal].iter().any(|text| screen.contents().contains(text))
+            ["reported by the API server", error_text].iter().any(|text| screen.contents().contains(text))
         });
-        let is_refused = terminal.text().contains(refusal);
+        let is_rejected = terminal.text().contains(error_text);
         terminal.escape().wait_gone("to arm.");
-        is_refused
+        is_rejected
     });
     assert!(!terminal.text().contains("noise"), "{}", terminal.text());
-    assert_eq!(asked(directory.path()), ["asks sesame"]);
+    assert_eq!(invocations(directory.path()), ["asks sesame"]);
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }
@@ -119,6 +119,6 @@ fn request_timeout_applies_to_unresponsive_server() {
         .env("HOME", "/nonexistent")
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("did not respond within 2s (--request-timeout)"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(stderr.contains("did not respond within 2s (--request-timeout)"), "{stderr}");
 }

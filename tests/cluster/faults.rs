@@ -11,14 +11,14 @@ use super::proxy::{Fault, Proxy, binding, binding_to};
 use crate::support::wait::wait_for;
 
 /// A cluster, a fault-injecting proxy in front of it, and a scheduler named `ours`.
-struct World {
+struct FaultFixture {
     cluster: ControlPlane,
     proxy: Proxy,
     live: Option<Live>,
     _config: tempfile::NamedTempFile,
 }
 
-impl World {
+impl FaultFixture {
     fn new(nodes: &[&str]) -> Self {
         let cluster = ControlPlane::start(Options::default());
         for node in nodes {
@@ -73,7 +73,7 @@ impl World {
     /// earlier has been retried too.
     #[track_caller]
     fn wait_for_earlier_retries(&self) {
-        self.proxy.fault("POST", &[&binding("sentinel")], Fault::Answer(500, None), 1);
+        self.proxy.fault("POST", &[&binding("sentinel")], Fault::Respond(500, None), 1);
         self.pod("sentinel", "10m");
         self.wait_bound("sentinel");
     }
@@ -86,98 +86,102 @@ impl World {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn throttled_request_is_retried_after_retry_after() {
-    let mut world = World::new(&["n0"]);
-    world.start();
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.start();
     for (name, fault) in [
-        ("many", Fault::Answer(429, Some(1))),
-        ("down", Fault::Answer(503, Some(1))),
-        ("slow", Fault::Answer(504, Some(1))),
+        ("many", Fault::Respond(429, Some(1))),
+        ("down", Fault::Respond(503, Some(1))),
+        ("slow", Fault::Respond(504, Some(1))),
     ] {
-        world.proxy.fault("POST", &[&binding(name)], fault, 2);
+        fixture.proxy.fault("POST", &[&binding(name)], fault, 2);
         // Real time: Retry-After must be honored. A slow machine cannot fail a lower bound.
         let start = Instant::now();
-        world.pod(name, "10m");
-        world.wait_for_successful_bind(name);
+        fixture.pod(name, "10m");
+        fixture.wait_for_successful_bind(name);
         assert!(
             start.elapsed() >= Duration::from_secs(2),
             "{name}: the server asked for two pauses of a second"
         );
-        assert_eq!(world.binds(name), (1, 3), "{name}");
-        assert_eq!(world.events(name, "FailedScheduling"), 0, "{name}: the attempt has not failed");
+        assert_eq!(fixture.binds(name), (1, 3), "{name}");
+        assert_eq!(fixture.events(name, "FailedScheduling"), 0, "{name}: the attempt has not failed");
     }
     // client-go gives up after ten retries. The attempt then fails, and the next attempt binds the pod.
-    world.proxy.fault("POST", &[&binding("never")], Fault::Answer(429, Some(0)), 11);
-    world.pod("never", "10m");
-    world.wait_for_successful_bind("never");
-    assert_eq!(world.binds("never"), (1, 12));
-    wait_for("the failure is reported", || world.events("never", "FailedScheduling") == 1);
-    world.end();
+    fixture.proxy.fault("POST", &[&binding("never")], Fault::Respond(429, Some(0)), 11);
+    fixture.pod("never", "10m");
+    fixture.wait_for_successful_bind("never");
+    assert_eq!(fixture.binds("never"), (1, 12));
+    wait_for("the failure is reported", || fixture.events("never", "FailedScheduling") == 1);
+    fixture.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn failed_binding_is_retried_and_pod_is_bound_once() {
-    let mut world = World::new(&["n0"]);
-    world.start();
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.start();
     for (name, fault, binds) in [
-        ("conflict", Fault::Answer(409, None), (1, 2)),
-        ("internal", Fault::Answer(500, None), (1, 2)),
-        ("unavailable", Fault::Answer(503, None), (1, 2)),
+        ("conflict", Fault::Respond(409, None), (1, 2)),
+        ("internal", Fault::Respond(500, None), (1, 2)),
+        ("unavailable", Fault::Respond(503, None), (1, 2)),
         ("broken", Fault::Broken, (1, 2)),
         // The binding succeeds but the response is lost. The watch is authoritative, so no second binding is
         // sent.
-        ("unheard", Fault::AnswerLost, (0, 1)),
+        ("unheard", Fault::ResponseLost, (0, 1)),
     ] {
-        world.proxy.fault("POST", &[&binding(name)], fault, 1);
-        world.pod(name, "10m");
-        world.wait_bound(name);
+        fixture.proxy.fault("POST", &[&binding(name)], fault, 1);
+        fixture.pod(name, "10m");
+        fixture.wait_bound(name);
         if binds.1 == 2 {
-            wait_for(name, || world.binds(name) == binds);
-            wait_for(name, || world.events(name, "FailedScheduling") == 1);
+            wait_for(name, || fixture.binds(name) == binds);
+            wait_for(name, || fixture.events(name, "FailedScheduling") == 1);
         } else {
-            wait_for(name, || world.binds(name).1 > 0);
-            world.wait_for_earlier_retries();
-            assert_eq!(world.binds(name), binds, "{name}");
+            wait_for(name, || fixture.binds(name).1 > 0);
+            fixture.wait_for_earlier_retries();
+            assert_eq!(fixture.binds(name), binds, "{name}");
         }
     }
     // The PodScheduled condition is eventually written despite repeated errors.
     for (name, fault) in [
-        ("patch-conflict", Fault::Answer(409, None)),
-        ("patch-internal", Fault::Answer(500, None)),
-        ("patch-busy", Fault::Answer(429, Some(1))),
+        ("patch-conflict", Fault::Respond(409, None)),
+        ("patch-internal", Fault::Respond(500, None)),
+        ("patch-busy", Fault::Respond(429, Some(1))),
     ] {
-        world.proxy.fault("PATCH", &[&format!("/pods/{name}/status")], fault, 3);
-        world.pod(name, "64");
+        fixture.proxy.fault("PATCH", &[&format!("/pods/{name}/status")], fault, 3);
+        fixture.pod(name, "64");
         wait_for("the pod has a condition with the reason", || {
-            let pod = world.cluster.pod(name).unwrap();
+            let pod = fixture.cluster.pod(name).unwrap();
             pod["status"]["conditions"][0]["reason"] == "Unschedulable"
         });
-        assert_eq!(world.proxy.exchanges("PATCH", &format!("/pods/{name}/status")).len(), 4, "{name}");
+        assert_eq!(fixture.proxy.exchanges("PATCH", &format!("/pods/{name}/status")).len(), 4, "{name}");
     }
-    world.end();
+    fixture.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn watch_relists_after_410_and_applies_missed_changes() {
-    let mut world = World::new(&["n0"]);
-    world.start();
-    world.pod("first", "3");
-    world.wait_bound("first");
-    wait_for("the bind is answered", || world.binds("first").0 == 1);
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.start();
+    fixture.pod("first", "3");
+    fixture.wait_bound("first");
+    wait_for("the bind is answered", || fixture.binds("first").0 == 1);
     // While the watch is down, the first pod is deleted and a new pod needs its capacity.
-    world.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Broken, 2);
-    world.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Gone, 1);
-    world.proxy.cut();
-    world.cluster.delete_pod("first");
-    world.pod("second", "3");
-    world.wait_for_successful_bind("second");
-    let gone =
-        world.proxy.exchanges("GET", "/api/v1/pods").iter().filter(|exchange| exchange.status == 410).count();
+    fixture.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Broken, 2);
+    fixture.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Gone, 1);
+    fixture.proxy.cut();
+    fixture.cluster.delete_pod("first");
+    fixture.pod("second", "3");
+    fixture.wait_for_successful_bind("second");
+    let gone = fixture
+        .proxy
+        .exchanges("GET", "/api/v1/pods")
+        .iter()
+        .filter(|exchange| exchange.status == 410)
+        .count();
     assert_eq!(gone, 1, "the watch received 410");
-    assert_eq!(world.binds("second").0, 1);
-    assert_eq!(world.binds("first"), (1, 1), "nothing is bound that is gone");
-    world.end();
+    assert_eq!(fixture.binds("second").0, 1);
+    assert_eq!(fixture.binds("first"), (1, 1), "nothing is bound that is gone");
+    fixture.end();
 }
 
 /// Capacity becomes free while the Unschedulable status patch of a pod is in flight. The patch must not be
@@ -185,102 +189,102 @@ fn watch_relists_after_410_and_applies_missed_changes() {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn status_patch_is_never_applied_after_binding() {
-    let mut world = World::new(&["n0"]);
-    world.proxy.fault("PATCH", &["/pods/second/status"], Fault::Held, 1);
-    world.start();
-    world.pod("first", "3");
-    world.wait_bound("first");
-    wait_for("the bind is answered", || world.binds("first").0 == 1);
-    world.pod("second", "3");
-    let said = || !world.proxy.exchanges("PATCH", "/pods/second/status").is_empty();
-    wait_for("there is no room", || world.events("second", "FailedScheduling") > 0);
-    world.proxy.wait_until_held();
-    assert!(!said(), "what is said of it is held");
-    world.cluster.delete_pod("first");
-    world.wait_for_earlier_retries();
-    assert_eq!(world.binds("second"), (0, 0), "the binding waits for the status patch");
-    world.proxy.release();
-    world.wait_for_successful_bind("second");
-    wait_for("what is said of it is written", said);
-    let status = world.cluster.pod("second").unwrap()["status"].clone();
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.proxy.fault("PATCH", &["/pods/second/status"], Fault::Held, 1);
+    fixture.start();
+    fixture.pod("first", "3");
+    fixture.wait_bound("first");
+    wait_for("the bind is answered", || fixture.binds("first").0 == 1);
+    fixture.pod("second", "3");
+    let is_status_patched = || !fixture.proxy.exchanges("PATCH", "/pods/second/status").is_empty();
+    wait_for("there is no room", || fixture.events("second", "FailedScheduling") > 0);
+    fixture.proxy.wait_until_held();
+    assert!(!is_status_patched(), "what is said of it is held");
+    fixture.cluster.delete_pod("first");
+    fixture.wait_for_earlier_retries();
+    assert_eq!(fixture.binds("second"), (0, 0), "the binding waits for the status patch");
+    fixture.proxy.release();
+    fixture.wait_for_successful_bind("second");
+    wait_for("what is said of it is written", is_status_patched);
+    let status = fixture.cluster.pod("second").unwrap()["status"].clone();
     let conditions = status["conditions"].as_array().unwrap();
     let scheduled = conditions.iter().find(|condition| condition["type"] == "PodScheduled").unwrap();
     assert_eq!(scheduled["status"], "True", "{status}");
-    world.end();
+    fixture.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn slow_watch_does_not_overcommit_node() {
-    let mut world = World::new(&["n0"]);
-    world.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Slow(Duration::from_millis(400)), 100);
-    world.start();
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.proxy.fault("GET", &["/api/v1/pods", "watch=true"], Fault::Slow(Duration::from_millis(400)), 100);
+    fixture.start();
     let names: Vec<String> = (0..8).map(|i| format!("p{i}")).collect();
     for name in &names {
-        world.pod(name, "1");
+        fixture.pod(name, "1");
     }
-    let bound = || names.iter().filter(|name| world.node_of(name).is_some()).count();
+    let bound = || names.iter().filter(|name| fixture.node_of(name).is_some()).count();
     wait_for("the node is full", || bound() == 4);
     // The slow watch delivers the sentinel after all eight pods and the four bindings.
-    world.pod("sentinel", "64");
-    wait_for("the sentinel is rejected", || world.events("sentinel", "FailedScheduling") > 0);
+    fixture.pod("sentinel", "64");
+    wait_for("the sentinel is rejected", || fixture.events("sentinel", "FailedScheduling") > 0);
     assert_eq!(bound(), 4, "the node has four CPUs");
     for name in &names {
-        assert!(world.binds(name).0 <= 1, "{name}");
-        if world.node_of(name).is_some() {
-            world.cluster.delete_pod(name);
+        assert!(fixture.binds(name).0 <= 1, "{name}");
+        if fixture.node_of(name).is_some() {
+            fixture.cluster.delete_pod(name);
         }
     }
     wait_for("the others follow", || bound() == 4);
-    world.end();
+    fixture.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn pod_deleted_during_binding_frees_capacity_for_next_pod() {
-    let mut world = World::new(&["n0"]);
-    world.start();
-    world.proxy.fault("POST", &[&binding("doomed")], Fault::Held, 1);
-    world.pod("doomed", "3");
-    world.proxy.wait_until_held();
-    world.cluster.delete_pod("doomed");
-    world.pod("next", "3");
-    world.proxy.release();
-    world.wait_for_successful_bind("next");
-    wait_for("the bind is answered", || world.binds("doomed").1 == 1);
-    assert_eq!(world.binds("doomed"), (0, 1));
-    assert_eq!(world.proxy.exchanges("POST", &binding("doomed"))[0].status, 404);
-    assert_eq!(world.binds("next").0, 1);
-    world.end();
+    let mut fixture = FaultFixture::new(&["n0"]);
+    fixture.start();
+    fixture.proxy.fault("POST", &[&binding("doomed")], Fault::Held, 1);
+    fixture.pod("doomed", "3");
+    fixture.proxy.wait_until_held();
+    fixture.cluster.delete_pod("doomed");
+    fixture.pod("next", "3");
+    fixture.proxy.release();
+    fixture.wait_for_successful_bind("next");
+    wait_for("the bind is answered", || fixture.binds("doomed").1 == 1);
+    assert_eq!(fixture.binds("doomed"), (0, 1));
+    assert_eq!(fixture.proxy.exchanges("POST", &binding("doomed"))[0].status, 404);
+    assert_eq!(fixture.binds("next").0, 1);
+    fixture.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn pod_bound_first_by_another_scheduler_stays_on_its_node() {
-    let mut world = World::new(&["n0", "n1"]);
-    world.start();
-    world.proxy.fault("POST", &[&binding("wanted")], Fault::Held, 1);
+    let mut fixture = FaultFixture::new(&["n0", "n1"]);
+    fixture.start();
+    fixture.proxy.fault("POST", &[&binding("wanted")], Fault::Held, 1);
     // The pod fits only on n0.
-    world.cluster.create_pod_with(
+    fixture.cluster.create_pod_with(
         "wanted",
         "ours",
         "3",
         json!({"nodeSelector": {"kubernetes.io/hostname": "n0"}}),
     );
-    world.proxy.wait_until_held();
+    fixture.proxy.wait_until_held();
     let path = "/api/v1/namespaces/default/pods/wanted/binding";
-    world.cluster.send("POST", path, "application/json", &binding_to("wanted", "n1")).unwrap();
-    world.proxy.release();
-    wait_for("ours is answered", || world.binds("wanted").1 == 1);
-    world.wait_for_earlier_retries();
-    assert_eq!(world.proxy.exchanges("POST", &binding("wanted"))[0].status, 409);
-    assert_eq!(world.binds("wanted"), (0, 1), "it is not tried again");
-    assert_eq!(world.node_of("wanted").as_deref(), Some("n1"));
+    fixture.cluster.send("POST", path, "application/json", &binding_to("wanted", "n1")).unwrap();
+    fixture.proxy.release();
+    wait_for("ours is answered", || fixture.binds("wanted").1 == 1);
+    fixture.wait_for_earlier_retries();
+    assert_eq!(fixture.proxy.exchanges("POST", &binding("wanted"))[0].status, 409);
+    assert_eq!(fixture.binds("wanted"), (0, 1), "it is not tried again");
+    assert_eq!(fixture.node_of("wanted").as_deref(), Some("n1"));
     // The pod is accounted to its actual node, not to the assumed one.
-    world.pod("next", "3");
-    world.wait_bound("next");
-    assert_eq!(world.node_of("next").as_deref(), Some("n0"));
-    world.end();
+    fixture.pod("next", "3");
+    fixture.wait_bound("next");
+    assert_eq!(fixture.node_of("next").as_deref(), Some("n0"));
+    fixture.end();
 }
 
 #[test]
@@ -288,21 +292,21 @@ fn pod_bound_first_by_another_scheduler_stays_on_its_node() {
 fn pods_are_bound_exactly_once_across_api_server_restart() {
     let names: Vec<String> = (0..3).map(|i| format!("n{i}")).collect();
     let nodes: Vec<&str> = names.iter().map(String::as_str).collect();
-    let mut world = World::new(&nodes);
+    let mut fixture = FaultFixture::new(&nodes);
     // The requests take several seconds, so the restart happens in the middle of them.
     for i in 0..120 {
-        world.pod(&format!("p{i}"), "10m");
+        fixture.pod(&format!("p{i}"), "10m");
     }
-    world.start();
-    wait_for("some are bound", || !world.proxy.exchanges("POST", "/binding").is_empty());
-    world.cluster.restart(Options::default());
+    fixture.start();
+    wait_for("some are bound", || !fixture.proxy.exchanges("POST", "/binding").is_empty());
+    fixture.cluster.restart(Options::default());
     let bound = |pods: &[Value]| pods.iter().filter(|pod| pod["spec"].get("nodeName").is_some()).count();
-    wait_for("all are bound", || bound(&world.cluster.pods()) == 120);
+    wait_for("all are bound", || bound(&fixture.cluster.pods()) == 120);
     for i in 0..120 {
-        assert!(world.binds(&format!("p{i}")).0 <= 1, "p{i} was bound twice");
+        assert!(fixture.binds(&format!("p{i}")).0 <= 1, "p{i} was bound twice");
     }
     // No capacity has leaked: a large pod still fits in what remains.
-    world.pod("large", "3");
-    world.wait_bound("large");
-    world.end();
+    fixture.pod("large", "3");
+    fixture.wait_bound("large");
+    fixture.end();
 }

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::json;
 
 use super::harness::{ControlPlane, Options, controlplane, free_port, is_bound};
-use super::served::Served;
+use super::serve_process::ServeProcess;
 use crate::support::wait::{wait_for, wait_for_with};
 
 const ADMIN: &str = "schedscope-test-admin";
@@ -24,7 +24,7 @@ struct Printed {
 }
 
 /// Labels whose values do not depend on the names of user objects.
-const WORDS: &[&str] =
+const COMPARED_LABELS: &[&str] =
     &["extension_point", "operation", "queue", "result", "stability_level", "status", "type"];
 
 fn parse(text: &str) -> BTreeMap<String, Printed> {
@@ -52,7 +52,7 @@ fn parse(text: &str) -> BTreeMap<String, Printed> {
                 continue;
             }
             family.labels.insert(label.to_owned());
-            if WORDS.contains(&label) {
+            if COMPARED_LABELS.contains(&label) {
                 family.words.insert(format!("{label}={value}"));
             }
         }
@@ -129,7 +129,7 @@ fn stable_beta_and_scheduler_metrics_match_kube_scheduler() {
     cluster.create_node("n0", "z0");
     cluster.create_node("n1", "z1");
     let real = Real::start(&cluster);
-    let ours = Served::start(&cluster, &[]);
+    let ours = ServeProcess::start(&cluster, &[]);
     wait_for("the real one is ready", || real.get(&cluster, "/readyz").is_some());
     for (who, scheduler) in [("real", "default-scheduler"), ("ours", "ours")] {
         for i in 0..3 {

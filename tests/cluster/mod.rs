@@ -13,21 +13,21 @@
 mod certificates;
 mod console;
 mod credentials;
-mod endings;
 mod faults;
 mod harness;
+mod history;
 mod manifests;
 mod metrics;
 mod observe;
 mod operate;
-mod past;
+mod parity;
 mod proxy;
-mod questions;
 mod rate;
 mod rbac;
 mod safety;
 mod serve;
-mod served;
-mod twins;
+mod serve_process;
+mod shutdown;
+mod whatif;
 
 pub use harness::{controlplane, kubectl};

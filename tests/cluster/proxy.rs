@@ -30,11 +30,11 @@ use crate::support::wait::{pause_async, wait_for};
 #[derive(Clone, Debug)]
 pub enum Fault {
     /// The proxy responds itself, with this status code and an optional `Retry-After` in seconds.
-    Answer(u16, Option<u64>),
+    Respond(u16, Option<u64>),
     /// The connection breaks before the request reaches the server.
     Broken,
     /// The server processes the request, but the connection breaks before the response.
-    AnswerLost,
+    ResponseLost,
     /// The request is forwarded only after [`Proxy::release`].
     Held,
     /// Each frame of the response is delayed by this duration.
@@ -157,7 +157,8 @@ async fn serve(listener: TcpListener, client: Client, state: Arc<Mutex<State>>, 
         let (client, state, mut cut) = (client.clone(), Arc::clone(&state), cut.clone());
         cut.mark_unchanged();
         tokio::spawn(async move {
-            let service = service_fn(move |request| answer(client.clone(), Arc::clone(&state), request));
+            let service =
+                service_fn(move |request| handle_request(client.clone(), Arc::clone(&state), request));
             let connection =
                 hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service);
             tokio::select! {
@@ -173,7 +174,7 @@ async fn serve(listener: TcpListener, client: Client, state: Arc<Mutex<State>>, 
 #[error("broken on purpose")]
 struct Break;
 
-async fn answer(
+async fn handle_request(
     client: Client,
     state: Arc<Mutex<State>>,
     request: Request<Incoming>,
@@ -195,7 +196,7 @@ async fn answer(
         state.lock().unwrap().exchanges.push(exchange);
     };
     match fault {
-        Some(Fault::Answer(status, retry_after)) => {
+        Some(Fault::Respond(status, retry_after)) => {
             message(status);
             let mut response = Response::builder().status(status);
             if let Some(seconds) = retry_after {
@@ -248,7 +249,7 @@ async fn answer(
         message(0);
         return Err(Break);
     };
-    if matches!(fault, Some(Fault::AnswerLost)) {
+    if matches!(fault, Some(Fault::ResponseLost)) {
         message(0);
         return Err(Break);
     }

@@ -82,7 +82,7 @@ fn allow(cluster: &ControlPlane, user: &str, rules: &[Rule]) {
 struct Program {
     child: Child,
     lines: Receiver<String>,
-    said: Vec<String>,
+    output_lines: Vec<String>,
 }
 
 impl Program {
@@ -108,20 +108,20 @@ impl Program {
                 }
             });
         }
-        Self { child, lines, said: Vec::new() }
+        Self { child, lines, output_lines: Vec::new() }
     }
 
     /// Waits for a line that contains `words` and returns it. On timeout, panics with the output so far.
     #[track_caller]
-    fn says(&mut self, words: &str) -> String {
-        let Self { lines, said, .. } = self;
-        let said = RefCell::new(said);
-        let find = || said.borrow().iter().find(|line| line.contains(words)).cloned();
+    fn wait_for_line(&mut self, words: &str) -> String {
+        let Self { lines, output_lines, .. } = self;
+        let output_lines = RefCell::new(output_lines);
+        let find = || output_lines.borrow().iter().find(|line| line.contains(words)).cloned();
         let is_found = || {
-            said.borrow_mut().extend(lines.try_iter());
+            output_lines.borrow_mut().extend(lines.try_iter());
             find().is_some()
         };
-        wait_for_with(words, is_found, || said.borrow().join("\n"));
+        wait_for_with(words, is_found, || output_lines.borrow().join("\n"));
         find().unwrap()
     }
 
@@ -129,8 +129,8 @@ impl Program {
     fn end(mut self) -> Vec<String> {
         kill("TERM", self.child.id());
         let _ = self.child.wait();
-        self.said.extend(self.lines.iter());
-        std::mem::take(&mut self.said)
+        self.output_lines.extend(self.lines.iter());
+        std::mem::take(&mut self.output_lines)
     }
 }
 
@@ -165,8 +165,8 @@ fn used(cluster: &ControlPlane, user: &str) -> BTreeSet<Rule> {
 fn service_account(cluster: &ControlPlane, name: &str) -> std::path::PathBuf {
     let path = format!("/api/v1/namespaces/schedscope/serviceaccounts/{name}/token");
     let request = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {}});
-    let answer = cluster.send("POST", &path, "application/json", &request).unwrap();
-    cluster.kubeconfig_named(name, answer["status"]["token"].as_str().unwrap())
+    let response = cluster.send("POST", &path, "application/json", &request).unwrap();
+    cluster.kubeconfig_named(name, response["status"]["token"].as_str().unwrap())
 }
 
 /// Returns a token file for `n` users named `<prefix>0`, `<prefix>1` and so on.
@@ -187,11 +187,11 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
     let cluster = ControlPlane::start(options);
     apply_all(&cluster);
     let mut whole = Program::start(&service_account(&cluster, "schedscope-observe"), &[]);
-    let started: Value = serde_json::from_str(&whole.says("\"started\"")).unwrap();
+    let started: Value = serde_json::from_str(&whole.wait_for_line("\"started\"")).unwrap();
     let states = started["informers"].as_object().unwrap();
     assert!(states.len() >= 18 && states.values().all(|state| state == "synced"), "{started}");
-    let said = whole.end();
-    assert!(!said.iter().any(|line| line.contains("forbidden")), "{said:#?}");
+    let output_lines = whole.end();
+    assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
     let user = "system:serviceaccount:schedscope:schedscope-observe";
     assert_eq!(used(&cluster, user), all.iter().cloned().collect(), "what was used, and what is allowed");
 
@@ -208,12 +208,12 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
             })
             .collect();
         for (resource, mut program) in programs {
-            program.says(&format!("cannot watch resource \"{resource}\""));
-            let started = program.says("\"started\"");
+            program.wait_for_line(&format!("cannot watch resource \"{resource}\""));
+            let started = program.wait_for_line("\"started\"");
             let started: Value = serde_json::from_str(&started).unwrap();
             for (kind, state) in started["informers"].as_object().unwrap() {
-                let wanted = if kind == resource { "forbidden" } else { "synced" };
-                assert_eq!(state, wanted, "{kind} without {resource}");
+                let expected = if kind == resource { "forbidden" } else { "synced" };
+                assert_eq!(state, expected, "{kind} without {resource}");
             }
         }
     }
@@ -221,18 +221,18 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
 
 /// Nodes, devices, volumes and pods that make the scheduler issue every kind of request. All names contain
 /// `id`.
-struct Stage<'a> {
+struct RequestFixture<'a> {
     cluster: &'a ControlPlane,
     id: String,
     scheduler: String,
 }
 
-impl Stage<'_> {
+impl RequestFixture<'_> {
     fn name(&self, what: &str) -> String {
         format!("{what}-{}", self.id)
     }
 
-    /// Creates the objects shared by all stages.
+    /// Creates the objects shared by all fixtures.
     fn common(cluster: &ControlPlane) {
         for (name, provisioner) in [("local", "kubernetes.io/no-provisioner"), ("made", "example.com/made")] {
             cluster.create(
@@ -384,48 +384,49 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
     let options = Options { has_audit: true, flags: OWNERS, gates: "WatchList=false", ..Options::default() };
     let cluster = ControlPlane::start(options);
     apply_all(&cluster);
-    Stage::common(&cluster);
-    let stage = Stage { cluster: &cluster, id: "all".to_owned(), scheduler: "schedscope".to_owned() };
-    stage.set_up();
+    RequestFixture::common(&cluster);
+    let fixture =
+        RequestFixture { cluster: &cluster, id: "all".to_owned(), scheduler: "schedscope".to_owned() };
+    fixture.set_up();
     let config = hasty("schedscope");
     let arguments = ["--operate", "--config", config.path().to_str().unwrap()];
     let mut program = Program::start(&service_account(&cluster, "schedscope"), &arguments);
-    program.says("\"started\"");
-    stage.pods();
+    program.wait_for_line("\"started\"");
+    fixture.pods();
     for what in ["low", "claims", "extended"] {
-        wait_for(what, || stage.is_bound(what));
+        wait_for(what, || fixture.is_bound(what));
     }
-    stage.preempt();
-    wait_for("the important pod takes the place", || stage.is_bound("high"));
-    assert_eq!(cluster.pod(&stage.name("low")), None);
+    fixture.preempt();
+    wait_for("the important pod takes the place", || fixture.is_bound("high"));
+    assert_eq!(cluster.pod(&fixture.name("low")), None);
     let series = || {
         cluster.list("events.k8s.io/v1", "Event", "events", Some("default")).iter().any(|event| {
-            event["regarding"]["name"] == stage.name("big") && event["series"]["count"].as_u64() > Some(1)
+            event["regarding"]["name"] == fixture.name("big") && event["series"]["count"].as_u64() > Some(1)
         })
     };
     let mut i = 0;
     wait_for("the same is said again", || {
         i += 1;
-        stage.wake(i);
+        fixture.wake(i);
         series()
     });
     wait_for("the volume is kept for the claim", || {
         let volumes = cluster.list("v1", "PersistentVolume", "persistentvolumes", None);
-        volumes.iter().any(|volume| volume["spec"]["claimRef"]["name"] == stage.name("local"))
+        volumes.iter().any(|volume| volume["spec"]["claimRef"]["name"] == fixture.name("local"))
     });
     wait_for("a volume is asked for", || {
         let claims = cluster.list("v1", "PersistentVolumeClaim", "persistentvolumeclaims", Some("default"));
         claims.iter().any(|claim| {
-            claim["metadata"]["name"] == stage.name("made")
-                && claim["metadata"]["annotations"]["volume.kubernetes.io/selected-node"] == stage.name("n")
+            claim["metadata"]["name"] == fixture.name("made")
+                && claim["metadata"]["annotations"]["volume.kubernetes.io/selected-node"] == fixture.name("n")
         })
     });
     let user = "system:serviceaccount:schedscope:schedscope";
     let delete =
         Rule { group: "resource.k8s.io".into(), resource: "resourceclaims".into(), verb: "delete".into() };
     wait_for("a claim is given up", || used(&cluster, user).contains(&delete));
-    let said = program.end();
-    assert!(!said.iter().any(|line| line.contains("forbidden")), "{said:#?}");
+    let output_lines = program.end();
+    assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
     let mut allowed: BTreeSet<Rule> = rules(&role("observe.yaml", "ClusterRole")).into_iter().collect();
     allowed.extend(rules(&role("operate.yaml", "ClusterRole")));
     allowed.extend(rules(&role("operate.yaml", "Role")));
@@ -443,36 +444,36 @@ fn operate_mode_reports_each_missing_rule() {
     let tokens = tokens("without", writing.len()) + &tokens("lease", leasing.len());
     let cluster = ControlPlane::start(Options { tokens: &tokens, flags: OWNERS, ..Options::default() });
     apply_all(&cluster);
-    Stage::common(&cluster);
+    RequestFixture::common(&cluster);
     let mut running = Vec::new();
     for (i, missing) in writing.iter().enumerate() {
         let user = format!("without{i}");
-        let stage = Stage { cluster: &cluster, id: user.clone(), scheduler: user.clone() };
-        stage.set_up();
+        let fixture = RequestFixture { cluster: &cluster, id: user.clone(), scheduler: user.clone() };
+        fixture.set_up();
         let left: Vec<Rule> =
             reading.iter().chain(writing.iter().filter(|rule| *rule != missing)).cloned().collect();
         allow(&cluster, &user, &left);
         let config = hasty(&user);
         let arguments = ["--operate", "--leader-elect=false", "--config", config.path().to_str().unwrap()];
         let mut program = Program::start(&cluster.kubeconfig_of(&user), &arguments);
-        program.says("\"started\"");
-        stage.pods();
-        running.push((missing, stage, program, config));
+        program.wait_for_line("\"started\"");
+        fixture.pods();
+        running.push((missing, fixture, program, config));
     }
-    for (missing, stage, program, _) in &mut running {
+    for (missing, fixture, program, _) in &mut running {
         match (&*missing.resource, &*missing.verb) {
             ("pods", "delete") => {
-                wait_for("it is bound", || stage.is_bound("low"));
-                stage.preempt();
+                wait_for("it is bound", || fixture.is_bound("low"));
+                fixture.preempt();
             }
-            ("events", "patch") => (0..4).for_each(|i| stage.wake(i)),
+            ("events", "patch") => (0..4).for_each(|i| fixture.wake(i)),
             ("resourceclaims/binding", _) => {
-                program.says("cannot update resource \"resourceclaims/binding\"");
+                program.wait_for_line("cannot update resource \"resourceclaims/binding\"");
                 continue;
             }
             _ => {}
         }
-        let line = program.says(&missing.words());
+        let line = program.wait_for_line(&missing.words());
         assert!(line.contains("forbidden"), "{line}");
     }
     drop(running);
@@ -487,7 +488,7 @@ fn operate_mode_reports_each_missing_rule() {
         let arguments = ["--operate", "--config", config.path().to_str().unwrap()];
         let mut program = Program::start(&cluster.kubeconfig_of(&user), &arguments);
         let words = format!("cannot {} resource \\\"leases\\\"", missing.verb);
-        found.insert(missing, program.says(&words));
+        found.insert(missing, program.wait_for_line(&words));
         drop(program);
         if missing.verb == "create" {
             // Create the Lease for the remaining cases.

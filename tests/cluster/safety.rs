@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Live, Options, configuration, is_bound, wait_for_withheld_binding};
-use crate::support::pty::{Stage, kill};
+use crate::support::pty::{PtyCommand, kill};
 use crate::support::wait::wait_for;
 
 fn now() -> String {
@@ -51,7 +51,7 @@ fn scheduler_name_served_by_another_lease_holder_requires_serve_anyway() {
     cluster.create_node("n0", "z0");
     cluster.create("leases", lease("kube-scheduler", "cp-1_9f"));
     cluster.create("leases", lease("ours", "other_1"));
-    for (name, said) in [
+    for (name, expected_text) in [
         (
             "default-scheduler",
             "default-scheduler is already served: cp-1_9f holds the lease kube-system/kube-scheduler",
@@ -64,7 +64,7 @@ fn scheduler_name_served_by_another_lease_holder_requires_serve_anyway() {
         let (config, audit_path) = (config.path().to_str().unwrap(), audit.to_str().unwrap());
         let arguments = ["--operate", "--leader-elect=false", "--config", config, "--audit", audit_path];
         let live = Live::start_raw(&cluster.kubeconfig(), &arguments);
-        assert!(live.notice("not armed").contains(said));
+        assert!(live.notice("not armed").contains(expected_text));
         cluster.create_pod(&format!("{name}-one"), name, "10m");
         wait_for_withheld_binding(&audit, &format!("{name}-one"));
         assert!(!is_bound(&cluster, &format!("{name}-one")));
@@ -206,7 +206,7 @@ fn credentials_never_appear_in_output_even_on_errors() {
             assert!(outputs.iter().any(|(_, output)| !output.is_empty()), "{name}");
             continue;
         }
-        let mut terminal = Stage::new(&arguments).env("RUST_BACKTRACE", "full").start();
+        let mut terminal = PtyCommand::new(&arguments).env("RUST_BACKTRACE", "full").start();
         terminal.wait_text("observes only");
         terminal.send("K").wait_text("synced 1");
         terminal.send("A").wait_text("reported by the API server");

@@ -6,8 +6,8 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::harness::{ControlPlane, Options};
-use super::served::Served;
-use crate::support::pty::{Stage, kill};
+use super::serve_process::ServeProcess;
+use crate::support::pty::{PtyCommand, kill};
 use crate::support::wait::wait_for;
 
 const ADMIN: &str = "schedscope-test-admin";
@@ -24,7 +24,7 @@ fn serve_schedules_authorizes_requests_and_releases_the_lease() {
         ..Options::default()
     });
     cluster.create_node("n0", "z0");
-    let mut served = Served::start(&cluster, &[]);
+    let mut served = ServeProcess::start(&cluster, &[]);
     cluster.create_pod("fits", "ours", "100m");
     cluster.create_pod("big", "ours", "64");
     let is_bound = || cluster.pod("fits").is_some_and(|pod| pod["spec"].get("nodeName").is_some());
@@ -36,9 +36,9 @@ fn serve_schedules_authorizes_requests_and_releases_the_lease() {
     assert_eq!(served.status(&cluster, ADMIN, "/debug/pprof/"), Some(404));
     assert_eq!(served.status(&cluster, "wrong", "/livez"), Some(401));
     let (status, text) = served.get(&cluster, "", "/metrics").unwrap();
-    let refusal: Value = serde_json::from_str(&text).unwrap();
+    let denial: Value = serde_json::from_str(&text).unwrap();
     let message = "forbidden: User \"system:anonymous\" cannot get path \"/metrics\"";
-    assert_eq!((status, refusal["message"].as_str()), (403, Some(message)));
+    assert_eq!((status, denial["message"].as_str()), (403, Some(message)));
     assert_eq!(served.status(&cluster, "unprivileged", "/metrics"), Some(403));
 
     let metric = |line: &str| {
@@ -75,7 +75,7 @@ fn serve_exits_when_the_lease_is_lost() {
         "--leader-elect-renew-deadline=3s",
         "--leader-elect-retry-period=1s",
     ];
-    let mut served = Served::start(&cluster, &flags);
+    let mut served = ServeProcess::start(&cluster, &flags);
     wait_for("it leads", || served.log().contains("Successfully acquired lease"));
     cluster.stop();
     assert_eq!(served.wait(), Some(1));
@@ -87,14 +87,14 @@ fn serve_exits_when_the_lease_is_lost() {
 fn consoles_attach_and_only_one_has_control() {
     let cluster = ControlPlane::start(Options::default());
     cluster.create_node("n0", "z0");
-    let mut served = Served::start(&cluster, &["--leader-elect=false"]);
+    let mut served = ServeProcess::start(&cluster, &["--leader-elect=false"]);
     cluster.create_pod("big", "ours", "64");
     let socket = served.socket();
     assert_eq!((mode_of(&socket), mode_of(socket.parent().unwrap())), (0o600, 0o700));
     let path = socket.to_str().unwrap();
-    let mut operator = Stage::new(&["attach", "--operate", "--socket", path]).size(120, 36).start();
+    let mut operator = PtyCommand::new(&["attach", "--operate", "--socket", path]).size(120, 36).start();
     operator.wait_text("default/big").wait_text("in control");
-    let mut viewer = Stage::new(&["attach", "--socket", path]).size(120, 36).start();
+    let mut viewer = PtyCommand::new(&["attach", "--socket", path]).size(120, 36).start();
     viewer.wait_text("default/big");
     viewer.wait_text("view only");
     viewer.send(":take\r").wait_text("has control");

@@ -2,9 +2,9 @@
 //!
 //! The data and its rules are described in `README.md`.
 
-mod answers;
-mod damage;
-mod text;
+mod fuzz;
+mod golden;
+mod output;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -45,8 +45,8 @@ fn unpacked(directory: &Path) -> Option<Files> {
             files.insert(path.file_name().expect("a name").to_string_lossy().into_owned(), text);
         }
     }
-    let is_answer = |name: &String| name.ends_with(".out") || name.ends_with(".err");
-    files.keys().any(is_answer).then_some(files)
+    let is_golden = |name: &String| name.ends_with(".out") || name.ends_with(".err");
+    files.keys().any(is_golden).then_some(files)
 }
 
 /// Parses a YAML stream, so that outputs can be compared as data.

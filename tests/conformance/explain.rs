@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use schedscope::analysis::explain::report::codes::CODES;
-use schedscope::analysis::explain::report::{Explanation, Form, PodStatus, RejectionReport, explain, render};
+use schedscope::analysis::explain::report::{
+    Explanation, PodStatus, RejectionReport, TextFormat, explain, render,
+};
 use schedscope::api::NamespacedName;
 use schedscope::api::manifest::Source;
 use schedscope::cli::conformance::{Answer, Case, CaseSources, Decision};
@@ -45,10 +47,10 @@ fn validator() -> jsonschema::Validator {
     jsonschema::validator_for(&serde_json::from_str(text).unwrap()).unwrap()
 }
 
-fn answer_of(refusal: &RejectionReport) -> Answer {
-    let mut reasons = refusal.reasons.clone();
+fn answer_of(rejection: &RejectionReport) -> Answer {
+    let mut reasons = rejection.reasons.clone();
     reasons.sort();
-    Answer { code: refusal.status.to_owned(), reasons, plugin: refusal.plugin.clone() }
+    Answer { code: rejection.status.to_owned(), reasons, plugin: rejection.plugin.clone() }
 }
 
 fn sorted(answer: &Answer, plugin: &str) -> Answer {
@@ -142,7 +144,8 @@ fn differences(explanation: &Explanation, golden: &Decision) -> Vec<String> {
         }
         if let Some(filter) = golden.filter.get(&node.node) {
             for (plugin, answer) in filter {
-                let ours = node.all_refusals.iter().find(|refusal| refusal.plugin == *plugin).map(answer_of);
+                let ours =
+                    node.all_refusals.iter().find(|rejection| rejection.plugin == *plugin).map(answer_of);
                 let theirs = Some(sorted(answer, plugin));
                 check(
                     &format!("{plugin} of {}", node.node),
@@ -193,7 +196,7 @@ fn explanations_agree_with_every_golden_decision() {
                         error.instance_path()
                     ));
                 }
-                assert!(render(&explanation, Form::Text).contains(&golden.pod));
+                assert!(render(&explanation, TextFormat::Text).contains(&golden.pod));
             }
         }
     }
@@ -213,13 +216,13 @@ fn the_published_schema_lists_every_reason_code() {
         .iter()
         .map(|code| code.as_str().unwrap())
         .collect();
-    let mut known: Vec<&str> = Vec::new();
+    let mut codes: Vec<&str> = Vec::new();
     for code in CODES {
-        if !known.contains(&code.code) {
-            known.push(code.code);
+        if !codes.contains(&code.code) {
+            codes.push(code.code);
         }
     }
-    assert_eq!(listed, known);
+    assert_eq!(listed, codes);
     // The reference page must also document each code.
     let page = include_str!("../../docs/explain.md");
     for code in CODES {
@@ -228,6 +231,6 @@ fn the_published_schema_lists_every_reason_code() {
             "docs/explain.md does not document {}",
             code.code
         );
-        assert!(page.contains(code.meaning), "docs/explain.md does not say: {}", code.meaning);
+        assert!(page.contains(code.meaning), "docs/explain.md does not contain: {}", code.meaning);
     }
 }

@@ -10,7 +10,7 @@ use schedscope::cli::conformance::{CaseSources, run};
 use schedscope::config::SchedulerConfig;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
-use schedscope::recording::{CheckReport, Header, Slim, check};
+use schedscope::recording::{CheckReport, Header, Masking, check};
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::testkit::plugins as test_plugins;
 
@@ -55,20 +55,19 @@ fn recording_of_every_script_replays_identically() {
         // Test plugins count their calls, so each script gets its own instances.
         let mut registry = in_tree_registry();
         test_plugins::register(&mut registry, &test_plugins::Calls::default()).unwrap();
-        let bytes = Memory::default();
+        let bytes = SharedBuffer::default();
         let mut recorder = None;
         let mut record = |config: &SchedulerConfig, options: &SchedulerOptions, start: Time| {
             let header = Header::new(config, options, start, name).unwrap();
             // Annotations control the test plugins, so they must be recorded verbatim.
-            let slim = Slim { kept_annotations: test_annotations(files) };
+            let masking = Masking { preserved_annotations: test_annotations(files) };
             let recorder_options =
-                RecorderOptions { digest_interval_min: 16, slim, ..RecorderOptions::default() };
-            let (begun, tap) = Recorder::start(Box::new(bytes.clone()), &header, recorder_options).unwrap();
-            recorder = Some(begun);
-            Some(tap)
+                RecorderOptions { digest_interval_min: 16, masking, ..RecorderOptions::default() };
+            let (started, log) = Recorder::start(Box::new(bytes.clone()), &header, recorder_options).unwrap();
+            recorder = Some(started);
+            Some(log)
         };
-        let read_file =
-            |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".to_owned());
+        let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
         // Some scripts fail on purpose. The recording up to the failure is still checked.
         let _ =
             run::run_recorded(&sources(files), &files["script.txt"], &read_file, &mut |_| {}, &mut record);
@@ -94,9 +93,9 @@ fn test_annotations(files: &Files) -> BTreeSet<String> {
 
 /// An in-memory writer whose contents can be inspected.
 #[derive(Clone, Debug, Default)]
-struct Memory(Arc<Mutex<Vec<u8>>>);
+struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl Write for Memory {
+impl Write for SharedBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap().extend_from_slice(bytes);
         Ok(bytes.len())
@@ -121,11 +120,11 @@ pub fn sources(files: &Files) -> CaseSources {
 /// Runs the script and describes the first line that differs, or returns `None` if the output matches.
 fn difference(files: &Files) -> Option<String> {
     let sources = sources(files);
-    let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".to_owned());
+    let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
     let mut lines: Vec<String> = Vec::new();
-    let played =
+    let result =
         run::run(&sources, &files["script.txt"], &read_file, &mut |line| lines.push(line.to_owned()));
-    if let Err(error) = played {
+    if let Err(error) = result {
         lines.push(format!("error: {error}"));
     }
     let golden: Vec<&str> = files["expected.txt"].lines().collect();

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::pty::Stage;
+use crate::support::pty::PtyCommand;
 use crate::support::release_build;
 use crate::support::timing::time;
 use crate::support::wait::pause;
@@ -68,7 +68,7 @@ fn starts(args: &[&str]) -> (Vec<Duration>, u64, u64) {
     let mut times = Vec::new();
     let (mut at_start, mut after) = (0, 0);
     for _ in 0..ROUNDS {
-        let mut terminal = Stage::of(&release_build(), args).start();
+        let mut terminal = PtyCommand::with_program(&release_build(), args).start();
         terminal.wait_console();
         times.push(terminal.time_to_first_frame());
         at_start = memory_mib(terminal.pid(), "VmHWM");

@@ -31,7 +31,7 @@ fn attach(socket: &Path, input: &str) -> UnixStream {
         is_motion_reduced: true,
         themes,
         keymap: Default::default(),
-        wants_controls: false,
+        requests_control: false,
     };
     let lines = format!("{}\n{input}", serde_json::to_string(&hello).unwrap());
     let mut stream = connect(socket);
@@ -45,7 +45,7 @@ fn read_frame(stream: &mut UnixStream) -> (FrameKind, String) {
     let [kind, length @ ..] = header;
     let mut payload = vec![0; u32::from_be_bytes(length) as usize];
     stream.read_exact(&mut payload).unwrap();
-    (FrameKind::of(kind).unwrap(), String::from_utf8_lossy(&payload).into_owned())
+    (FrameKind::from_byte(kind).unwrap(), String::from_utf8_lossy(&payload).into_owned())
 }
 
 #[test]

@@ -9,7 +9,7 @@ use schedscope::api::{Duration, NamespacedName, Rng, Str, Time};
 use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectKind};
 use schedscope::scheduler::input::Input;
 
-use super::plan::{Verb, Why};
+use super::plan::{FailureKind, Verb};
 
 /// An in-flight call.
 #[derive(Clone, Debug)]
@@ -18,19 +18,19 @@ pub struct Call {
     /// When the call is executed.
     pub at: Time,
     /// The delay between execution and response.
-    pub answer_takes: Duration,
+    pub response_delay: Duration,
     /// Whether the response arrives before the resulting watch event.
-    pub is_answer_first: bool,
+    pub is_response_first: bool,
 }
 
 /// The in-flight calls and the faults to inject into them.
 #[derive(Clone, Debug, Default)]
 pub struct Calls {
-    under_way: Vec<Call>,
-    answers: Vec<(Time, Input)>,
+    in_flight: Vec<Call>,
+    responses: Vec<(Time, Input)>,
     last: BTreeMap<NamespacedName, Time>,
     n_made: BTreeMap<NamespacedName, u64>,
-    faults: BTreeMap<(Verb, String), (u32, Why)>,
+    faults: BTreeMap<(Verb, String), (u32, FailureKind)>,
     slow: BTreeMap<(Verb, String), Duration>,
 }
 
@@ -64,8 +64,8 @@ impl Calls {
         let n_made = self.n_made.entry(key.clone()).or_default();
         *n_made += 1;
         let mut takes = Duration::ZERO;
-        let mut answer_takes = Duration::ZERO;
-        let mut is_answer_first = false;
+        let mut response_delay = Duration::ZERO;
+        let mut is_response_first = false;
         if let Some(seed) = latency {
             let rng = &mut Rng::new(seed ^ number(&key.to_string()) ^ (*n_made << 32));
             let mut time = || match rng.below(20) {
@@ -74,8 +74,8 @@ impl Calls {
                 17..19 => Duration::from_millis(rng.below(2_000) as u64),
                 _ => Duration::from_millis(rng.below(15_000) as u64),
             };
-            (takes, answer_takes) = (time(), time());
-            is_answer_first = rng.below(2) == 0;
+            (takes, response_delay) = (time(), time());
+            is_response_first = rng.below(2) == 0;
         }
         if let Some((verb, key)) = &named {
             for name in [key.name.to_string(), "*".to_owned()] {
@@ -84,11 +84,11 @@ impl Calls {
         }
         let at = (now + takes).max(self.last.get(&key).copied().unwrap_or_default());
         self.last.insert(key, at);
-        self.under_way.push(Call { effect, at, answer_takes, is_answer_first });
+        self.in_flight.push(Call { effect, at, response_delay, is_response_first });
     }
 
-    pub fn fail(&mut self, verb: Verb, name: &str, times: u32, why: Why) {
-        self.faults.insert((verb, name.to_owned()), (times, why));
+    pub fn fail(&mut self, verb: Verb, name: &str, times: u32, failure_kind: FailureKind) {
+        self.faults.insert((verb, name.to_owned()), (times, failure_kind));
     }
 
     pub fn slow(&mut self, verb: Verb, name: &str, takes: Duration) {
@@ -102,56 +102,57 @@ impl Calls {
     }
 
     /// Consumes and returns the failure injected for this call, if any.
-    pub fn fault(&mut self, verb: Verb, name: &Str) -> Option<Why> {
+    pub fn fault(&mut self, verb: Verb, name: &Str) -> Option<FailureKind> {
         let by_name = (verb, name.to_string());
         let which = if self.faults.contains_key(&by_name) { by_name } else { (verb, "*".to_owned()) };
-        let (times, why) = self.faults.get_mut(&which)?;
-        let why = *why;
+        let (times, failure_kind) = self.faults.get_mut(&which)?;
+        let failure_kind = *failure_kind;
         *times -= 1;
         if *times == 0 {
             self.faults.remove(&which);
         }
         // An API server never returns NotFound for a pod that exists. A preemptor that got NotFound for its
         // victim would wait for the victim's deletion, as in kube-scheduler.
-        let is_lie = why == Why::NotFound && matches!(verb, Verb::Delete | Verb::Patch);
-        Some(if is_lie { Why::Error } else { why })
+        let is_impossible =
+            failure_kind == FailureKind::NotFound && matches!(verb, Verb::Delete | Verb::Patch);
+        Some(if is_impossible { FailureKind::Error } else { failure_kind })
     }
 
     /// Returns the time of the next call execution or response.
     pub fn next(&self) -> Option<Time> {
-        let calls = self.under_way.iter().map(|call| call.at);
-        calls.chain(self.answers.iter().map(|(at, _)| *at)).min()
+        let calls = self.in_flight.iter().map(|call| call.at);
+        calls.chain(self.responses.iter().map(|(at, _)| *at)).min()
     }
 
     /// Removes and returns the next call that is due.
     pub fn take_call(&mut self, now: Time) -> Option<Call> {
-        let due = self.under_way.iter().enumerate().filter(|(_, call)| call.at <= now);
+        let due = self.in_flight.iter().enumerate().filter(|(_, call)| call.at <= now);
         let (index, _) = due.min_by_key(|(_, call)| (call.at, call.effect.id))?;
-        Some(self.under_way.remove(index))
+        Some(self.in_flight.remove(index))
     }
 
-    pub fn answer_at(&mut self, at: Time, answer: Input) {
-        self.answers.push((at, answer));
+    pub fn respond_at(&mut self, at: Time, answer: Input) {
+        self.responses.push((at, answer));
     }
 
     /// Removes and returns the next response that is due.
-    pub fn take_answer(&mut self, now: Time) -> Option<Input> {
-        let due = self.answers.iter().enumerate().filter(|(_, (at, _))| *at <= now);
+    pub fn take_response(&mut self, now: Time) -> Option<Input> {
+        let due = self.responses.iter().enumerate().filter(|(_, (at, _))| *at <= now);
         let (index, _) = due.min_by_key(|(index, (at, _))| (*at, *index))?;
-        Some(self.answers.remove(index).1)
+        Some(self.responses.remove(index).1)
     }
 }
 
 /// Returns the API error for an injected failure.
-pub fn failure(why: Why, name: &str) -> ApiFailure {
-    let (reason, message) = match why {
-        Why::Error => (ApiFailureReason::Other, "Internal error occurred: injected".to_owned()),
-        Why::AnswerLost => (ApiFailureReason::Other, "context deadline exceeded".to_owned()),
-        Why::Conflict => {
+pub fn failure(failure_kind: FailureKind, name: &str) -> ApiFailure {
+    let (reason, message) = match failure_kind {
+        FailureKind::Error => (ApiFailureReason::Other, "Internal error occurred: injected".to_owned()),
+        FailureKind::ResponseLost => (ApiFailureReason::Other, "context deadline exceeded".to_owned()),
+        FailureKind::Conflict => {
             (ApiFailureReason::Conflict, format!("Operation cannot be fulfilled on pods {name:?}: injected"))
         }
-        Why::NotFound => (ApiFailureReason::NotFound, format!("pods {name:?} not found")),
-        Why::Forbidden => (ApiFailureReason::Other, format!("pods {name:?} is forbidden: injected")),
+        FailureKind::NotFound => (ApiFailureReason::NotFound, format!("pods {name:?} not found")),
+        FailureKind::Forbidden => (ApiFailureReason::Other, format!("pods {name:?} is forbidden: injected")),
     };
     ApiFailure { reason, message }
 }

@@ -47,15 +47,15 @@ pub struct Checks {
     /// Pods whose binding the scheduler has seen succeed.
     bound: BTreeSet<Uid>,
     /// Nodes that are allowed to be overcommitted.
-    excused: BTreeSet<Str>,
+    overcommit_allowed: BTreeSet<Str>,
     /// Nodes that changed during the current cycle, which may already have evaluated them.
     touched: BTreeSet<Str>,
-    is_answer_of_write_lost: bool,
+    is_write_response_lost: bool,
     /// Pods that the scheduler has tried to evict.
     evicted: BTreeSet<Uid>,
     /// Whether the current input deletes an evicted pod without notifying the queue.
-    ends_victim_unheard: bool,
-    left_behind: BTreeSet<Uid>,
+    deletes_victim_silently: bool,
+    stuck_preemptors: BTreeSet<Uid>,
 }
 
 impl Checks {
@@ -65,17 +65,17 @@ impl Checks {
     /// capacity requeues the preemptor too early, while the eviction is still in flight. The deletion that
     /// would ungate the preemptor is that of an unassigned pod, which generates no queue event. The next
     /// deletion of an assigned pod requeues the preemptor.
-    pub const fn left_behind(&self) -> &BTreeSet<Uid> {
-        &self.left_behind
+    pub const fn stuck_preemptors(&self) -> &BTreeSet<Uid> {
+        &self.stuck_preemptors
     }
 
     /// Allows `node` to be overcommitted temporarily.
-    pub fn excuse(&mut self, node: &Str) {
-        self.excused.insert(node.clone());
+    pub fn allow_overcommit(&mut self, node: &Str) {
+        self.overcommit_allowed.insert(node.clone());
     }
 
-    pub fn answer_of_write_lost(&mut self) {
-        self.is_answer_of_write_lost = true;
+    pub fn write_response_lost(&mut self) {
+        self.is_write_response_lost = true;
     }
 
     /// Updates the state before the scheduler handles `input`.
@@ -86,7 +86,7 @@ impl Checks {
         {
             self.bound.insert(uid);
         }
-        self.ends_victim_unheard = match input {
+        self.deletes_victim_silently = match input {
             Input::Deleted(Object::Pod(pod)) => {
                 let is_assumed = core.assumed_pods().any(|assumed| assumed.uid() == pod.uid());
                 !pod.is_assigned() && !is_assumed && self.evicted.contains(pod.uid())
@@ -127,11 +127,11 @@ impl Checks {
 
     /// Checks the node's capacity in the API after a binding.
     pub fn bound(&mut self, api: &SandboxApi, uid: &Uid, node: &Str, now: Time) -> Result<(), Violation> {
-        let Some(known) = api.objects().node(node) else { return Ok(()) };
+        let Some(stored) = api.objects().node(node) else { return Ok(()) };
         let on_node: Vec<&Pod> = pods_on(api, node).collect();
         let (cpu, n_pods) = (on_node.iter().map(|pod| milli_cpu(pod)).sum::<i64>(), on_node.len());
-        if (cpu > allocatable_cpu(known) || n_pods > 8) && !self.excused.contains(node) {
-            let text = format!("with {uid} node {node} has {n_pods} pods that want {cpu}m");
+        if (cpu > allocatable_cpu(stored) || n_pods > 8) && !self.overcommit_allowed.contains(node) {
+            let text = format!("with {uid} node {node} has {n_pods} pods that request {cpu}m");
             return Err(Violation { check: "room in the API", text, at: now });
         }
         Ok(())
@@ -140,22 +140,22 @@ impl Checks {
     /// Checks the invariants after the scheduler has handled an input.
     pub fn after(&mut self, core: &Scheduler, api: &SandboxApi, now: Time) -> Result<(), Violation> {
         let view = core.view();
-        let result = self.look(core, api, &view);
+        let result = self.check_invariants(core, api, &view);
         result.map_err(|(check, text)| Violation { check, text, at: now })
     }
 
-    fn look(
+    fn check_invariants(
         &mut self,
         core: &Scheduler,
         api: &SandboxApi,
         view: &View,
     ) -> Result<(), (&'static str, String)> {
-        self.note_left_behind(view);
-        let on_the_way = self.places(core, view)?;
+        self.update_stuck_preemptors(view);
+        let in_progress = self.places(core, view)?;
         waits(view)?;
         for (node, pod) in core.nominations() {
-            let known = core.objects().pods.get(&pod.key());
-            if known.is_none_or(|known| known.uid() != pod.uid() || known.is_assigned()) {
+            let stored = core.objects().pods.get(&pod.key());
+            if stored.is_none_or(|stored| stored.uid() != pod.uid() || stored.is_assigned()) {
                 return Err(("nominations", format!("{} is nominated to {node}", pod.uid())));
             }
         }
@@ -163,20 +163,20 @@ impl Checks {
             let n = core.n_in_flight_events();
             return Err(("in flight", format!("{n} events are kept and no pod is in flight")));
         }
-        self.assumed(core, api, view, &on_the_way)?;
+        self.assumed(core, api, view, &in_progress)?;
         self.devices(api)
     }
 
-    fn note_left_behind(&mut self, view: &View) {
-        if self.left_behind.is_empty() && !self.ends_victim_unheard {
+    fn update_stuck_preemptors(&mut self, view: &View) {
+        if self.stuck_preemptors.is_empty() && !self.deletes_victim_silently {
             return;
         }
         let gated = view.unschedulable_pods.iter();
         let gated = gated.filter(|row| row.gated_by.as_deref() == Some("DefaultPreemption"));
         let gated: BTreeSet<Uid> = gated.map(|row| row.pod.uid().clone()).collect();
-        self.left_behind.retain(|uid| gated.contains(uid));
-        if self.ends_victim_unheard {
-            self.left_behind.extend(gated);
+        self.stuck_preemptors.retain(|uid| gated.contains(uid));
+        if self.deletes_victim_silently {
+            self.stuck_preemptors.extend(gated);
         }
     }
 
@@ -184,7 +184,7 @@ impl Checks {
     /// being bound.
     fn places(&self, core: &Scheduler, view: &View) -> Result<BTreeSet<Uid>, (&'static str, String)> {
         let mut places: BTreeMap<&Uid, Vec<&'static str>> = BTreeMap::new();
-        let mut on_the_way = BTreeSet::new();
+        let mut in_progress = BTreeSet::new();
         for (name, rows) in [
             ("activeQ", &view.active_q),
             ("backoffQ", &view.backoff_q),
@@ -192,8 +192,8 @@ impl Checks {
         ] {
             for row in rows {
                 places.entry(row.pod.uid()).or_default().push(name);
-                let known = core.objects().pods.get(&row.pod.key());
-                if known.is_none_or(|known| known.uid() != row.pod.uid() || known.is_assigned()) {
+                let stored = core.objects().pods.get(&row.pod.key());
+                if stored.is_none_or(|stored| stored.uid() != row.pod.uid() || stored.is_assigned()) {
                     return Err(("one place", format!("{} is in {name}, and gone or bound", row.pod.uid())));
                 }
             }
@@ -203,12 +203,12 @@ impl Checks {
         let waiting = waiting.map(|row| ("Permit", &row.pod));
         for (name, pod) in waiting.chain(view.binding.iter().map(|row| ("binding", &row.pod))) {
             places.entry(pod.uid()).or_default().push(name);
-            on_the_way.insert(pod.uid().clone());
+            in_progress.insert(pod.uid().clone());
         }
         let in_flight = core.in_flight_pods();
-        for pod in in_flight.iter().filter(|pod| !on_the_way.contains(pod.uid())).collect::<Vec<_>>() {
-            let known = core.objects().pods.get(&pod.key());
-            let is_bound = known.is_none_or(|known| known.uid() != pod.uid() || known.is_assigned());
+        for pod in in_flight.iter().filter(|pod| !in_progress.contains(pod.uid())).collect::<Vec<_>>() {
+            let stored = core.objects().pods.get(&pod.key());
+            let is_bound = stored.is_none_or(|stored| stored.uid() != pod.uid() || stored.is_assigned());
             if is_bound && view.waiting.iter().any(|row| row.pod.uid() == pod.uid()) {
                 continue;
             }
@@ -216,11 +216,11 @@ impl Checks {
                 return Err(("one place", format!("{} is in flight and in no attempt", pod.uid())));
             }
             places.entry(pod.uid()).or_default().push("attempt");
-            on_the_way.insert(pod.uid().clone());
+            in_progress.insert(pod.uid().clone());
         }
         for uid in assumed.iter().filter(|uid| self.bound.contains(**uid)) {
             let place = places.entry(uid).or_default();
-            if !on_the_way.contains(*uid) {
+            if !in_progress.contains(*uid) {
                 place.push("bound");
             }
         }
@@ -234,7 +234,7 @@ impl Checks {
                 return Err(("one place", format!("{} is nowhere", pod.uid())));
             }
         }
-        Ok(on_the_way)
+        Ok(in_progress)
     }
 
     fn assumed(
@@ -242,20 +242,23 @@ impl Checks {
         core: &Scheduler,
         api: &SandboxApi,
         view: &View,
-        on_the_way: &BTreeSet<Uid>,
+        in_progress: &BTreeSet<Uid>,
     ) -> Result<(), (&'static str, String)> {
         let mut assumed = BTreeSet::new();
         for pod in core.assumed_pods() {
             let (uid, node) = (pod.uid(), &pod.spec.node_name);
             assumed.insert(uid.clone());
-            if !on_the_way.contains(uid) && !self.bound.contains(uid) {
-                return Err(("assumed", format!("{uid} is assumed on {node} and not on its way")));
+            if !in_progress.contains(uid) && !self.bound.contains(uid) {
+                return Err((
+                    "assumed",
+                    format!("{uid} is assumed on {node} but not being scheduled or bound"),
+                ));
             }
             if self.assumed.contains(uid) {
                 continue;
             }
-            if self.touched.contains(node) || !is_known(core, api, node) {
-                self.excuse(node);
+            if self.touched.contains(node) || !is_in_sync(core, api, node) {
+                self.allow_overcommit(node);
             }
             let info = view.nodes.iter().find(|info| info.name() == node);
             if info.is_some_and(|info| is_full(info)) && !self.touched.contains(node) {
@@ -265,18 +268,18 @@ impl Checks {
         }
         self.assumed = assumed;
         self.bound.retain(|uid| self.assumed.contains(uid));
-        let is_well = |node: &Str| {
+        let is_within_limits = |node: &Str| {
             let info = view.nodes.iter().find(|info| info.name() == node);
-            info.is_some_and(|info| !is_full(info)) && is_known(core, api, node)
+            info.is_some_and(|info| !is_full(info)) && is_in_sync(core, api, node)
         };
-        if !self.excused.is_empty() {
-            self.excused.retain(|node| !is_well(node));
+        if !self.overcommit_allowed.is_empty() {
+            self.overcommit_allowed.retain(|node| !is_within_limits(node));
         }
         Ok(())
     }
 
     fn devices(&self, api: &SandboxApi) -> Result<(), (&'static str, String)> {
-        if self.is_answer_of_write_lost {
+        if self.is_write_response_lost {
             return Ok(());
         }
         let mut owners = BTreeMap::new();
@@ -322,17 +325,17 @@ fn is_full(info: &NodeInfo) -> bool {
 }
 
 /// Returns whether the scheduler has the current version of the node and all pods on it.
-fn is_known(core: &Scheduler, api: &SandboxApi, node: &Str) -> bool {
-    let (known, is) = (core.objects().node(node), api.objects().node(node));
-    if known.map(|node| &node.metadata.resource_version) != is.map(|node| &node.metadata.resource_version) {
+fn is_in_sync(core: &Scheduler, api: &SandboxApi, node: &Str) -> bool {
+    let (stored, is) = (core.objects().node(node), api.objects().node(node));
+    if stored.map(|node| &node.metadata.resource_version) != is.map(|node| &node.metadata.resource_version) {
         return false;
     }
     let assumed: BTreeSet<&Uid> =
         core.assumed_pods().filter(|pod| pod.spec.node_name == *node).map(|pod| pod.uid()).collect();
     pods_on(api, node).all(|pod| {
-        let known = core.objects().pods.get(&pod.key());
+        let stored = core.objects().pods.get(&pod.key());
         assumed.contains(pod.uid())
-            || known.is_some_and(|known| known.uid() == pod.uid() && known.spec.node_name == *node)
+            || stored.is_some_and(|stored| stored.uid() == pod.uid() && stored.spec.node_name == *node)
     })
 }
 

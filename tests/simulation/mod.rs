@@ -3,7 +3,7 @@
 //! A seed generates a plan ([`plan`]). Nodes, pods, volumes, devices and pod groups are created, changed and
 //! deleted. Calls fail, are slow and complete in any order. Watches lag, disconnect and resync. The plan is
 //! run against the scheduler through [`Scheduler::handle`](schedscope::scheduler::Scheduler::handle)
-//! ([`world`]), and the invariants are checked at every step ([`checks`]). After the faults end, a new
+//! ([`cluster`]), and the invariants are checked at every step ([`checks`]). After the faults end, a new
 //! scheduler on the same cluster must find nothing to do. A failing plan is minimized ([`shrink`]) and
 //! printed as a script for `schedscope conformance run` ([`script`]).
 //!
@@ -11,20 +11,20 @@
 //! --nocapture` runs seeds 1 to 700. The default range simulates 10,000 hours. Use `SIMULATION=17:17` for a
 //! single seed.
 
-#![allow(clippy::print_stdout, reason = "a long run tells how far it is, and what it found")]
+#![allow(clippy::print_stdout, reason = "a long run prints its progress and results")]
 
 mod calls;
 mod checks;
+mod cluster;
 mod model;
 mod objects;
 mod plan;
 mod script;
 mod shrink;
 mod watch;
-mod world;
 
+use cluster::{SimulatedCluster, Stats};
 use plan::Plan;
-use world::{Figures, World};
 
 use schedscope::cli::conformance::run;
 
@@ -34,19 +34,19 @@ use crate::support::timing::time;
 const N_STEPS: usize = 240;
 
 /// Runs the plans for `seeds`. Shrinks and prints the first one that fails.
-fn play(seeds: std::ops::RangeInclusive<u64>) -> Figures {
-    let mut figures = Figures::default();
+fn play(seeds: std::ops::RangeInclusive<u64>) -> Stats {
+    let mut stats = Stats::default();
     let mut failed = Vec::new();
     for seed in seeds {
         let plan = Plan::new(seed, N_STEPS);
-        let mut world = World::new(&plan);
-        let played = world.play();
-        figures.add(&world.figures);
+        let mut cluster = SimulatedCluster::new(&plan);
+        let result = cluster.play();
+        stats.add(&cluster.stats);
         if seed % 10 == 0 {
             // Report progress during long runs.
-            println!("up to seed {seed}: {:.0} hours, {figures:?}", figures.simulated.as_secs_f64() / 3600.0);
+            println!("up to seed {seed}: {:.0} hours, {stats:?}", stats.simulated.as_secs_f64() / 3600.0);
         }
-        if let Err(violation) = played {
+        if let Err(violation) = result {
             println!("seed {seed}: {violation:?}");
             failed.push((plan, violation));
         }
@@ -56,14 +56,14 @@ fn play(seeds: std::ops::RangeInclusive<u64>) -> Figures {
         let small = shrink::shrink(plan, violation);
         panic!("{} seeds failed; {violation:?}\n\n{}", failed.len(), script::print(&small));
     }
-    figures
+    stats
 }
 
 #[test]
 fn short_simulation_upholds_the_invariants() {
-    let figures = play(1..=4);
-    assert!(figures.simulated.as_secs() > 50 * 3600, "{figures:?}");
-    assert!(figures.binds > 80 && figures.evictions > 5 && figures.failed_calls > 10, "{figures:?}");
+    let stats = play(1..=4);
+    assert!(stats.simulated.as_secs() > 50 * 3600, "{stats:?}");
+    assert!(stats.binds > 80 && stats.evictions > 5 && stats.failed_calls > 10, "{stats:?}");
 }
 
 #[test]
@@ -73,12 +73,12 @@ fn soak_many_seeds() {
     let (first, last) = range.as_deref().unwrap_or("1:700").split_once(':').expect("SIMULATION=FIRST:LAST");
     let [first, last] = [first, last].map(|seed| seed.parse::<u64>().expect("SIMULATION=FIRST:LAST"));
     assert!(first <= last, "SIMULATION selects no seed");
-    let mut figures = Figures::default();
-    let took = time(|| figures = play(first..=last));
+    let mut stats = Stats::default();
+    let took = time(|| stats = play(first..=last));
     // Print the totals so that they can be documented.
     println!(
-        "seeds {first} to {last}: {:.0} hours simulated in {:.0} s, {figures:?}",
-        figures.simulated.as_secs_f64() / 3600.0,
+        "seeds {first} to {last}: {:.0} hours simulated in {:.0} s, {stats:?}",
+        stats.simulated.as_secs_f64() / 3600.0,
         took.as_secs_f64()
     );
 }
@@ -88,8 +88,7 @@ fn soak_many_seeds() {
 fn plan_is_printed_as_a_runnable_script() {
     for seed in 201..=206 {
         let files = script::files(&Plan::new(seed, 60));
-        let read_file =
-            |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".to_owned());
+        let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
         let sources = crate::conformance::runs::sources(&files);
         let mut n_bound = 0;
         let mut count = |line: &str| n_bound += usize::from(line.contains("bind default/"));
@@ -103,12 +102,12 @@ fn plan_is_printed_as_a_runnable_script() {
 fn replay_gives_the_same_digests() {
     for seed in 101..=106 {
         let plan = Plan::new(seed, 60);
-        let mut world = World::new(&plan);
-        world.recorded = Some(Vec::new());
-        world.play().expect("a plan without a violation");
-        let mut other = world::scheduler(&plan, &schedscope::testkit::plugins::Calls::default());
+        let mut cluster = SimulatedCluster::new(&plan);
+        cluster.recorded = Some(Vec::new());
+        cluster.play().expect("a plan without a violation");
+        let mut other = cluster::scheduler(&plan, &schedscope::testkit::plugins::Calls::default());
         for (number, (now, input, digest)) in
-            world.recorded.take().unwrap_or_default().into_iter().enumerate()
+            cluster.recorded.take().unwrap_or_default().into_iter().enumerate()
         {
             other.handle(now, input.clone());
             while other.poll_effect().is_some() {}

@@ -12,23 +12,23 @@ use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::Pod;
 use schedscope::api::{Duration, Kind, Rng, Time};
 use schedscope::framework::extender::ExtenderAnswer;
-use schedscope::sandbox::store::SandboxApi;
+use schedscope::sandbox::store::{SandboxApi, writes};
 use schedscope::scheduler::Scheduler;
-use schedscope::scheduler::effect::{Effect, EffectKind};
+use schedscope::scheduler::effect::{ApiFailure, Effect, EffectKind};
 use schedscope::scheduler::input::{Command, Input};
 use schedscope::testkit::plugins::Calls;
 use schedscope::testkit::sandboxes::START;
 
 use super::calls::failure;
 use super::checks::{Checks, Violation};
+use super::cluster::{execute_call, key, scheduler};
 use super::objects::{NodePlan, cluster_objects, pod_plan};
-use super::plan::{Plan, Why};
+use super::plan::{FailureKind, Plan};
 use super::watch::Watches;
-use super::world::{api_failure, do_call, key, scheduler};
 
 /// A random command. Its numbers select among the existing objects or calls.
 #[derive(Clone, Debug)]
-enum Move {
+enum ModelCommand {
     Pod {
         name: usize,
         seed: u64,
@@ -36,7 +36,7 @@ enum Move {
     /// Changes the pod's labels, removes its scheduling gates or nominates it to a node.
     Change {
         name: usize,
-        what: usize,
+        change_index: usize,
     },
     Delete {
         name: usize,
@@ -61,9 +61,9 @@ enum Move {
         n: usize,
     },
     /// Completes an in-flight call.
-    Answer {
+    Complete {
         index: usize,
-        why: Option<Why>,
+        failure_kind: Option<FailureKind>,
     },
     Step,
     Phase,
@@ -83,34 +83,34 @@ enum Move {
     },
 }
 
-fn why() -> impl Strategy<Value = Option<Why>> {
+fn failure_kind() -> impl Strategy<Value = Option<FailureKind>> {
     prop_oneof![
         6 => Just(None),
-        1 => Just(Some(Why::Error)),
-        1 => Just(Some(Why::Conflict)),
-        1 => Just(Some(Why::NotFound)),
-        1 => Just(Some(Why::AnswerLost)),
+        1 => Just(Some(FailureKind::Error)),
+        1 => Just(Some(FailureKind::Conflict)),
+        1 => Just(Some(FailureKind::NotFound)),
+        1 => Just(Some(FailureKind::ResponseLost)),
     ]
 }
 
-fn a_move() -> impl Strategy<Value = Move> {
+fn command() -> impl Strategy<Value = ModelCommand> {
     let name = || 0..6_usize;
     prop_oneof![
-        6 => (name(), any::<u64>()).prop_map(|(name, seed)| Move::Pod { name, seed }),
-        2 => (name(), 0..4_usize).prop_map(|(name, what)| Move::Change { name, what }),
-        1 => name().prop_map(|name| Move::Delete { name }),
-        2 => name().prop_map(|name| Move::End { name }),
-        1 => (0..3_usize, any::<u64>()).prop_map(|(index, seed)| Move::Node { index, seed }),
-        1 => (0..3_usize).prop_map(|index| Move::DeleteNode { index }),
-        1 => (0..30_usize, any::<bool>()).prop_map(|(index, is_deleted)| Move::Object { index, is_deleted }),
-        8 => (1..6_usize).prop_map(|n| Move::Deliver { n }),
-        8 => (0..8_usize, why()).prop_map(|(index, why)| Move::Answer { index, why }),
-        8 => Just(Move::Step),
-        6 => Just(Move::Phase),
-        4 => prop_oneof![1..3_000_u64, 20_000..400_000_u64].prop_map(|millis| Move::Wait { millis }),
-        1 => name().prop_map(|name| Move::Activate { name }),
-        1 => (name(), any::<bool>()).prop_map(|(name, is_a)| Move::Allow { name, is_a }),
-        1 => (name(), any::<bool>()).prop_map(|(name, is_by_plugin)| Move::Reject { name, is_by_plugin }),
+        6 => (name(), any::<u64>()).prop_map(|(name, seed)| ModelCommand::Pod { name, seed }),
+        2 => (name(), 0..4_usize).prop_map(|(name, change_index)| ModelCommand::Change { name, change_index }),
+        1 => name().prop_map(|name| ModelCommand::Delete { name }),
+        2 => name().prop_map(|name| ModelCommand::End { name }),
+        1 => (0..3_usize, any::<u64>()).prop_map(|(index, seed)| ModelCommand::Node { index, seed }),
+        1 => (0..3_usize).prop_map(|index| ModelCommand::DeleteNode { index }),
+        1 => (0..30_usize, any::<bool>()).prop_map(|(index, is_deleted)| ModelCommand::Object { index, is_deleted }),
+        8 => (1..6_usize).prop_map(|n| ModelCommand::Deliver { n }),
+        8 => (0..8_usize, failure_kind()).prop_map(|(index, failure_kind)| ModelCommand::Complete { index, failure_kind }),
+        8 => Just(ModelCommand::Step),
+        6 => Just(ModelCommand::Phase),
+        4 => prop_oneof![1..3_000_u64, 20_000..400_000_u64].prop_map(|millis| ModelCommand::Wait { millis }),
+        1 => name().prop_map(|name| ModelCommand::Activate { name }),
+        1 => (name(), any::<bool>()).prop_map(|(name, is_a)| ModelCommand::Allow { name, is_a }),
+        1 => (name(), any::<bool>()).prop_map(|(name, is_by_plugin)| ModelCommand::Reject { name, is_by_plugin }),
     ]
 }
 
@@ -183,35 +183,37 @@ impl Model {
         }
     }
 
-    fn do_move(&mut self, a_move: &Move) -> Checked {
+    fn execute(&mut self, command: &ModelCommand) -> Checked {
         self.now += Duration::from_micros(1);
-        match a_move {
-            Move::Pod { name, seed } => {
+        match command {
+            ModelCommand::Pod { name, seed } => {
                 if self.pod(*name).is_none() {
                     let plan = pod_plan(&format!("p{name}"), &mut Rng::new(*seed), self.has_groups());
                     self.apply(&plan.yaml());
                 }
             }
-            Move::Change { name, what } => self.change_pod(*name, |pod| match what {
+            ModelCommand::Change { name, change_index } => self.change_pod(*name, |pod| match change_index {
                 0 => pod.spec.scheduling_gates.clear(),
                 1 => pod.status.nominated_node_name = "n0".into(),
                 2 => _ = pod.metadata.labels.insert("test.schedscope.dev/go".into(), "1".into()),
                 _ => _ = pod.metadata.labels.remove("app"),
             }),
-            Move::Delete { name } => {
+            ModelCommand::Delete { name } => {
                 if self.pod(*name).is_some() {
                     self.api.delete(Kind::Pod, &key(Kind::Pod, &format!("p{name}")), self.now).unwrap();
                 }
             }
-            Move::End { name } => self.change_pod(*name, |pod| pod.status.phase = "Succeeded".to_owned()),
-            Move::Node { index, seed } => {
-                self.checks.excuse(&format!("n{index}").as_str().into());
+            ModelCommand::End { name } => {
+                self.change_pod(*name, |pod| pod.status.phase = "Succeeded".to_owned())
+            }
+            ModelCommand::Node { index, seed } => {
+                self.checks.allow_overcommit(&format!("n{index}").as_str().into());
                 self.apply(&NodePlan::new(*index, &mut Rng::new(*seed)).yaml());
             }
-            Move::DeleteNode { index } => {
+            ModelCommand::DeleteNode { index } => {
                 let _ = self.api.delete(Kind::Node, &key(Kind::Node, &format!("n{index}")), self.now);
             }
-            Move::Object { index, is_deleted } => {
+            ModelCommand::Object { index, is_deleted } => {
                 let mut objects = cluster_objects(self.has_groups());
                 let (kind, name, yaml) = objects.swap_remove(index % objects.len());
                 if *is_deleted {
@@ -220,30 +222,30 @@ impl Model {
                     self.apply(&yaml);
                 }
             }
-            Move::Deliver { n } => {
-                self.listen();
+            ModelCommand::Deliver { n } => {
+                self.forward_events();
                 for _ in 0..*n {
                     let Some(input) = self.watches.take(self.api.objects(), self.now) else { break };
                     self.handle(input)?;
                 }
             }
-            Move::Answer { index, why } => self.answer(*index, *why)?,
-            Move::Step => self.handle(Input::Command(Command::ScheduleOne))?,
-            Move::Phase => self.handle(Input::Command(Command::NextPhase))?,
-            Move::Wait { millis } => self.wait(Duration::from_millis(*millis))?,
-            Move::Activate { name } => {
+            ModelCommand::Complete { index, failure_kind } => self.answer(*index, *failure_kind)?,
+            ModelCommand::Step => self.handle(Input::Command(Command::ScheduleOne))?,
+            ModelCommand::Phase => self.handle(Input::Command(Command::NextPhase))?,
+            ModelCommand::Wait { millis } => self.wait(Duration::from_millis(*millis))?,
+            ModelCommand::Activate { name } => {
                 let key = key(Kind::Pod, &format!("p{name}"));
                 let pod = self.core.objects().pods.get(&key).filter(|pod| !pod.is_assigned()).cloned();
                 self.handle(Input::Command(Command::Activate(pod.into_iter().collect())))?;
             }
-            Move::Allow { name, is_a } => {
+            ModelCommand::Allow { name, is_a } => {
                 let plugin = if *is_a { "TestPermitA" } else { "TestPermitB" }.to_owned();
                 if let Some(pod) = self.pod(*name) {
                     let uid = pod.uid().clone();
                     self.handle(Input::Command(Command::AllowWaitingPod { uid, plugin }))?;
                 }
             }
-            Move::Reject { name, is_by_plugin } => {
+            ModelCommand::Reject { name, is_by_plugin } => {
                 let plugin = if *is_by_plugin { "TestPermitA" } else { "" }.to_owned();
                 if let Some(pod) = self.pod(*name) {
                     let (uid, message) = (pod.uid().clone(), "removed".to_owned());
@@ -254,19 +256,19 @@ impl Model {
         Ok(())
     }
 
-    fn listen(&mut self) {
+    fn forward_events(&mut self) {
         for event in self.api.take_events() {
-            self.watches.tell(event, self.now);
+            self.watches.push(event, self.now);
         }
     }
 
-    fn answer(&mut self, index: usize, why: Option<Why>) -> Checked {
+    fn answer(&mut self, index: usize, failure_kind: Option<FailureKind>) -> Checked {
         if self.calls.is_empty() {
             return Ok(());
         }
         let Some(Effect { id, kind }) = self.calls.remove(index % self.calls.len()) else { return Ok(()) };
-        let lost = why.map(|why| failure(why, "it"));
-        let is_done = why.is_none_or(|why| why == Why::AnswerLost);
+        let lost = failure_kind.map(|failure_kind| failure(failure_kind, "it"));
+        let is_done = failure_kind.is_none_or(|failure_kind| failure_kind == FailureKind::ResponseLost);
         let (api, now) = (&mut self.api, self.now);
         let answer = match kind {
             EffectKind::CallExtender(_) => {
@@ -274,23 +276,23 @@ impl Model {
             }
             EffectKind::Write(write) => {
                 if lost.is_some() {
-                    self.checks.answer_of_write_lost();
+                    self.checks.write_response_lost();
                 }
                 let result = if is_done {
-                    api.execute_write(&write, now).map_err(|error| api_failure(&error))
+                    writes::execute(api, &write, now).map_err(ApiFailure::from)
                 } else {
                     Ok(write.object)
                 };
                 Input::Written { id, result: lost.map_or(result, Err) }
             }
             kind => {
-                let result = if is_done { do_call(api, &kind, now) } else { Ok(()) };
+                let result = if is_done { execute_call(api, &kind, now) } else { Ok(()) };
                 if let EffectKind::Bind { uid, node, .. } = &kind
                     && is_done
                     && result.is_ok()
                 {
                     if lost.is_some() {
-                        self.checks.excuse(node);
+                        self.checks.allow_overcommit(node);
                     }
                     self.checks.bound(api, uid, node, now)?;
                 }
@@ -309,7 +311,7 @@ impl Model {
             let before = self.inputs.last().map(|(at, input, _)| (*at, input.clone()));
             self.handle(Input::Timeout)?;
             let is_settled = before.is_some_and(|(at, input)| at == self.now && input == Input::Timeout);
-            assert!(!is_settled, "the scheduler asks for {at:?} and nothing comes of it");
+            assert!(!is_settled, "the timeout at {at:?} had no effect");
         }
         self.now = self.now.max(end);
         self.api.advance(self.now);
@@ -330,7 +332,7 @@ impl Model {
     }
 
     /// Runs to quiescence: completes all calls successfully, delivers all events and retries every pod.
-    fn come_to_rest(&mut self) -> Checked {
+    fn settle(&mut self) -> Checked {
         for (_, pod) in self.api.objects().pods.clone() {
             // Finish pods that would never settle because a plugin holds them forever or their node is gone.
             let is_orphan = pod.is_assigned() && self.api.objects().node(&pod.spec.node_name).is_none();
@@ -343,13 +345,13 @@ impl Model {
         }
         for _ in 0..26 {
             for _ in 0..200 {
-                self.do_move(&Move::Deliver { n: 50 })?;
+                self.execute(&ModelCommand::Deliver { n: 50 })?;
                 if self.calls.is_empty() && !self.core.can_schedule() {
                     break;
                 }
                 self.answer(0, None)?;
                 if self.core.can_schedule() {
-                    self.do_move(&Move::Step)?;
+                    self.execute(&ModelCommand::Step)?;
                 }
             }
             self.wait(Duration::from_secs(30))?;
@@ -359,7 +361,7 @@ impl Model {
 }
 
 /// Replays `inputs` on `core` and compares the digest at every step.
-fn follow(mut core: Scheduler, inputs: &[(Time, Input, u64)]) {
+fn assert_replay(mut core: Scheduler, inputs: &[(Time, Input, u64)]) {
     for (now, input, digest) in inputs {
         core.handle(*now, input.clone());
         while core.poll_effect().is_some() {}
@@ -373,13 +375,13 @@ proptest! {
     #[test]
     fn every_pod_is_in_exactly_one_state_and_settles(
         gates in gates(),
-        moves in prop::collection::vec(a_move(), 1..120),
+        commands in prop::collection::vec(command(), 1..120),
     ) {
         let mut model = Model::new(gates);
-        for a_move in &moves {
-            prop_assert_eq!(model.do_move(a_move), Ok(()));
+        for command in &commands {
+            prop_assert_eq!(model.execute(command), Ok(()));
         }
-        prop_assert_eq!(model.come_to_rest(), Ok(()));
+        prop_assert_eq!(model.settle(), Ok(()));
         if !model.core.can_schedule() && model.calls.is_empty() {
             // Pods may still wait for volumes, because no controllers run here.
             let n_binding = model.core.view().binding.len();
@@ -392,12 +394,12 @@ proptest! {
     #[test]
     fn replay_and_clone_give_the_same_digests(
         gates in gates(),
-        moves in prop::collection::vec(a_move(), 1..80),
+        commands in prop::collection::vec(command(), 1..80),
         copied_after in 0..80_usize,
     ) {
         let mut model = Model::new(gates);
         let mut copy = None;
-        for (index, a_move) in moves.iter().enumerate() {
+        for (index, command) in commands.iter().enumerate() {
             let has_lists = |model: &Model| {
                 let pods = model.api.objects().pods.values();
                 pods.flat_map(|pod| pod.metadata.annotations.values()).any(|value| value.contains(','))
@@ -407,14 +409,14 @@ proptest! {
                 copy = Some((model.core.clone(), model.inputs.len()));
                 prop_assert_eq!(model.core.clone().digest(), model.core.digest());
             }
-            prop_assert_eq!(model.do_move(a_move), Ok(()));
+            prop_assert_eq!(model.execute(command), Ok(()));
             if has_lists(&model) {
                 copy = None;
             }
         }
-        follow(scheduler(&model.plan, &Calls::default()), &model.inputs);
+        assert_replay(scheduler(&model.plan, &Calls::default()), &model.inputs);
         if let Some((copy, at)) = copy {
-            follow(copy, &model.inputs[at..]);
+            assert_replay(copy, &model.inputs[at..]);
         }
     }
 }

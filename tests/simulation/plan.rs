@@ -51,7 +51,7 @@ pub enum StepAction {
     /// Binds a pod externally.
     BindElsewhere { pod: String, node: String },
     /// Fails the next `times` calls with this verb for this object. `*` matches any object.
-    Fail { verb: Verb, name: String, times: u32, why: Why },
+    Fail { verb: Verb, name: String, times: u32, failure_kind: FailureKind },
     /// Delays the next call with this verb for this object.
     Slow { verb: Verb, name: String, takes: Duration },
     /// Delays all further watch events of this kind.
@@ -92,21 +92,21 @@ impl Verb {
 
 /// How a call fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Why {
+pub enum FailureKind {
     Error,
     Conflict,
     NotFound,
     Forbidden,
     /// The call succeeds, but the response reports a failure.
-    AnswerLost,
+    ResponseLost,
 }
 
-impl Why {
-    const ALL: [Self; 5] = [Self::Error, Self::Conflict, Self::NotFound, Self::Forbidden, Self::AnswerLost];
+impl FailureKind {
+    const ALL: [Self; 5] = [Self::Error, Self::Conflict, Self::NotFound, Self::Forbidden, Self::ResponseLost];
 
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Error | Self::AnswerLost => "error",
+            Self::Error | Self::ResponseLost => "error",
             Self::Conflict => "conflict",
             Self::NotFound => "notfound",
             Self::Forbidden => "forbidden",
@@ -217,7 +217,12 @@ fn action(rng: &mut Rng, has_groups: bool, pods: &mut BTreeMap<String, PodPlan>)
         74..84 => {
             let verb = pick(rng, &Verb::ALL);
             let name = if one_in(rng, 2) { "*".to_owned() } else { pod };
-            StepAction::Fail { verb, name, times: 1 + rng.below(3) as u32, why: pick(rng, &Why::ALL) }
+            StepAction::Fail {
+                verb,
+                name,
+                times: 1 + rng.below(3) as u32,
+                failure_kind: pick(rng, &FailureKind::ALL),
+            }
         }
         84..88 => {
             let takes = Duration::from_millis(10 + rng.below(20_000) as u64);
@@ -259,8 +264,13 @@ impl StepAction {
         match self {
             Self::Pod(plan) => plan.simpler().into_iter().map(Self::Pod).collect(),
             Self::Node(plan) => plan.simpler().into_iter().map(Self::Node).collect(),
-            Self::Fail { verb, name, times, why } if *times > 1 => {
-                vec![Self::Fail { verb: *verb, name: name.clone(), times: times - 1, why: *why }]
+            Self::Fail { verb, name, times, failure_kind } if *times > 1 => {
+                vec![Self::Fail {
+                    verb: *verb,
+                    name: name.clone(),
+                    times: times - 1,
+                    failure_kind: *failure_kind,
+                }]
             }
             _ => Vec::new(),
         }

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use schedscope::api::time::go_duration;
 use schedscope::testkit::sandboxes::WITH_TEST_PLUGINS;
 
-use super::plan::{Plan, StepAction, Verb, Why};
+use super::plan::{FailureKind, Plan, StepAction, Verb};
 
 /// Formats the script's files, followed by the plan's steps.
 pub fn print(plan: &Plan) -> String {
@@ -48,12 +48,23 @@ pub fn files(plan: &Plan) -> BTreeMap<String, String> {
             StepAction::BindElsewhere { pod, node } => {
                 line(&mut script, &format!("external-bind {pod} {node}"))
             }
-            StepAction::Fail { verb, name, times, why } => {
+            StepAction::Fail { verb, name, times, failure_kind } => {
                 let comment =
-                    if name == "*" || *verb == Verb::Write || *why == Why::AnswerLost { "# " } else { "" };
-                let lost = if *why == Why::AnswerLost { " (it is done; the answer is lost)" } else { "" };
+                    if name == "*" || *verb == Verb::Write || *failure_kind == FailureKind::ResponseLost {
+                        "# "
+                    } else {
+                        ""
+                    };
+                let lost = if *failure_kind == FailureKind::ResponseLost {
+                    " (the call succeeds, but its response is lost)"
+                } else {
+                    ""
+                };
                 let verb = verb.as_str();
-                line(&mut script, &format!("{comment}fail {verb} {name} {times} {}{lost}", why.as_str()));
+                line(
+                    &mut script,
+                    &format!("{comment}fail {verb} {name} {times} {}{lost}", failure_kind.as_str()),
+                );
             }
             StepAction::Slow { verb, name, takes } => {
                 let comment =
@@ -69,9 +80,7 @@ pub fn files(plan: &Plan) -> BTreeMap<String, String> {
             StepAction::Lose { kind, time } => {
                 line(&mut script, &format!("# the watch of {kind} is lost for {}", go_duration(*time)));
             }
-            StepAction::Repeat { kind } => {
-                line(&mut script, &format!("# the watch of {kind} tells all again"))
-            }
+            StepAction::Repeat { kind } => line(&mut script, &format!("# the watch of {kind} resyncs")),
             StepAction::Allow { pod, plugin } => line(&mut script, &format!("allow {pod} {plugin}")),
             StepAction::Reject { pod, plugin } => {
                 line(&mut script, &format!("reject {pod} {}", plugin.unwrap_or_default()));
@@ -81,7 +90,7 @@ pub fn files(plan: &Plan) -> BTreeMap<String, String> {
     }
     line(&mut script, "wait 12m");
     let latency = if plan.has_latency { "# calls take time by themselves\n" } else { "" };
-    let extender = if plan.has_extender { "# an ignorable extender is not there\n" } else { "" };
+    let extender = if plan.has_extender { "# an ignorable extender is unreachable\n" } else { "" };
     files.insert("gates".to_owned(), plan.gates.to_owned());
     files.insert("config.yaml".to_owned(), WITH_TEST_PLUGINS.trim_start().to_owned());
     files.insert("cluster.yaml".to_owned(), cluster);

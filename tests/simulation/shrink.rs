@@ -4,8 +4,8 @@ use schedscope::api::Duration;
 use schedscope::testkit::sandboxes::START;
 
 use super::checks::Violation;
+use super::cluster::SimulatedCluster;
 use super::plan::{Op, Plan};
-use super::world::World;
 
 /// Maximum number of candidate plans to run.
 const TRIES_MAX: usize = 1_500;
@@ -23,10 +23,10 @@ pub fn shrink(plan: &Plan, violation: &Violation) -> Plan {
     let lasts: Duration = plan.ops.iter().map(|op| op.after).sum();
     let is_at_end = violation.at > START + lasts + Duration::from_secs(1);
     let mut shrinker = Shrinker { violation, plan: plan.clone(), is_at_end, n_tries: 0 };
-    shrinker.without_what_comes_later();
+    shrinker.truncate_after_failure();
     loop {
         let before = shrinker.plan.clone();
-        shrinker.without_parts();
+        shrinker.remove_chunks();
         shrinker.settings();
         shrinker.simpler_actions();
         shrinker.shorter_times();
@@ -43,12 +43,12 @@ impl Shrinker<'_> {
             return false;
         }
         self.n_tries += 1;
-        let mut world = World::new(&plan);
-        let mut played = world.run_steps();
-        if played.is_ok() && self.is_at_end {
-            played = world.end();
+        let mut cluster = SimulatedCluster::new(&plan);
+        let mut result = cluster.run_steps();
+        if result.is_ok() && self.is_at_end {
+            result = cluster.end();
         }
-        let fails = played.is_err_and(|found| found.check == self.violation.check);
+        let fails = result.is_err_and(|found| found.check == self.violation.check);
         if fails {
             self.plan = plan;
         }
@@ -60,7 +60,7 @@ impl Shrinker<'_> {
     }
 
     /// Removes the steps after the failure.
-    fn without_what_comes_later(&mut self) {
+    fn truncate_after_failure(&mut self) {
         if self.is_at_end {
             return;
         }
@@ -75,7 +75,7 @@ impl Shrinker<'_> {
 
     /// Removes half of the steps, then a quarter, and so on down to single steps (delta debugging). The
     /// delays of removed steps are preserved.
-    fn without_parts(&mut self) {
+    fn remove_chunks(&mut self) {
         let mut size = (self.plan.ops.len() / 2).max(1);
         loop {
             let mut start = 0;

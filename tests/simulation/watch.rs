@@ -15,19 +15,19 @@ use schedscope::scheduler::input::Input;
 struct Watch {
     due: VecDeque<(Time, WatchEvent)>,
     /// The last delivered or queued version of each object.
-    known: BTreeMap<NamespacedName, Object>,
+    stored: BTreeMap<NamespacedName, Object>,
     lag: Duration,
     /// When a disconnected watch relists, or `None` if it is connected.
     lost_until: Option<Time>,
 }
 
 impl Watch {
-    fn tell(&mut self, event: WatchEvent, now: Time) {
+    fn push(&mut self, event: WatchEvent, now: Time) {
         let object = event.object();
         match &event {
-            WatchEvent::Deleted(_) => self.known.remove(&object.key()),
+            WatchEvent::Deleted(_) => self.stored.remove(&object.key()),
             WatchEvent::Added(_) | WatchEvent::Modified { .. } => {
-                self.known.insert(object.key(), object.clone())
+                self.stored.insert(object.key(), object.clone())
             }
         };
         let last = self.due.back().map_or(now, |(at, _)| *at);
@@ -36,15 +36,15 @@ impl Watch {
 
     fn list(&mut self, kind: Kind, objects: &ObjectStore, now: Time) {
         self.lost_until = None;
-        for (key, old) in self.known.clone() {
+        for (key, old) in self.stored.clone() {
             match objects.get(kind, &key) {
-                None => self.tell(WatchEvent::Deleted(old), now),
-                Some(new) => self.tell(WatchEvent::Modified { old, new }, now),
+                None => self.push(WatchEvent::Deleted(old), now),
+                Some(new) => self.push(WatchEvent::Modified { old, new }, now),
             }
         }
         for object in objects.iter().filter(|object| object.kind() == kind) {
-            if !self.known.contains_key(&object.key()) {
-                self.tell(WatchEvent::Added(object), now);
+            if !self.stored.contains_key(&object.key()) {
+                self.push(WatchEvent::Added(object), now);
             }
         }
     }
@@ -58,10 +58,10 @@ pub struct Watches {
 
 impl Watches {
     /// Queues an event from the API. The event is dropped if its watch is disconnected.
-    pub fn tell(&mut self, event: WatchEvent, now: Time) {
+    pub fn push(&mut self, event: WatchEvent, now: Time) {
         let watch = self.watches.entry(event.object().kind()).or_default();
         if watch.lost_until.is_none() {
-            watch.tell(event, now);
+            watch.push(event, now);
         }
     }
 
@@ -76,8 +76,8 @@ impl Watches {
     /// Queues a resync event for every object of `kind`.
     pub fn repeat(&mut self, kind: Kind, now: Time) {
         let watch = self.watches.entry(kind).or_default();
-        for object in watch.known.values().cloned().collect::<Vec<_>>() {
-            watch.tell(WatchEvent::Modified { old: object.clone(), new: object }, now);
+        for object in watch.stored.values().cloned().collect::<Vec<_>>() {
+            watch.push(WatchEvent::Modified { old: object.clone(), new: object }, now);
         }
     }
 

@@ -25,7 +25,7 @@ pub fn program() -> &'static Path {
 }
 
 /// A builder for a program and the terminal that it runs in.
-pub struct Stage {
+pub struct PtyCommand {
     program: PathBuf,
     args: Vec<String>,
     env: Vec<(String, String)>,
@@ -33,14 +33,14 @@ pub struct Stage {
     redirect: &'static str,
 }
 
-impl Stage {
+impl PtyCommand {
     /// Creates a builder for schedscope with `args`, in a terminal of 120 columns and 36 rows.
     pub fn new(args: &[&str]) -> Self {
-        Self::of(program(), args)
+        Self::with_program(program(), args)
     }
 
     /// Creates a builder for another program.
-    pub fn of(program: &Path, args: &[&str]) -> Self {
+    pub fn with_program(program: &Path, args: &[&str]) -> Self {
         // Isolate the test from the user's settings, and keep no state between tests.
         let env = [
             ("TERM", "xterm-256color"),
@@ -66,7 +66,7 @@ impl Stage {
 
     /// Sets an environment variable.
     pub fn env(mut self, name: &str, value: &str) -> Self {
-        self.env.retain(|(known, _)| known != name);
+        self.env.retain(|(existing, _)| existing != name);
         self.env.push((name.to_owned(), value.to_owned()));
         self
     }
@@ -98,10 +98,10 @@ impl Stage {
     /// Starts an interactive shell with job control instead. `$program` holds the path of the program.
     pub fn start_shell(self) -> Terminal {
         let program = self.program.to_string_lossy().into_owned();
-        let stage = self.env("program", &program).env("ENV", "/dev/null").env("HOME", "/");
+        let builder = self.env("program", &program).env("ENV", "/dev/null").env("HOME", "/");
         let mut command = CommandBuilder::new("sh");
         command.args(["-i"]);
-        let terminal = Terminal::open(command, &stage.env, stage.size);
+        let terminal = Terminal::open(command, &builder.env, builder.size);
         terminal.wait_text("$ ");
         terminal
     }
@@ -309,10 +309,10 @@ impl Terminal {
 
     /// Waits until the screen satisfies `is_so`.
     #[track_caller]
-    pub fn wait(&self, what: &str, is_so: impl Fn(&Screen) -> bool) -> &Self {
+    pub fn wait(&self, what: &str, condition: impl Fn(&Screen) -> bool) -> &Self {
         // A terminal does not display a partial frame.
         let is_shown =
-            |shared: &Shared| !shared.emulator.callbacks().is_updating && is_so(shared.emulator.screen());
+            |shared: &Shared| !shared.emulator.callbacks().is_updating && condition(shared.emulator.screen());
         let is_pending = |shared: &mut Shared| !shared.is_closed && !is_shown(shared);
         let (shared, result) = self.shared.1.wait_timeout_while(self.lock(), DEADLINE, is_pending).unwrap();
         if result.timed_out() || (shared.is_closed && !is_shown(&shared)) {
@@ -426,8 +426,8 @@ impl Terminal {
 
     /// Waits for a condition that is not visible on the screen.
     #[track_caller]
-    pub fn wait_until(&self, what: &str, is_so: impl Fn() -> bool) {
-        wait_for_with(what, is_so, || format!("the screen:\n{}", self.text()));
+    pub fn wait_until(&self, what: &str, condition: impl Fn() -> bool) {
+        wait_for_with(what, condition, || format!("the screen:\n{}", self.text()));
     }
 
     /// Returns the text on the screen.
@@ -526,9 +526,9 @@ impl Terminal {
 impl Drop for Terminal {
     fn drop(&mut self) {
         if thread::panicking() {
-            let mut said = String::new();
-            let _ = write!(said, "the screen at the end:\n{}", self.text_unless_locked());
-            let _ = writeln!(std::io::stderr(), "{said}");
+            let mut message = String::new();
+            let _ = write!(message, "the screen at the end:\n{}", self.text_unless_locked());
+            let _ = writeln!(std::io::stderr(), "{message}");
         }
         if let Some(pid) = self.pid.filter(|pid| is_running(*pid)) {
             // The process can exit by itself at any moment, so a failure is not an error.

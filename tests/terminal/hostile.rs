@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::support::hostile::{PAYLOADS, manifest};
-use crate::support::pty::{Stage, Terminal, program};
+use crate::support::pty::{PtyCommand, Terminal, program};
 
 /// Returns whether the character could control a terminal or mislead a reader.
 fn is_hostile(c: char) -> bool {
@@ -30,12 +30,12 @@ fn run_sanitizes_hostile_manifests() {
     let path = file(directory.path(), "evil\u{1b}]2;pwned\u{7}\u{202e}.yaml", &manifest());
     for format in ["table", "json"] {
         let output = Command::new(program()).args(["run", "-o", format, "-f", &path]).output().unwrap();
-        let (out, said) =
+        let (out, stderr) =
             (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
-        assert_eq!(output.status.code(), Some(1), "{said}");
+        assert_eq!(output.status.code(), Some(1), "{stderr}");
         assert_clean(&format!("standard output as {format}"), &out);
-        assert_clean("standard error", &said);
-        assert!(out.contains("greedy0") && said.contains("Kind"), "{out}\n{said}");
+        assert_clean("standard error", &stderr);
+        assert!(out.contains("greedy0") && stderr.contains("Kind"), "{out}\n{stderr}");
     }
 }
 
@@ -54,10 +54,10 @@ fn manifest_errors_are_sanitized() {
         ] {
             let path = file(directory.path(), "evil\u{1b}]2;pwned\u{7}\u{202e}.yaml", &text);
             let output = Command::new(program()).args(["run", "-f", &path]).output().unwrap();
-            let said = String::from_utf8(output.stderr).unwrap();
-            assert_eq!(output.status.code(), Some(2), "{text}\n{said}");
+            let stderr = String::from_utf8(output.stderr).unwrap();
+            assert_eq!(output.status.code(), Some(2), "{text}\n{stderr}");
             assert!(output.stdout.is_empty());
-            assert_clean("standard error", &said);
+            assert_clean("standard error", &stderr);
         }
     }
     // Use raw control bytes instead of escapes, in YAML and in JSON.
@@ -87,7 +87,7 @@ fn file_names_and_arguments_are_sanitized() {
 }
 
 /// Visits the console's panes and checks each screen.
-fn look_around(terminal: &mut Terminal) {
+fn visit_panes(terminal: &mut Terminal) {
     for keys in ["n", "1jjj", "2", "jjjj", "3", "m", "m", "4", "5", "jj", "\r", "6", "jj", "7", "m", "m"] {
         check(terminal.send(keys).redraw());
         // Check again after the session has responded.
@@ -109,12 +109,12 @@ fn check(terminal: &Terminal) {
 fn console_sanitizes_hostile_manifests() {
     let directory = tempfile::tempdir().unwrap();
     let path = file(directory.path(), "evil\u{1b}]2;pwned\u{7}\u{202e}.yaml", &manifest());
-    let mut terminal = Stage::new(&["sandbox", "-f", &path]).size(160, 50).start();
+    let mut terminal = PtyCommand::new(&["sandbox", "-f", &path]).size(160, 50).start();
     terminal.wait_console();
-    look_around(&mut terminal);
+    visit_panes(&mut terminal);
     terminal.send(":speed max\r").wait_text("max");
     terminal.send("r").wait_text("idle: nothing");
-    look_around(&mut terminal);
+    visit_panes(&mut terminal);
     // Check each pane zoomed to the full screen.
     for pane in ["1", "2", "3", "4", "5", "6", "7"] {
         terminal.send(pane).send("z").redraw();
@@ -143,7 +143,7 @@ fn wide_characters_keep_columns_aligned() {
                 apiVersion: v1\nkind: Pod\nmetadata: {name: \"ポッド👩‍🚀-1\"}\nspec: {containers: [{name: c, image: i}]}\n---\n\
                 apiVersion: v1\nkind: Pod\nmetadata: {name: \"plain\"}\nspec: {containers: [{name: c, image: i}]}\n";
     let path = file(directory.path(), "wide.yaml", text);
-    let mut terminal = Stage::new(&["sandbox", "-f", &path]).start();
+    let mut terminal = PtyCommand::new(&["sandbox", "-f", &path]).start();
     terminal.wait_console().wait_text("ポッド");
     terminal.send("n").wait_text("bound 1");
     // The borders are aligned regardless of the content between them.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::support::pty::{Stage, Terminal, cpu_ticks, wake_ups};
+use crate::support::pty::{PtyCommand, Terminal, cpu_ticks, wake_ups};
 use crate::support::wait::{pause, wait_for_with};
 
 /// The interval over which idleness is measured.
@@ -27,14 +27,14 @@ fn assert_idle(terminal: &Terminal) {
 
 #[test]
 fn a_paused_console_is_idle() {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     assert_idle(&terminal);
 }
 
 #[test]
 fn console_is_idle_after_a_step_and_with_an_overlay() {
-    let mut terminal = Stage::new(&[]).start();
+    let mut terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.send("n").wait_text("cycle 1");
     // An incomplete chord shows its continuations after a delay and then waits.
@@ -47,7 +47,7 @@ fn console_is_idle_after_a_step_and_with_an_overlay() {
 #[test]
 fn console_does_not_spin_when_stdin_is_not_a_terminal() {
     // Standard input at EOF must not be polled in a loop.
-    let terminal = Stage::new(&[]).redirect("< /dev/null").start();
+    let terminal = PtyCommand::new(&[]).redirect("< /dev/null").start();
     terminal.wait_console();
     assert_idle(&terminal);
 }

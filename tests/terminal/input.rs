@@ -1,9 +1,9 @@
 //! Tests for keyboard, mouse, paste and malformed input.
 
-use crate::support::pty::{Stage, Terminal};
+use crate::support::pty::{PtyCommand, Terminal};
 
 fn console() -> Terminal {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal
 }
@@ -102,7 +102,7 @@ fn a_click_selects_and_the_wheel_scrolls() {
 
 #[test]
 fn no_mouse_flag_disables_mouse_capture() {
-    let terminal = Stage::new(&["--no-mouse"]).start();
+    let terminal = PtyCommand::new(&["--no-mouse"]).start();
     terminal.wait_console();
     let bytes = String::from_utf8_lossy(&terminal.bytes()).into_owned();
     assert!(!bytes.contains("\x1b[?1000h") && !bytes.contains("\x1b[?1006h"));
@@ -127,7 +127,7 @@ fn stalled_terminal_eventually_gets_the_latest_frame() {
 #[test]
 fn borders_can_be_dragged_and_the_mouse_can_be_turned_off() {
     use vt100::MouseProtocolMode;
-    let mut terminal = Stage::new(&[]).start();
+    let mut terminal = PtyCommand::new(&[]).start();
     // Lower mouse modes do not report drags.
     assert_eq!(terminal.wait_console().screen().mouse_protocol_mode(), MouseProtocolMode::ButtonMotion);
     terminal

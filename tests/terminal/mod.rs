@@ -2,18 +2,18 @@
 //!
 //! The panes are tested separately without a terminal. These tests cover only what requires one.
 
-mod colours;
-mod ends;
+mod colors;
+mod common_tasks;
+mod exit;
 pub mod hostile;
 mod idle;
 mod input;
 mod panics;
-mod people;
 mod plain;
 mod replay;
 mod settings;
 mod sizes;
 mod speed;
 mod steps;
-mod stories;
 mod suspend;
+mod workflows;

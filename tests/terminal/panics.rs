@@ -16,20 +16,20 @@ use schedscope::api::manifest::load;
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::framework::{CycleState, Framework, Handle, Plugin, PodInfo, PostBindPlugin};
 use schedscope::plugins::registry::in_tree_registry;
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::sample;
-use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::session::{SessionHandle, spawn_sandbox};
 use schedscope::testkit::sandboxes::START;
 use schedscope::tui::action::{Action, Context};
 use schedscope::tui::panes::{Cx, Outcome, Pane, PaneId, Subject, set};
-use schedscope::tui::shell::{Look, Shell};
+use schedscope::tui::shell::Shell;
 use schedscope::tui::theme::ColorDepth;
-use schedscope::tui::{TuiOptions, event_loop, keymap};
+use schedscope::tui::{TuiOptions, event_loop};
 
 use crate::support::pty;
-use crate::support::pty::Stage;
+use crate::support::pty::PtyCommand;
 
 /// The environment variable that selects the faulty component in the child process.
 const FAULT: &str = "SCHEDSCOPE_TEST_FAULT";
@@ -104,7 +104,7 @@ fn session(config: Option<&str>) -> SessionHandle {
     let profiles: Vec<Framework> =
         config.profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
     let options = SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() };
-    spawn_sandbox(Simulator::new(profiles, options, api, START).unwrap(), Str::from("faulty"), None).unwrap()
+    spawn_sandbox(Sandbox::new(profiles, options, api, START).unwrap(), Str::from("faulty"), None).unwrap()
 }
 
 /// Runs a faulty console. The tests below start it in a child process.
@@ -118,10 +118,9 @@ fn child_process() {
         }
         Ok("pane") => {
             let session = session(None);
-            let look = Look::new(options.appearance.theme, false);
             let mut panes = set::all();
             panes[PaneId::Log.index()] = Box::new(FaultyPane);
-            let shell = Shell::with_panes(panes, session.view(), look, keymap::load::built_in());
+            let shell = Shell::with_panes(panes, session.view(), options.appearance);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             runtime.block_on(event_loop::run(shell, true, session, options.log, None)).unwrap();
         }
@@ -132,7 +131,7 @@ fn child_process() {
 fn start(fault: &str) -> pty::Terminal {
     let this = std::env::current_exe().unwrap();
     let args = ["--exact", "terminal::panics::child_process", "--ignored", "--nocapture", "--test-threads=1"];
-    let terminal = Stage::of(&this, &args).env(FAULT, fault).start();
+    let terminal = PtyCommand::with_program(&this, &args).env(FAULT, fault).start();
     terminal.wait_console();
     terminal.assert_taken();
     terminal

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use crate::support::pty::{Stage, program};
+use crate::support::pty::{PtyCommand, program};
 
 /// Runs plain mode with `lines` as input and returns its output and exit code.
 fn plain(args: &[&str], lines: &[&str]) -> (String, Option<i32>) {
@@ -96,7 +96,7 @@ fn plain_mode_works_with_a_replay() {
 
 #[test]
 fn interactive_plain_mode_prompts_and_exits_on_a_signal() {
-    let mut terminal = Stage::new(&["sandbox", "--plain"]).env("TERM", "dumb").start();
+    let mut terminal = PtyCommand::new(&["sandbox", "--plain"]).env("TERM", "dumb").start();
     terminal.wait_text("Type help for the commands");
     terminal.send("cycle\r").wait_text("Attempt 1, kube-system/log-agent-b-4");
     terminal.signal("TERM");
@@ -117,14 +117,14 @@ fn output_is_suitable_for_screen_readers() {
     ];
     let (printed, _) = plain(&["sandbox"], &lines);
     assert!(!printed.contains("\n\n\n") && !printed.contains('…'), "{printed}");
-    for said in [
+    for expected_text in [
         "Watch 1, chosen: b-4.",
         "c-2: Unschedulable by NodePorts: ",
         "by name\n",
         "pod shop/web-5",
         ":find-fix suggests",
     ] {
-        assert!(printed.contains(said), "{said}: {printed}");
+        assert!(printed.contains(expected_text), "{expected_text}: {printed}");
     }
 }
 

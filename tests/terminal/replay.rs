@@ -1,9 +1,9 @@
 //! Tests for replaying a bundled recording and making a new one from the console.
 
-use crate::support::pty::{Stage, Terminal};
+use crate::support::pty::{PtyCommand, Terminal};
 
 fn replay(name: &str, columns: u16, rows: u16) -> Terminal {
-    let terminal = Stage::new(&["replay", name]).size(columns, rows).start();
+    let terminal = PtyCommand::new(&["replay", name]).size(columns, rows).start();
     terminal.wait_console();
     terminal
 }
@@ -40,7 +40,7 @@ fn session_is_recorded_from_the_console_and_replayed() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("made.rec");
     let name = file.to_str().unwrap().to_owned();
-    let mut terminal = Stage::new(&[]).size(160, 40).start();
+    let mut terminal = PtyCommand::new(&[]).size(160, 40).start();
     terminal.wait_console();
     terminal.send("nn").wait_text("cycle 2");
     terminal.send(&*format!(":record {name}\r")).wait_text("rec ");

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::support::pty::{Stage, Terminal, program};
+use crate::support::pty::{PtyCommand, Terminal, program};
 
 /// Creates a settings directory with the given files.
 fn settings(files: &[(&str, &str)]) -> TempDir {
@@ -18,11 +18,13 @@ fn settings(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn console(directory: &TempDir) -> Terminal {
-    Stage::new(&["--settings", &directory.path().display().to_string()]).env("COLORTERM", "truecolor").start()
+    PtyCommand::new(&["--settings", &directory.path().display().to_string()])
+        .env("COLORTERM", "truecolor")
+        .start()
 }
 
 /// Runs the program with invalid settings and returns its stderr and exit code.
-fn refusal(directory: &TempDir) -> (String, Option<i32>) {
+fn startup_error(directory: &TempDir) -> (String, Option<i32>) {
     let output = Command::new(program())
         .args(["sandbox", "--settings"])
         .arg(directory.path())
@@ -68,7 +70,8 @@ fn keymap_is_reloaded_and_an_invalid_one_is_ignored() {
 fn settings_directory_created_after_startup_is_picked_up() {
     let home = tempfile::tempdir().unwrap();
     let config = home.path().join("not/yet");
-    let mut terminal = Stage::new(&["--settings", &config.join("schedscope").display().to_string()]).start();
+    let mut terminal =
+        PtyCommand::new(&["--settings", &config.join("schedscope").display().to_string()]).start();
     terminal.wait_console();
     fs::create_dir_all(config.join("schedscope")).unwrap();
     terminal.wait_text("Reloaded settings");
@@ -85,7 +88,7 @@ fn settings_are_watched_through_symlinks() {
     symlink(dotfiles.path().join("mine.toml"), second.path().join("keys.toml")).unwrap();
     let link = home.path().join("schedscope");
     symlink(first.path(), &link).unwrap();
-    let terminal = Stage::new(&["--settings", &link.display().to_string()]).start();
+    let terminal = PtyCommand::new(&["--settings", &link.display().to_string()]).start();
     terminal.wait_console();
     symlink(second.path(), home.path().join("next")).unwrap();
     fs::rename(home.path().join("next"), &link).unwrap();
@@ -115,10 +118,10 @@ fn settings_errors_are_reported_before_terminal_setup() {
         (("keys.toml", "[[list]]\non = \"j\"\nrun = \"opne\"\n"), "keys.toml:3:7: unknown action \"opne\""),
     ];
     for (file, expected) in cases {
-        let (said, code) = refusal(&settings(&[file]));
-        assert!(said.contains(expected), "{said}");
-        assert_eq!(code, Some(2), "{said}");
-        assert!(!said.contains('\x1b'), "{said:?}");
+        let (stderr, code) = startup_error(&settings(&[file]));
+        assert!(stderr.contains(expected), "{stderr}");
+        assert_eq!(code, Some(2), "{stderr}");
+        assert!(!stderr.contains('\x1b'), "{stderr:?}");
     }
 }
 
@@ -126,10 +129,10 @@ fn settings_errors_are_reported_before_terminal_setup() {
 fn flags_override_the_settings_file() {
     let directory = settings(&[("settings.toml", "theme = \"light\"\ncolor = \"truecolor\"\n")]);
     let path = directory.path().display().to_string();
-    let light = Stage::new(&["--settings", &path]).start();
+    let light = PtyCommand::new(&["--settings", &path]).start();
     light.wait_console();
     assert!(String::from_utf8_lossy(&light.bytes()).contains("48;2;251;250;247"), "the light ground");
-    let dark = Stage::new(&["--settings", &path, "--theme", "dark"]).start();
+    let dark = PtyCommand::new(&["--settings", &path, "--theme", "dark"]).start();
     dark.wait_console();
     assert!(String::from_utf8_lossy(&dark.bytes()).contains("48;2;18;21;28"), "the dark ground");
 }
@@ -142,25 +145,26 @@ fn command_history_is_saved_privately_unless_disabled() {
     let file = state.path().join("schedscope/history");
     let start = |directory: &TempDir| {
         let path = directory.path().display().to_string();
-        let terminal = Stage::new(&["--settings", &path])
+        let terminal = PtyCommand::new(&["--settings", &path])
             .env("XDG_STATE_HOME", &state.path().display().to_string())
             .start();
         terminal.wait_console();
         terminal
     };
-    let (wanted, unwanted) = (settings(&[]), settings(&[("settings.toml", "history = false\n")]));
-    let mut off = start(&unwanted);
+    let (with_history, without_history) =
+        (settings(&[]), settings(&[("settings.toml", "history = false\n")]));
+    let mut off = start(&without_history);
     off.send(":speed 7\r").wait_text("×7");
     off.send("q");
     assert_eq!(off.wait_exit(), 0);
     assert!(!file.exists());
-    let mut on = start(&wanted);
+    let mut on = start(&with_history);
     on.send(":speed 60\r").wait_text("×60");
     on.send("q");
     assert_eq!(on.wait_exit(), 0);
     assert_eq!(fs::read_to_string(&file).unwrap(), "speed 60\n");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
-    let mut again = start(&wanted);
+    let mut again = start(&with_history);
     again.send(":\x1b[A").wait_text("speed 60");
     again.send("\r").wait_text("×60");
     again.send("q");

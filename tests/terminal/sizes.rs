@@ -1,11 +1,11 @@
 //! Tests for terminal resizing and very small terminals.
 
-use crate::support::pty::Stage;
+use crate::support::pty::PtyCommand;
 use crate::support::wait::wait_for;
 
 #[test]
 fn rapid_resizing_ends_with_the_correct_screen() {
-    let mut terminal = Stage::new(&[]).start();
+    let mut terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.redraw();
     let before = terminal.text();
@@ -30,7 +30,7 @@ fn rapid_resizing_ends_with_the_correct_screen() {
 
 #[test]
 fn too_small_terminal_shows_a_message_and_recovers_when_enlarged() {
-    let mut terminal = Stage::new(&[]).size(30, 6).start();
+    let mut terminal = PtyCommand::new(&[]).size(30, 6).start();
     terminal.wait("a word about the size", |screen| {
         screen.contents().contains("40") && screen.alternate_screen()
     });
@@ -48,7 +48,7 @@ fn too_small_terminal_shows_a_message_and_recovers_when_enlarged() {
 #[test]
 fn zero_and_extreme_terminal_sizes_are_tolerated() {
     for size in [(0, 0), (0, 24), (80, 0), (1, 1), (65_535, 1), (400, 150)] {
-        let mut terminal = Stage::new(&[]).size(size.0, size.1).start();
+        let mut terminal = PtyCommand::new(&[]).size(size.0, size.1).start();
         terminal.wait_console();
         terminal.send("nq\x03");
         terminal.resize(80, 24);
@@ -58,7 +58,7 @@ fn zero_and_extreme_terminal_sizes_are_tolerated() {
 
 #[test]
 fn eighty_by_twenty_four_shows_one_pane_and_tabs() {
-    let terminal = Stage::new(&[]).size(80, 24).start();
+    let terminal = PtyCommand::new(&[]).size(80, 24).start();
     terminal.wait_console().wait_text("activeQ");
     for name in ["cycle", "matrix", "waiting", "nodes", "log"] {
         terminal.wait_text(name);
@@ -67,7 +67,7 @@ fn eighty_by_twenty_four_shows_one_pane_and_tabs() {
 
 #[test]
 fn screen_is_redrawn_after_a_transient_shrink() {
-    let mut terminal = Stage::new(&[]).start();
+    let mut terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.redraw();
     let before = terminal.text();

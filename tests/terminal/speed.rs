@@ -2,7 +2,7 @@
 //!
 //! `cargo bench --bench keys` measures the latency of keys.
 
-use crate::support::pty::Stage;
+use crate::support::pty::PtyCommand;
 
 /// Returns a cluster with enough pending pods to keep the scheduler busy.
 fn manifest() -> String {
@@ -27,7 +27,7 @@ fn keys_are_handled_while_the_scheduler_runs_at_full_speed() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("cluster.yaml");
     std::fs::write(&path, manifest()).unwrap();
-    let mut terminal = Stage::new(&["sandbox", "-f", &path.display().to_string()]).start();
+    let mut terminal = PtyCommand::new(&["sandbox", "-f", &path.display().to_string()]).start();
     terminal.wait_console().wait_text("pending 6000");
     terminal.send(":speed max\r").wait_text("max");
     terminal.send("r").wait_text("running");
@@ -43,7 +43,7 @@ fn keys_are_handled_while_the_scheduler_runs_at_full_speed() {
 
 #[test]
 fn a_frame_writes_what_has_changed_and_nothing_else() {
-    let mut terminal = Stage::new(&[]).size(200, 60).start();
+    let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     let whole = terminal.n_bytes();
     for keys in ["j", "k", "j"] {
@@ -62,7 +62,7 @@ fn a_frame_writes_what_has_changed_and_nothing_else() {
 
 #[test]
 fn keys_that_arrive_together_are_handled_in_one_frame() {
-    let mut terminal = Stage::new(&[]).size(200, 60).start();
+    let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     let before = terminal.redraw().n_frames();
     terminal.send(format!(":{}the-last", "x".repeat(240))).wait_text("the-last");

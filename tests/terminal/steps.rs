@@ -1,9 +1,9 @@
 //! Tests for opening the console, stepping and editing the cluster with the keyboard.
 
-use crate::support::pty::{Stage, Terminal};
+use crate::support::pty::{PtyCommand, Terminal};
 
 fn console() -> Terminal {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal
 }
@@ -13,7 +13,7 @@ fn the_first_screen_shows_the_queues_of_the_paused_sample() {
     let terminal = console();
     terminal.assert_taken();
     let text = terminal.text();
-    for wanted in [
+    for expected in [
         "sandbox",
         "sample",
         "paused",
@@ -24,7 +24,7 @@ fn the_first_screen_shows_the_queues_of_the_paused_sample() {
         "backoffQ 0",
         "unschedulable 1",
     ] {
-        assert!(text.contains(wanted), "{wanted} is not on the first screen:\n{text}");
+        assert!(text.contains(expected), "{expected} is not on the first screen:\n{text}");
     }
     assert_eq!(terminal.requests().unwanted, Vec::<String>::new());
 }
@@ -84,7 +84,7 @@ fn a_manifest_is_read_from_standard_input_and_keys_from_the_terminal() {
     let file = directory.path().join("one.yaml");
     let manifest = "apiVersion: v1\nkind: Node\nmetadata: {name: alone}\nstatus: {allocatable: {cpu: '4', memory: 8Gi, pods: '10'}}\n";
     std::fs::write(&file, manifest).unwrap();
-    let mut terminal = Stage::new(&["sandbox", "-f", "-"])
+    let mut terminal = PtyCommand::new(&["sandbox", "-f", "-"])
         .env("FILE", &file.to_string_lossy())
         .redirect("< \"$FILE\"")
         .start();
@@ -108,7 +108,7 @@ fn run_at_an_unreachable_speed_can_be_paused() {
 
 #[test]
 fn breakpoint_selects_the_matching_cell() {
-    let mut terminal = Stage::new(&[]).start();
+    let mut terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.send(":run-to plugin == NodeResourcesFit && code == Unschedulable\r");
     terminal.wait_text("details · b-3 × NodeResourcesFit");

@@ -1,9 +1,9 @@
 //! Tests for suspending and resuming the console.
 
-use crate::support::pty::{Stage, Terminal, is_running, kill, state};
+use crate::support::pty::{PtyCommand, Terminal, is_running, kill, state};
 
 fn console() -> Terminal {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal
 }
@@ -70,7 +70,7 @@ fn screen_is_redrawn_after_sigstop_and_sigcont() {
 
 #[test]
 fn a_shell_with_job_control_gets_the_terminal_and_fg_gives_it_back() {
-    let mut terminal = Stage::new(&[]).start_shell();
+    let mut terminal = PtyCommand::new(&[]).start_shell();
     terminal.send("$program\n").wait_console();
     terminal.wait_text("activeQ 14");
     for _ in 0..2 {
@@ -88,7 +88,7 @@ fn a_shell_with_job_control_gets_the_terminal_and_fg_gives_it_back() {
 
 #[test]
 fn killed_stopped_job_exits_without_retaking_the_terminal() {
-    let mut terminal = Stage::new(&[]).start_shell();
+    let mut terminal = PtyCommand::new(&[]).start_shell();
     let pid =
         terminal.send("sh -c 'echo \"<own $$>\"; exec $program'\n").wait_console().wait_for_number("<own ");
     terminal.send("\x1a").wait_text("Stopped");

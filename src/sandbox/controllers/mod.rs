@@ -128,7 +128,7 @@ impl Controllers {
     }
 
     /// Starts the controllers and reconciles every existing object.
-    pub(crate) fn start(&mut self, api: &mut SandboxApi, now: Time) {
+    pub fn start(&mut self, api: &mut SandboxApi, now: Time) {
         if let Some(resources) = &mut self.running.resources {
             api.set_has_controllers();
             observe_existing(&mut self.state.context(api, now), &mut resources.controllers());
@@ -147,14 +147,14 @@ impl Controllers {
     }
 
     /// Queues work for a watch event.
-    pub(crate) fn observe(&mut self, event: &WatchEvent, api: &mut SandboxApi, now: Time) {
+    pub fn observe(&mut self, event: &WatchEvent, api: &mut SandboxApi, now: Time) {
         let cx = &mut self.state.context(api, now);
         self.running.iter_mut().for_each(|controller| controller.observe(cx, event));
     }
 
     /// Reconciles all queued items, including those queued in the process. The resulting watch events must be
     /// observed before the next call.
-    pub(crate) fn reconcile(&mut self, api: &mut SandboxApi, now: Time) {
+    pub fn reconcile(&mut self, api: &mut SandboxApi, now: Time) {
         let cx = &mut self.state.context(api, now);
         while let Some(item) = cx.queue.pop_first() {
             self.running.iter_mut().for_each(|controller| controller.reconcile(cx, &item));
@@ -162,7 +162,7 @@ impl Controllers {
     }
 
     /// Fires the timers that are due at `now`.
-    pub(crate) fn advance(&mut self, api: &mut SandboxApi, now: Time) {
+    pub fn advance(&mut self, api: &mut SandboxApi, now: Time) {
         let cx = &mut self.state.context(api, now);
         while let Some(timer) = cx.timers.pop_due(now) {
             self.running.iter_mut().for_each(|controller| controller.on_timer(cx, &timer));
@@ -175,7 +175,7 @@ impl Controllers {
     }
 
     /// Returns the time and description of the next timer.
-    pub(crate) fn next_timeout(&self) -> Option<(Time, Str)> {
+    pub fn next_timeout(&self) -> Option<(Time, Str)> {
         self.state.timers.first().map(|(at, timer)| (*at, Str::from(timer.describe())))
     }
 

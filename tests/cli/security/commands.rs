@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::cli::{Stage, text};
+use crate::cli::{TestDir, text};
 
 /// The fields of the clusters below that a tenant or a dump controls. `<node>` stands for the value of the
 /// field `node`.
@@ -104,16 +104,16 @@ impl Texts {
 
     /// Runs `fix` on a cluster and returns the shape of every command that a shell then runs.
     fn commands(&self, cluster: &[Value]) -> BTreeSet<String> {
-        let stage = stage(cluster);
+        let dir = dir(cluster);
         let gates = "--feature-gates=GenericWorkload=true,GangScheduling=true";
         let args = ["fix", self.get("pod"), "-f=cluster.json", "--max=20", "--budget=60runs", gates];
-        let report = stage.json_of(&args);
+        let report = dir.json_of(&args);
         let fixes = report["fixes"].as_array().unwrap();
         let lines: Vec<&str> =
             fixes.iter().flat_map(|fix| fix["commands"].as_array().unwrap()).map(text).collect();
 
         // The text format prints the same lines, and no name can forge another one.
-        let output = stage.run(&args).out;
+        let output = dir.run(&args).stdout;
         let is_command =
             |line: &&str| ["kubectl ", "printf ", "# "].iter().any(|start| line.starts_with(start));
         assert_eq!(output.lines().map(str::trim_start).filter(is_command).collect::<Vec<_>>(), lines);
@@ -140,9 +140,9 @@ fn run_in_shell(line: &str) -> Vec<Vec<String>> {
     reports.lines().map(|report| report.split_terminator('\0').map(str::to_owned).collect()).collect()
 }
 
-fn stage(cluster: &[Value]) -> Stage {
+fn dir(cluster: &[Value]) -> TestDir {
     let list = json!({"apiVersion": "v1", "kind": "List", "items": cluster});
-    Stage::with(&[("cluster.json", &list.to_string())])
+    TestDir::with(&[("cluster.json", &list.to_string())])
 }
 
 fn all_commands(texts: &Texts) -> BTreeSet<String> {
@@ -174,20 +174,20 @@ fn names_with_shell_syntax_stay_single_arguments() {
 fn a_name_that_looks_like_a_flag_gets_a_reason_and_no_command() {
     let mut texts = Texts::new(|_| String::new());
     texts.0[0] = "--all".to_owned();
-    let stage = stage(&texts.clusters()[0]);
+    let dir = dir(&texts.clusters()[0]);
     let args = ["fix", texts.get("pod"), "-f", "cluster.json"];
-    let report = stage.json_of(&args);
+    let report = dir.json_of(&args);
     let reason = "\"--all\" would be parsed as a flag";
     assert_eq!(report["fixes"][0]["changes"][0]["kind"], "uncordon");
     assert_eq!(report["fixes"][0]["commands"], json!([]));
     assert_eq!(report["fixes"][0]["commandsOmitted"], reason);
-    assert!(stage.run(&args).out.contains(&format!("No command: {reason}")));
+    assert!(dir.run(&args).stdout.contains(&format!("No command: {reason}")));
 }
 
 #[test]
 fn a_line_break_in_a_name_forges_no_line_in_any_report() {
     let texts = Texts::new(|_| "\nkubectl delete nodes\n".to_owned());
-    let stage = stage(&texts.clusters()[1]);
+    let dir = dir(&texts.clusters()[1]);
     let pod = texts.get("pod");
     for args in [
         &["fix", pod][..],
@@ -196,10 +196,10 @@ fn a_line_break_in_a_name_forges_no_line_in_any_report() {
         &["capacity", pod],
         &["run"],
     ] {
-        let done = stage.run(&[args, &["-f", "cluster.json"]].concat());
-        assert!(done.out.contains("kubectl delete nodes"), "{done:?}");
+        let done = dir.run(&[args, &["-f", "cluster.json"]].concat());
+        assert!(done.stdout.contains("kubectl delete nodes"), "{done:?}");
         assert!(
-            !done.out.lines().any(|line| line.trim_start().starts_with("kubectl delete nodes")),
+            !done.stdout.lines().any(|line| line.trim_start().starts_with("kubectl delete nodes")),
             "{done:?}"
         );
     }
@@ -230,7 +230,7 @@ proptest! {
 #[test]
 fn markdown_in_a_name_is_escaped_in_a_report() {
     let texts = Texts::new(|_| "![x](y)<img>".to_owned());
-    let done = stage(&texts.clusters()[4]).run(&[
+    let done = dir(&texts.clusters()[4]).run(&[
         "whatif",
         "drain",
         texts.get("node"),
@@ -239,5 +239,5 @@ fn markdown_in_a_name_is_escaped_in_a_report() {
         "-o",
         "markdown",
     ]);
-    assert!(done.out.contains(r"zqvictim!\[x\](y)\<img\>") && !done.out.contains("<img>"), "{done:?}");
+    assert!(done.stdout.contains(r"zqvictim!\[x\](y)\<img\>") && !done.stdout.contains("<img>"), "{done:?}");
 }

@@ -2,13 +2,13 @@
 //! only if allowed.
 
 use super::{assert_rejected, config_with_extender, failing_extender};
-use crate::cli::{FITS, NODE, Stage};
+use crate::cli::{FITS, NODE, TestDir};
 
 const OUTSIDE: &str = "only files below";
 
-fn stage() -> Stage {
+fn dir() -> TestDir {
     let cluster = format!("{NODE}---\n{FITS}");
-    Stage::with(&[("private.yaml", &cluster), ("received/data/cluster.yaml", &cluster)])
+    TestDir::with(&[("private.yaml", &cluster), ("received/data/cluster.yaml", &cluster)])
 }
 
 /// A scenario for each field that names a file.
@@ -33,53 +33,50 @@ fn lesson(file: &str) -> String {
 }
 
 #[track_caller]
-fn assert_unreadable(stage: &Stage, file: &str, reason: &str) {
+fn assert_unreadable(dir: &TestDir, file: &str, reason: &str) {
     for scenario in scenarios(file) {
-        stage.write("received/scenario.yaml", scenario);
-        assert_rejected(&stage.run(&["run", "--scenario", "received/scenario.yaml"]), &[file, reason]);
+        dir.write("received/scenario.yaml", scenario);
+        assert_rejected(&dir.run(&["run", "--scenario", "received/scenario.yaml"]), &[file, reason]);
     }
-    stage.write("received/lesson.toml", lesson(file));
-    assert_rejected(&stage.run(&["learn", "--check", "received/lesson.toml"]), &[file, reason]);
-    stage.write("received/cluster.yaml", NODE);
-    stage.write("received/script.txt", format!("apply {file}\n"));
-    assert_rejected(
-        &stage.run(&["run", "--script", "received/script.txt", "-f", "received"]),
-        &[file, reason],
-    );
+    dir.write("received/lesson.toml", lesson(file));
+    assert_rejected(&dir.run(&["learn", "--check", "received/lesson.toml"]), &[file, reason]);
+    dir.write("received/cluster.yaml", NODE);
+    dir.write("received/script.txt", format!("apply {file}\n"));
+    assert_rejected(&dir.run(&["run", "--script", "received/script.txt", "-f", "received"]), &[file, reason]);
 }
 
 #[test]
 fn a_file_below_the_directory_is_read() {
-    let stage = stage();
-    stage.write("received/scenario.yaml", &scenarios("./data/cluster.yaml")[0]);
-    let done = stage.run(&["run", "--scenario", "received/scenario.yaml"]);
-    assert!(done.code == 0 && done.out.contains("shop/web"), "{done:?}");
+    let dir = dir();
+    dir.write("received/scenario.yaml", &scenarios("./data/cluster.yaml")[0]);
+    let done = dir.run(&["run", "--scenario", "received/scenario.yaml"]);
+    assert!(done.code == 0 && done.stdout.contains("shop/web"), "{done:?}");
 }
 
 #[test]
 fn a_path_that_leaves_the_directory_is_rejected() {
-    let stage = stage();
-    let absolute = stage.path().join("private.yaml");
+    let dir = dir();
+    let absolute = dir.path().join("private.yaml");
     for file in ["../private.yaml", "data/../../private.yaml", "../missing.yaml", absolute.to_str().unwrap()]
     {
-        assert_unreadable(&stage, file, OUTSIDE);
+        assert_unreadable(&dir, file, OUTSIDE);
     }
 }
 
 #[cfg(unix)]
 #[test]
 fn a_link_that_leaves_the_directory_is_rejected() {
-    let stage = stage();
-    std::os::unix::fs::symlink("../private.yaml", stage.path().join("received/link.toml")).unwrap();
-    std::os::unix::fs::symlink("..", stage.path().join("received/up")).unwrap();
-    assert_rejected(&stage.run(&["learn", "--check", "received"]), &["link.toml", OUTSIDE]);
-    assert_unreadable(&stage, "link.toml", OUTSIDE);
-    assert_unreadable(&stage, "up/private.yaml", OUTSIDE);
+    let dir = dir();
+    std::os::unix::fs::symlink("../private.yaml", dir.path().join("received/link.toml")).unwrap();
+    std::os::unix::fs::symlink("..", dir.path().join("received/up")).unwrap();
+    assert_rejected(&dir.run(&["learn", "--check", "received"]), &["link.toml", OUTSIDE]);
+    assert_unreadable(&dir, "link.toml", OUTSIDE);
+    assert_unreadable(&dir, "up/private.yaml", OUTSIDE);
     for name in ["pending.yaml", "config.yaml", "extenders.yaml"] {
-        let link = stage.path().join("received").join(name);
+        let link = dir.path().join("received").join(name);
         std::os::unix::fs::symlink("../private.yaml", &link).unwrap();
         assert_rejected(
-            &stage.run(&["run", "--script", "received/script.txt", "-f", "received"]),
+            &dir.run(&["run", "--script", "received/script.txt", "-f", "received"]),
             &[name, OUTSIDE],
         );
         std::fs::remove_file(link).unwrap();
@@ -89,29 +86,29 @@ fn a_link_that_leaves_the_directory_is_rejected() {
 #[cfg(unix)]
 #[test]
 fn only_regular_files_are_opened() {
-    let stage = stage();
-    let _socket = std::os::unix::net::UnixListener::bind(stage.path().join("received/socket")).unwrap();
-    assert_unreadable(&stage, "socket", "not a regular file");
-    assert_unreadable(&stage, "data", "not a regular file");
+    let dir = dir();
+    let _socket = std::os::unix::net::UnixListener::bind(dir.path().join("received/socket")).unwrap();
+    assert_unreadable(&dir, "socket", "not a regular file");
+    assert_unreadable(&dir, "data", "not a regular file");
 }
 
 #[test]
 fn a_dash_is_a_file_name_and_not_standard_input() {
-    let stage = Stage::with(&[("scenario.yaml", &scenarios("-")[0])]);
-    assert_rejected(&stage.run_with(&["run", "--scenario", "scenario.yaml"], NODE), &["-: no such file"]);
+    let dir = TestDir::with(&[("scenario.yaml", &scenarios("-")[0])]);
+    assert_rejected(&dir.run_with(&["run", "--scenario", "scenario.yaml"], NODE), &["-: no such file"]);
 }
 
 #[test]
 fn an_embedded_extender_is_called_only_with_the_flag() {
     let (address, requests) = failing_extender();
     let config = config_with_extender(&format!(r#""urlPrefix": "http://{address}", "filterVerb": "filter""#));
-    let stage = stage();
-    stage.write("received/config.json", &config);
-    stage.write("received/inline.yaml", format!("cluster: {{sample: true}}\nlasts: 1s\nconfig: {config}"));
-    stage.write("received/file.yaml", "cluster: {sample: true}\nlasts: 1s\nconfig: config.json");
+    let dir = dir();
+    dir.write("received/config.json", &config);
+    dir.write("received/inline.yaml", format!("cluster: {{sample: true}}\nlasts: 1s\nconfig: {config}"));
+    dir.write("received/file.yaml", "cluster: {sample: true}\nlasts: 1s\nconfig: config.json");
     let node = r#"{"metadata": {"name": "n1"}, "status": {"allocatable": {"pods": "1"}}}"#;
     let pod = r#"{"metadata": {"name": "a"}, "spec": {"containers": [{"name": "c", "image": "i"}]}}"#;
-    stage.write(
+    dir.write(
         "snapshot.json",
         format!(r#"{{"nodes": [{node}], "pods": [{pod}], "schedulerConfig": {config}}}"#),
     );
@@ -121,15 +118,15 @@ fn an_embedded_extender_is_called_only_with_the_flag() {
         &["compare", "--configs", "default,default", "--scenario", "received/file.yaml"],
         &["import", "snapshot.json", "-o", "a.rec"],
     ] {
-        assert_rejected(&stage.run(args), &[&address.to_string(), "--allow-extenders"]);
+        assert_rejected(&dir.run(args), &[&address.to_string(), "--allow-extenders"]);
         assert_eq!(requests.try_iter().count(), 0, "{args:?}");
-        let done = stage.run(&[args, &["--allow-extenders"]].concat());
+        let done = dir.run(&[args, &["--allow-extenders"]].concat());
         assert!(done.code == 0 && requests.try_iter().count() > 0, "{done:?}");
     }
 
     let with_extender = format!("config-file = 'config.json'\n{}", lesson("data/cluster.yaml"));
-    stage.write("received/lesson.toml", with_extender);
-    let done = stage.run(&["learn", "--check", "received/lesson.toml"]);
+    dir.write("received/lesson.toml", with_extender);
+    let done = dir.run(&["learn", "--check", "received/lesson.toml"]);
     assert!(done.code < 2 && requests.try_iter().count() == 0, "{done:?}");
 }
 
@@ -138,8 +135,8 @@ fn an_allowed_extender_cannot_use_a_key_outside_the_directory() {
     let config = config_with_extender(
         r#""urlPrefix": "https://127.0.0.1:9", "tlsConfig": {"keyFile": "../private.yaml"}"#,
     );
-    let stage = stage();
-    stage.write("received/scenario.yaml", format!("cluster: {{sample: true}}\nconfig: {config}"));
-    let done = stage.run(&["run", "--scenario", "received/scenario.yaml", "--allow-extenders"]);
+    let dir = dir();
+    dir.write("received/scenario.yaml", format!("cluster: {{sample: true}}\nconfig: {config}"));
+    let done = dir.run(&["run", "--scenario", "received/scenario.yaml", "--allow-extenders"]);
     assert_rejected(&done, &["extenders[0].tlsConfig.keyFile", OUTSIDE]);
 }

@@ -1,7 +1,7 @@
 //! A marker secret is put in every place that can hold a credential, and searched for in every output.
 
 use super::{assert_rejected, config_with_extender, failing_extender};
-use crate::cli::{NODE, Stage};
+use crate::cli::{NODE, TestDir};
 
 const SECRET: &str = "hunter2marker";
 /// `printf hunter2marker | base64`
@@ -34,7 +34,7 @@ spec: {{azureDisk: {{diskName: e, diskURI: 'https://a.example.com/vhds/e.vhd?sig
 fn assert_no_output_has_the_secret(extender: &str) -> String {
     let config =
         config_with_extender(&format!("{extender}, \"tlsConfig\": {{\"keyData\": \"{SECRET_BASE64}\"}}"));
-    let stage = Stage::with(&[("cluster.yaml", &cluster()), ("config.json", &config)]);
+    let dir = TestDir::with(&[("cluster.yaml", &cluster()), ("config.json", &config)]);
     let input = "-f cluster.yaml --config config.json";
     let console = "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nnext-mode\nnext-mode\nquit\n";
     let mut outputs = Vec::new();
@@ -57,11 +57,11 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         "export run.rec --cast -o run.cast".to_owned(),
         "diff run.rec console.rec".to_owned(),
     ] {
-        let done = stage.run_with(&command.split(' ').collect::<Vec<_>>(), console);
+        let done = dir.run_with(&command.split(' ').collect::<Vec<_>>(), console);
         assert!(done.code < 2, "{command}: {done:?}");
-        outputs.push((command, done.out + &done.said));
+        outputs.push((command, done.stdout + &done.stderr));
     }
-    for entry in std::fs::read_dir(stage.path()).unwrap().map(Result::unwrap) {
+    for entry in std::fs::read_dir(dir.path()).unwrap().map(Result::unwrap) {
         let name = entry.file_name().into_string().unwrap();
         if name != "cluster.yaml" && name != "config.json" {
             outputs.push((name, std::fs::read_to_string(entry.path()).unwrap()));
@@ -111,7 +111,7 @@ fn a_malformed_url_is_redacted_too() {
 #[test]
 fn an_error_that_quotes_a_line_of_input_masks_its_credentials() {
     let url = format!("https://u:{SECRET}@h/?t={SECRET}");
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("unknown-field.json", &config_with_extender(&format!(r#""urlPrefix": "{url}", "filterverb": "f""#))),
         ("wrong-type.json", &config_with_extender(&format!(r#""weight": "{url}""#))),
         (
@@ -124,18 +124,18 @@ fn an_error_that_quotes_a_line_of_input_masks_its_credentials() {
         ["config", "validate", "wrong-type.json"],
         ["run", "-f", "pod.yaml"],
     ] {
-        let done = stage.run(&args);
+        let done = dir.run(&args);
         assert_rejected(&done, &["***@h/"]);
-        assert!(!done.said.contains(SECRET), "{done:?}");
+        assert!(!done.stderr.contains(SECRET), "{done:?}");
     }
 }
 
 #[test]
 fn the_url_of_an_unreachable_api_server_is_shown_without_credentials() {
     let server = format!("https://user:{SECRET}@127.0.0.1:9/?token={SECRET}");
-    let done = Stage::new().run(&["explain", "web", "--live", "--server", &server, "--token", SECRET]);
+    let done = TestDir::new().run(&["explain", "web", "--live", "--server", &server, "--token", SECRET]);
     assert_rejected(&done, &["https://127.0.0.1:9/"]);
-    assert!(!done.said.contains(SECRET), "{done:?}");
+    assert!(!done.stderr.contains(SECRET), "{done:?}");
 }
 
 #[test]
@@ -149,19 +149,19 @@ fn the_password_of_a_proxy_or_a_server_is_in_no_error_and_no_log() {
             "apiVersion: v1\nkind: Config\ncurrent-context: c\ncontexts: [{{name: c, context: {{cluster: c}}}}]\n\
              clusters: [{{name: c, cluster: {{server: 'https://u:{SECRET}@127.0.0.1:9', proxy-url: '{proxy}'}}}}]"
         );
-        let stage = Stage::with(&[("kubeconfig", &kubeconfig)]);
-        let done = stage.run(&["live", "-o", "json", "--kubeconfig", "kubeconfig", "--log", "trace"]);
+        let dir = TestDir::with(&[("kubeconfig", &kubeconfig)]);
+        let done = dir.run(&["live", "-o", "json", "--kubeconfig", "kubeconfig", "--log", "trace"]);
         assert_rejected(&done, &["127.0.0.1:9"]);
-        assert!(!done.said.contains(SECRET), "{done:?}");
+        assert!(!done.stderr.contains(SECRET), "{done:?}");
     }
 }
 
 #[test]
 fn an_error_next_to_a_private_key_does_not_quote_the_key() {
     let config = config_with_extender(&format!(r#""tlsConfig": {{"keyData": "{SECRET}!"}}"#));
-    let done = Stage::with(&[("config.json", &config)]).run(&["config", "validate", "config.json"]);
+    let done = TestDir::with(&[("config.json", &config)]).run(&["config", "validate", "config.json"]);
     assert_rejected(&done, &["extenders[0].tlsConfig.keyData"]);
-    assert!(!done.said.contains(SECRET), "{done:?}");
+    assert!(!done.stderr.contains(SECRET), "{done:?}");
 }
 
 #[test]
@@ -173,11 +173,11 @@ fn a_private_key_that_spans_lines_is_not_quoted() {
         format!(" |\n      AAAA\n\t{SECRET}\n"),
         format!(" AAAA\n{SECRET}\n  weight: 1\n"),
     ] {
-        let stage = Stage::with(&[("config.yaml", &format!("{head}{value}"))]);
-        let done = stage.run(&["config", "view", "config.yaml"]);
+        let dir = TestDir::with(&[("config.yaml", &format!("{head}{value}"))]);
+        let done = dir.run(&["config", "view", "config.yaml"]);
         assert_rejected(&done, &["config.yaml:", "*****"]);
-        assert!(!done.said.contains(SECRET), "{done:?}");
+        assert!(!done.stderr.contains(SECRET), "{done:?}");
     }
-    let stage = Stage::with(&[("config.yaml", &format!("{head} AAAA\n  weight: heavy\n"))]);
-    assert_rejected(&stage.run(&["config", "view", "config.yaml"]), &["|   weight: heavy"]);
+    let dir = TestDir::with(&[("config.yaml", &format!("{head} AAAA\n  weight: heavy\n"))]);
+    assert_rejected(&dir.run(&["config", "view", "config.yaml"]), &["|   weight: heavy"]);
 }

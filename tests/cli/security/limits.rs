@@ -1,7 +1,7 @@
 //! Oversized input fails with an error that names the limit and the flag that raises it.
 
 use super::assert_rejected;
-use crate::cli::{FITS, NODE, Stage};
+use crate::cli::{FITS, NODE, TestDir};
 
 const OBJECTS: &str = "exceeds the limit of 200000 simulated objects; raise the limit with --max-objects";
 const SIZE: &str = "exceeds the limit of 1 MiB; raise the limit with --max-input-size";
@@ -26,7 +26,7 @@ fn a_huge_workload_is_rejected_wherever_it_enters() {
         ("Job", "completions"),
     ] {
         let huge = workload(kind, "w", &format!("{field}: 2000000000"));
-        let stage = Stage::with(&[
+        let dir = TestDir::with(&[
             ("node.yaml", NODE),
             ("huge.yaml", &format!("---\n{huge}")),
             (
@@ -41,7 +41,7 @@ fn a_huge_workload_is_rejected_wherever_it_enters() {
             &["run", "--scenario", "scenario.yaml"],
         ] {
             assert_rejected(
-                &stage.run(args),
+                &dir.run(args),
                 &[&format!("{kind} default/w: spec.{field}: 2000000000 {OBJECTS}")],
             );
         }
@@ -51,13 +51,13 @@ fn a_huge_workload_is_rejected_wherever_it_enters() {
 #[test]
 fn huge_counts_in_changes_scenarios_and_flags_are_rejected() {
     let cluster = format!("{NODE}---\n{}", workload("Deployment", "w", "replicas: 1"));
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("cluster.yaml", &cluster),
         ("nodes.yaml", "cluster: {generate: {nodes: 2000000000}}"),
         ("pods.yaml", "cluster: {generate: {pods: 2000000000}}"),
         (
             "scale.yaml",
-            "cluster: {files: [cluster.yaml]}\nworld: all\nsteps: [{at: 1s, do: scale deploy/w 2000000000}]",
+            "cluster: {files: [cluster.yaml]}\ncontrollers: all\nsteps: [{at: 1s, do: scale deploy/w 2000000000}]",
         ),
         ("drivers.yaml", "[{driver: d.example.com, devices: [{name: gpu, count: 2000000000}]}]"),
     ]);
@@ -71,7 +71,7 @@ fn huge_counts_in_changes_scenarios_and_flags_are_rejected() {
         "whatif scale deploy/w 2000000000 -f cluster.yaml",
         "whatif scale deploy/w 2000000000 -f cluster.yaml --controllers",
     ] {
-        assert_rejected(&stage.run(&command.split(' ').collect::<Vec<_>>()), &[OBJECTS]);
+        assert_rejected(&dir.run(&command.split(' ').collect::<Vec<_>>()), &[OBJECTS]);
     }
 }
 
@@ -79,7 +79,7 @@ fn huge_counts_in_changes_scenarios_and_flags_are_rejected() {
 fn the_limit_applies_to_the_sum_and_the_flag_raises_it() {
     let sets = ["a", "b", "c"].map(|name| workload("ReplicaSet", name, "replicas: 10")).join("\n---\n");
     let arrivals = "arrivals: [{process: every, every: 1s, count: 30, file: pod.yaml}]";
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("node.yaml", NODE),
         ("pod.yaml", FITS),
         ("sets.yaml", &format!("---\n{sets}")),
@@ -91,12 +91,12 @@ fn the_limit_applies_to_the_sum_and_the_flag_raises_it() {
         "whatif add sets.yaml -f node.yaml",
         "compare --configs default,default --scenario scenario.yaml",
     ] {
-        let run = |limit| stage.run(&command.split(' ').chain(["--max-objects", limit]).collect::<Vec<_>>());
+        let run = |limit| dir.run(&command.split(' ').chain(["--max-objects", limit]).collect::<Vec<_>>());
         assert_rejected(&run("20"), &["limit of 20 simulated objects", "--max-objects"]);
         let done = run("40");
         assert!(done.code < 2, "{done:?}");
     }
-    let capacity = stage.run(&["capacity", "--pod", "pod.yaml", "-f", "node.yaml", "--max-objects", "2"]);
+    let capacity = dir.run(&["capacity", "--pod", "pod.yaml", "-f", "node.yaml", "--max-objects", "2"]);
     assert_rejected(&capacity, &["--max-objects"]);
 }
 
@@ -104,8 +104,8 @@ fn the_limit_applies_to_the_sum_and_the_flag_raises_it() {
 fn a_huge_max_surge_does_not_hide_the_pods_of_a_deployment() {
     let deployment =
         workload("Deployment", "w", "replicas: 3, strategy: {rollingUpdate: {maxSurge: 2147483647}}");
-    let stage = Stage::with(&[("cluster.yaml", &format!("{NODE}---\n{deployment}"))]);
-    assert_eq!(stage.json(&["-f", "cluster.yaml", "--controllers"])["pods"].as_array().unwrap().len(), 3);
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{deployment}"))]);
+    assert_eq!(dir.json(&["-f", "cluster.yaml", "--controllers"])["pods"].as_array().unwrap().len(), 3);
 }
 
 #[cfg(unix)]
@@ -113,7 +113,7 @@ fn a_huge_max_surge_does_not_hide_the_pods_of_a_deployment() {
 fn an_endless_file_is_rejected_by_every_reader() {
     let config =
         super::config_with_extender(r#""urlPrefix": "https://h", "tlsConfig": {"caFile": "/dev/zero"}"#);
-    let stage = Stage::with(&[("config.json", &config), ("cluster.yaml", NODE)]);
+    let dir = TestDir::with(&[("config.json", &config), ("cluster.yaml", NODE)]);
     for command in [
         "run -f /dev/zero",
         "run --config /dev/zero",
@@ -128,7 +128,7 @@ fn an_endless_file_is_rejected_by_every_reader() {
         "config validate /dev/zero",
     ] {
         let args: Vec<&str> = command.split(' ').chain(["--max-input-size", "1"]).collect();
-        assert_rejected(&stage.run(&args), &["/dev/zero", SIZE]);
+        assert_rejected(&dir.run(&args), &["/dev/zero", SIZE]);
     }
 }
 
@@ -136,7 +136,7 @@ fn an_endless_file_is_rejected_by_every_reader() {
 fn the_size_limit_applies_to_the_sum_and_the_flag_raises_it() {
     let padding = format!("# {}\n", "x".repeat(600 << 10));
     let (node, pod) = (format!("{padding}{NODE}"), format!("{padding}{FITS}"));
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         ("node.yaml", &node),
         ("pod.yaml", &pod),
         ("files.yaml", "cluster: {files: [node.yaml, pod.yaml]}"),
@@ -147,7 +147,7 @@ fn the_size_limit_applies_to_the_sum_and_the_flag_raises_it() {
     ]);
     for command in ["run -f node.yaml -f -", "run --scenario files.yaml", "run --scenario copies.yaml"] {
         let run = |mib| {
-            stage.run_with(&command.split(' ').chain(["--max-input-size", mib]).collect::<Vec<_>>(), &pod)
+            dir.run_with(&command.split(' ').chain(["--max-input-size", mib]).collect::<Vec<_>>(), &pod)
         };
         assert_rejected(&run("1"), &[SIZE]);
         let done = run("2");
@@ -158,15 +158,15 @@ fn the_size_limit_applies_to_the_sum_and_the_flag_raises_it() {
 #[test]
 fn a_compressed_recording_is_limited_by_its_decompressed_size() {
     let pod = FITS.replace("image: i", &format!("image: {}", "x".repeat(2 << 20)));
-    let stage = Stage::with(&[("cluster.yaml", &format!("{NODE}---\n{pod}"))]);
-    assert_eq!(stage.run(&["run", "-f", "cluster.yaml", "--record", "a.rec.zst"]).code, 0);
-    assert_rejected(&stage.run(&["explain", "web", "--rec", "a.rec.zst", "--max-input-size", "1"]), &[SIZE]);
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{pod}"))]);
+    assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "a.rec.zst"]).code, 0);
+    assert_rejected(&dir.run(&["explain", "web", "--rec", "a.rec.zst", "--max-input-size", "1"]), &[SIZE]);
 }
 
 #[test]
 fn an_endless_command_line_ends_the_plain_console() {
     assert_rejected(
-        &Stage::new().run_with(&["sandbox", "--plain"], "x".repeat(2 << 20)),
+        &TestDir::new().run_with(&["sandbox", "--plain"], "x".repeat(2 << 20)),
         &["longer than 1 MiB"],
     );
 }
@@ -174,7 +174,7 @@ fn an_endless_command_line_ends_the_plain_console() {
 #[test]
 fn aliases_of_one_long_text_are_limited() {
     let list = format!("[&long {}{}]", "x".repeat(200_000), ", *long".repeat(30_000));
-    let stage = Stage::with(&[
+    let dir = TestDir::with(&[
         (
             "pod.yaml",
             &FITS.replace("spec: {", &format!("spec: {{volumes: [{{name: v, rbd: {{monitors: {list}}}}}], ")),
@@ -182,7 +182,7 @@ fn aliases_of_one_long_text_are_limited() {
         ("scenario.yaml", &format!("about: {list}")),
     ]);
     for args in [["run", "-f", "pod.yaml"], ["run", "--scenario", "scenario.yaml"]] {
-        assert_rejected(&stage.run(&args), &["aliases expand to more than"]);
+        assert_rejected(&dir.run(&args), &["aliases expand to more than"]);
     }
 }
 
@@ -192,14 +192,14 @@ fn endlessly_failing_job_reaches_the_limit() {
         "template: {metadata: {",
         "template: {metadata: {annotations: {sandbox.schedscope.dev/outcome: Failed}, ",
     );
-    let stage = Stage::with(&[("cluster.yaml", &format!("{NODE}---\n{job}"))]);
-    let done = stage.run(&["run", "-f", "cluster.yaml", "--controllers", "--max-objects", "5"]);
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{job}"))]);
+    let done = dir.run(&["run", "-f", "cluster.yaml", "--controllers", "--max-objects", "5"]);
     assert_rejected(&done, &["Job default/w: failed pods: 6 exceeds the limit of 5"]);
 }
 
 #[test]
 fn ordinals_beyond_32_bits_are_rejected() {
     let set = workload("StatefulSet", "w", "replicas: 3, ordinals: {start: 2147483646}");
-    let stage = Stage::with(&[("cluster.yaml", &format!("{NODE}---\n{set}"))]);
-    assert_rejected(&stage.run(&["run", "-f", "cluster.yaml", "--controllers"]), &["spec.ordinals.start"]);
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{set}"))]);
+    assert_rejected(&dir.run(&["run", "-f", "cluster.yaml", "--controllers"]), &["spec.ordinals.start"]);
 }

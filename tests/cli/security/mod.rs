@@ -10,14 +10,14 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::mpsc::{Receiver, channel};
 
-use super::Done;
+use super::RunOutput;
 
 /// Asserts exit code 2 and an error that contains every fragment.
 #[track_caller]
-fn assert_rejected(done: &Done, fragments: &[&str]) {
+fn assert_rejected(done: &RunOutput, fragments: &[&str]) {
     assert_eq!(done.code, 2, "{done:?}");
     for fragment in fragments {
-        assert!(done.said.contains(fragment), "{fragment:?} is not in {done:?}");
+        assert!(done.stderr.contains(fragment), "{fragment:?} is not in {done:?}");
     }
 }
 

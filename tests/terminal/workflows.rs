@@ -14,10 +14,10 @@ use schedscope::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, Status,
 };
 
-use crate::support::pty::{Stage, Terminal, program};
+use crate::support::pty::{PtyCommand, Terminal, program};
 
 /// The environment variable that holds the child process's arguments, one per line.
-const WORDS: &str = "SCHEDSCOPE_TEST_WORDS";
+const ARGUMENTS: &str = "SCHEDSCOPE_TEST_ARGS";
 
 const PENDING: &str = "apiVersion: v1\nkind: Pod\nmetadata: {name: checkout-0, namespace: shop}\nspec: {nodeSelector: \
                        {disk: nvme}, containers: [{name: c, image: i, resources: {requests: {cpu: '2'}}}]}\n";
@@ -40,7 +40,7 @@ fn generated(directory: &Path, n_nodes: usize) -> String {
 fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     let directory = tempfile::tempdir().unwrap();
     let cluster = generated(directory.path(), 5_000);
-    let mut terminal = Stage::new(&["sandbox", "-f", &cluster]).start();
+    let mut terminal = PtyCommand::new(&["sandbox", "-f", &cluster]).start();
     terminal.wait_console().wait_text("checkout-0");
     // Three keys: run a cycle, open the pod, and evaluate every plugin on every node.
     terminal.send("n").wait_text("cycle 1");
@@ -64,7 +64,7 @@ fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
 }
 
 /// Returns the brightness of the screen's background, from 0 to 255.
-fn ground(terminal: &Terminal) -> u8 {
+fn background(terminal: &Terminal) -> u8 {
     let screen = terminal.screen();
     match screen.cell(12, 40).map(|cell| cell.bgcolor()) {
         Some(Color::Rgb(r, g, b)) => r.min(g).min(b),
@@ -74,13 +74,13 @@ fn ground(terminal: &Terminal) -> u8 {
 
 #[test]
 fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
-    for (theme, grounds) in [("high-contrast", 0..=0), ("light", 220..=255)] {
+    for (theme, backgrounds) in [("high-contrast", 0..=0), ("light", 220..=255)] {
         let directory = tempfile::tempdir().unwrap();
         let settings = directory.path().display().to_string();
         let flags = ["--theme", theme, "--settings", &settings];
-        let mut terminal = Stage::new(&flags).size(80, 24).env("COLORTERM", "truecolor").start();
+        let mut terminal = PtyCommand::new(&flags).size(80, 24).env("COLORTERM", "truecolor").start();
         terminal.wait_console();
-        assert!(grounds.contains(&ground(&terminal)), "{theme}: {}", ground(&terminal));
+        assert!(backgrounds.contains(&background(&terminal)), "{theme}: {}", background(&terminal));
         terminal.send(":layout teach\r").wait_text("2 cycle").wait_text("matrix").wait_gone("backoffQ");
         // Each key steps one phase. Stepping back restores the previous screen.
         terminal.send("s").wait_text("next: PreFilter");
@@ -91,10 +91,10 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
         terminal.send("q");
         assert_eq!(terminal.wait_exit(), 0);
 
-        let words = ["learn", "filter", "--theme", theme, "--settings", &settings];
-        let mut terminal = Stage::new(&words).size(80, 24).env("COLORTERM", "truecolor").start();
+        let arguments = ["learn", "filter", "--theme", theme, "--settings", &settings];
+        let mut terminal = PtyCommand::new(&arguments).size(80, 24).env("COLORTERM", "truecolor").start();
         terminal.wait_text("Resource requests").wait_text("On how many nodes can it run?");
-        assert!(grounds.contains(&ground(&terminal)), "{theme}: {}", ground(&terminal));
+        assert!(backgrounds.contains(&background(&terminal)), "{theme}: {}", background(&terminal));
         terminal.send("Q").wait_text("answer");
         terminal.send("3\r").wait_text("Not 3.").wait_text("pending 1");
         terminal.send("Q1\r").wait_text("Right: 1.").wait_text("1 of 4 fits").wait_gone("3 is incorrect");
@@ -115,8 +115,8 @@ struct EvenNumbers;
 
 /// The plugin's cycle state.
 #[derive(Debug)]
-#[expect(dead_code, reason = "it is there to be looked at")]
-struct Seen {
+#[expect(dead_code, reason = "it is only displayed")]
+struct NodeCount {
     n_nodes: usize,
 }
 
@@ -140,7 +140,7 @@ impl PreFilterPlugin for EvenNumbers {
         _: &PodInfo,
         nodes: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        state.write(self.name(), Seen { n_nodes: nodes.len() });
+        state.write(self.name(), NodeCount { n_nodes: nodes.len() });
         (None, Status::SUCCESS)
     }
 }
@@ -165,17 +165,18 @@ profiles:
 #[test]
 #[ignore = "entry point of a child process that other tests start"]
 fn child_process() {
-    let words = std::env::var(WORDS).expect("the arguments from the parent test");
+    let arguments = std::env::var(ARGUMENTS).expect("the arguments from the parent test");
     let program = Main::new().with_plugin("EvenNumbers", |_args, _context| Ok(EvenNumbers));
-    let code = program.with_configuration(CONFIGURATION).run_from(words.lines());
+    let code = program.with_configuration(CONFIGURATION).run_from(arguments.lines());
     assert_eq!(code, ExitCode::SUCCESS);
 }
 
-fn own_program(words: &[&str]) -> Terminal {
+fn custom_program(arguments: &[&str]) -> Terminal {
     let this = std::env::current_exe().unwrap();
-    let args = ["--exact", "terminal::people::child_process", "--ignored", "--nocapture", "--test-threads=1"];
-    let words = [&["my-scheduler"], words].concat().join("\n");
-    let terminal = Stage::of(&this, &args).env(WORDS, &words).start();
+    let args =
+        ["--exact", "terminal::workflows::child_process", "--ignored", "--nocapture", "--test-threads=1"];
+    let arguments = [&["my-scheduler"], arguments].concat().join("\n");
+    let terminal = PtyCommand::with_program(&this, &args).env(ARGUMENTS, &arguments).start();
     terminal.wait_console();
     terminal
 }
@@ -202,7 +203,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     let nodes = nodes.replace("name: node-1}", "name: node-1, labels: {kubernetes.io/hostname: node-1}}");
     std::fs::write(&cluster, nodes + &pod("even-0", "") + &pinned).unwrap();
 
-    let mut terminal = own_program(&["sandbox", "-f", &cluster]);
+    let mut terminal = custom_program(&["sandbox", "-f", &cluster]);
     terminal.send(&*format!(":record {recording}\r")).wait_text("rec ");
     // Run until the plugin rejects a node. The session stops after the whole Filter phase.
     terminal.send(":break plugin == EvenNumbers && code == UnschedulableAndUnresolvable\r");
@@ -233,7 +234,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 
-    let mut terminal = own_program(&["replay", &recording]);
+    let mut terminal = custom_program(&["replay", &recording]);
     terminal.send(">");
     terminal.wait_text("cycle 2").wait_text("odd number");
     terminal.send("q");
@@ -242,7 +243,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
 
 #[test]
 fn an_earlier_filter_does_not_hide_the_cell_at_which_a_breakpoint_stops() {
-    let mut terminal = Stage::new(&[]).size(200, 60).start();
+    let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     terminal.send("n").wait_text("matrix · ");
     terminal.send("3/no-such-node\r").wait_text("No node matches");

@@ -11,8 +11,8 @@ use schedscope::tui::theme::library::Themes;
 
 use super::harness::{ControlPlane, Options, is_bound};
 use super::proxy::{Fault, Proxy};
-use super::served::Served;
-use crate::support::pty::{Stage, kill};
+use super::serve_process::ServeProcess;
+use crate::support::pty::{PtyCommand, kill};
 use crate::support::wait::wait_for;
 
 #[test]
@@ -20,7 +20,7 @@ use crate::support::wait::wait_for;
 fn stalled_viewer_is_dropped_without_blocking_others() {
     let cluster = ControlPlane::start(Options::default());
     cluster.create_node("n0", "z0");
-    let served = Served::start(&cluster, &["--leader-elect=false"]);
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false"]);
     let mut stuck = UnixStream::connect(served.socket()).unwrap();
     let hello = Hello {
         protocol: PROTOCOL,
@@ -33,7 +33,7 @@ fn stalled_viewer_is_dropped_without_blocking_others() {
         is_motion_reduced: false,
         themes: Themes::default(),
         keymap: KeymapSource::default(),
-        wants_controls: true,
+        requests_control: true,
     };
     // Real time: the write timeout must not fire early. A slow machine cannot fail a lower bound.
     let start = Instant::now();
@@ -43,7 +43,7 @@ fn stalled_viewer_is_dropped_without_blocking_others() {
     cluster.create_pod("quick", "ours", "100m");
     wait_for("a pod is bound", || is_bound(&cluster, "quick"));
     let path = served.socket();
-    let mut viewer = Stage::new(&["attach", "--socket", path.to_str().unwrap()]).size(120, 36).start();
+    let mut viewer = PtyCommand::new(&["attach", "--socket", path.to_str().unwrap()]).size(120, 36).start();
     viewer.wait_text("view only");
     let dropped = || served.log().contains("Console dropped");
     wait_for("it is dropped", dropped);
@@ -59,11 +59,11 @@ fn stale_socket_is_replaced_but_socket_in_use_is_not() {
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("console.sock");
     let flags = ["--leader-elect=false", "--serve-anyway"];
-    let mut killed = Served::start_at(&cluster, &socket, &flags);
+    let mut killed = ServeProcess::start_at(&cluster, &socket, &flags);
     killed.kill();
     assert!(socket.exists());
-    let served = Served::start_at(&cluster, &socket, &flags);
-    let mut viewer = Stage::new(&["attach", "--socket", socket.to_str().unwrap()]).size(120, 36).start();
+    let served = ServeProcess::start_at(&cluster, &socket, &flags);
+    let mut viewer = PtyCommand::new(&["attach", "--socket", socket.to_str().unwrap()]).size(120, 36).start();
     viewer.wait_text("view only");
     let output = Command::new(env!("CARGO_BIN_EXE_schedscope"))
         .args(["serve", "--secure-port", "0", "--leader-elect=false", "--kubeconfig"])
@@ -72,9 +72,9 @@ fn stale_socket_is_replaced_but_socket_in_use_is_not() {
         .arg(&socket)
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(2), "{said}");
-    assert!(said.contains("another instance is using"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(2), "{stderr}");
+    assert!(stderr.contains("another instance is using"), "{stderr}");
     viewer.send(":take\r").wait_text("in control");
     drop(served);
 }
@@ -91,7 +91,7 @@ fn second_signal_exits_immediately() {
         "--leader-elect-renew-deadline=2h",
         "--leader-elect-retry-period=1h",
     ];
-    let mut served = Served::start_as(&cluster, proxy.kubeconfig(), &flags);
+    let mut served = ServeProcess::start_as(&cluster, proxy.kubeconfig(), &flags);
     wait_for("it leads", || served.log().contains("Successfully acquired lease"));
     proxy.fault("GET", &["/leases/kube-scheduler"], Fault::Held, 1);
     kill("TERM", served.pid());

@@ -18,15 +18,15 @@ profiles:
       scoringStrategy: {type: MostAllocated, resources: [{name: cpu, weight: 1}]}
 ";
 
-fn ask(cluster: &ControlPlane, args: &[&str]) -> (Output, Value) {
+fn run_json(cluster: &ControlPlane, args: &[&str]) -> (Output, Value) {
     let output = Command::new(env!("CARGO_BIN_EXE_schedscope"))
         .args(args)
         .args(["--live", "-o", "json", "--kubeconfig"])
         .arg(cluster.kubeconfig_of("asks"))
         .output()
         .unwrap();
-    let answer = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    (output, answer)
+    let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    (output, report)
 }
 
 /// Creates a pod that is owned by a ReplicaSet and bound to `node`.
@@ -59,12 +59,12 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
         create_owned(&cluster, name, "a");
     }
     cluster.create_pod("waits-1", "default-scheduler", "1");
-    let (output, answer) = ask(&cluster, &["whatif", "drain", "a"]);
+    let (output, report) = run_json(&cluster, &["whatif", "drain", "a"]);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
-    assert_eq!(answer["schema"], "schedscope.dev/whatif/v1");
-    let moved: Vec<&Value> = answer["moved"].as_array().unwrap().iter().map(|it| &it["after"]).collect();
-    assert!(moved.len() >= 2 && moved.iter().all(|node| *node == "b"), "{answer}");
-    assert_eq!((&answer["after"]["placed"], &answer["after"]["pending"]), (&json!(3), &json!(0)));
+    assert_eq!(report["schema"], "schedscope.dev/whatif/v1");
+    let moved: Vec<&Value> = report["moved"].as_array().unwrap().iter().map(|it| &it["after"]).collect();
+    assert!(moved.len() >= 2 && moved.iter().all(|node| *node == "b"), "{report}");
+    assert_eq!((&report["after"]["placed"], &report["after"]["pending"]), (&json!(3), &json!(0)));
     // No controller is running, so the PodDisruptionBudget has no status.
     cluster.create(
         "poddisruptionbudgets",
@@ -74,20 +74,20 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
             "spec": {"maxUnavailable": 0, "selector": {"matchLabels": {"app": "web"}}},
         }),
     );
-    let (output, answer) = ask(&cluster, &["whatif", "drain", "a"]);
+    let (output, report) = run_json(&cluster, &["whatif", "drain", "a"]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let held: Vec<&Value> = answer["held"].as_array().unwrap().iter().map(|it| &it["pod"]).collect();
-    assert_eq!(held, ["default/web-1-x", "default/web-1-y"], "{answer}");
+    let held: Vec<&Value> = report["held"].as_array().unwrap().iter().map(|it| &it["pod"]).collect();
+    assert_eq!(held, ["default/web-1-x", "default/web-1-y"], "{report}");
     let packing = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(packing.path(), PACKING).unwrap();
     let configs = format!("default,{}", packing.path().display());
-    let (output, answer) = ask(&cluster, &["compare", "--configs", &configs, "--reschedule"]);
+    let (output, report) = run_json(&cluster, &["compare", "--configs", &configs, "--reschedule"]);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let placed: Vec<&Value> =
-        answer["configurations"].as_array().unwrap().iter().map(|it| &it["placed"]).collect();
-    assert_eq!(placed, [&json!(3), &json!(3)], "{answer}");
-    let empty = |at: usize| answer["configurations"][at]["emptyNodes"].as_u64().unwrap();
-    assert!(empty(1) >= empty(0), "{answer}");
+        report["configurations"].as_array().unwrap().iter().map(|it| &it["placed"]).collect();
+    assert_eq!(placed, [&json!(3), &json!(3)], "{report}");
+    let empty = |at: usize| report["configurations"][at]["emptyNodes"].as_u64().unwrap();
+    assert!(empty(1) >= empty(0), "{report}");
     let is_write = |line: &Value| !["get", "list", "watch"].contains(&line["verb"].as_str().unwrap());
     let audit = cluster.audit();
     let own = audit.iter().filter(|line| line["user"]["username"] == "asker");

@@ -2,20 +2,20 @@
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
 
-use std::ops::ControlFlow;
-
 use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
 use serde_json::{Value, json};
 
+use schedscope::analysis::Analysis as _;
 use schedscope::analysis::explain::report::explain;
-use schedscope::analysis::fix::{FixQuery, find};
+use schedscope::analysis::fix::FixQuery;
 use schedscope::api::manifest::{Source, load};
 use schedscope::api::{NamespacedName, Time};
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::edit::Edit;
-use schedscope::sandbox::simulator::Simulator;
+use schedscope::sandbox::job::JobHandle;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 
@@ -42,18 +42,18 @@ fn node(i: usize) -> Value {
 }
 
 fn pod(name: &str, cpu: &str, labels: &Value, spec: &Value) -> Value {
-    let mut whole = json!({
+    let mut manifest = json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {"name": name, "namespace": "default", "labels": labels},
         "spec": {"containers": [{"name": "c", "image": "i", "resources": {"requests": {"cpu": cpu, "memory": "1Gi"}}}]},
     });
     for (key, value) in spec.as_object().unwrap() {
-        whole["spec"][key] = value.clone();
+        manifest["spec"][key] = value.clone();
     }
-    whole
+    manifest
 }
 
-fn cluster() -> Simulator {
+fn cluster() -> Sandbox {
     let mut items: Vec<Value> = (0..N_NODES).map(node).collect();
     for i in 0..N_NODES {
         for n in 0..N_PODS_PER_NODE {
@@ -70,7 +70,7 @@ fn cluster() -> Simulator {
     let config = SchedulerConfig::with_defaults(options);
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let options = SchedulerOptions::default().configured(&config);
-    Simulator::new(profiles.into_values().collect(), options, api, start).unwrap()
+    Sandbox::new(profiles.into_values().collect(), options, api, start).unwrap()
 }
 
 /// Returns one pending pod for each common cause.
@@ -91,30 +91,30 @@ fn causes() -> Vec<(&'static str, Value)> {
     ]
 }
 
-fn advice(criterion: &mut Criterion) {
+fn analysis(criterion: &mut Criterion) {
     let cluster = cluster();
-    let mut with: Vec<(&str, Simulator)> = Vec::new();
+    let mut sandboxes: Vec<(&str, Sandbox)> = Vec::new();
     for (name, pod) in causes() {
         let mut copy = cluster.clone();
         copy.edit(&Edit::Apply { source: name.to_owned(), text: pod.to_string() }).unwrap();
-        with.push((name, copy));
+        sandboxes.push((name, copy));
     }
     let mut group = criterion.benchmark_group("explain_5000_nodes");
     group.sample_size(10);
-    for (name, simulator) in &with {
+    for (name, sandbox) in &sandboxes {
         let key = NamespacedName::new("default", *name);
         group.bench_function(BenchmarkId::from_parameter(name), |bencher| {
-            bencher.iter(|| explain(simulator.scheduler(), &key, None).unwrap());
+            bencher.iter(|| explain(sandbox.scheduler(), &key, None).unwrap());
         });
     }
     group.finish();
     let mut group = criterion.benchmark_group("fix_5000_nodes");
     group.sample_size(10);
-    for (name, simulator) in &with {
-        let question = FixQuery::any(NamespacedName::new("default", *name));
+    for (name, sandbox) in &sandboxes {
+        let query = FixQuery::any(NamespacedName::new("default", *name));
         group.bench_function(BenchmarkId::from_parameter(name), |bencher| {
             bencher.iter(|| {
-                let report = find(simulator, &question, &mut |_| ControlFlow::Continue(())).unwrap();
+                let report = query.clone().run(sandbox, &JobHandle::default()).unwrap();
                 assert!(!report.fixes.is_empty());
                 report
             });
@@ -123,5 +123,5 @@ fn advice(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, advice);
+criterion_group!(benches, analysis);
 criterion_main!(benches);

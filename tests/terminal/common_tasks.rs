@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::path::Path;
 
-use crate::support::pty::{Stage, Terminal, is_running, kill, parent};
+use crate::support::pty::{PtyCommand, Terminal, is_running, kill, parent};
 
 const NODE: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: NAME, labels: {zone: z}}\n\
                     status: {allocatable: {cpu: '2', memory: 8Gi, pods: '110'}}\n---\n";
@@ -22,7 +22,8 @@ fn console(directory: &Path, n_nodes: usize, size: (u16, u16)) -> Terminal {
     }
     let path = directory.join("cluster.yaml");
     std::fs::write(&path, manifest).unwrap();
-    let terminal = Stage::new(&["sandbox", "-f", &path.display().to_string()]).size(size.0, size.1).start();
+    let terminal =
+        PtyCommand::new(&["sandbox", "-f", &path.display().to_string()]).size(size.0, size.1).start();
     terminal.wait_console().wait_text("huge");
     terminal
 }
@@ -51,7 +52,7 @@ fn pending_pod_is_explained_in_two_keys() {
 
 #[test]
 fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
-    let mut terminal = Stage::new(&["replay", "preemption-pdb"]).start();
+    let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
     // Seek to the next failure, focus the queues and open the pod.
     terminal.send(">").wait_text("cycle 1");
@@ -62,7 +63,7 @@ fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
 
 #[test]
 fn seek_to_a_preemption_and_step_through_it() {
-    let mut terminal = Stage::new(&["replay", "preemption-pdb"]).start();
+    let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
     terminal.send(")").wait_text("cycle 1");
     press(&mut terminal, &["2"]);
@@ -102,7 +103,7 @@ fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
 fn term_is_looked_up_and_a_saved_layout_is_restored() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().display().to_string();
-    let mut terminal = Stage::new(&["--settings", &path]).start();
+    let mut terminal = PtyCommand::new(&["--settings", &path]).start();
     terminal.wait_console();
     terminal.send(":explain backoffQ\r").wait_text("podInitialBackoffSeconds");
     terminal.send("\x1b").wait_gone("podInitialBackoffSeconds");
@@ -111,7 +112,7 @@ fn term_is_looked_up_and_a_saved_layout_is_restored() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
     std::fs::write(directory.path().join("settings.toml"), "layout = \"own\"\n").unwrap();
-    let mut again = Stage::new(&["--settings", &path]).start();
+    let mut again = PtyCommand::new(&["--settings", &path]).start();
     again.wait_console().wait_text("cycle 0");
     assert!(!again.text().contains("backoffQ is empty"), "{}", again.text());
     again.send("q");
@@ -121,7 +122,7 @@ fn term_is_looked_up_and_a_saved_layout_is_restored() {
 #[cfg(target_os = "linux")]
 #[test]
 fn console_exits_when_its_parent_shell_is_killed() {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     let pid = terminal.pid();
     kill("KILL", parent(pid).unwrap());

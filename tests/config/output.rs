@@ -17,18 +17,18 @@ fn read(body: &str) -> Result<SchedulerConfig, Diagnostics> {
     SchedulerConfig::read(&format!("{HEAD}{body}"), options)
 }
 
-fn refused(body: &str) -> Diagnostics {
+fn rejected(body: &str) -> Diagnostics {
     read(body).expect_err("it is wrong")
 }
 
 #[test]
 fn error_shows_file_line_column_and_source_line() {
     assert_eq!(
-        refused("profiles:\n- percentageOfNodesToScore: 101\n").to_string(),
+        rejected("profiles:\n- percentageOfNodesToScore: 101\n").to_string(),
         "sched.yaml:4:29: profiles[0].percentageOfNodesToScore: Invalid value: 101: not in valid range [0-100]\n  |\n4 \
          | - percentageOfNodesToScore: 101\n  |                             ^"
     );
-    let diagnostics = refused("parallelism: 2\nparallelism: 3\nprofils: []\n");
+    let diagnostics = rejected("parallelism: 2\nparallelism: 3\nprofils: []\n");
     assert_eq!(
         diagnostics.to_string(),
         "sched.yaml:4:1: duplicate field \"parallelism\"\n  |\n4 | parallelism: 3\n  | ^\nsched.yaml:5:1: unknown \
@@ -40,7 +40,7 @@ fn error_shows_file_line_column_and_source_line() {
 fn all_errors_are_reported_at_once() {
     let body = "parallelism: 0\nfoo: 1\nprofiles:\n- schedulerName: a\n  plugins: {scores: {}}\n- schedulerName: a\n";
     let steps: Vec<(Step, String)> =
-        refused(body).list.into_iter().map(|diagnostic| (diagnostic.step, diagnostic.text)).collect();
+        rejected(body).list.into_iter().map(|diagnostic| (diagnostic.step, diagnostic.text)).collect();
     let texts: Vec<(Step, &str)> = steps.iter().map(|(step, text)| (*step, text.as_str())).collect();
     assert_eq!(
         texts,
@@ -55,17 +55,17 @@ fn all_errors_are_reported_at_once() {
 
 #[test]
 fn profile_build_error_points_at_the_plugin_or_each_argument() {
-    let unknown = refused("profiles:\n- plugins:\n    score:\n      enabled:\n      - name: Nope\n");
+    let unknown = rejected("profiles:\n- plugins:\n    score:\n      enabled:\n      - name: Nope\n");
     assert_eq!(
         unknown.to_string(),
         "sched.yaml:7:9: initializing profiles: creating profile for scheduler name default-scheduler: ScorePlugin \
          \"Nope\" does not exist\n  |\n7 |       - name: Nope\n  |         ^"
     );
-    let refused = refused(
+    let rejected = rejected(
         "profiles:\n- pluginConfig:\n  - name: NodeResourcesFit\n    args:\n      ignoredResources: ['-a', '-b']\n",
     );
     let lines: Vec<usize> =
-        refused.list.iter().flat_map(|diagnostic| &diagnostic.places).map(|p| p.column).collect();
+        rejected.list.iter().flat_map(|diagnostic| &diagnostic.places).map(|p| p.column).collect();
     assert_eq!(lines, [26, 32]);
 }
 

@@ -1,9 +1,9 @@
 //! Tests that the terminal is restored however the console exits.
 
-use crate::support::pty::{Stage, Terminal, is_running};
+use crate::support::pty::{PtyCommand, Terminal, is_running};
 
 fn console() -> Terminal {
-    let terminal = Stage::new(&[]).start();
+    let terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.assert_taken();
     terminal
@@ -99,7 +99,7 @@ fn signal_during_startup_restores_the_terminal() {
         },
     ];
     for wait_for_stage in stages.iter().cycle().take(12) {
-        let terminal = Stage::new(&[]).start();
+        let terminal = PtyCommand::new(&[]).start();
         wait_for_stage(&terminal);
         terminal.signal("TERM");
         assert_eq!(terminal.wait_exit(), 128 + 15);
@@ -150,7 +150,8 @@ fn console_exits_when_its_parent_script_is_killed() {
     use crate::support::pty::{kill, parent, program};
     // The session leader survives, so the kernel sends no SIGHUP.
     let script = r#"sh -c 'echo "<own $$>"; exec "$0"' "$0"; true"#;
-    let terminal = Stage::of("sh".as_ref(), &["-c", script, program().to_str().unwrap()]).start();
+    let terminal =
+        PtyCommand::with_program("sh".as_ref(), &["-c", script, program().to_str().unwrap()]).start();
     let pid = terminal.wait_console().wait_for_number("<own ");
     kill("KILL", parent(pid).unwrap());
     terminal.wait_until("the program to end", || !is_running(pid));

@@ -24,7 +24,7 @@ fn corrupted_configurations_never_panic() {
     let options = ReadOptions { source: "damaged", gates: &gates, catalog: &catalog };
     let mut rng = Rng::new(7);
     let mut below = |bound: usize| usize::try_from(rng.next_u64() % bound.max(1) as u64).unwrap();
-    let mut refused = 0;
+    let mut rejected = 0;
     for _ in 0..3_000 {
         let mut text = texts[below(texts.len())].clone();
         for _ in 0..=below(3) {
@@ -39,7 +39,7 @@ fn corrupted_configurations_never_panic() {
                 let _ = (view::yaml(&config).unwrap(), view::table(&config), view::diff(&config));
             }
             Err(diagnostics) => {
-                refused += 1;
+                rejected += 1;
                 assert!(!diagnostics.is_empty(), "{text}");
                 let lines = text.lines().count().max(1) + 1;
                 let places = diagnostics.list.iter().flat_map(|diagnostic| &diagnostic.places);
@@ -50,5 +50,5 @@ fn corrupted_configurations_never_panic() {
             }
         }
     }
-    assert!(refused > 300, "only {refused} were refused");
+    assert!(rejected > 300, "only {rejected} were rejected");
 }

@@ -10,7 +10,7 @@ use crate::support::pty::kill;
 use crate::support::wait::wait_for;
 
 /// A running `schedscope serve`.
-pub struct Served {
+pub struct ServeProcess {
     child: Child,
     /// The HTTPS port.
     pub port: u16,
@@ -18,7 +18,7 @@ pub struct Served {
     dir: TempDir,
 }
 
-impl Served {
+impl ServeProcess {
     /// Starts the process with admin credentials and waits until it is ready.
     pub fn start(cluster: &ControlPlane, more: &[&str]) -> Self {
         Self::launch(cluster, &cluster.kubeconfig(), None, more)
@@ -110,7 +110,7 @@ impl Served {
     }
 }
 
-impl Drop for Served {
+impl Drop for ServeProcess {
     fn drop(&mut self) {
         self.kill();
     }

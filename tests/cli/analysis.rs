@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::{DOES_NOT_FIT, FITS, NODE, Stage, text};
+use super::{DOES_NOT_FIT, FITS, NODE, TestDir, text};
 
-fn stage() -> Stage {
+fn dir() -> TestDir {
     let bound = FITS.replace("spec: {", "spec: {nodeName: n1, ");
-    Stage::with(&[
+    TestDir::with(&[
         ("cluster.yaml", &format!("{NODE}---\n{FITS}---\n{DOES_NOT_FIT}")),
         ("node.yaml", NODE),
         ("big.yaml", &format!("{NODE}---\n{bound}---\n{}", DOES_NOT_FIT.replace("64", "3500m"))),
@@ -21,7 +21,7 @@ fn json(out: &str) -> Value {
 
 #[test]
 fn explain_exit_code_reports_whether_the_pod_is_schedulable() {
-    let stage = stage();
+    let dir = dir();
     for (args, code) in [
         (&["explain", "web", "-f", "cluster.yaml"] as &[&str], 0),
         (&["explain", "shop/huge", "-f", "cluster.yaml"], 1),
@@ -33,18 +33,18 @@ fn explain_exit_code_reports_whether_the_pod_is_schedulable() {
         (&["explain", "web", "-f", "lost.yaml"], 2),
         (&["explain", "--pod", "pod.yaml", "-f", "cluster.yaml"], 2),
     ] {
-        let done = stage.run(args);
+        let done = dir.run(args);
         assert_eq!(done.code, code, "{args:?}: {done:?}");
     }
-    let lost = stage.run(&["explain", "lost", "-f", "cluster.yaml"]);
-    assert_eq!(lost.said, "schedscope: pod default/lost not found\n");
+    let lost = dir.run(&["explain", "lost", "-f", "cluster.yaml"]);
+    assert_eq!(lost.stderr, "schedscope: pod default/lost not found\n");
 }
 
 #[test]
 fn explain_json_matches_the_published_schema() {
     let schema = json(include_str!("../../docs/explain.schema.json"));
     let validator = jsonschema::validator_for(&schema).unwrap();
-    let stage = stage();
+    let dir = dir();
     for args in [
         &["explain", "huge", "-f", "cluster.yaml", "-o", "json"] as &[&str],
         &["explain", "web", "-f", "cluster.yaml", "-o", "json", "--against", "n1"],
@@ -53,7 +53,7 @@ fn explain_json_matches_the_published_schema() {
         &["explain", "release-1", "-o", "json"],
         &["explain", "critical-0", "-o", "json", "--rec", "preemption-pdb@three full nodes"],
     ] {
-        let document = json(&stage.run(args).out);
+        let document = json(&dir.run(args).stdout);
         let errors: Vec<String> = validator
             .iter_errors(&document)
             .map(|error| format!("{error} at {}", error.instance_path()))
@@ -64,55 +64,55 @@ fn explain_json_matches_the_published_schema() {
 
 #[test]
 fn explain_works_at_a_position_in_a_recording() {
-    let stage = Stage::new();
-    let ask = |place: &str| {
-        let done = stage.run(&["explain", "critical-0", "-o", "json", "--rec", place]);
+    let dir = TestDir::new();
+    let explain_at = |place: &str| {
+        let done = dir.run(&["explain", "critical-0", "-o", "json", "--rec", place]);
         assert!(done.code < 2, "{done:?}");
-        json(&done.out)
+        json(&done.stdout)
     };
-    let start = ask("preemption-pdb@three full nodes");
+    let start = explain_at("preemption-pdb@three full nodes");
     assert_eq!(text(&start["status"]), "pending");
     assert_eq!(text(&start["preemption"]["node"]), "n-3");
     assert_eq!(text(&start["preemption"]["victims"][0]["pod"]), "default/batch-0");
-    let end = ask("preemption-pdb");
+    let end = explain_at("preemption-pdb");
     assert_eq!(text(&end["status"]), "placed");
     assert_eq!(text(&end["assignedTo"]), "n-3");
-    assert_eq!(text(&ask("preemption-pdb@100%")["status"]), "placed");
-    assert_eq!(text(&ask("preemption-pdb@1h")["status"]), "placed");
-    let done = stage.run(&["explain", "critical-0", "--rec", "preemption-pdb@nowhere"]);
+    assert_eq!(text(&explain_at("preemption-pdb@100%")["status"]), "placed");
+    assert_eq!(text(&explain_at("preemption-pdb@1h")["status"]), "placed");
+    let done = dir.run(&["explain", "critical-0", "--rec", "preemption-pdb@nowhere"]);
     assert_eq!(done.code, 2);
-    assert!(done.said.contains("\"nowhere\" is not a position in preemption-pdb"), "{}", done.said);
+    assert!(done.stderr.contains("\"nowhere\" is not a position in preemption-pdb"), "{}", done.stderr);
 }
 
 #[test]
 fn fix_exit_code_reports_whether_a_fix_exists() {
-    let stage = stage();
-    let done = stage.run(&["fix", "huge", "-f", "big.yaml", "-o", "json"]);
+    let dir = dir();
+    let done = dir.run(&["fix", "huge", "-f", "big.yaml", "-o", "json"]);
     assert_eq!(done.code, 0, "{done:?}");
-    let report = json(&done.out);
+    let report = json(&done.stdout);
     assert_eq!((text(&report["schema"]), text(&report["outcome"])), ("schedscope.dev/fix/v1", "found"));
     assert_eq!(text(&report["fixes"][0]["node"]), "n1");
     // Reducing a request to less than a tenth is not offered as a fix.
-    assert_eq!(stage.run(&["fix", "huge", "-f", "cluster.yaml"]).code, 1);
-    let fine = stage.run(&["fix", "web", "-f", "cluster.yaml"]);
+    assert_eq!(dir.run(&["fix", "huge", "-f", "cluster.yaml"]).code, 1);
+    let fine = dir.run(&["fix", "web", "-f", "cluster.yaml"]);
     assert_eq!(
-        (fine.code, fine.out.as_str()),
+        (fine.code, fine.stdout.as_str()),
         (0, "No fix is needed: pod shop/web is scheduled on n1 without changes.\n")
     );
-    assert_eq!(stage.run(&["fix", "huge", "-f", "big.yaml", "--budget", "1run"]).code, 1);
-    assert_eq!(stage.run(&["fix", "huge", "-f", "big.yaml", "--budget", "soon"]).code, 2);
-    assert_eq!(stage.run(&["fix", "lost", "-f", "cluster.yaml"]).code, 2);
+    assert_eq!(dir.run(&["fix", "huge", "-f", "big.yaml", "--budget", "1run"]).code, 1);
+    assert_eq!(dir.run(&["fix", "huge", "-f", "big.yaml", "--budget", "soon"]).code, 2);
+    assert_eq!(dir.run(&["fix", "lost", "-f", "cluster.yaml"]).code, 2);
 }
 
 #[test]
 fn capacity_counts_pods_of_a_manifest() {
-    let stage = stage();
-    let done = stage.run(&["capacity", "--pod", "pod.yaml", "-f", "node.yaml", "-o", "json"]);
-    let report = json(&done.out);
+    let dir = dir();
+    let done = dir.run(&["capacity", "--pod", "pod.yaml", "-f", "node.yaml", "-o", "json"]);
+    let report = json(&done.stdout);
     assert_eq!(text(&report["schema"]), "schedscope.dev/capacity/v1");
     assert_eq!(done.code, 0);
     assert!(report["fits"].as_u64().unwrap() > 0);
-    let none = stage.run(&["capacity", "--pod", "huge.yaml", "-f", "node.yaml"]);
+    let none = dir.run(&["capacity", "--pod", "huge.yaml", "-f", "node.yaml"]);
     assert_eq!(none.code, 1);
-    assert!(none.out.starts_with("0 more pods fit like shop/huge."), "{}", none.out);
+    assert!(none.stdout.starts_with("0 more pods fit like shop/huge."), "{}", none.stdout);
 }

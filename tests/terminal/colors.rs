@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output, Stdio};
 
-use crate::support::pty::{Stage, Terminal, program};
+use crate::support::pty::{PtyCommand, Terminal, program};
 
 /// Returns the parameters of all SGR sequences in `bytes`.
 fn sgr(bytes: &[u8]) -> Vec<String> {
@@ -23,8 +23,8 @@ fn is_colour(sgr: &str) -> bool {
     matches!(first, 30..=38 | 40..=48 | 90..=97 | 100..=107)
 }
 
-fn drawn(stage: Stage) -> (Terminal, Vec<String>) {
-    let mut terminal = stage.start();
+fn drawn(builder: PtyCommand) -> (Terminal, Vec<String>) {
+    let mut terminal = builder.start();
     terminal.wait_console();
     terminal.send("n").wait_text("cycle 1");
     terminal.redraw();
@@ -34,11 +34,11 @@ fn drawn(stage: Stage) -> (Terminal, Vec<String>) {
 
 #[test]
 fn no_color_disables_colors_and_keeps_the_selection_visible() {
-    for stage in [
-        Stage::new(&[]).env("NO_COLOR", "1"),
-        Stage::new(&["--color", "never"]).env("COLORTERM", "truecolor"),
+    for builder in [
+        PtyCommand::new(&[]).env("NO_COLOR", "1"),
+        PtyCommand::new(&["--color", "never"]).env("COLORTERM", "truecolor"),
     ] {
-        let (terminal, sequences) = drawn(stage);
+        let (terminal, sequences) = drawn(builder);
         let colours: Vec<_> = sequences.iter().filter(|sequence| is_colour(sequence)).collect();
         assert!(colours.is_empty(), "{colours:?}");
         // An empty SGR sequence would reset bold and reverse.
@@ -56,12 +56,13 @@ fn no_color_disables_colors_and_keeps_the_selection_visible() {
 
 #[test]
 fn color_depth_follows_the_environment() {
-    let has = |sequences: &[String], wanted: &str| sequences.iter().any(|sequence| sequence.contains(wanted));
-    let (_, truecolor) = drawn(Stage::new(&[]).env("COLORTERM", "truecolor"));
+    let has =
+        |sequences: &[String], expected: &str| sequences.iter().any(|sequence| sequence.contains(expected));
+    let (_, truecolor) = drawn(PtyCommand::new(&[]).env("COLORTERM", "truecolor"));
     assert!(has(&truecolor, "8;2;"), "{truecolor:?}");
-    let (_, ansi256) = drawn(Stage::new(&[]));
+    let (_, ansi256) = drawn(PtyCommand::new(&[]));
     assert!(has(&ansi256, "8;5;") && !has(&ansi256, "8;2;"), "{ansi256:?}");
-    let (_, ansi16) = drawn(Stage::new(&["--color", "16"]));
+    let (_, ansi16) = drawn(PtyCommand::new(&["--color", "16"]));
     assert!(!has(&ansi16, "8;2;"), "{ansi16:?}");
     assert!(ansi16.iter().any(|sequence| is_colour(sequence)), "{ansi16:?}");
 }
@@ -85,11 +86,11 @@ const TERMS: [(&str, Option<&str>, u32); 11] = [
 #[test]
 fn every_terminal_type_gets_only_supported_colors_and_sequences() {
     for (term, colorterm, most) in TERMS {
-        let mut stage = Stage::new(&[]).env("TERM", term);
+        let mut builder = PtyCommand::new(&[]).env("TERM", term);
         if let Some(colorterm) = colorterm {
-            stage = stage.env("COLORTERM", colorterm);
+            builder = builder.env("COLORTERM", colorterm);
         }
-        let (mut terminal, sequences) = drawn(stage);
+        let (mut terminal, sequences) = drawn(builder);
         for sequence in sequences.iter().filter(|sequence| is_colour(sequence)) {
             assert!(most > 256 || !sequence.contains("8;2;"), "{term}: exact colours in {sequence}");
             let indexed = sequence.split_once("8;5;").map(|(_, rest)| rest);
@@ -106,8 +107,8 @@ fn every_terminal_type_gets_only_supported_colors_and_sequences() {
 
 #[test]
 fn ascii_mode_draws_only_ascii() {
-    for stage in [Stage::new(&["--ascii"]), Stage::new(&[]).env("LANG", "C")] {
-        let (terminal, _) = drawn(stage);
+    for builder in [PtyCommand::new(&["--ascii"]), PtyCommand::new(&[]).env("LANG", "C")] {
+        let (terminal, _) = drawn(builder);
         let text = terminal.text();
         assert!(text.is_ascii(), "{text}");
     }
@@ -115,7 +116,7 @@ fn ascii_mode_draws_only_ascii() {
 
 #[test]
 fn dumb_terminal_gets_a_hint_and_no_escape_sequences() {
-    let terminal = Stage::new(&[]).env("TERM", "dumb").start();
+    let terminal = PtyCommand::new(&[]).env("TERM", "dumb").start();
     assert_eq!(terminal.wait_exit(), 2);
     terminal.wait_text("schedscope run");
     assert!(!terminal.bytes().contains(&0x1b), "{}", terminal.text());
@@ -132,9 +133,9 @@ fn redirected_stdout_gets_a_hint_and_no_escape_sequences() {
         let output = without_a_terminal(args);
         assert_eq!(output.status.code(), Some(2));
         assert!(output.stdout.is_empty());
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert!(said.contains("not a terminal") && said.contains("schedscope run"), "{said}");
-        assert!(!said.contains('\x1b'), "{said:?}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert!(stderr.contains("not a terminal") && stderr.contains("schedscope run"), "{stderr}");
+        assert!(!stderr.contains('\x1b'), "{stderr:?}");
     }
 }
 
@@ -157,7 +158,7 @@ fn startup_errors_are_reported_before_terminal_setup() {
         (&["--log", "=,=,="], &["--log"]),
         (&["--log-file", "/nowhere/log"], &["--log-file", "/nowhere/log"]),
     ] {
-        let terminal = Stage::new(args).start();
+        let terminal = PtyCommand::new(args).start();
         assert_eq!(terminal.wait_exit(), 2, "{args:?}");
         let text = terminal.text();
         for word in words {
@@ -170,7 +171,7 @@ fn startup_errors_are_reported_before_terminal_setup() {
 
 #[test]
 fn linux_console_gets_only_code_page_437_characters() {
-    let mut terminal = Stage::new(&[]).env("TERM", "linux").size(200, 60).start();
+    let mut terminal = PtyCommand::new(&[]).env("TERM", "linux").size(200, 60).start();
     terminal.wait_console();
     terminal.send("nnnn5M").wait_text("packing").wait_text("x Insufficient memory");
     let written = String::from_utf8_lossy(&terminal.bytes()).into_owned();

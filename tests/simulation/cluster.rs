@@ -10,8 +10,8 @@ use schedscope::api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope::config::{FeatureGates, Gate};
 use schedscope::framework::extender::{Extender, ExtenderAnswer};
 use schedscope::sandbox::controllers::Controllers;
-use schedscope::sandbox::store::{ApiError, SandboxApi};
-use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, EffectKind};
+use schedscope::sandbox::store::{SandboxApi, writes};
+use schedscope::scheduler::effect::{ApiFailure, EffectKind};
 use schedscope::scheduler::input::{Command, Input};
 use schedscope::scheduler::{QueueOptions, Scheduler, SchedulerOptions};
 use schedscope::testkit::plugins::Calls as PluginCalls;
@@ -19,11 +19,11 @@ use schedscope::testkit::sandboxes::{START, frameworks_with_test_plugins};
 
 use super::calls::{Call, Calls, failure, verb_of};
 use super::checks::{Checks, Violation};
-use super::plan::{Plan, StepAction, Why};
+use super::plan::{FailureKind, Plan, StepAction};
 use super::watch::Watches;
 
 /// How long pods outlive their deleted node.
-const ORPHANS_STAY: Duration = Duration::from_secs(40);
+const ORPHAN_LIFETIME: Duration = Duration::from_secs(40);
 /// Number of cycles between two plan steps after which the scheduler is throttled, because some pods are
 /// retried forever.
 const ATTEMPTS_AT_ONCE: usize = 150;
@@ -34,7 +34,7 @@ const STEPS_MAX: usize = 60_000;
 
 /// Statistics of a simulation run.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Figures {
+pub struct Stats {
     pub simulated: Duration,
     pub steps: u64,
     pub attempts: u64,
@@ -46,7 +46,7 @@ pub struct Figures {
     pub pods: u64,
 }
 
-impl Figures {
+impl Stats {
     pub fn add(&mut self, other: &Self) {
         self.simulated += other.simulated;
         self.steps += other.steps;
@@ -88,7 +88,7 @@ pub fn scheduler(plan: &Plan, plugin_calls: &PluginCalls) -> Scheduler {
 }
 
 /// A simulated cluster that runs a plan.
-pub struct World<'a> {
+pub struct SimulatedCluster<'a> {
     plan: &'a Plan,
     pub core: Scheduler,
     pub api: SandboxApi,
@@ -102,14 +102,14 @@ pub struct World<'a> {
     next_attempt: Time,
     n_attempts: usize,
     n_steps: usize,
-    orphans_go: Option<Time>,
+    orphan_deadline: Option<Time>,
     is_healed: bool,
-    pub figures: Figures,
+    pub stats: Stats,
     /// Each input with its time and the digest after it. `None` disables recording.
     pub recorded: Option<Vec<(Time, Input, u64)>>,
 }
 
-impl<'a> World<'a> {
+impl<'a> SimulatedCluster<'a> {
     pub fn new(plan: &'a Plan) -> Self {
         let plugin_calls = PluginCalls::default();
         let mut api = SandboxApi::default();
@@ -138,9 +138,9 @@ impl<'a> World<'a> {
             next_attempt: now,
             n_attempts: 0,
             n_steps: 0,
-            orphans_go: None,
+            orphan_deadline: None,
             is_healed: false,
-            figures: Figures::default(),
+            stats: Stats::default(),
             recorded: None,
         }
     }
@@ -155,7 +155,7 @@ impl<'a> World<'a> {
     pub fn run_steps(&mut self) -> Result<(), Violation> {
         let plan = self.plan;
         for op in &plan.ops {
-            self.go_to(self.now + op.after)?;
+            self.advance_to(self.now + op.after)?;
             self.run_action(&op.action)?;
         }
         Ok(())
@@ -167,29 +167,29 @@ impl<'a> World<'a> {
         self.calls.heal();
         self.watches.heal(self.now);
         for (_, pod) in self.api.objects().pods.clone() {
-            if is_held_for_ever(&pod) {
+            if is_blocked_forever(&pod) {
                 self.end_pod(&pod.metadata.name);
             }
         }
         for _ in 0..20 {
             let before = self.outcome();
             self.n_attempts = 0;
-            self.go_to(self.now + QUIET)?;
-            if !self.wake_left_behind()? && self.outcome() == before {
+            self.advance_to(self.now + QUIET)?;
+            if !self.activate_stuck_preemptors()? && self.outcome() == before {
                 break;
             }
         }
-        self.figures.simulated = self.now - START;
+        self.stats.simulated = self.now - START;
         let counts = self.core.counts();
-        self.figures.attempts = counts.cycles;
-        self.figures.evictions = counts.preempted;
+        self.stats.attempts = counts.cycles;
+        self.stats.evictions = counts.preempted;
         self.compare_with_a_fresh_scheduler()
     }
 
     /// Activates the preemptors that kube-scheduler leaves gated, as the next pod deletion would. Returns
     /// whether there were any.
-    fn wake_left_behind(&mut self) -> Result<bool, Violation> {
-        let uids = self.checks.left_behind().clone();
+    fn activate_stuck_preemptors(&mut self) -> Result<bool, Violation> {
+        let uids = self.checks.stuck_preemptors().clone();
         let pods = self.api.objects().pods.values().filter(|pod| uids.contains(pod.uid()));
         let pods: Vec<_> = pods.cloned().collect();
         let is_any = !pods.is_empty();
@@ -207,13 +207,18 @@ impl<'a> World<'a> {
     /// Checks that a new scheduler started on the current cluster state finds nothing to do.
     fn compare_with_a_fresh_scheduler(&self) -> Result<(), Violation> {
         let plugin_calls = self.plugin_calls.copy();
-        let mut other =
-            World::with(self.plan, self.api.clone(), self.controllers.clone(), plugin_calls, self.now);
+        let mut other = SimulatedCluster::with(
+            self.plan,
+            self.api.clone(),
+            self.controllers.clone(),
+            plugin_calls,
+            self.now,
+        );
         other.is_healed = true;
         for object in self.api.objects().iter() {
-            other.watches.tell(schedscope::api::watch::WatchEvent::Added(object), self.now);
+            other.watches.push(schedscope::api::watch::WatchEvent::Added(object), self.now);
         }
-        other.go_to(self.now + QUIET)?;
+        other.advance_to(self.now + QUIET)?;
         let (mine, others) = (self.outcome(), other.outcome());
         if mine == others {
             return Ok(());
@@ -224,12 +229,16 @@ impl<'a> World<'a> {
             .map(|(uid, node)| format!("{uid} on {node:?}"))
             .chain(mine.iter().filter(|pod| !others.contains(pod)).map(|(uid, _)| format!("without {uid}")))
             .collect();
-        let text = format!("a restarted scheduler gets: {}; here {}", changed.join(", "), self.whereabouts());
+        let text = format!(
+            "a restarted scheduler gets: {}; here {}",
+            changed.join(", "),
+            self.describe_pending_pods()
+        );
         Err(Violation { check: "stuck", text, at: self.now })
     }
 
     /// Describes the state of each unassigned pod and what it is waiting for.
-    fn whereabouts(&self) -> String {
+    fn describe_pending_pods(&self) -> String {
         let view = self.core.view();
         let row = |queue: &str, row: &schedscope::scheduler::view::QueueRow| {
             format!(
@@ -255,10 +264,10 @@ impl<'a> World<'a> {
         self.now += Duration::from_micros(1);
         self.n_attempts = 0;
         self.n_steps = 0;
-        self.figures.faults += u64::from(action.is_fault());
+        self.stats.faults += u64::from(action.is_fault());
         match action {
             StepAction::Node(plan) => {
-                self.checks.excuse(&Str::from(plan.name.as_str()));
+                self.checks.allow_overcommit(&Str::from(plan.name.as_str()));
                 self.apply(&plan.yaml());
             }
             StepAction::Pod(plan) => self.apply_pod(&plan.name, &plan.yaml()),
@@ -273,11 +282,13 @@ impl<'a> World<'a> {
                 if let Some(uid) = self.api.objects().pods.get(&key).map(|pod| pod.uid().clone()) {
                     let node = Str::from(node.as_str());
                     if self.api.bind(&key, &uid, &node, self.now).is_ok() {
-                        self.checks.excuse(&node);
+                        self.checks.allow_overcommit(&node);
                     }
                 }
             }
-            StepAction::Fail { verb, name, times, why } => self.calls.fail(*verb, name, *times, *why),
+            StepAction::Fail { verb, name, times, failure_kind } => {
+                self.calls.fail(*verb, name, *times, *failure_kind)
+            }
             StepAction::Slow { verb, name, takes } => self.calls.slow(*verb, name, *takes),
             StepAction::Lag { kind, by } => self.watches.set_lag(*kind, *by),
             StepAction::Lose { kind, time } => self.watches.lose(*kind, self.now + *time),
@@ -312,26 +323,26 @@ impl<'a> World<'a> {
 
     fn apply(&mut self, yaml: &str) {
         for object in objects_of(yaml) {
-            self.api.apply(object, self.now).expect("an object that the API takes");
+            self.api.apply(object, self.now).expect("a valid object");
         }
     }
 
     /// Creates a pod, or updates its mutable fields.
     fn apply_pod(&mut self, name: &str, yaml: &str) {
-        let known = self.api.objects().pods.get(&key(Kind::Pod, name)).cloned();
-        let Some(known) = known else {
-            self.figures.pods += 1;
+        let stored = self.api.objects().pods.get(&key(Kind::Pod, name)).cloned();
+        let Some(stored) = stored else {
+            self.stats.pods += 1;
             return self.apply(yaml);
         };
         for object in objects_of(yaml) {
             let Object::Pod(new) = object else { continue };
-            let mut pod = Pod::clone(&known);
+            let mut pod = Pod::clone(&stored);
             pod.metadata.labels.clone_from(&new.metadata.labels);
             pod.spec.tolerations.clone_from(&new.spec.tolerations);
             if new.spec.scheduling_gates.is_empty() {
                 pod.spec.scheduling_gates.clear();
             }
-            self.api.apply(pod.into(), self.now).expect("a pod that the API takes");
+            self.api.apply(pod.into(), self.now).expect("a valid pod");
         }
     }
 
@@ -343,7 +354,7 @@ impl<'a> World<'a> {
     }
 
     /// Advances time to `end`, processing every event on the way.
-    fn go_to(&mut self, end: Time) -> Result<(), Violation> {
+    fn advance_to(&mut self, end: Time) -> Result<(), Violation> {
         self.pump();
         loop {
             let attempt = self.core.can_schedule().then_some(self.next_attempt);
@@ -352,7 +363,7 @@ impl<'a> World<'a> {
                 self.calls.next(),
                 self.api.next_timeout(),
                 self.controllers.next_timeout().map(|(at, _)| at),
-                self.orphans_go,
+                self.orphan_deadline,
                 self.core.poll_timeout(),
                 attempt,
             ];
@@ -373,15 +384,15 @@ impl<'a> World<'a> {
 
     /// Processes the first event that is due.
     fn step(&mut self) -> Result<(), Violation> {
-        self.figures.steps += 1;
+        self.stats.steps += 1;
         if let Some(input) = self.watches.take(self.api.objects(), self.now) {
             return self.handle(input);
         }
-        if let Some(answer) = self.calls.take_answer(self.now) {
+        if let Some(answer) = self.calls.take_response(self.now) {
             return self.handle(answer);
         }
         if let Some(call) = self.calls.take_call(self.now) {
-            return self.carry_out(call);
+            return self.execute(call);
         }
         if self.api.next_timeout().is_some_and(|at| at <= self.now) {
             self.api.advance(self.now);
@@ -391,8 +402,8 @@ impl<'a> World<'a> {
             self.controllers.advance(&mut self.api, self.now);
             return Ok(());
         }
-        if self.orphans_go.is_some_and(|at| at <= self.now) {
-            self.orphans_go = None;
+        if self.orphan_deadline.is_some_and(|at| at <= self.now) {
+            self.orphan_deadline = None;
             for name in self.orphans() {
                 self.end_pod(&name);
             }
@@ -428,13 +439,13 @@ impl<'a> World<'a> {
             }
             for event in events {
                 let is_of_orphans = matches!(event.object().kind(), Kind::Pod | Kind::Node);
-                self.controllers.observe(&event);
-                self.watches.tell(event, self.now);
-                if is_of_orphans && self.orphans_go.is_none() && !self.orphans().is_empty() {
-                    self.orphans_go = Some(self.now + ORPHANS_STAY);
+                self.controllers.observe(&event, &mut self.api, self.now);
+                self.watches.push(event, self.now);
+                if is_of_orphans && self.orphan_deadline.is_none() && !self.orphans().is_empty() {
+                    self.orphan_deadline = Some(self.now + ORPHAN_LIFETIME);
                 }
             }
-            self.controllers.work(&mut self.api, self.now);
+            self.controllers.reconcile(&mut self.api, self.now);
         }
     }
 
@@ -447,7 +458,7 @@ impl<'a> World<'a> {
             if matches!(effect.kind, EffectKind::Event(_)) {
                 continue;
             }
-            self.figures.calls += 1;
+            self.stats.calls += 1;
             self.checks.called(&effect, self.now)?;
             let latency = (self.plan.has_latency && !self.is_healed).then_some(self.plan.seed);
             self.calls.make(effect, self.now, latency);
@@ -459,13 +470,13 @@ impl<'a> World<'a> {
     }
 
     /// Executes a call and schedules its response.
-    fn carry_out(&mut self, call: Call) -> Result<(), Violation> {
-        let Call { effect, answer_takes, is_answer_first, .. } = call;
+    fn execute(&mut self, call: Call) -> Result<(), Violation> {
+        let Call { effect, response_delay, is_response_first, .. } = call;
         let (id, kind) = (effect.id, effect.kind);
         let fault = verb_of(&kind).and_then(|(verb, key)| self.calls.fault(verb, &key.name));
-        self.figures.failed_calls += u64::from(fault.is_some());
-        let is_done = fault.is_none_or(|why| why == Why::AnswerLost);
-        let lost = |name: &Str| fault.map(|why| failure(why, name));
+        self.stats.failed_calls += u64::from(fault.is_some());
+        let is_done = fault.is_none_or(|failure_kind| failure_kind == FailureKind::ResponseLost);
+        let lost = |name: &Str| fault.map(|failure_kind| failure(failure_kind, name));
         let (api, now) = (&mut self.api, self.now);
         let answer = match kind {
             EffectKind::Event(_) => return Ok(()),
@@ -476,12 +487,12 @@ impl<'a> World<'a> {
             EffectKind::Write(write) => {
                 let name = write.object.metadata().name.clone();
                 let result = if is_done {
-                    api.execute_write(&write, now).map_err(|error| api_failure(&error))
+                    writes::execute(api, &write, now).map_err(ApiFailure::from)
                 } else {
                     Ok(write.object)
                 };
                 if is_done && fault.is_some() {
-                    self.checks.answer_of_write_lost();
+                    self.checks.write_response_lost();
                 }
                 let result = match lost(&name) {
                     Some(failure) => Err(failure),
@@ -491,11 +502,11 @@ impl<'a> World<'a> {
             }
             kind => {
                 let name = verb_of(&kind).map(|(_, key)| key.name).unwrap_or_default();
-                let result = if is_done { do_call(api, &kind, now) } else { Ok(()) };
+                let result = if is_done { execute_call(api, &kind, now) } else { Ok(()) };
                 if let (EffectKind::Bind { uid, node, .. }, true) = (&kind, is_done && result.is_ok()) {
-                    self.figures.binds += 1;
+                    self.stats.binds += 1;
                     if fault.is_some() {
-                        self.checks.excuse(node);
+                        self.checks.allow_overcommit(node);
                     }
                     self.checks.bound(api, uid, node, now)?;
                 }
@@ -503,15 +514,15 @@ impl<'a> World<'a> {
                 Input::EffectDone { id, result }
             }
         };
-        if is_answer_first && answer_takes.is_zero() {
+        if is_response_first && response_delay.is_zero() {
             return self.handle(answer);
         }
-        self.calls.answer_at(self.now + answer_takes, answer);
+        self.calls.respond_at(self.now + response_delay, answer);
         Ok(())
     }
 }
 
-pub fn do_call(api: &mut SandboxApi, kind: &EffectKind, now: Time) -> Result<(), ApiFailure> {
+pub fn execute_call(api: &mut SandboxApi, kind: &EffectKind, now: Time) -> Result<(), ApiFailure> {
     let result = match kind {
         EffectKind::Bind { pod, uid, node } => api.bind(pod, uid, node, now),
         EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
@@ -523,22 +534,11 @@ pub fn do_call(api: &mut SandboxApi, kind: &EffectKind, now: Time) -> Result<(),
         EffectKind::DeletePod { pod, uid } => api.evict_pod(pod, uid, now),
         EffectKind::CallExtender(_) | EffectKind::Write(_) | EffectKind::Event(_) => Ok(()),
     };
-    result.map_err(|error| api_failure(&error))
-}
-
-pub fn api_failure(error: &ApiError) -> ApiFailure {
-    let reason = match error {
-        ApiError::NotFound { .. } => ApiFailureReason::NotFound,
-        ApiError::Conflict { .. } => ApiFailureReason::Conflict,
-        ApiError::AlreadyExists { .. } | ApiError::Invalid { .. } | ApiError::TooManyObjects(_) => {
-            ApiFailureReason::Other
-        }
-    };
-    ApiFailure { reason, message: error.to_string() }
+    result.map_err(ApiFailure::from)
 }
 
 /// Returns whether a test plugin blocks the pod forever.
-fn is_held_for_ever(pod: &Pod) -> bool {
+fn is_blocked_forever(pod: &Pod) -> bool {
     let mut values =
         pod.metadata.annotations.iter().filter(|(key, _)| key.starts_with("test.schedscope.dev/"));
     values.any(|(_, value)| value.starts_with("wait=") || &**value == "unschedulable")

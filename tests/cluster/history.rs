@@ -16,12 +16,14 @@ use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::debugger::breakpoints::{Condition, DebugCommand};
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::{Header, Slim};
+use schedscope::recording::{Header, Masking};
 use schedscope::sandbox::edit::Edit;
 use schedscope::scheduler::SchedulerOptions;
-use schedscope::session::live::{LiveCommand, LiveSetup, SessionThread, spawn_with_history};
-use schedscope::session::record::RecordingControl;
-use schedscope::session::{BackTo, ForkView, RecordTo, RunState, SessionCommand, SessionHandle, SessionView};
+use schedscope::session::live::{LiveSetup, SessionThread, spawn_with_history};
+use schedscope::session::{
+    BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RecordingControl,
+    RunCommand, RunState, SessionHandle, SessionView,
+};
 
 use super::harness::{ControlPlane, Options};
 use crate::support::wait::wait_for;
@@ -35,8 +37,8 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
                 profiles:\n- schedulerName: ours\n";
     let config = SchedulerConfig::load(text, LoadOptions { gates: &gates, has_plugin: &has_plugin }).unwrap();
     let profiles = || {
-        let made = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
-        made.into_values().collect::<Vec<_>>()
+        let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
+        profiles.into_values().collect::<Vec<_>>()
     };
     let options = SchedulerOptions::default();
     let header = Header::new(&config, &options, now(), "cluster").unwrap();
@@ -49,8 +51,8 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
         (connect::client(config, &connection, &Terminal::default()).await.unwrap(), target)
     });
     let setup = LiveSetup {
-        served: None,
-        steering: OperatorSettings::default(),
+        headless: None,
+        operator: OperatorSettings::default(),
         engine,
         kinds: kinds.to_vec(),
         target,
@@ -63,7 +65,7 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
         recording_file: "".into(),
         is_armed: false,
     };
-    let recording_control = RecordingControl::new(header, Slim::default(), None);
+    let recording_control = RecordingControl::new(header, Masking::default(), None);
     spawn_with_history(setup, &client, runtime, recording_control).unwrap()
 }
 
@@ -94,28 +96,28 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     until(&session, "three attempts", |view| view.scheduler.counts.cycles >= 3);
     let before = objects(&cluster);
 
-    session.send(SessionCommand::Pause);
-    until(&session, "it is paused", |view| view.run_state == RunState::Paused && view.aside.is_none());
-    session.send(SessionCommand::Back(BackTo::Cycle));
-    let past = until(&session, "the past is shown", |view| matches!(view.aside, Some(ForkView::Past { .. })));
-    assert!(past.moment.is_past() && past.live.is_some());
-    session.send(SessionCommand::StepPhase);
-    session.send(SessionCommand::StepCycle);
-    session.send(SessionCommand::Back(BackTo::Start));
-    until(&session, "the beginning", |view| view.scheduler.counts.cycles == 0 && view.aside.is_some());
-    session.send(SessionCommand::ToEnd);
-    until(&session, "the live cluster", |view| view.aside.is_none() && view.scheduler.counts.cycles >= 3);
+    session.send(RunCommand::Pause);
+    until(&session, "it is paused", |view| view.run_state == RunState::Paused && view.fork_view.is_none());
+    session.send(NavigateCommand::Back(BackTo::Cycle));
+    let past =
+        until(&session, "the past is shown", |view| matches!(view.fork_view, Some(ForkView::Past { .. })));
+    assert!(past.position.is_past() && past.live.is_some());
+    session.send(RunCommand::StepPhase);
+    session.send(RunCommand::StepCycle);
+    session.send(NavigateCommand::Back(BackTo::Start));
+    until(&session, "the beginning", |view| view.scheduler.counts.cycles == 0 && view.fork_view.is_some());
+    session.send(NavigateCommand::ToEnd);
+    until(&session, "the live cluster", |view| view.fork_view.is_none() && view.scheduler.counts.cycles >= 3);
 
-    session.send(SessionCommand::Fork);
-    until(&session, "the fork", |view| view.aside == Some(ForkView::Fork));
+    session.send(NavigateCommand::Fork);
+    until(&session, "the fork", |view| view.fork_view == Some(ForkView::Fork));
     let text = "apiVersion: v1\nkind: Node\nmetadata: {name: huge}\n\
                 status: {allocatable: {cpu: '128', memory: 64Gi, pods: '110'}}\n";
-    session.send(SessionCommand::Edit(Edit::Apply { source: "test".to_owned(), text: text.to_owned() }));
-    session.send(SessionCommand::Edit(Edit::Cordon("n0".into())));
-    session
-        .send(SessionCommand::Edit(Edit::DeletePod(schedscope::api::NamespacedName::new("default", "two"))));
-    session.send(SessionCommand::SetSpeed(schedscope::session::Speed::Max));
-    session.send(SessionCommand::Run);
+    session.send(Command::Edit(Edit::Apply { source: "test".to_owned(), text: text.to_owned() }));
+    session.send(Command::Edit(Edit::Cordon("n0".into())));
+    session.send(Command::Edit(Edit::DeletePod(schedscope::api::NamespacedName::new("default", "two"))));
+    session.send(RunCommand::SetSpeed(schedscope::session::Speed::Max));
+    session.send(RunCommand::Continue);
     let is_on_huge = |view: &SessionView| {
         let huge = view.scheduler.nodes.iter().find(|node| &**node.name() == "huge");
         huge.is_some_and(|node| node.pods().iter().any(|info| &*info.pod.metadata.name == "big"))
@@ -124,13 +126,13 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
 
     // The live session keeps running: a node added during the fork is visible after switching back.
     cluster.create_node("n3", "z0");
-    session.send(SessionCommand::ToBranch(0));
-    until(&session, "the live cluster", |view| view.aside.is_none() && view.scheduler.counts.nodes == 4);
-    session.send(SessionCommand::ToBranch(1));
-    until(&session, "the fork again", |view| view.aside == Some(ForkView::Fork) && is_on_huge(view));
-    session.send(SessionCommand::ToBranch(0));
-    until(&session, "the live cluster", |view| view.aside.is_none());
-    session.send(SessionCommand::Quit);
+    session.send(NavigateCommand::ToBranch(0));
+    until(&session, "the live cluster", |view| view.fork_view.is_none() && view.scheduler.counts.nodes == 4);
+    session.send(NavigateCommand::ToBranch(1));
+    until(&session, "the fork again", |view| view.fork_view == Some(ForkView::Fork) && is_on_huge(view));
+    session.send(NavigateCommand::ToBranch(0));
+    until(&session, "the live cluster", |view| view.fork_view.is_none());
+    session.send(Command::Quit);
     assert!(thread.wait());
 
     let after: Vec<Value> =
@@ -154,8 +156,8 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     let (session, thread) = session(&cluster);
     until(&session, "it has started", |view| view.live.as_ref().is_some_and(|live| live.has_started));
     let condition = Condition::parse("pod == stop && point == Score").unwrap();
-    session.send(SessionCommand::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
-    session.send(SessionCommand::Live(LiveCommand::Arm));
+    session.send(Command::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
+    session.send(Command::Live(LiveCommand::Arm));
     cluster.create_pod("go", "ours", "1");
     let node_of = |name: &str| cluster.pod(name).unwrap()["spec"].get("nodeName").cloned();
     wait_for("the first pod is bound", || node_of("go").is_some());
@@ -166,27 +168,27 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     assert_eq!(view.run_state, RunState::Paused);
     // The queue fills up while paused, and rewinding still works.
     until(&session, "the queue fills", |view| view.scheduler.counts.active >= 1);
-    session.send(SessionCommand::Back(BackTo::Start));
-    until(&session, "the past", |view| matches!(view.aside, Some(ForkView::Past { .. })));
-    session.send(SessionCommand::StepCycle);
-    session.send(SessionCommand::StepCycle);
+    session.send(NavigateCommand::Back(BackTo::Start));
+    until(&session, "the past", |view| matches!(view.fork_view, Some(ForkView::Past { .. })));
+    session.send(RunCommand::StepCycle);
+    session.send(RunCommand::StepCycle);
     until(&session, "the past has been stepped", |view| {
-        view.aside.is_some() && view.scheduler.counts.cycles >= 1
+        view.fork_view.is_some() && view.scheduler.counts.cycles >= 1
     });
-    session.send(SessionCommand::ToEnd);
-    let view = until(&session, "the live cluster", |view| view.aside.is_none());
+    session.send(NavigateCommand::ToEnd);
+    let view = until(&session, "the live cluster", |view| view.fork_view.is_none());
     assert_eq!(view.run_state, RunState::Paused);
     assert!(view.scheduler.counts.active >= 1, "steps in the past do not pop from the live queue");
     assert_eq!((node_of("stop"), node_of("behind")), (None, None));
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("live.rec");
-    session.send(SessionCommand::Record(RecordTo::File(path.clone())));
-    until(&session, "it is recorded", |view| view.known.recorder.is_some());
-    session.send(SessionCommand::Run);
+    session.send(RecordCommand::Start(RecordTo::File(path.clone())));
+    until(&session, "it is recorded", |view| view.recorder.is_some());
+    session.send(RunCommand::Continue);
     wait_for("both are bound", || node_of("stop").is_some() && node_of("behind").is_some());
-    session.send(SessionCommand::StopRecording);
-    until(&session, "the recording has ended", |view| view.known.recorder.is_none());
-    session.send(SessionCommand::Quit);
+    session.send(RecordCommand::Stop);
+    until(&session, "the recording has ended", |view| view.recorder.is_none());
+    session.send(Command::Quit);
     assert!(thread.wait());
     let checked = std::process::Command::new(env!("CARGO_BIN_EXE_schedscope"))
         .args(["replay", "--check"])

@@ -9,20 +9,20 @@ use super::harness::{ControlPlane, Live, Options};
 use super::operate::{events_of, status_of};
 use crate::support::wait::{wait_for, wait_for_with};
 
-const TWINS: [(&str, &str); 2] = [("real", "default-scheduler"), ("ours", "ours")];
+const SIDES: [(&str, &str); 2] = [("real", "default-scheduler"), ("ours", "ours")];
 
 /// A cluster with a node for each of two schedulers.
-struct Twins {
+struct SchedulerPair {
     cluster: ControlPlane,
     live: Option<Live>,
     _config: tempfile::NamedTempFile,
 }
 
-impl Twins {
+impl SchedulerPair {
     fn start() -> Self {
         let cluster = ControlPlane::start(Options { has_scheduler: true, ..Options::default() });
-        for (twin, _) in TWINS {
-            cluster.create_node(&format!("n-{twin}"), "z0");
+        for (side, _) in SIDES {
+            cluster.create_node(&format!("n-{side}"), "z0");
         }
         let config = tempfile::NamedTempFile::new().unwrap();
         let text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
@@ -35,21 +35,21 @@ impl Twins {
 
     /// Creates one pod per scheduler. `more` returns additional spec fields for the given twin.
     fn pods(&self, name: &str, cpu: &str, more: impl Fn(&str) -> Value) {
-        for (twin, scheduler) in TWINS {
-            let mut spec = json!({"nodeSelector": {"kubernetes.io/hostname": format!("n-{twin}")}});
-            spec.as_object_mut().unwrap().extend(more(twin).as_object().unwrap().clone());
-            self.cluster.create_pod_with(&format!("{name}-{twin}"), scheduler, cpu, spec);
+        for (side, scheduler) in SIDES {
+            let mut spec = json!({"nodeSelector": {"kubernetes.io/hostname": format!("n-{side}")}});
+            spec.as_object_mut().unwrap().extend(more(side).as_object().unwrap().clone());
+            self.cluster.create_pod_with(&format!("{name}-{side}"), scheduler, cpu, spec);
         }
     }
 
-    fn pod(&self, name: &str, twin: &str) -> Value {
-        self.cluster.pod(&format!("{name}-{twin}")).unwrap_or_default()
+    fn pod(&self, name: &str, side: &str) -> Value {
+        self.cluster.pod(&format!("{name}-{side}")).unwrap_or_default()
     }
 
     #[track_caller]
     fn wait(&self, what: &str, name: &str, holds: impl Fn(&Value) -> bool) {
-        for (twin, _) in TWINS {
-            wait_for(&format!("{name}-{twin} {what}"), || holds(&self.pod(name, twin)));
+        for (side, _) in SIDES {
+            wait_for(&format!("{name}-{side} {what}"), || holds(&self.pod(name, side)));
         }
     }
 
@@ -61,10 +61,10 @@ impl Twins {
     /// Waits until both pods have Events, and their statuses and Events are equal.
     #[track_caller]
     fn same(&self, name: &str) {
-        let seen = |twin: &str| {
-            let pod = self.pod(name, twin);
-            let events = events_of(&self.cluster, &format!("{name}-{twin}"));
-            (common(&status_of(&pod), twin), common(&json!(events), twin))
+        let seen = |side: &str| {
+            let pod = self.pod(name, side);
+            let events = events_of(&self.cluster, &format!("{name}-{side}"));
+            (common(&status_of(&pod), side), common(&json!(events), side))
         };
         let details = || format!("real: {:#?}\nours: {:#?}", seen("real"), seen("ours"));
         let is_equal = || {
@@ -80,9 +80,9 @@ impl Twins {
 }
 
 /// Normalizes `value` by removing everything specific to one twin.
-fn common(value: &Value, twin: &str) -> Value {
+fn common(value: &Value, side: &str) -> Value {
     // A victim's status and Events name the scheduler that preempted it.
-    let text = value.to_string().replace(&format!("-{twin}"), "-TWIN");
+    let text = value.to_string().replace(&format!("-{side}"), "-TWIN");
     let text = text.replace("\"ours: ", "\"SCHEDULER: ").replace("\"default-scheduler: ", "\"SCHEDULER: ");
     let mut value: Value = serde_json::from_str(&text).unwrap();
     strip(&mut value);
@@ -114,45 +114,45 @@ fn strip(value: &mut Value) {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn preemption_produces_the_same_nomination_victim_and_events() {
-    let twins = Twins::start();
-    twins.cluster.create(
+    let pair = SchedulerPair::start();
+    pair.cluster.create(
         "priorityclasses",
         json!({
             "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass",
             "metadata": {"name": "high"}, "value": 1000,
         }),
     );
-    twins.pods("low", "3", |_| json!({}));
-    twins.wait_bound("low");
+    pair.pods("low", "3", |_| json!({}));
+    pair.wait_bound("low");
     // A finalizer delays the victim's deletion.
     let hold = |finalizers: Value| {
-        for (twin, _) in TWINS {
-            let path = format!("/api/v1/namespaces/default/pods/low-{twin}");
+        for (side, _) in SIDES {
+            let path = format!("/api/v1/namespaces/default/pods/low-{side}");
             let patch = json!({"metadata": {"finalizers": finalizers}});
-            twins.cluster.send("PATCH", &path, "application/merge-patch+json", &patch).unwrap();
+            pair.cluster.send("PATCH", &path, "application/merge-patch+json", &patch).unwrap();
         }
     };
     hold(json!(["example.com/hold"]));
-    twins.pods("high", "3", |_| json!({"priorityClassName": "high"}));
-    twins.wait("is nominated", "high", |pod| pod["status"].get("nominatedNodeName").is_some());
-    twins.wait("is being deleted", "low", |pod| pod["metadata"].get("deletionTimestamp").is_some());
-    twins.same("high");
-    twins.same("low");
-    assert_eq!(twins.pod("high", "ours")["status"]["nominatedNodeName"], "n-ours");
+    pair.pods("high", "3", |_| json!({"priorityClassName": "high"}));
+    pair.wait("is nominated", "high", |pod| pod["status"].get("nominatedNodeName").is_some());
+    pair.wait("is being deleted", "low", |pod| pod["metadata"].get("deletionTimestamp").is_some());
+    pair.same("high");
+    pair.same("low");
+    assert_eq!(pair.pod("high", "ours")["status"]["nominatedNodeName"], "n-ours");
     hold(Value::Null);
-    twins.wait_bound("high");
+    pair.wait_bound("high");
     // Deleting the first victim also requeues the other preemptor, which may make one more attempt before its
     // own victim is gone.
-    let status = |twin| common(&status_of(&twins.pod("high", twin)), twin);
+    let status = |side| common(&status_of(&pair.pod("high", side)), side);
     assert_eq!(status("ours"), status("real"));
-    twins.end();
+    pair.end();
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn volume_binding_and_provisioning_match_kube_scheduler() {
-    let twins = Twins::start();
-    let cluster = &twins.cluster;
+    let pair = SchedulerPair::start();
+    let cluster = &pair.cluster;
     for (name, provisioner) in [("local", "kubernetes.io/no-provisioner"), ("made", "example.com/made")] {
         cluster.create(
             "storageclasses",
@@ -162,18 +162,18 @@ fn volume_binding_and_provisioning_match_kube_scheduler() {
             }),
         );
     }
-    for (twin, _) in TWINS {
+    for (side, _) in SIDES {
         cluster.create(
             "persistentvolumes",
-            volume(&format!("local-{twin}"), "local", &format!("n-{twin}"), None),
+            volume(&format!("local-{side}"), "local", &format!("n-{side}"), None),
         );
-        cluster.make_available(&format!("local-{twin}"));
+        cluster.make_available(&format!("local-{side}"));
         for class in ["local", "made"] {
             cluster.create(
                 "persistentvolumeclaims",
                 json!({
                     "apiVersion": "v1", "kind": "PersistentVolumeClaim",
-                    "metadata": {"name": format!("{class}-{twin}"), "namespace": "default"},
+                    "metadata": {"name": format!("{class}-{side}"), "namespace": "default"},
                     "spec": {
                         "accessModes": ["ReadWriteOnce"], "storageClassName": class,
                         "resources": {"requests": {"storage": "1Gi"}},
@@ -183,17 +183,17 @@ fn volume_binding_and_provisioning_match_kube_scheduler() {
         }
     }
     for class in ["local", "made"] {
-        twins.pods(class, "10m", |twin| {
-            json!({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": format!("{class}-{twin}")}}]})
+        pair.pods(class, "10m", |side| {
+            json!({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": format!("{class}-{side}")}}]})
         });
     }
-    twins.pods(
+    pair.pods(
         "lacks",
         "10m",
         |_| json!({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "nowhere"}}]}),
     );
-    twins.wait("is reported", "lacks", |pod| !pod["status"]["conditions"].is_null());
-    twins.same("lacks");
+    pair.wait("is reported", "lacks", |pod| !pod["status"]["conditions"].is_null());
+    pair.same("lacks");
     let volume_of = |name: &str| {
         let volumes = cluster.list("v1", "PersistentVolume", "persistentvolumes", None);
         volumes.into_iter().find(|volume| volume["metadata"]["name"] == name).unwrap()
@@ -202,27 +202,27 @@ fn volume_binding_and_provisioning_match_kube_scheduler() {
         let claims = cluster.list("v1", "PersistentVolumeClaim", "persistentvolumeclaims", Some("default"));
         claims.into_iter().find(|claim| claim["metadata"]["name"] == name).unwrap()
     };
-    for (twin, _) in TWINS {
-        let name = format!("local-{twin}");
+    for (side, _) in SIDES {
+        let name = format!("local-{side}");
         wait_for("the volume is kept", || volume_of(&name)["spec"].get("claimRef").is_some());
-        let name = format!("made-{twin}");
+        let name = format!("made-{side}");
         let key = "volume.kubernetes.io/selected-node";
         wait_for("the volume is asked for", || claim_of(&name)["metadata"]["annotations"].get(key).is_some());
     }
-    let left = |twin: &str| {
-        let (local, made) = (format!("local-{twin}"), format!("made-{twin}"));
-        common(&json!([volume_of(&local), claim_of(&local), claim_of(&made)]), twin)
+    let left = |side: &str| {
+        let (local, made) = (format!("local-{side}"), format!("made-{side}"));
+        common(&json!([volume_of(&local), claim_of(&local), claim_of(&made)]), side)
     };
     assert_eq!(left("ours"), left("real"));
     // Simulate the PV controller.
-    for (twin, _) in TWINS {
-        let claim = claim_of(&format!("made-{twin}"));
+    for (side, _) in SIDES {
+        let claim = claim_of(&format!("made-{side}"));
         cluster.create(
             "persistentvolumes",
-            volume(&format!("made-{twin}"), "made", &format!("n-{twin}"), Some(&claim)),
+            volume(&format!("made-{side}"), "made", &format!("n-{side}"), Some(&claim)),
         );
         for class in ["local", "made"] {
-            let name = format!("{class}-{twin}");
+            let name = format!("{class}-{side}");
             let mut claim = claim_of(&name);
             claim["spec"]["volumeName"] = json!(name);
             claim["metadata"]["annotations"]["pv.kubernetes.io/bind-completed"] = json!("yes");
@@ -235,11 +235,11 @@ fn volume_binding_and_provisioning_match_kube_scheduler() {
         }
     }
     for class in ["local", "made"] {
-        twins.wait_bound(class);
-        twins.same(class);
+        pair.wait_bound(class);
+        pair.same(class);
     }
     assert_eq!(left("ours"), left("real"));
-    twins.end();
+    pair.end();
 }
 
 fn volume(name: &str, class: &str, node: &str, claim: Option<&Value>) -> Value {
@@ -266,10 +266,10 @@ fn volume(name: &str, class: &str, node: &str, claim: Option<&Value>) -> Value {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn device_allocation_and_reservation_match_kube_scheduler() {
-    let twins = Twins::start();
-    let cluster = &twins.cluster;
-    for (twin, _) in TWINS {
-        let (node, class) = (format!("n-{twin}"), format!("gpu-{twin}"));
+    let pair = SchedulerPair::start();
+    let cluster = &pair.cluster;
+    for (side, _) in SIDES {
+        let (node, class) = (format!("n-{side}"), format!("gpu-{side}"));
         cluster.create(
             "resourceslices",
             json!({
@@ -296,7 +296,7 @@ fn device_allocation_and_reservation_match_kube_scheduler() {
                 "resourceclaims",
                 json!({
                     "apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaim",
-                    "metadata": {"name": format!("{name}-{twin}"), "namespace": "default"},
+                    "metadata": {"name": format!("{name}-{side}"), "namespace": "default"},
                     "spec": {"devices": {"requests": [
                         {"name": "r", "exactly": {"deviceClassName": class, "count": count}},
                     ]}},
@@ -305,34 +305,34 @@ fn device_allocation_and_reservation_match_kube_scheduler() {
         }
     }
     for name in ["one", "many"] {
-        twins.pods(
+        pair.pods(
             name,
             "10m",
-            |twin| json!({"resourceClaims": [{"name": "r", "resourceClaimName": format!("{name}-{twin}")}]}),
+            |side| json!({"resourceClaims": [{"name": "r", "resourceClaimName": format!("{name}-{side}")}]}),
         );
     }
-    twins.pods("extended", "10m", |twin| {
-        let device = json!({format!("example.com/gpu-{twin}"): "1"});
+    pair.pods("extended", "10m", |side| {
+        let device = json!({format!("example.com/gpu-{side}"): "1"});
         json!({"containers": [{"name": "c", "image": "x", "resources": {"requests": device, "limits": device}}]})
     });
     for name in ["one", "extended"] {
-        twins.wait_bound(name);
+        pair.wait_bound(name);
     }
-    twins.wait("is reported", "many", |pod| !pod["status"]["conditions"].is_null());
+    pair.wait("is reported", "many", |pod| !pod["status"]["conditions"].is_null());
     for name in ["many", "one"] {
-        twins.same(name);
+        pair.same(name);
     }
-    let claims = |twin: &str| {
+    let claims = |side: &str| {
         let mut claims: Vec<Value> = cluster
             .list("resource.k8s.io/v1", "ResourceClaim", "resourceclaims", Some("default"))
             .into_iter()
-            .filter(|claim| claim["metadata"]["name"].as_str().unwrap().contains(&format!("-{twin}")))
+            .filter(|claim| claim["metadata"]["name"].as_str().unwrap().contains(&format!("-{side}")))
             .map(|mut claim| {
                 // Ignore server-generated names.
                 if claim["metadata"].get("generateName").is_some() {
                     claim["metadata"]["name"] = Value::Null;
                 }
-                common(&claim, twin)
+                common(&claim, side)
             })
             .collect();
         claims.sort_by_key(|claim| claim["metadata"]["name"].to_string());
@@ -343,5 +343,5 @@ fn device_allocation_and_reservation_match_kube_scheduler() {
     // The two devices are interchangeable.
     let text = |claims: &[Value]| json!(claims).to_string().replace("\"d1\"", "\"d0\"");
     assert_eq!(text(&ours), text(&real));
-    twins.end();
+    pair.end();
 }

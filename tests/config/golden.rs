@@ -13,25 +13,25 @@ use super::{Files, catalog, documents, packed, unpacked};
 fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
     let directory = std::env::var_os("SCHEDSCOPE_GOLDEN");
     if let Some(directory) = directory {
-        let files =
-            unpacked(directory.as_ref()).expect("SCHEDSCOPE_GOLDEN has no configurations with answers");
+        let files = unpacked(directory.as_ref())
+            .expect("SCHEDSCOPE_GOLDEN has no configurations with golden results");
         let tally = compare_all(&files);
-        println!("{} accepted, {} refused", tally.accepted, tally.refused);
+        println!("{} accepted, {} rejected", tally.accepted, tally.rejected);
         assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
         return;
     }
     for (name, count) in [("generated.tar.zst", 100), ("odd.tar.zst", 292), ("mixed.tar.zst", 200)] {
         let tally = compare_all(&packed(name));
-        println!("{name}: {} accepted, {} refused", tally.accepted, tally.refused);
+        println!("{name}: {} accepted, {} rejected", tally.accepted, tally.rejected);
         assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
-        assert!(tally.accepted + tally.refused >= count, "{name}: {}", tally.accepted + tally.refused);
+        assert!(tally.accepted + tally.rejected >= count, "{name}: {}", tally.accepted + tally.rejected);
     }
 }
 
 #[derive(Default)]
 struct Tally {
     accepted: usize,
-    refused: usize,
+    rejected: usize,
     mismatches: Vec<String>,
 }
 
@@ -40,44 +40,44 @@ fn compare_all(files: &Files) -> Tally {
     for (file, text) in files {
         let Some((name, "yaml" | "json")) = file.rsplit_once('.') else { continue };
         let gates = files.get(&format!("{name}.gates")).map_or("", |gates| gates.trim());
-        let ours = answer(file, text, gates);
+        let ours = load(file, text, gates);
         let result = match (files.get(&format!("{name}.out")), files.get(&format!("{name}.err"))) {
             (Some(expected), None) => accepted(&ours, expected),
-            (None, Some(expected)) => refused(&ours, expected),
-            _ => Err("there must be one answer".to_owned()),
+            (None, Some(expected)) => rejected(&ours, expected),
+            _ => Err("expected exactly one of .out and .err".to_owned()),
         };
         match (result, ours) {
-            (Ok(()), Answer::Accepted(_)) => tally.accepted += 1,
-            (Ok(()), _) => tally.refused += 1,
+            (Ok(()), LoadResult::Accepted(_)) => tally.accepted += 1,
+            (Ok(()), _) => tally.rejected += 1,
             (Err(reason), _) => tally.mismatches.push(format!("{file} ({gates}): {reason}")),
         }
     }
     tally
 }
 
-enum Answer {
+enum LoadResult {
     Accepted(String),
     Gates(GateErrors),
-    Refused(Diagnostics),
+    Rejected(Diagnostics),
 }
 
-fn answer(source: &str, text: &str, gates: &str) -> Answer {
+fn load(source: &str, text: &str, gates: &str) -> LoadResult {
     let gates = match FeatureGates::parse(gates) {
         Ok(gates) => gates,
-        Err(errors) => return Answer::Gates(errors),
+        Err(errors) => return LoadResult::Gates(errors),
     };
     let catalog = catalog();
     match SchedulerConfig::read(text, ReadOptions { source, gates: &gates, catalog: &catalog }) {
-        Ok(config) => Answer::Accepted(view::yaml(&config).expect("YAML output")),
-        Err(diagnostics) => Answer::Refused(diagnostics),
+        Ok(config) => LoadResult::Accepted(view::yaml(&config).expect("YAML output")),
+        Err(diagnostics) => LoadResult::Rejected(diagnostics),
     }
 }
 
-fn accepted(ours: &Answer, expected: &str) -> Result<(), String> {
+fn accepted(ours: &LoadResult, expected: &str) -> Result<(), String> {
     let ours = match ours {
-        Answer::Accepted(ours) => ours,
-        Answer::Gates(errors) => return Err(format!("refused: {errors}")),
-        Answer::Refused(diagnostics) => return Err(format!("refused: {diagnostics}")),
+        LoadResult::Accepted(ours) => ours,
+        LoadResult::Gates(errors) => return Err(format!("rejected: {errors}")),
+        LoadResult::Rejected(diagnostics) => return Err(format!("rejected: {diagnostics}")),
     };
     if documents(ours)? == documents(expected)? {
         return Ok(());
@@ -88,16 +88,16 @@ fn accepted(ours: &Answer, expected: &str) -> Result<(), String> {
     Err(format!("line {}:\n{}\n--- expected\n{}", line + 1, around(ours), around(expected)))
 }
 
-fn refused(ours: &Answer, expected: &str) -> Result<(), String> {
+fn rejected(ours: &LoadResult, expected: &str) -> Result<(), String> {
     let expected = expected.trim_start_matches("oracle: ");
     let expected = expected.strip_suffix('\n').unwrap_or(expected);
     let diagnostics = match ours {
-        Answer::Accepted(_) => return Err(format!("accepted; expected: {expected}")),
-        Answer::Gates(errors) => {
+        LoadResult::Accepted(_) => return Err(format!("accepted; expected: {expected}")),
+        LoadResult::Gates(errors) => {
             let texts = errors.0.iter().map(ToString::to_string).collect();
             return same_set(texts, expected);
         }
-        Answer::Refused(diagnostics) => diagnostics,
+        LoadResult::Rejected(diagnostics) => diagnostics,
     };
     let texts: Vec<String> = diagnostics.list.iter().map(|diagnostic| diagnostic.text.clone()).collect();
     let step = diagnostics.list.first().map(|diagnostic| diagnostic.step);
