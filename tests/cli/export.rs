@@ -41,7 +41,7 @@ fn recording_exports_as_asciicast_markdown_and_svg() {
 #[test]
 fn failed_export_reports_an_error_and_leaves_no_file() {
     let dir = recorded();
-    let refused = |args: &[&str], code: i32, words: &str| {
+    let assert_fails = |args: &[&str], code: i32, words: &str| {
         let mut all = vec!["export"];
         all.extend(args);
         all.extend(["-o", "out"]);
@@ -50,18 +50,18 @@ fn failed_export_reports_an_error_and_leaves_no_file() {
         assert!(done.stderr.contains(words), "{args:?}: {done:?}");
         assert!(!dir.path().join("out").exists(), "{args:?}");
     };
-    refused(&["a.rec", "--cast", "--to", "marker:x"], 2, "has no marker \"x\": it has no markers");
-    refused(&["a.rec", "--cast", "--size", "20x5"], 2, "--size: \"20x5\" is not a size such as 120x36");
-    refused(&["a.rec", "--svg", "--at", "soon"], 2, "--at: \"soon\" is not a duration");
-    refused(&["a.rec", "--svg", "--theme", "pink"], 2, "unknown theme \"pink\"");
-    refused(&["a.rec"], 2, "<--cast|--markdown|--svg>");
-    refused(&["a.rec", "--cast", "--svg"], 2, "cannot be used with");
-    refused(&["shop.yaml", "--cast"], 2, "it is not a recording");
+    assert_fails(&["a.rec", "--cast", "--to", "marker:x"], 2, "has no marker \"x\": it has no markers");
+    assert_fails(&["a.rec", "--cast", "--size", "20x5"], 2, "--size: \"20x5\" is not a size such as 120x36");
+    assert_fails(&["a.rec", "--svg", "--at", "soon"], 2, "--at: \"soon\" is not a duration");
+    assert_fails(&["a.rec", "--svg", "--theme", "pink"], 2, "unknown theme \"pink\"");
+    assert_fails(&["a.rec"], 2, "<--cast|--markdown|--svg>");
+    assert_fails(&["a.rec", "--cast", "--svg"], 2, "cannot be used with");
+    assert_fails(&["shop.yaml", "--cast"], 2, "it is not a recording");
     let mut bytes = fs::read(dir.path().join("a.rec")).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     dir.write("damaged.rec", &bytes);
-    refused(&["damaged.rec", "--markdown"], 4, "is damaged");
+    assert_fails(&["damaged.rec", "--markdown"], 4, "is damaged");
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn every_command_runs_as_written() {
     assert!(examples.len() >= 4, "{examples:?}");
     let dir = dir();
     for Example { command, output } in &examples {
-        let terminal = pty::TestDir::of(Path::new("sh"), &["-c", &shell(&dir, command)]).start();
+        let terminal = pty::PtyCommand::with_program(Path::new("sh"), &["-c", &shell(&dir, command)]).start();
         let is_over = |terminal: &pty::Terminal| terminal.text().contains("<exit ");
         terminal
             .wait_until("a console or an end", || terminal.screen().alternate_screen() || is_over(&terminal));

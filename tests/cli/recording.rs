@@ -100,7 +100,7 @@ fn redacted_recording_passes_replay_check() {
     assert_eq!(again.code, 2, "{again:?}");
     let none = dir.run(&["redact", "shop.yaml", "d.rec"]);
     assert_eq!(none.code, 2, "{none:?}");
-    assert!(!dir.path().join("d.rec").exists(), "nothing is left of what failed");
+    assert!(!dir.path().join("d.rec").exists(), "a failed redaction leaves no file");
 }
 
 #[test]

@@ -159,7 +159,7 @@ fn client_ca_file_authenticates_clients_and_is_reloaded() {
     wait_for("the other authority counts", || of(&other) == 200 && of(&reader) == 401);
     // An invalid CA file is logged, and the previous CA stays in use.
     std::fs::write(&file, "nonsense").unwrap();
-    wait_for("it is reported", || served.log().contains("Unable to load new content"));
+    wait_for("the reload failure is logged", || served.log().contains("Unable to load new content"));
     assert_eq!((of(&other), of(&reader)), (200, 401));
     let (_, metrics) = send_request(&cluster, &served, Some(&other), &[], None).unwrap();
     let line = "workqueue_retries_total{name=\"DynamicCABundle-client-ca-bundle\"} ";
@@ -233,7 +233,7 @@ fn serving_certificate_is_generated_in_cert_dir_and_reloaded() {
     let second = directory.path().join("second.crt");
     std::fs::write(&second, new.cert.pem()).unwrap();
     std::fs::copy(&second, &cert).unwrap();
-    wait_for("it is reported", || served.log().contains("Unable to load new content"));
+    wait_for("the reload failure is logged", || served.log().contains("Unable to load new content"));
     assert!(shows(&first) && !shows(&second));
     std::fs::write(&key, new.signing_key.serialize_pem()).unwrap();
     wait_for("the new one is shown", || shows(&second));

@@ -94,10 +94,10 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     one_cycle(&mut terminal);
     terminal.wait_text("1 bind pending, ");
     terminal.send("C").wait_text("bind? 1 of 1").wait_text("matrix");
-    assert_eq!(bound(&cluster), 1, "nothing is bound before the answer");
+    assert_eq!(bound(&cluster), 1, "nothing is bound before the confirmation");
     terminal.send("n").wait_gone("bind? 1 of 1");
     let last = ["one", "two"].into_iter().find(|pod| node_of(&cluster, pod).is_none()).unwrap();
-    wait_for("the pod tells why", || {
+    wait_for("the pod condition reports the rejection", || {
         cluster.pod(last).unwrap()["status"]["conditions"]
             .to_string()
             .contains("the binding to n0 was rejected by the operator")
@@ -108,7 +108,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.wait_text("1 bind pending, ");
     terminal.send("C").wait_text("bind? 1 of 1");
     terminal.send("y").wait_gone("bind? 1 of 1");
-    wait_for("it is bound after yes", || node_of(&cluster, last).is_some());
+    wait_for("the confirmed pod is bound", || node_of(&cluster, last).is_some());
 
     // Pods are bound only while the session is running.
     terminal.send("Y").wait_gone("confirm binds");
@@ -145,6 +145,6 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert!(n_of("create", "pods/binding", "withheld") >= 2, "{lines:#?}");
     let confirmed: Vec<&Value> = lines.iter().filter(|line| line["resource"] == "pods/binding").collect();
     let n_confirmed = confirmed.iter().filter(|line| line["confirmedBy"].is_string()).count();
-    assert_eq!(n_confirmed, 2, "the declined and the confirmed one name who said so");
+    assert_eq!(n_confirmed, 2, "the declined and the confirmed binding record the user");
     assert!(lines.iter().all(|line| line["context"] == "test"));
 }

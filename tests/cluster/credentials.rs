@@ -53,7 +53,7 @@ fn exec_plugin_prompts_before_console_opens_and_never_writes_to_screen() {
     terminal.send("sesame\r").wait_text("observes only");
     assert_eq!(invocations(directory.path()), ["asks sesame"]);
     // Requests, such as the lookup of other schedulers, still succeed after the token has expired.
-    wait_for("it is asked again", || {
+    wait_for("the plugin runs again", || {
         terminal.send("A").wait_text("reported by the API server");
         terminal.escape().wait_gone("reported by the API server");
         assert!(!terminal.text().contains("noise"), "{}", terminal.text());

@@ -98,10 +98,7 @@ fn throttled_request_is_retried_after_retry_after() {
         let start = Instant::now();
         fixture.pod(name, "10m");
         fixture.wait_for_successful_bind(name);
-        assert!(
-            start.elapsed() >= Duration::from_secs(2),
-            "{name}: the server asked for two pauses of a second"
-        );
+        assert!(start.elapsed() >= Duration::from_secs(2), "{name}: two Retry-After delays of one second");
         assert_eq!(fixture.binds(name), (1, 3), "{name}");
         assert_eq!(fixture.events(name, "FailedScheduling"), 0, "{name}: the attempt has not failed");
     }
@@ -180,7 +177,7 @@ fn watch_relists_after_410_and_applies_missed_changes() {
         .count();
     assert_eq!(gone, 1, "the watch received 410");
     assert_eq!(fixture.binds("second").0, 1);
-    assert_eq!(fixture.binds("first"), (1, 1), "nothing is bound that is gone");
+    assert_eq!(fixture.binds("first"), (1, 1), "a deleted pod is not bound");
     fixture.end();
 }
 
@@ -199,13 +196,13 @@ fn status_patch_is_never_applied_after_binding() {
     let is_status_patched = || !fixture.proxy.exchanges("PATCH", "/pods/second/status").is_empty();
     wait_for("there is no room", || fixture.events("second", "FailedScheduling") > 0);
     fixture.proxy.wait_until_held();
-    assert!(!is_status_patched(), "what is said of it is held");
+    assert!(!is_status_patched(), "the status patch is delayed");
     fixture.cluster.delete_pod("first");
     fixture.wait_for_earlier_retries();
     assert_eq!(fixture.binds("second"), (0, 0), "the binding waits for the status patch");
     fixture.proxy.release();
     fixture.wait_for_successful_bind("second");
-    wait_for("what is said of it is written", is_status_patched);
+    wait_for("the status is patched", is_status_patched);
     let status = fixture.cluster.pod("second").unwrap()["status"].clone();
     let conditions = status["conditions"].as_array().unwrap();
     let scheduled = conditions.iter().find(|condition| condition["type"] == "PodScheduled").unwrap();
@@ -275,10 +272,10 @@ fn pod_bound_first_by_another_scheduler_stays_on_its_node() {
     let path = "/api/v1/namespaces/default/pods/wanted/binding";
     fixture.cluster.send("POST", path, "application/json", &binding_to("wanted", "n1")).unwrap();
     fixture.proxy.release();
-    wait_for("ours is answered", || fixture.binds("wanted").1 == 1);
+    wait_for("our binding gets a response", || fixture.binds("wanted").1 == 1);
     fixture.wait_for_earlier_retries();
     assert_eq!(fixture.proxy.exchanges("POST", &binding("wanted"))[0].status, 409);
-    assert_eq!(fixture.binds("wanted"), (0, 1), "it is not tried again");
+    assert_eq!(fixture.binds("wanted"), (0, 1), "the binding is not retried");
     assert_eq!(fixture.node_of("wanted").as_deref(), Some("n1"));
     // The pod is accounted to its actual node, not to the assumed one.
     fixture.pod("next", "3");

@@ -97,7 +97,9 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     let before = objects(&cluster);
 
     session.send(RunCommand::Pause);
-    until(&session, "it is paused", |view| view.run_state == RunState::Paused && view.fork_view.is_none());
+    until(&session, "the session is paused", |view| {
+        view.run_state == RunState::Paused && view.fork_view.is_none()
+    });
     session.send(NavigateCommand::Back(BackTo::Cycle));
     let past =
         until(&session, "the past is shown", |view| matches!(view.fork_view, Some(ForkView::Past { .. })));
@@ -154,7 +156,9 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     let cluster = ControlPlane::start(Options::default());
     cluster.create_node("n0", "z0");
     let (session, thread) = session(&cluster);
-    until(&session, "it has started", |view| view.live.as_ref().is_some_and(|live| live.has_started));
+    until(&session, "the session has started", |view| {
+        view.live.as_ref().is_some_and(|live| live.has_started)
+    });
     let condition = Condition::parse("pod == stop && point == Score").unwrap();
     session.send(Command::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
     session.send(Command::Live(LiveCommand::Arm));
@@ -164,7 +168,7 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     cluster.create_node("n1", "z0");
     cluster.create_pod("stop", "ours", "1");
     cluster.create_pod("behind", "ours", "1");
-    let view = until(&session, "it has stopped", |view| view.debug.stopped.is_some());
+    let view = until(&session, "the breakpoint is hit", |view| view.debug.stopped.is_some());
     assert_eq!(view.run_state, RunState::Paused);
     // The queue fills up while paused, and rewinding still works.
     until(&session, "the queue fills", |view| view.scheduler.counts.active >= 1);
@@ -183,7 +187,7 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("live.rec");
     session.send(RecordCommand::Start(RecordTo::File(path.clone())));
-    until(&session, "it is recorded", |view| view.recorder.is_some());
+    until(&session, "the recording has started", |view| view.recorder.is_some());
     session.send(RunCommand::Continue);
     wait_for("both are bound", || node_of("stop").is_some() && node_of("behind").is_some());
     session.send(RecordCommand::Stop);

@@ -207,7 +207,9 @@ fn volume_binding_and_provisioning_match_kube_scheduler() {
         wait_for("the volume is kept", || volume_of(&name)["spec"].get("claimRef").is_some());
         let name = format!("made-{side}");
         let key = "volume.kubernetes.io/selected-node";
-        wait_for("the volume is asked for", || claim_of(&name)["metadata"]["annotations"].get(key).is_some());
+        wait_for("provisioning is requested", || {
+            claim_of(&name)["metadata"]["annotations"].get(key).is_some()
+        });
     }
     let left = |side: &str| {
         let (local, made) = (format!("local-{side}"), format!("made-{side}"));

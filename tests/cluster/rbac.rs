@@ -193,7 +193,7 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
     let output_lines = whole.end();
     assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
     let user = "system:serviceaccount:schedscope:schedscope-observe";
-    assert_eq!(used(&cluster, user), all.iter().cloned().collect(), "what was used, and what is allowed");
+    assert_eq!(used(&cluster, user), all.iter().cloned().collect(), "used and granted permissions");
 
     let resources: Vec<_> = resources.into_iter().enumerate().collect();
     for batch in resources.chunks(6) {
@@ -397,7 +397,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
         wait_for(what, || fixture.is_bound(what));
     }
     fixture.preempt();
-    wait_for("the important pod takes the place", || fixture.is_bound("high"));
+    wait_for("the preemptor is bound", || fixture.is_bound("high"));
     assert_eq!(cluster.pod(&fixture.name("low")), None);
     let series = || {
         cluster.list("events.k8s.io/v1", "Event", "events", Some("default")).iter().any(|event| {
@@ -405,16 +405,16 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
         })
     };
     let mut i = 0;
-    wait_for("the same is said again", || {
+    wait_for("the Event is repeated", || {
         i += 1;
         fixture.wake(i);
         series()
     });
-    wait_for("the volume is kept for the claim", || {
+    wait_for("the volume is reserved for the claim", || {
         let volumes = cluster.list("v1", "PersistentVolume", "persistentvolumes", None);
         volumes.iter().any(|volume| volume["spec"]["claimRef"]["name"] == fixture.name("local"))
     });
-    wait_for("a volume is asked for", || {
+    wait_for("provisioning is requested", || {
         let claims = cluster.list("v1", "PersistentVolumeClaim", "persistentvolumeclaims", Some("default"));
         claims.iter().any(|claim| {
             claim["metadata"]["name"] == fixture.name("made")
@@ -424,7 +424,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
     let user = "system:serviceaccount:schedscope:schedscope";
     let delete =
         Rule { group: "resource.k8s.io".into(), resource: "resourceclaims".into(), verb: "delete".into() };
-    wait_for("a claim is given up", || used(&cluster, user).contains(&delete));
+    wait_for("a claim is deleted", || used(&cluster, user).contains(&delete));
     let output_lines = program.end();
     assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
     let mut allowed: BTreeSet<Rule> = rules(&role("observe.yaml", "ClusterRole")).into_iter().collect();
@@ -432,7 +432,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
     allowed.extend(rules(&role("operate.yaml", "Role")));
     // The API server checks this permission itself when an object is written.
     allowed.retain(|rule| rule.resource != "resourceclaims/binding");
-    assert_eq!(used(&cluster, user), allowed, "what was used, and what is allowed");
+    assert_eq!(used(&cluster, user), allowed, "used and granted permissions");
 }
 
 #[test]
@@ -463,7 +463,7 @@ fn operate_mode_reports_each_missing_rule() {
     for (missing, fixture, program, _) in &mut running {
         match (&*missing.resource, &*missing.verb) {
             ("pods", "delete") => {
-                wait_for("it is bound", || fixture.is_bound("low"));
+                wait_for("the pod is bound", || fixture.is_bound("low"));
                 fixture.preempt();
             }
             ("events", "patch") => (0..4).for_each(|i| fixture.wake(i)),

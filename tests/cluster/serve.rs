@@ -76,7 +76,7 @@ fn serve_exits_when_the_lease_is_lost() {
         "--leader-elect-retry-period=1s",
     ];
     let mut served = ServeProcess::start(&cluster, &flags);
-    wait_for("it leads", || served.log().contains("Successfully acquired lease"));
+    wait_for("the lease is acquired", || served.log().contains("Successfully acquired lease"));
     cluster.stop();
     assert_eq!(served.wait(), Some(1));
     assert!(served.log().contains("\"Leaderelection lost\""), "{}", served.log());
@@ -102,7 +102,7 @@ fn consoles_attach_and_only_one_has_control() {
     viewer.send(":take\r").wait_text("in control");
     // Killing a console releases control.
     kill("KILL", viewer.pid());
-    wait_for("it is noticed", || served.log().matches("Console d").count() == 1);
+    wait_for("the disconnect is logged", || served.log().matches("Console d").count() == 1);
     operator.send(":take\r").wait_text("in control");
     assert_eq!(served.end(), Some(0), "{}", served.log());
     assert!(!socket.exists());

@@ -19,7 +19,7 @@ pub struct ServeProcess {
 }
 
 impl ServeProcess {
-    /// Starts the process with admin credentials and waits until it is ready.
+    /// Starts the process with admin credentials and waits until the scheduler is ready.
     pub fn start(cluster: &ControlPlane, more: &[&str]) -> Self {
         Self::launch(cluster, &cluster.kubeconfig(), None, more)
     }
@@ -58,7 +58,7 @@ impl ServeProcess {
             .spawn()
             .unwrap();
         let served = Self { child, port, socket, dir };
-        wait_for("it is ready", || served.status(cluster, "", "/readyz") == Some(200));
+        wait_for("the scheduler is ready", || served.status(cluster, "", "/readyz") == Some(200));
         served
     }
 

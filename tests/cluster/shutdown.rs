@@ -38,7 +38,7 @@ fn stalled_viewer_is_dropped_without_blocking_others() {
     // Real time: the write timeout must not fire early. A slow machine cannot fail a lower bound.
     let start = Instant::now();
     writeln!(stuck, "{}", serde_json::to_string(&hello).unwrap()).unwrap();
-    wait_for("it is in", || served.log().contains("Console attached"));
+    wait_for("the console is attached", || served.log().contains("Console attached"));
     // While the stalled viewer holds control, pods are still bound and other viewers can attach.
     cluster.create_pod("quick", "ours", "100m");
     wait_for("a pod is bound", || is_bound(&cluster, "quick"));
@@ -46,7 +46,7 @@ fn stalled_viewer_is_dropped_without_blocking_others() {
     let mut viewer = PtyCommand::new(&["attach", "--socket", path.to_str().unwrap()]).size(120, 36).start();
     viewer.wait_text("view only");
     let dropped = || served.log().contains("Console dropped");
-    wait_for("it is dropped", dropped);
+    wait_for("the console is dropped", dropped);
     assert!(start.elapsed() >= Duration::from_secs(8), "after {:?}", start.elapsed());
     assert!(served.log().contains("the console stopped reading frames"), "{}", served.log());
     viewer.send(":take\r").wait_text("in control");
@@ -92,7 +92,7 @@ fn second_signal_exits_immediately() {
         "--leader-elect-retry-period=1h",
     ];
     let mut served = ServeProcess::start_as(&cluster, proxy.kubeconfig(), &flags);
-    wait_for("it leads", || served.log().contains("Successfully acquired lease"));
+    wait_for("the lease is acquired", || served.log().contains("Successfully acquired lease"));
     proxy.fault("GET", &["/leases/kube-scheduler"], Fault::Held, 1);
     kill("TERM", served.pid());
     proxy.wait_until_held();

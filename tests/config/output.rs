@@ -18,7 +18,7 @@ fn read(body: &str) -> Result<SchedulerConfig, Diagnostics> {
 }
 
 fn rejected(body: &str) -> Diagnostics {
-    read(body).expect_err("it is wrong")
+    read(body).expect_err("an invalid configuration")
 }
 
 #[test]

@@ -387,7 +387,7 @@ proptest! {
             let n_binding = model.core.view().binding.len();
             prop_assert_eq!(model.core.in_flight_pods().len(), 0);
             prop_assert_eq!(model.core.n_in_flight_events(), 0);
-            prop_assert!(model.core.assumed_pods().count() <= n_binding, "assumed for ever");
+            prop_assert!(model.core.assumed_pods().count() <= n_binding, "a pod stays assumed");
         }
     }
 

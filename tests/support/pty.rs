@@ -3,7 +3,7 @@
 //! The program is started by a shell that outlives it, as in normal use. The kernel resets a terminal when
 //! its first process exits, so the shell is needed to check that the program itself restored the terminal.
 //! Every wait is for an observable condition and has a deadline.
-#![expect(clippy::disallowed_methods, reason = "a terminal outside of the program has a clock of its own")]
+#![expect(clippy::disallowed_methods, reason = "the terminal emulator uses real time")]
 
 use std::fmt::Write as _;
 use std::io::{Read, Write};
@@ -491,7 +491,7 @@ impl Terminal {
     pub fn assert_restored(&self) {
         self.assert_modes_restored();
         let text = self.text();
-        assert!(text.contains("before the program"), "what was on the screen is gone:\n{text}");
+        assert!(text.contains("before the program"), "the original screen was not restored:\n{text}");
     }
 
     /// Asserts only that the modes are restored. Use this after shrinking the terminal, which loses its
