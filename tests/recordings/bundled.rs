@@ -10,94 +10,94 @@ use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
 use schedscope::recording::{Compression, Header};
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::controllers::Controllers;
 use schedscope::sandbox::edit::Edit;
-use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
-use schedscope::session::stepper::Stepper;
-use schedscope::session::{Advance, SessionCommand};
+use schedscope::session::{Advance, Backend, NavigateCommand, RecordCommand, RunCommand, SandboxBackend};
 use schedscope::testkit::sandboxes::START;
 
-use super::player::stepper_on;
-use super::{Memory, checked};
+use super::player::open_replay;
+use super::{MemoryWriter, checked};
 
 /// A scripted session that is recorded with markers and notes.
-struct Story {
-    stepper: Stepper,
+struct Script {
+    backend: SandboxBackend,
     recorder: Recorder,
-    memory: Memory,
+    memory: MemoryWriter,
 }
 
-impl Story {
-    fn begin(name: &str, manifest: &str, gates: &str, is_grouping: bool) -> Self {
+impl Script {
+    fn start(name: &str, manifest: &str, gates: &str, is_grouping: bool) -> Self {
         let gates = FeatureGates::parse(gates).unwrap();
         let registry = in_tree_registry();
         let has_plugin = |name: &str| registry.contains(name);
         let config = SchedulerConfig::with_defaults(LoadOptions { gates: &gates, has_plugin: &has_plugin });
         let options = SchedulerOptions { gates, is_grouping, ..SchedulerOptions::default() };
         let header = Header::new(&config, &options, START, name).unwrap();
-        let memory = Memory::default();
+        let memory = MemoryWriter::default();
         let recorder_options =
             RecorderOptions { compression: Compression::Zstd, ..RecorderOptions::default() };
-        let (recorder, tap) = Recorder::start(Box::new(memory.clone()), &header, recorder_options).unwrap();
+        let (recorder, log) = Recorder::start(Box::new(memory.clone()), &header, recorder_options).unwrap();
         let sources = [Source { name: name.to_owned(), text: manifest.to_owned() }];
         let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
         let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
-        let simulator =
-            Simulator::recorded(profiles.into_values().collect(), options, api, START, Some(tap)).unwrap();
-        Self { stepper: Stepper::new(simulator.with_controllers(Controllers::new(1))), recorder, memory }
+        let sandbox =
+            Sandbox::recorded(profiles.into_values().collect(), options, api, START, Some(log)).unwrap();
+        Self { backend: SandboxBackend::new(sandbox.with_controllers(Controllers::new(1))), recorder, memory }
     }
 
-    fn tell(&mut self, name: &str, note: &str) -> &mut Self {
-        self.stepper.command(SessionCommand::Mark(name.to_owned()));
-        self.stepper.command(SessionCommand::Note(note.to_owned()));
+    /// Adds a marker with a note.
+    fn annotate(&mut self, name: &str, note: &str) -> &mut Self {
+        self.backend.command(RecordCommand::Mark(name.to_owned()));
+        self.backend.command(RecordCommand::Note(note.to_owned()));
         self
     }
 
     fn cycles(&mut self, n: usize) -> &mut Self {
         for _ in 0..n {
-            self.stepper.command(SessionCommand::StepCycle);
+            self.backend.command(RunCommand::StepCycle);
         }
         self
     }
 
     /// Advances time by `seconds`, running every cycle that becomes due.
     fn wait(&mut self, seconds: u64) -> &mut Self {
-        let until = self.stepper.simulator().now() + Duration::from_secs(seconds);
+        let until = self.backend.target().now() + Duration::from_secs(seconds);
         for round in 0.. {
-            assert!(round < 1_000, "it never comes to an end");
+            assert!(round < 1_000, "the sandbox does not become idle");
             for _ in 0..100 {
-                if self.stepper.simulator().can_step() {
-                    self.stepper.command(SessionCommand::StepCycle);
+                if self.backend.target().sandbox().unwrap().can_step() {
+                    self.backend.command(RunCommand::StepCycle);
                 }
             }
-            match self.stepper.simulator().next_timeout() {
+            match self.backend.target().next_timeout() {
                 Some((at, _)) if at <= until => {
-                    self.stepper.command(SessionCommand::Advance(Advance::ToNextTimeout))
+                    self.backend.command(RunCommand::Advance(Advance::ToNextTimeout))
                 }
                 _ => break,
             };
         }
-        let rest = until - self.stepper.simulator().now();
-        self.stepper.command(SessionCommand::Advance(Advance::By(rest)));
+        let rest = until - self.backend.target().now();
+        self.backend.command(RunCommand::Advance(Advance::By(rest)));
         self
     }
 
     fn apply(&mut self, text: &str) -> &mut Self {
-        let edit = Edit::Apply { source: "the story".to_owned(), text: text.to_owned() };
-        self.stepper.command(SessionCommand::Edit(edit));
+        let edit = Edit::Apply { source: "example".to_owned(), text: text.to_owned() };
+        self.backend.command(edit);
         self
     }
 
     fn delete(&mut self, name: &str) -> &mut Self {
-        self.stepper.command(SessionCommand::Edit(Edit::DeletePod(NamespacedName::new("default", name))));
+        self.backend.command(Edit::DeletePod(NamespacedName::new("default", name)));
         self
     }
 
-    fn end(mut self) -> Vec<u8> {
-        self.stepper.finish_recording("the story is told");
-        drop(self.stepper);
+    fn finish(mut self) -> Vec<u8> {
+        self.backend.finish_recording("end of the example");
+        drop(self.backend);
         self.recorder.finish().unwrap();
         self.memory.bytes()
     }
@@ -118,7 +118,7 @@ fn pod(name: &str, app: &str, cpu: &str, spec: &str) -> String {
     )
 }
 
-fn on(node: &str, priority: i32) -> String {
+fn running_on(node: &str, priority: i32) -> String {
     format!("nodeName: {node}, priority: {priority}, ")
 }
 
@@ -134,42 +134,46 @@ fn preemption_pdb() -> Vec<u8> {
         + &node("n-2", "4", "", "")
         + &node("n-3", "4", "", "")
         + &budget("db", 0)
-        + &pod("db-0", "db", "3", &on("n-1", 0))
-        + &pod("web-0", "web", "3", &on("n-2", 100))
-        + &pod("batch-0", "batch", "3", &on("n-3", 0))
+        + &pod("db-0", "db", "3", &running_on("n-1", 0))
+        + &pod("web-0", "web", "3", &running_on("n-2", 100))
+        + &pod("batch-0", "batch", "3", &running_on("n-3", 0))
         + &pod("critical-0", "critical", "3", "priority: 1000, ");
-    let mut story = Story::begin("preemption-pdb", &manifest, "", true);
-    story.tell(
+    let mut script = Script::start("preemption-pdb", &manifest, "", true);
+    script.annotate(
         "three full nodes",
-        "Each node has room for one pod of 3 cpu, and each has one. critical-0 has priority 1000 and fits nowhere. The \
-         budget of db allows no disruption.",
+        "Each node fits one pod that requests 3 CPUs, and each already runs one. critical-0 has priority \
+         1000 and fits on no node. The PodDisruptionBudget of db allows no disruptions.",
     );
-    story.cycles(1).tell(
-        "the choice",
-        "Any of the three could make room. Fewest broken budgets first: n-1 is out, as db-0 has no disruption to spare. \
-         Then the lowest priority among the victims: batch-0 (0) before web-0 (100). So batch-0 has to go, and critical-0 \
-         is nominated to n-3; it is not bound there yet.",
+    script.cycles(1).annotate(
+        "victim selected",
+        "All three nodes are preemption candidates. The first criterion is the fewest PodDisruptionBudget \
+         violations, which excludes n-1 (db-0). The next is the lowest victim priority: batch-0 (0) before \
+         web-0 (100). batch-0 is preempted, and critical-0 is nominated to n-3 but not yet bound.",
     );
-    story.wait(15).tell(
-        "the victim terminates",
-        "batch-0 has 30 s to end. Until then its cpu is taken, and the nomination keeps others from the place.",
+    script.wait(15).annotate(
+        "victim terminating",
+        "batch-0 has a grace period of 30 s. Its requests count until it is deleted, and the nomination \
+         reserves the capacity for critical-0.",
     );
-    story
-        .wait(20)
-        .tell("the place is free", "batch-0 is gone, which woke critical-0. It was bound to n-3 at once.");
-    story.apply(&pod("critical-1", "critical", "3", "priority: 1000, ")).cycles(1).tell(
-        "the next one",
-        "critical-1 comes. critical-0 has its own priority and is no victim. db-0 is still protected, so web-0 on n-2 has \
-         to go although its priority is higher than that of db-0.",
+    script.wait(20).annotate(
+        "preemptor bound",
+        "The deletion of batch-0 requeued critical-0, which was bound to n-3 immediately.",
     );
-    story.wait(40);
-    story.apply(&pod("critical-2", "critical", "3", "priority: 1000, ")).cycles(1).tell(
-        "a budget is broken",
-        "Only db-0 is left. A budget makes a node the last choice; it does not forbid it. db-0 is evicted, and its budget \
-         is broken.",
+    script.apply(&pod("critical-1", "critical", "3", "priority: 1000, ")).cycles(1).annotate(
+        "second preemption",
+        "critical-1 is created. critical-0 has the same priority, so it cannot be preempted. The budget \
+         still protects db-0, so web-0 on n-2 is preempted although it has a higher priority than db-0.",
     );
-    story.wait(40).tell("the end", "All three critical pods run, and nothing else does.");
-    story.end()
+    script.wait(40);
+    script.apply(&pod("critical-2", "critical", "3", "priority: 1000, ")).cycles(1).annotate(
+        "budget violated",
+        "db-0 is the only possible victim. Preemption avoids violating a PodDisruptionBudget, but does not \
+         guarantee it: db-0 is preempted, and its budget is violated.",
+    );
+    script
+        .wait(40)
+        .annotate("final state", "The three critical pods are running, and all other pods were preempted.");
+    script.finish()
 }
 
 fn spread_volumes() -> Vec<u8> {
@@ -187,35 +191,37 @@ fn spread_volumes() -> Vec<u8> {
     let manifest = node("a-1", "8", &zone("a"), "")
         + &node("b-1", "8", &zone("b"), "")
         + volume
-        + &pod("web-0", "web", "1", &on("a-1", 0))
-        + &pod("web-1", "web", "1", &on("a-1", 0))
+        + &pod("web-0", "web", "1", &running_on("a-1", 0))
+        + &pod("web-1", "web", "1", &running_on("a-1", 0))
         + &pod("web-2", "web", "1", &with_volume);
-    let mut story = Story::begin("spread-volumes", &manifest, "", true);
-    story.tell(
-        "two rules",
-        "web-2 may not make the zones differ by more than one pod; zone a has two, zone b none. But its disk is in zone a.",
+    let mut script = Script::start("spread-volumes", &manifest, "", true);
+    script.annotate(
+        "two constraints",
+        "web-2 has a topology spread constraint with maxSkew 1. Zone a has two matching pods and zone b has \
+         none, but the volume of web-2 is in zone a.",
     );
-    story.cycles(1).tell(
+    script.cycles(1).annotate(
         "no node satisfies both",
-        "a-1: PodTopologySpread says no, as it would be 3 to 0. b-1: VolumeBinding says no, as a disk of zone a cannot be \
-         attached there. Both nodes have plenty of room; no larger node would help.",
+        "PodTopologySpread rejects a-1, because the zones would have 3 and 0 pods. VolumeBinding rejects \
+         b-1, because the volume is in zone a. Both nodes have enough free capacity, so a larger node would \
+         not help.",
     );
-    story.apply(&pod("web-3", "web", "1", spread)).cycles(1).tell(
-        "one more in b",
-        "web-3 has no disk and goes to b. That wakes web-2, since a pod that counts was added; yet 3 to 1 is still too far \
-         apart.",
+    script.apply(&pod("web-3", "web", "1", spread)).cycles(1).annotate(
+        "first pod in zone b",
+        "web-3 has no volume and is bound in zone b. The new matching pod requeues web-2, but 3 and 1 pods \
+         would still exceed maxSkew.",
     );
-    story.wait(5);
-    story
+    script.wait(5);
+    script
         .apply(&pod("web-4", "web", "1", spread))
         .cycles(1)
-        .tell("and another", "web-4 goes to b, too: 2 to 2.");
-    story.wait(15).tell(
-        "now it fits",
-        "With web-2 it is 3 to 2, one apart. It was bound to a-1, where its disk is. Pods without disks made room for \
-         the one with a disk.",
+        .annotate("second pod in zone b", "web-4 is also bound in zone b. Each zone now has 2 pods.");
+    script.wait(15).annotate(
+        "web-2 bound",
+        "With web-2 the zones have 3 and 2 pods, a skew of 1. It was bound to a-1, in the zone of its \
+         volume. The pods without volumes made this possible by reducing the skew.",
     );
-    story.end()
+    script.finish()
 }
 
 fn flush_only() -> Vec<u8> {
@@ -225,34 +231,36 @@ fn flush_only() -> Vec<u8> {
     let manifest = node("n-1", "4", "", tainted)
         + &node("n-2", "4", "", "")
         + &node("n-3", "4", "", "")
-        + &pod("cache-0", "cache", "1", &on("n-1", 0))
+        + &pod("cache-0", "cache", "1", &running_on("n-1", 0))
         + &pod("cache-1", "cache", "1", affinity);
-    let mut story = Story::begin("flush-only", &manifest, "", true);
-    story.tell(
-        "beside its peer",
-        "cache-1 must run on the node of another cache pod. The only one is cache-0 on n-1, and n-1 takes nobody any more.",
+    let mut script = Script::start("flush-only", &manifest, "", true);
+    script.annotate(
+        "affinity rule",
+        "cache-1 has a required pod affinity to other cache pods. The only one is cache-0 on n-1, which has \
+         a NoSchedule taint.",
     );
-    story.cycles(1).tell(
+    script.cycles(1).annotate(
         "rejected",
-        "n-1 has a taint; on n-2 and n-3 there is no peer. cache-1 waits among the unschedulable pods for an event that \
-         would help.",
+        "n-1 has an untolerated taint, and n-2 and n-3 have no matching pod. cache-1 stays among the \
+         unschedulable pods until an event requeues it.",
     );
-    story.delete("cache-0");
-    story.wait(60).tell(
-        "the peer is gone, and nobody says so",
-        "Without any peer cache-1 would be the first of its kind, and the first may go anywhere. But when a pod is deleted \
-         InterPodAffinity asks about anti-affinity alone: nothing wakes cache-1. It would fit now, and stays where it is.",
+    script.delete("cache-0");
+    script.wait(60).annotate(
+        "cache-0 deleted, no requeue",
+        "No other pod matches now, and a pod that matches its own affinity term may then run on any node. \
+         But the queueing hint of InterPodAffinity checks only anti-affinity when a pod is deleted. cache-1 \
+         would fit, but is not requeued.",
     );
-    story.wait(180).tell(
-        "still waiting",
-        "Four minutes later nothing has changed. Whoever looks at the events sees only the first rejection.",
+    script.wait(180).annotate(
+        "still pending",
+        "Four minutes later, cache-1 is still pending. Its Events show only the first rejection.",
     );
-    story.wait(120).tell(
-        "the flush",
-        "Pods that have waited longer than five minutes are tried again, whatever happened. Every 30 s somebody looks. \
-         That has woken cache-1, and it was bound in the same second.",
+    script.wait(120).annotate(
+        "periodic flush",
+        "Every 30 s, the queue requeues all pods that have been unschedulable for more than five minutes. \
+         This flush requeued cache-1, which was bound in the same second.",
     );
-    story.end()
+    script.finish()
 }
 
 fn gang_permit() -> Vec<u8> {
@@ -262,77 +270,85 @@ fn gang_permit() -> Vec<u8> {
              spec: {{schedulingPolicy: {{gang: {{minCount: {n}}}}}}}\n---\n"
         )
     };
-    let member = |name: &str, of: &str, cpu: &str| {
-        pod(name, of, cpu, &format!("schedulingGroup: {{podGroupName: {of}}}, "))
+    let member = |name: &str, group: &str, cpu: &str| {
+        pod(name, group, cpu, &format!("schedulingGroup: {{podGroupName: {group}}}, "))
     };
     let manifest = node("n-1", "4", "", "") + &node("n-2", "4", "", "") + &member("train-0", "train", "2");
-    let mut story = Story::begin("gang-permit", &manifest, "GenericWorkload=true,GangScheduling=true", false);
-    story.tell(
+    let mut script =
+        Script::start("gang-permit", &manifest, "GenericWorkload=true,GangScheduling=true", false);
+    script.annotate(
         "a gang of three",
-        "train-0 belongs to a group that is not there yet. GangScheduling keeps it from the queues: it is gated.",
+        "train-0 belongs to a PodGroup that does not exist yet. GangScheduling rejects it at PreEnqueue, so \
+         it is gated.",
     );
-    story
+    script
         .apply(&group("train", 3))
         .apply(&member("train-1", "train", "2"))
         .apply(&member("train-2", "train", "2"));
-    story.tell("the gate opens", "The group is there and so are three members: all may be tried.");
-    story.cycles(1).tell(
-        "the first one waits",
-        "A node was found and taken for it, but Permit says Wait: it is held until the gang is complete. Its cpu is taken \
-         meanwhile; the pane of waiting pods shows who holds it and until when.",
+    script
+        .annotate("pods ungated", "The PodGroup and three members now exist, so all three can be scheduled.");
+    script.cycles(1).annotate(
+        "first pod waiting",
+        "A node is reserved for the first pod, but Permit returns Wait until the gang is complete. Its \
+         requests count against the node meanwhile. The pane of waiting pods shows the plugin and the \
+         timeout.",
     );
-    story.cycles(1).tell("two of three", "The second one waits, too.");
-    story.cycles(1).tell(
-        "all at once",
-        "With the third the quorum is there. Permit lets all of them go, and all are bound.",
+    script.cycles(1).annotate("second pod waiting", "The second pod also waits at Permit.");
+    script.cycles(1).annotate(
+        "gang bound",
+        "The third pod reaches minCount. Permit allows all three, and they are bound.",
     );
-    story
+    script
         .apply(&group("late", 2))
         .apply(&member("late-0", "late", "2"))
         .apply(&member("late-1", "late", "2"));
-    story.cycles(2).tell(
-        "half a gang",
-        "2 cpu are left. late-0 has got them and waits at Permit; for late-1 there is no room. The gang cannot be \
-         complete, and late-0 sits on what others could use.",
+    script.cycles(2).annotate(
+        "incomplete gang",
+        "2 CPUs are free. late-0 reserves them and waits at Permit, and late-1 fits on no node. The gang \
+         cannot reach minCount, and late-0 blocks capacity that other pods could use.",
     );
-    story.wait(330).tell(
-        "the time-out",
-        "Permit gives up after five minutes: late-0 is rejected, its cpu is free again, and both are tried anew.",
+    script.wait(330).annotate(
+        "Permit timeout",
+        "Permit times out after five minutes: late-0 is rejected, its reservation is released, and both \
+         pods are retried.",
     );
-    story.end()
+    script.finish()
 }
 
 fn backoff_storm() -> Vec<u8> {
     let manifest: String = (0..8).map(|i| pod(&format!("job-{i}"), "job", "500m", "")).collect();
-    let mut story = Story::begin("backoff-storm", &manifest, "", true);
-    story.tell("no node", "Eight pods and not one node: the cluster's autoscaler is down.");
-    story.cycles(8).tell(
-        "all have failed",
-        "\"No nodes available\" is an error, not a rejection. So the pods are not put among the unschedulable ones to wait \
-         for an event: they back off for one second each.",
+    let mut script = Script::start("backoff-storm", &manifest, "", true);
+    script.annotate("no nodes", "The cluster has eight pods and no nodes, because its autoscaler is down.");
+    script.cycles(8).annotate(
+        "first attempts failed",
+        "\"No nodes available\" is an error, not a rejection. The pods therefore do not wait for an event \
+         among the unschedulable pods: each backs off for one second.",
     );
-    story.wait(3).tell(
-        "again and again",
-        "Each is tried again when its backoff ends, and fails again. Each failure doubles the backoff: 1 s, 2 s, 4 s, 8 s.",
+    script.wait(3).annotate(
+        "exponential backoff",
+        "Each pod is retried when its backoff expires, and fails again. Each failure doubles the backoff: 1 \
+         s, 2 s, 4 s, 8 s.",
     );
-    story.wait(27).tell(
-        "the ceiling",
-        "10 s is the longest backoff. From now on eight attempts come every ten seconds, for nothing. The backoffs began \
-         together, so the attempts come in bursts.",
+    script.wait(27).annotate(
+        "maximum backoff",
+        "The maximum backoff is 10 s, so eight attempts now fail every ten seconds. The backoffs started \
+         together, so the attempts occur in bursts.",
     );
-    story.wait(21);
-    story.apply(&node("n-1", "8", "", "")).tell(
-        "a node at last",
-        "n-1 has room for all of them. But a backoff after an error is not cut short by an event: they still wait.",
+    script.wait(21);
+    script.apply(&node("n-1", "8", "", "")).annotate(
+        "node added",
+        "All eight pods fit on n-1. But an event does not shorten the backoff after an error, so they are \
+         still pending.",
     );
-    story
-        .wait(11)
-        .tell("bound", "When their backoffs had ended they were tried once more, and all eight were bound.");
-    story.end()
+    script.wait(11).annotate(
+        "all pods bound",
+        "The pods were retried when their backoffs expired, and all eight were bound.",
+    );
+    script.finish()
 }
 
-type Made = (&'static str, fn() -> Vec<u8>);
-const STORIES: [Made; 5] = [
+type Generator = (&'static str, fn() -> Vec<u8>);
+const GENERATORS: [Made; 5] = [
     ("backoff-storm", backoff_storm),
     ("flush-only", flush_only),
     ("gang-permit", gang_permit),
@@ -349,78 +365,78 @@ fn path(name: &str) -> PathBuf {
 #[test]
 fn bundled_recordings_are_up_to_date() {
     let text = |bytes: &[u8]| zstd::stream::decode_all(bytes).unwrap();
-    for (name, make) in STORIES {
+    for (name, generate) in GENERATORS {
         if std::env::var_os("UPDATE_RECORDINGS").is_some() {
-            std::fs::write(path(name), make()).unwrap();
+            std::fs::write(path(name), generate()).unwrap();
         }
-        let kept = std::fs::read(path(name)).unwrap();
-        assert_eq!(text(&make()), text(&kept), "{name}: run this test with UPDATE_RECORDINGS=1");
+        let stored = std::fs::read(path(name)).unwrap();
+        assert_eq!(text(&generate()), text(&stored), "{name}: run this test with UPDATE_RECORDINGS=1");
     }
 }
 
 #[test]
 fn bundled_recordings_replay_and_reach_their_markers() {
-    for (name, _) in STORIES {
+    for (name, _) in GENERATORS {
         let bytes = std::fs::read(path(name)).unwrap();
         let (report, outcome) = checked(&bytes);
         assert!(outcome.is_ok(), "{name}: {outcome:?}");
         assert!(report.digests > 5, "{name}: {report:?}");
-        let mut stepper = stepper_on(&bytes, true);
-        let timeline = stepper.timeline();
+        let mut backend = open_replay(&bytes, true);
+        let timeline = backend.timeline();
         let (notes, markers): (Vec<_>, Vec<_>) = timeline.marks.iter().partition(|mark| mark.is_note);
         assert!(markers.len() >= 5, "{name}");
-        assert_eq!(notes.len(), markers.len(), "{name}: every marker says something");
+        assert_eq!(notes.len(), markers.len(), "{name}: every marker has a note");
         for marker in markers {
-            stepper.command(SessionCommand::Seek(SeekTo::Marker(marker.text.to_string())));
-            assert_eq!(stepper.moment().position, marker.position, "{name}: {}", marker.text);
-            assert_eq!(stepper.simulator().elapsed(), marker.elapsed, "{name}: {}", marker.text);
+            backend.command(NavigateCommand::Seek(SeekTo::Marker(marker.text.to_string())));
+            assert_eq!(backend.position().index, marker.position, "{name}: {}", marker.text);
+            assert_eq!(backend.target().elapsed(), marker.elapsed, "{name}: {}", marker.text);
         }
-        assert_eq!(stepper.replay_view().unwrap().divergence, None);
+        assert_eq!(backend.replay_view().unwrap().divergence, None);
     }
 }
 
 /// Returns each pod and its node at a marker of a recording. The node name is empty for an unassigned pod.
-fn places(name: &str, marker: &str) -> Vec<(String, String)> {
-    let mut stepper = stepper_on(&std::fs::read(path(name)).unwrap(), true);
-    stepper.command(SessionCommand::Seek(SeekTo::Marker(marker.to_owned())));
-    let objects = stepper.simulator().scheduler().objects();
-    let place = |pod: &std::sync::Arc<schedscope::api::objects::Pod>| {
+fn placements(name: &str, marker: &str) -> Vec<(String, String)> {
+    let mut backend = open_replay(&std::fs::read(path(name)).unwrap(), true);
+    backend.command(NavigateCommand::Seek(SeekTo::Marker(marker.to_owned())));
+    let objects = backend.target().scheduler().objects();
+    let placement = |pod: &std::sync::Arc<schedscope::api::objects::Pod>| {
         (pod.metadata.name.to_string(), pod.spec.node_name.to_string())
     };
-    objects.pods.values().map(place).collect()
+    objects.pods.values().map(placement).collect()
 }
 
-fn has(places: &[(String, String)], pod: &str, node: &str) -> bool {
-    places.iter().any(|(name, place)| name == pod && place == node)
+fn has(placements: &[(String, String)], pod: &str, node: &str) -> bool {
+    placements.iter().any(|(name, placement)| name == pod && placement == node)
 }
 
 #[test]
 fn notes_match_the_recorded_placements() {
-    let at = places("preemption-pdb", "the place is free");
+    let at = placements("preemption-pdb", "preemptor bound");
     assert!(has(&at, "critical-0", "n-3") && !at.iter().any(|(name, _)| name == "batch-0"), "{at:?}");
-    let at = places("preemption-pdb", "the end");
+    let at = placements("preemption-pdb", "final state");
     assert_eq!(at.len(), 3, "{at:?}");
     assert!(has(&at, "critical-1", "n-2") && has(&at, "critical-2", "n-1"), "{at:?}");
 
-    assert!(has(&places("spread-volumes", "no node satisfies both"), "web-2", ""));
-    let at = places("spread-volumes", "one more in b");
+    assert!(has(&placements("spread-volumes", "no node satisfies both"), "web-2", ""));
+    let at = placements("spread-volumes", "first pod in zone b");
     assert!(has(&at, "web-3", "b-1") && has(&at, "web-2", ""), "{at:?}");
-    assert!(has(&places("spread-volumes", "now it fits"), "web-2", "a-1"));
+    assert!(has(&placements("spread-volumes", "web-2 bound"), "web-2", "a-1"));
 
-    let at = places("flush-only", "still waiting");
+    let at = placements("flush-only", "still pending");
     assert_eq!(at, [("cache-1".to_owned(), String::new())]);
-    assert_ne!(places("flush-only", "the flush")[0].1, "");
+    assert_ne!(placements("flush-only", "periodic flush")[0].1, "");
 
-    let at = places("gang-permit", "two of three");
+    let at = placements("gang-permit", "second pod waiting");
     assert!(at.iter().all(|(_, node)| node.is_empty()), "{at:?}");
-    let at = places("gang-permit", "all at once");
+    let at = placements("gang-permit", "gang bound");
     assert!(at.len() == 3 && at.iter().all(|(_, node)| !node.is_empty()), "{at:?}");
-    let at = places("gang-permit", "the time-out");
+    let at = placements("gang-permit", "Permit timeout");
     assert!(has(&at, "late-0", "") && has(&at, "late-1", ""), "{at:?}");
 
-    let at = places("backoff-storm", "a node at last");
+    let at = placements("backoff-storm", "node added");
     assert!(at.len() == 8 && at.iter().all(|(_, node)| node.is_empty()), "{at:?}");
-    let at = places("backoff-storm", "bound");
+    let at = placements("backoff-storm", "all pods bound");
     assert!(at.iter().all(|(_, node)| node == "n-1"), "{at:?}");
 }
 
@@ -433,22 +449,22 @@ fn manual_allow_and_reject_of_waiting_pods_are_recorded_and_replayed() {
     for i in 0..3 {
         manifest += &pod(&format!("train-{i}"), "train", "2", "schedulingGroup: {podGroupName: train}, ");
     }
-    let mut story = Story::begin("by-hand", &manifest, "GenericWorkload=true,GangScheduling=true", false);
-    story.cycles(3);
-    let view = story.stepper.simulator().scheduler().view();
+    let mut script = Script::start("by-hand", &manifest, "GenericWorkload=true,GangScheduling=true", false);
+    script.cycles(3);
+    let view = script.backend.target().scheduler().view();
     let waiting: Vec<NamespacedName> = view.waiting.iter().map(|row| row.pod.key()).collect();
-    assert_eq!(waiting.len(), 2, "there is room for two of three");
+    assert_eq!(waiting.len(), 2, "two of the three pods fit");
     let gang = schedscope::analysis::explain::gang(&view, &view.waiting[0].pod).unwrap();
     assert_eq!(gang.n_placed(), 2);
     assert_eq!(
         schedscope::analysis::explain::gang_headline(&gang),
         "Gang default/train: 2 of 3 pods reserved; waiting for 1 more: train-2."
     );
-    story.stepper.command(SessionCommand::Edit(Edit::Allow(waiting[0].clone())));
-    story.stepper.command(SessionCommand::Edit(Edit::Reject(waiting[1].clone())));
-    let view = story.stepper.simulator().scheduler().view();
+    script.backend.command(Edit::Allow(waiting[0].clone()));
+    script.backend.command(Edit::Reject(waiting[1].clone()));
+    let view = script.backend.target().scheduler().view();
     assert_eq!((view.counts.waiting, view.counts.bound), (0, 1));
-    let bytes = story.end();
+    let bytes = script.finish();
     let (report, outcome) = checked(&bytes);
     assert!(outcome.is_ok(), "{} after {report:?}", outcome.unwrap_err());
     let text = String::from_utf8(zstd::stream::decode_all(&*bytes).unwrap()).unwrap();

@@ -25,7 +25,7 @@ use super::session::{Session, recorded};
 const COLUMNS: u16 = 100;
 const ROWS: u16 = 30;
 
-fn picture() -> RenderOptions {
+fn render_options() -> RenderOptions {
     RenderOptions {
         columns: COLUMNS,
         rows: ROWS,
@@ -37,21 +37,21 @@ fn picture() -> RenderOptions {
 
 /// Records the sample cluster, with a marker and a note after three cycles.
 fn sample_recording() -> Vec<u8> {
-    let (mut simulator, recorder, memory) = recorded(&sample::source().text, RecorderOptions::default());
+    let (mut sandbox, recorder, memory) = recorded(&sample::source().text, RecorderOptions::default());
     for _ in 0..3 {
-        simulator.step_cycle();
+        sandbox.step_cycle();
     }
-    simulator.mark("here");
-    simulator.note("look | at <this>");
-    run_until_idle(&mut simulator);
-    simulator.finish_recording("at rest");
+    sandbox.mark("here");
+    sandbox.note("look | at <this>");
+    run_until_idle(&mut sandbox);
+    sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
 }
 
 fn asciicast(bytes: &[u8], version: CastVersion, range: Range) -> Result<String, ExportError> {
     let options = CastOptions {
-        picture: picture(),
+        picture: render_options(),
         range,
         version,
         speed: 1,
@@ -89,20 +89,20 @@ fn asciicast_v2_and_v3_have_the_same_frames_and_timing() {
     assert_eq!(header["term"]["rows"], u64::from(ROWS));
     assert_eq!(header["timestamp"], 1_767_225_600);
     assert_eq!(header["term"]["theme"]["palette"].as_str().unwrap().split(':').count(), 16);
-    let (old_header, old_events) = parsed(&asciicast(&recording, CastVersion::V2, Range::default()).unwrap());
-    assert_eq!((&old_header["version"], &old_header["width"]), (&Value::from(2), &Value::from(COLUMNS)));
+    let (v2_header, v2_events) = parsed(&asciicast(&recording, CastVersion::V2, Range::default()).unwrap());
+    assert_eq!((&v2_header["version"], &v2_header["width"]), (&Value::from(2), &Value::from(COLUMNS)));
     // Version 3 stores intervals and version 2 absolute times. Only version 3 has an exit status.
     let mut at = 0.0;
-    assert_eq!(events.len(), old_events.len() + 1);
+    assert_eq!(events.len(), v2_events.len() + 1);
     assert_eq!(events.last().map(|(_, code, data)| (code.as_str(), data.as_str())), Some(("x", "0")));
-    for ((interval, code, data), (time, old_code, old_data)) in events.iter().zip(&old_events) {
+    for ((interval, code, data), (time, v2_code, v2_data)) in events.iter().zip(&v2_events) {
         assert!(*interval >= 0.0);
         at += interval;
         assert!((at - time).abs() < 1e-6, "{at} and {time}");
-        assert_eq!((code, data), (old_code, old_data));
+        assert_eq!((code, data), (v2_code, v2_data));
         assert!(["o", "m"].contains(&code.as_str()));
     }
-    assert!(at > 1.0, "it takes its time");
+    assert!(at > 1.0, "the asciicast lasts more than a second");
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn svg_is_well_formed_and_shows_the_requested_position() {
     let recording = sample_recording();
     let outline = Outline::read(&recording[..]).unwrap();
     let show = |at: &Position, theme: Theme| {
-        let options = RenderOptions { theme, ..picture() };
+        let options = RenderOptions { theme, ..render_options() };
         svg(&outline, &recording[..], &in_tree_registry(), at, &options).unwrap()
     };
     let dark = || Theme::dark(ColorDepth::TrueColor);
@@ -233,12 +233,12 @@ fn svg_is_well_formed_and_shows_the_requested_position() {
         assert!(tags[0].contains("width=\"918\" height=\"558\""), "{}", tags[0]);
     }
     assert!(start != third && third != light);
-    assert!(light.contains("fill=\"#fbfaf7\""), "the ground of the light theme");
+    assert!(light.contains("fill=\"#fbfaf7\""), "the background of the light theme");
     assert!(third == show(&Position::Cycle(3), dark()));
     // The marker is at the same cycle, and the export shows it.
     assert!(show(&Position::Marker("here".to_owned()), dark()).contains("marker"));
     let nowhere =
-        svg(&outline, &recording[..], &in_tree_registry(), &Position::Input(10_000_000), &picture());
+        svg(&outline, &recording[..], &in_tree_registry(), &Position::Input(10_000_000), &render_options());
     assert!(nowhere.is_err());
 }
 
@@ -349,20 +349,20 @@ proptest! {
                 if x_skipped == Some((position.x, position.y)) {
                     continue;
                 }
-                let ours = &next[position];
-                let theirs = terminal.screen().cell(position.y, position.x).unwrap();
-                if ours.symbol() == "世" {
+                let expected = &next[position];
+                let actual = terminal.screen().cell(position.y, position.x).unwrap();
+                if expected.symbol() == "世" {
                     x_skipped = Some((position.x + 1, position.y));
                 }
-                let symbol = if theirs.contents().is_empty() { " " } else { theirs.contents() };
-                prop_assert_eq!(symbol, ours.symbol(), "at {}", position);
+                let symbol = if actual.contents().is_empty() { " " } else { actual.contents() };
+                prop_assert_eq!(symbol, expected.symbol(), "at {}", position);
                 // Terminals differ on cells that are both bold and dim. In this one, the later attribute
                 // wins.
-                let is_bold = ours.modifier.contains(Modifier::BOLD) && !ours.modifier.contains(Modifier::DIM);
-                prop_assert_eq!(theirs.bold(), is_bold);
-                prop_assert_eq!(theirs.inverse(), ours.modifier.contains(Modifier::REVERSED));
-                if let Color::Rgb(r, g, b) = ours.bg {
-                    prop_assert_eq!(theirs.bgcolor(), vt100::Color::Rgb(r, g, b));
+                let is_bold = expected.modifier.contains(Modifier::BOLD) && !expected.modifier.contains(Modifier::DIM);
+                prop_assert_eq!(actual.bold(), is_bold);
+                prop_assert_eq!(actual.inverse(), expected.modifier.contains(Modifier::REVERSED));
+                if let Color::Rgb(r, g, b) = expected.bg {
+                    prop_assert_eq!(actual.bgcolor(), vt100::Color::Rgb(r, g, b));
                 }
             }
             shown = next;

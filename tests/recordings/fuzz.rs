@@ -10,7 +10,7 @@ use super::session::Session;
 use super::{checked, read};
 
 /// Returns a recording with many kinds of inputs.
-fn lively() -> &'static str {
+fn varied_recording() -> &'static str {
     static TEXT: std::sync::OnceLock<String> = std::sync::OnceLock::new();
     TEXT.get_or_init(|| {
         let mut session = Session::new(7, Compression::None);
@@ -25,7 +25,7 @@ fn bodies(text: &str) -> Vec<Vec<u8>> {
 }
 
 /// Joins the lines into a recording with valid checksums.
-fn sealed(bodies: &[Vec<u8>]) -> Vec<u8> {
+fn with_checksums(bodies: &[Vec<u8>]) -> Vec<u8> {
     let mut out = Vec::new();
     let mut sum = 0;
     for body in bodies {
@@ -39,7 +39,7 @@ fn sealed(bodies: &[Vec<u8>]) -> Vec<u8> {
 }
 
 /// Fragments that are spliced into lines: wrong types, boundary values, deep nesting and wrong kinds.
-const PIECES: &[&str] = &[
+const FRAGMENTS: &[&str] = &[
     "null",
     "true",
     "-1",
@@ -76,9 +76,9 @@ const PIECES: &[&str] = &[
 ];
 
 #[derive(Clone, Debug)]
-enum Harm {
+enum Mutation {
     /// Replaces `n_gone` bytes of a line with a fragment.
-    Piece { line: usize, at: usize, n_gone: usize, piece: usize },
+    Splice { line: usize, at: usize, n_removed: usize, fragment: usize },
     /// Overwrites one value in a line with another from the same line.
     Swap { line: usize, from: usize, to: usize },
     /// Inserts a copy of a line at another position.
@@ -87,14 +87,14 @@ enum Harm {
     Drop { line: usize },
 }
 
-fn any_harm() -> impl Strategy<Value = Harm> {
+fn any_mutation() -> impl Strategy<Value = Mutation> {
     let n = any::<u16>().prop_map(usize::from);
     prop_oneof![
-        4 => (n.clone(), n.clone(), 0_usize..12, 0..PIECES.len())
-            .prop_map(|(line, at, n_gone, piece)| Harm::Piece { line, at, n_gone, piece }),
-        4 => (n.clone(), n.clone(), n.clone()).prop_map(|(line, from, to)| Harm::Swap { line, from, to }),
-        1 => (n.clone(), n.clone()).prop_map(|(line, at)| Harm::Repeat { line, at }),
-        1 => n.prop_map(|line| Harm::Drop { line }),
+        4 => (n.clone(), n.clone(), 0_usize..12, 0..FRAGMENTS.len())
+            .prop_map(|(line, at, n_removed, fragment)| Mutation::Splice { line, at, n_removed, fragment }),
+        4 => (n.clone(), n.clone(), n.clone()).prop_map(|(line, from, to)| Mutation::Swap { line, from, to }),
+        1 => (n.clone(), n.clone()).prop_map(|(line, at)| Mutation::Repeat { line, at }),
+        1 => n.prop_map(|line| Mutation::Drop { line }),
     ]
 }
 
@@ -109,18 +109,18 @@ fn values(body: &[u8]) -> Vec<(usize, usize)> {
         .collect()
 }
 
-fn harm(bodies: &mut Vec<Vec<u8>>, harm: &Harm) {
+fn mutate(bodies: &mut Vec<Vec<u8>>, mutation: &Mutation) {
     // Skip the header, because errors in it are detected before anything else is read.
     let line_of = |line: usize, n: usize| 1 + line % (n - 1);
     let n = bodies.len();
-    match harm {
-        Harm::Piece { line, at, n_gone, piece } => {
+    match mutation {
+        Mutation::Splice { line, at, n_removed, fragment } => {
             let body = &mut bodies[line_of(*line, n)];
             let at = at % (body.len() + 1);
-            let end = (at + n_gone).min(body.len());
-            body.splice(at..end, PIECES[*piece].bytes());
+            let end = (at + n_removed).min(body.len());
+            body.splice(at..end, FRAGMENTS[*fragment].bytes());
         }
-        Harm::Swap { line, from, to } => {
+        Mutation::Swap { line, from, to } => {
             let body = &mut bodies[line_of(*line, n)];
             let values = values(body);
             if values.is_empty() {
@@ -131,11 +131,11 @@ fn harm(bodies: &mut Vec<Vec<u8>>, harm: &Harm) {
             let (begin, end) = values[to % values.len()];
             body.splice(begin..end, value);
         }
-        Harm::Repeat { line, at } => {
+        Mutation::Repeat { line, at } => {
             let body = bodies[line_of(*line, n)].clone();
             bodies.insert(line_of(*at, n), body);
         }
-        Harm::Drop { line } => {
+        Mutation::Drop { line } => {
             if n > 2 {
                 bodies.remove(line_of(*line, n));
             }
@@ -150,56 +150,58 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
     #[test]
     fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed(
-        harms in proptest::collection::vec(any_harm(), 1..4)
+        mutations in proptest::collection::vec(any_mutation(), 1..4)
     ) {
-        let mut bodies = bodies(lively());
-        for one in &harms {
-            harm(&mut bodies, one);
+        let mut bodies = bodies(varied_recording());
+        for mutation in &mutations {
+            mutate(&mut bodies, mutation);
         }
         // The check either completes or returns an error. It must not panic.
-        let (report, outcome) = checked(&sealed(&bodies));
+        let (report, outcome) = checked(&with_checksums(&bodies));
         prop_assert!(outcome.is_err() || report.end.is_some());
     }
 }
 
 #[test]
 fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {
-    let whole = lively().as_bytes();
-    let ends: Vec<usize> = (0..whole.len()).filter(|at| whole[*at] == b'\n').collect();
+    let intact = varied_recording().as_bytes();
+    let ends: Vec<usize> = (0..intact.len()).filter(|at| intact[*at] == b'\n').collect();
     let is_input = |line: &&str| line.contains("\"in\":\"");
     // Truncate around line ends and at intervals in between.
-    let places =
-        ends.iter().flat_map(|end| [end - 1, *end, end + 1]).chain((ends[0]..whole.len()).step_by(397));
-    for cut in places.filter(|cut| *cut < whole.len() && *cut > ends[0]).step_by(7) {
-        let (report, outcome) = checked(&whole[..cut]);
+    let offsets =
+        ends.iter().flat_map(|end| [end - 1, *end, end + 1]).chain((ends[0]..intact.len()).step_by(397));
+    for length in offsets.filter(|length| *length < intact.len() && *length > ends[0]).step_by(7) {
+        let (report, outcome) = checked(&intact[..length]);
         match outcome {
-            Err(ReplayError::Read(ReadError::Cut { at, lines })) => {
-                assert_eq!(at, cut as u64);
+            Err(ReplayError::Read(ReadError::Truncated { at, lines })) => {
+                assert_eq!(at, length as u64);
                 assert_eq!(report.lines, lines);
             }
-            other => panic!("cut at {cut}: {other:?}"),
+            other => panic!("truncated at {length}: {other:?}"),
         }
         // A line that lacks only its line feed counts as complete.
-        let n_lines = ends.iter().filter(|end| **end <= cut).count();
+        let n_lines = ends.iter().filter(|end| **end <= length).count();
         assert_eq!(
             report.inputs,
-            lively().lines().take(n_lines).filter(is_input).count() as u64,
-            "cut at {cut}"
+            varied_recording().lines().take(n_lines).filter(is_input).count() as u64,
+            "truncated at {length}"
         );
     }
 }
 
 #[test]
 fn flipped_bit_in_any_header_byte_is_located() {
-    let whole = lively().as_bytes();
-    let end = whole.iter().position(|byte| *byte == b'\n').unwrap();
-    let head = &whole[..end + 1];
+    let intact = varied_recording().as_bytes();
+    let end = intact.iter().position(|byte| *byte == b'\n').unwrap();
+    let head = &intact[..end + 1];
     for at in 0..end {
-        let mut damaged = head.to_vec();
-        damaged[at] ^= 1 << (at % 8);
-        let (_, error) = read(&damaged);
-        let Some(ReadError::Damaged { line: 1, place, .. }) = error else { panic!("byte {at}: {error:?}") };
-        assert_eq!(place, schedscope::recording::Place::Byte(at as u64), "byte {at}");
+        let mut corrupted = head.to_vec();
+        corrupted[at] ^= 1 << (at % 8);
+        let (_, error) = read(&corrupted);
+        let Some(ReadError::Corrupt { line: 1, location, .. }) = error else {
+            panic!("byte {at}: {error:?}")
+        };
+        assert_eq!(location, schedscope::recording::Location::Byte(at as u64), "byte {at}");
     }
 }
 
@@ -222,14 +224,14 @@ fn check_within(kib: u64, name: &str, bytes: &[u8]) -> (Option<i32>, String) {
 
 /// Returns the baseline address space of the program in KiB: its binary, thread stacks and heaps.
 #[cfg(target_os = "linux")]
-fn own_kib() -> u64 {
+fn baseline_kib() -> u64 {
     std::fs::metadata(env!("CARGO_BIN_EXE_schedscope")).unwrap().len() / 1024 + (256 << 10)
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn decompression_bomb_is_rejected_within_the_memory_limit() {
-    let header = lively().lines().next().unwrap();
+    let header = varied_recording().lines().next().unwrap();
     // One endless line, and countless empty lines. Each compresses to a few hundred KiB.
     let endless = vec![b'a'; 64 << 20];
     let many = b"\n".repeat(64 << 20);
@@ -243,16 +245,16 @@ fn decompression_bomb_is_rejected_within_the_memory_limit() {
         let bomb = encoder.finish().unwrap();
         assert!(bomb.len() < 1 << 20, "{} bytes", bomb.len());
         // Allow three times the maximum line length.
-        let (code, said) = check_within(own_kib() + 3 * (64 << 10), name, &bomb);
-        assert_eq!(code, Some(4), "{name}: {said}");
-        assert!(said.contains("line 2 is damaged"), "{said}");
+        let (code, stderr) = check_within(baseline_kib() + 3 * (64 << 10), name, &bomb);
+        assert_eq!(code, Some(4), "{name}: {stderr}");
+        assert!(stderr.contains("line 2 is damaged"), "{stderr}");
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn memory_for_a_large_line_is_proportional_to_its_length() {
-    let mut bodies = bodies(lively());
+    let mut bodies = bodies(varied_recording());
     let labels: Vec<String> = (0..200_000).map(|n| format!("\"{n:x}\":\"\"")).collect();
     let object = format!(
         "{{\"t\":\"1767225600.000000001\",\"in\":\"added\",\"object\":{{\"apiVersion\":\"v1\",\"kind\":\"Node\",\
@@ -262,14 +264,14 @@ fn memory_for_a_large_line_is_proportional_to_its_length() {
     let kib = object.len() as u64 / 1024;
     bodies.truncate(1);
     bodies.push(object.into_bytes());
-    let (code, said) = check_within(own_kib() + 64 * kib, "wide.rec", &sealed(&bodies));
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("it is truncated"), "{said}");
+    let (code, stderr) = check_within(baseline_kib() + 64 * kib, "wide.rec", &with_checksums(&bodies));
+    assert_eq!(code, Some(1), "{stderr}");
+    assert!(stderr.contains("it is truncated"), "{stderr}");
     // Deep nesting does not overflow the stack.
     let deep =
         format!("{{\"t\":\"1767225600.000000001\",\"in\":\"added\",\"object\":{}", "[".repeat(1_000_000));
     bodies.truncate(1);
     bodies.push(deep.into_bytes());
-    let (code, said) = check_within(own_kib() + (64 << 10), "deep.rec", &sealed(&bodies));
-    assert_eq!(code, Some(4), "{said}");
+    let (code, stderr) = check_within(baseline_kib() + (64 << 10), "deep.rec", &with_checksums(&bodies));
+    assert_eq!(code, Some(4), "{stderr}");
 }

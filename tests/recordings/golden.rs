@@ -18,11 +18,11 @@ fn directory() -> PathBuf {
 /// Records a complete run of the sample cluster, with a marker and a note.
 fn sample_recording(compression: Compression) -> Vec<u8> {
     let options = RecorderOptions { compression, digest_interval_min: 10, ..RecorderOptions::default() };
-    let (mut simulator, recorder, memory) = recorded(&sample::source().text, options);
-    simulator.mark("loaded");
-    simulator.note("everything before this was loaded");
-    schedscope::sandbox::run::run_until_idle(&mut simulator);
-    simulator.finish_recording("at rest");
+    let (mut sandbox, recorder, memory) = recorded(&sample::source().text, options);
+    sandbox.mark("loaded");
+    sandbox.note("everything before this was loaded");
+    schedscope::sandbox::run::run_until_idle(&mut sandbox);
+    sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
 }
@@ -51,6 +51,6 @@ fn recordings_of_every_version_are_replayed() {
 fn truncated_golden_recording_reports_its_progress() {
     let bytes = fs::read(directory().join("format-1.rec")).unwrap();
     let (report, outcome) = checked(&bytes[..bytes.len() * 2 / 3]);
-    assert!(matches!(outcome, Err(ReplayError::Read(ReadError::Cut { .. }))));
+    assert!(matches!(outcome, Err(ReplayError::Read(ReadError::Truncated { .. }))));
     assert!(report.inputs > 10 && report.end.is_none());
 }

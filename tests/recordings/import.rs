@@ -35,7 +35,7 @@ fn record() -> Vec<String> {
     bound["spec"]["nodeName"] = "a".into();
     let mut done = running.clone();
     done["status"] = json!({"phase": "Succeeded"});
-    let gone =
+    let deleted =
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "running", "namespace": "default"}});
     vec![
         line("2025-03-03T19:00:00.1+09:00", "Add", &node("a")),
@@ -45,7 +45,7 @@ fn record() -> Vec<String> {
         line("2025-03-03T19:00:01.6+09:00", "Update", &bound),
         line("2025-03-03T19:00:02+09:00", "Add", &pod("large", "1500m", "2025-03-03T10:00:02Z")),
         line("2025-03-03T19:01:00+09:00", "Update", &done),
-        line("2025-03-03T19:01:01+09:00", "Delete", &gone),
+        line("2025-03-03T19:01:01+09:00", "Delete", &deleted),
         line(
             "2025-03-03T19:05:00+09:00",
             "Add",
@@ -55,7 +55,7 @@ fn record() -> Vec<String> {
 }
 
 /// Plays a record in a sandbox and returns the sandbox and its recording.
-fn played(text: &str) -> (schedscope::sandbox::simulator::Simulator, Vec<u8>) {
+fn played(text: &str) -> (schedscope::sandbox::Sandbox, Vec<u8>) {
     let record = ClusterRecord::read("record.jsonl", text).unwrap();
     let manifest: Vec<String> = record
         .objects
@@ -69,19 +69,19 @@ fn played(text: &str) -> (schedscope::sandbox::simulator::Simulator, Vec<u8>) {
             text
         })
         .collect();
-    let (mut simulator, recorder, memory) = recorded(&manifest.join("\n---\n"), RecorderOptions::default());
-    record.play(&mut simulator).unwrap();
-    simulator.finish_recording("the record ends");
+    let (mut sandbox, recorder, memory) = recorded(&manifest.join("\n---\n"), RecorderOptions::default());
+    record.play(&mut sandbox).unwrap();
+    sandbox.finish_recording("the record ends");
     recorder.finish().unwrap();
-    (simulator, memory.bytes())
+    (sandbox, memory.bytes())
 }
 
 #[test]
 fn imported_record_is_rescheduled_instead_of_copying_its_bindings() {
     let text = record().join("\n");
     assert!(is_record(&text));
-    let (simulator, recording) = played(&text);
-    let node = |name: &str| pod_of(&simulator, name).map(|pod| pod.spec.node_name.to_string());
+    let (sandbox, recording) = played(&text);
+    let node = |name: &str| pod_of(&sandbox, name).map(|pod| pod.spec.node_name.to_string());
     // The pod fits only on b, regardless of its node in the record.
     assert_eq!(node("new").as_deref(), Some("b"));
     // The pending pod fits once the pod on a has finished.
@@ -125,9 +125,9 @@ fn an_error_names_file_line_object_and_field() {
         lines[at] = text.to_owned();
         ClusterRecord::read("record.jsonl", &lines.join("\n")).unwrap_err().to_string()
     };
-    let mut wrong = pod("wrong", "1", "2025-03-03T10:00:01Z");
-    wrong["spec"]["containers"][0]["resources"]["requests"]["cpu"] = "much".into();
-    let text = error(3, &line("2025-03-03T19:00:01+09:00", "Add", &wrong));
+    let mut invalid = pod("wrong", "1", "2025-03-03T10:00:01Z");
+    invalid["spec"]["containers"][0]["resources"]["requests"]["cpu"] = "much".into();
+    let text = error(3, &line("2025-03-03T19:00:01+09:00", "Add", &invalid));
     for part in ["record.jsonl: line 4", "Pod default/wrong", "spec.containers[0].resources.requests", "much"]
     {
         assert!(text.contains(part), "{part} is not in {text}");

@@ -90,7 +90,7 @@ fn manifest() -> String {
 
 /// Returns the distinct names from the manifests that occur in `text`. Pseudonyms preserve sort order and may
 /// share a prefix with the names, so the names are long enough to rule out collisions.
-fn left(text: &str) -> Vec<String> {
+fn leaked_names(text: &str) -> Vec<String> {
     let names = words(&manifest());
     words(text).into_iter().filter(|word| names.contains(word)).collect()
 }
@@ -109,12 +109,12 @@ fn words(text: &str) -> BTreeSet<String> {
 fn record(redact: bool) -> Vec<u8> {
     let options =
         RecorderOptions { redact_with: redact.then(in_tree_registry), ..RecorderOptions::default() };
-    let (mut simulator, recorder, memory) = recorded(&manifest(), options);
-    simulator.step_cycle();
-    simulator.mark("zqmarker");
-    simulator.note("zqnote");
-    run_until_idle(&mut simulator);
-    simulator.finish_recording("at rest");
+    let (mut sandbox, recorder, memory) = recorded(&manifest(), options);
+    sandbox.step_cycle();
+    sandbox.mark("zqmarker");
+    sandbox.note("zqnote");
+    run_until_idle(&mut sandbox);
+    sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
 }
@@ -123,15 +123,15 @@ fn record(redact: bool) -> Vec<u8> {
 fn redacted_recording_contains_no_user_chosen_names() {
     let original = record(false);
     let text = String::from_utf8(original.clone()).unwrap();
-    assert!(left(&text).len() > 50, "the original has names: {:?}", left(&text));
-    for (how, result) in [("afterwards", redacted(&original).0), ("while recording", record(true))] {
+    assert!(leaked_names(&text).len() > 50, "the original has names: {:?}", leaked_names(&text));
+    for (mode, result) in [("afterwards", redacted(&original).0), ("while recording", record(true))] {
         let (report, outcome) = checked(&result);
-        assert!(outcome.is_ok(), "{how}: {outcome:?}");
+        assert!(outcome.is_ok(), "{mode}: {outcome:?}");
         assert_eq!(report.inputs, checked(&original).0.inputs);
         let text = String::from_utf8(result).unwrap();
-        assert_eq!(left(&text), Vec::<String>::new(), "{how}");
-        assert!(!text.contains("zqmarker") && !text.contains("zqnote"), "{how}");
-        assert!(text.contains("example.com"), "names of drivers stay");
+        assert_eq!(leaked_names(&text), Vec::<String>::new(), "{mode}");
+        assert!(!text.contains("zqmarker") && !text.contains("zqnote"), "{mode}");
+        assert!(text.contains("example.com"), "driver names are preserved");
     }
 }
 

@@ -1,16 +1,16 @@
 //! Tests for recordings: round trips, deterministic replay and corruption detection.
 
 mod bundled;
-mod damage;
+mod corruption;
+mod custom_plugin;
 mod diff;
 mod export;
-mod extender_answers;
+mod extender_responses;
 mod fuzz;
 mod golden;
 mod import;
 mod leaks;
-mod live_past;
-mod own_plugin;
+mod live_history;
 mod player;
 mod privacy;
 mod recorder;
@@ -27,8 +27,8 @@ use schedscope::api::Time;
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::{
-    CheckReport, Compression, Header, ReadError, Record, RecordingReader, RecordingWriter, ReplayError, Slim,
-    check,
+    CheckReport, Compression, Header, Masking, ReadError, Record, RecordingReader, RecordingWriter,
+    ReplayError, check,
 };
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::input::Input;
@@ -51,15 +51,15 @@ fn header() -> Header {
 
 /// An in-memory writer whose contents can be inspected while it is in use.
 #[derive(Clone, Debug, Default)]
-struct Memory(Arc<Mutex<Vec<u8>>>);
+struct MemoryWriter(Arc<Mutex<Vec<u8>>>);
 
-impl Memory {
+impl MemoryWriter {
     fn bytes(&self) -> Vec<u8> {
         self.0.lock().unwrap().clone()
     }
 }
 
-impl Write for Memory {
+impl Write for MemoryWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.lock().unwrap().extend_from_slice(bytes);
         Ok(bytes.len())
@@ -71,13 +71,13 @@ impl Write for Memory {
 }
 
 /// Returns a complete recording of `inputs`, without decisions.
-fn recording_of(inputs: &[(Time, Input)], compression: Compression, slim: Slim) -> Vec<u8> {
-    let memory = Memory::default();
-    let mut writer = RecordingWriter::new(memory.clone(), compression, &header(), slim).unwrap();
+fn recording_of(inputs: &[(Time, Input)], compression: Compression, masking: Masking) -> Vec<u8> {
+    let memory = MemoryWriter::default();
+    let mut writer = RecordingWriter::new(memory.clone(), compression, &header(), masking).unwrap();
     for (at, input) in inputs {
         writer.input(*at, input, None).unwrap();
     }
-    writer.end("that is all").unwrap();
+    writer.end("end of test").unwrap();
     memory.bytes()
 }
 
@@ -109,9 +109,9 @@ fn rewritten(bytes: &[u8], change: impl FnOnce(&mut Vec<Record>)) -> Vec<u8> {
     let header = RecordingReader::new(bytes).unwrap().header().clone();
     let mut list = records(bytes);
     change(&mut list);
-    let memory = Memory::default();
+    let memory = MemoryWriter::default();
     let mut writer =
-        RecordingWriter::new(memory.clone(), Compression::None, &header, Slim::default()).unwrap();
+        RecordingWriter::new(memory.clone(), Compression::None, &header, Masking::default()).unwrap();
     for record in list {
         match record {
             Record::Input { at, input, decided } => writer.input(at, &input, decided).unwrap(),

@@ -1,7 +1,7 @@
 //! Tests that sensitive data is never written to a recording.
 
 use schedscope::recording::recorder::RecorderOptions;
-use schedscope::recording::{Compression, Record, Slim};
+use schedscope::recording::{Compression, Masking, Record};
 use schedscope::sandbox::edit::Edit;
 use schedscope::testkit::sandboxes::{apply, node};
 
@@ -69,27 +69,27 @@ data: {{password: {SECRET}}}
 
 #[test]
 fn fields_the_scheduler_does_not_read_are_not_recorded() {
-    let (mut simulator, recorder, memory) = recorded(&manifest(), RecorderOptions::default());
-    simulator.step_cycle();
-    apply(&mut simulator, &manifest().replace("name: web", "name: other"));
-    simulator.edit(&Edit::DeletePod(schedscope::api::NamespacedName::new("default", "web"))).unwrap();
-    simulator.finish_recording("the test is over");
+    let (mut sandbox, recorder, memory) = recorded(&manifest(), RecorderOptions::default());
+    sandbox.step_cycle();
+    apply(&mut sandbox, &manifest().replace("name: web", "name: other"));
+    sandbox.edit(&Edit::DeletePod(schedscope::api::NamespacedName::new("default", "web"))).unwrap();
+    sandbox.finish_recording("end of test");
     recorder.finish().unwrap();
     let bytes = memory.bytes();
     let text = String::from_utf8(bytes.clone()).unwrap();
     assert!(!text.contains(SECRET));
-    assert!(text.contains("volume.kubernetes.io/selected-node\":\"n1\""), "plugins read that one");
+    assert!(text.contains("volume.kubernetes.io/selected-node\":\"n1\""), "plugins read this annotation");
     assert!(
         text.contains("vault.example.com/token\":\"hidden:"),
-        "that it is there shows, as does a change of it"
+        "the key is recorded, and a digest replaces the value"
     );
     assert!(checked(&bytes).1.is_ok());
 }
 
 #[test]
 fn hidden_values_are_unchanged_when_recorded_again() {
-    let (simulator, recorder, memory) = recorded(&manifest(), RecorderOptions::default());
-    drop(simulator);
+    let (sandbox, recorder, memory) = recorded(&manifest(), RecorderOptions::default());
+    drop(sandbox);
     recorder.finish().unwrap();
     let first = records(&memory.bytes());
     let inputs: Vec<_> = first
@@ -99,7 +99,7 @@ fn hidden_values_are_unchanged_when_recorded_again() {
             _ => None,
         })
         .collect();
-    let second = records(&super::recording_of(&inputs, Compression::None, Slim::default()));
+    let second = records(&super::recording_of(&inputs, Compression::None, Masking::default()));
     let again: Vec<_> = second
         .into_iter()
         .filter_map(|record| match record {
@@ -112,10 +112,10 @@ fn hidden_values_are_unchanged_when_recorded_again() {
 
 #[test]
 fn annotations_of_custom_plugins_can_be_kept() {
-    let slim = Slim { kept_annotations: ["vault.example.com/token".to_owned()].into() };
-    let options = RecorderOptions { slim, ..RecorderOptions::default() };
-    let (simulator, recorder, memory) = recorded(&manifest(), options);
-    drop(simulator);
+    let masking = Masking { preserved_annotations: ["vault.example.com/token".to_owned()].into() };
+    let options = RecorderOptions { masking, ..RecorderOptions::default() };
+    let (sandbox, recorder, memory) = recorded(&manifest(), options);
+    drop(sandbox);
     recorder.finish().unwrap();
     let text = String::from_utf8(memory.bytes()).unwrap();
     assert!(text.contains(&format!("vault.example.com/token\":\"{SECRET}\"")));

@@ -6,26 +6,27 @@ use std::io::Write;
 use std::time::Duration;
 
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::Record;
 use schedscope::recording::recorder::{Recorder, RecorderError, RecorderOptions};
+use schedscope::recording::{InputSink, Record};
 use schedscope::scheduler::input::Input;
 use schedscope::testkit::sandboxes::START;
 
-use super::{Memory, header, read, records};
+use super::{MemoryWriter, header, read, records};
 use crate::support::wait::{pause, wait_for};
 
 /// A writer that simulates a slow or full disk.
 struct Disk {
-    memory: Memory,
+    memory: MemoryWriter,
     pause: Duration,
-    room: usize,
+    free_bytes: usize,
 }
 
 impl Write for Disk {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // Real time: disk latency is the injected fault.
         pause(self.pause);
-        self.room = self.room.checked_sub(bytes.len()).ok_or_else(|| io::Error::other("no space left"))?;
+        self.free_bytes =
+            self.free_bytes.checked_sub(bytes.len()).ok_or_else(|| io::Error::other("no space left"))?;
         self.memory.write(bytes)
     }
 
@@ -36,14 +37,14 @@ impl Write for Disk {
 
 #[test]
 fn slow_disk_applies_backpressure_and_loses_nothing() {
-    let memory = Memory::default();
-    let disk = Disk { memory: memory.clone(), pause: Duration::from_micros(50), room: usize::MAX };
-    let (recorder, mut tap) = Recorder::start(Box::new(disk), &header(), RecorderOptions::default()).unwrap();
+    let memory = MemoryWriter::default();
+    let disk = Disk { memory: memory.clone(), pause: Duration::from_micros(50), free_bytes: usize::MAX };
+    let (recorder, mut log) = Recorder::start(Box::new(disk), &header(), RecorderOptions::default()).unwrap();
     let scheduler = header().scheduler(&in_tree_registry(), false).unwrap();
-    for behind in 0..10_000 {
-        tap.took(behind, START, Input::Timeout, [], &scheduler);
+    for _ in 0..10_000 {
+        log.record(START, &Input::Timeout, &[], &scheduler);
     }
-    tap.finish(10_000, &scheduler, "done");
+    log.finish(&scheduler, "done");
     let stats = recorder.finish().unwrap();
     assert_eq!(stats.inputs, 10_000);
     assert!(stats.waits > 0 && stats.waited_ns > 0, "{stats:?}");
@@ -54,29 +55,29 @@ fn slow_disk_applies_backpressure_and_loses_nothing() {
 
 #[test]
 fn a_full_disk_ends_the_recording_and_not_the_session() {
-    let memory = Memory::default();
-    let disk = Disk { memory: memory.clone(), pause: Duration::ZERO, room: 20_000 };
-    let (recorder, mut tap) = Recorder::start(Box::new(disk), &header(), RecorderOptions::default()).unwrap();
+    let memory = MemoryWriter::default();
+    let disk = Disk { memory: memory.clone(), pause: Duration::ZERO, free_bytes: 20_000 };
+    let (recorder, mut log) = Recorder::start(Box::new(disk), &header(), RecorderOptions::default()).unwrap();
     let scheduler = header().scheduler(&in_tree_registry(), false).unwrap();
-    for behind in 0..20_000 {
-        tap.took(behind, START, Input::Timeout, [], &scheduler);
+    for _ in 0..20_000 {
+        log.record(START, &Input::Timeout, &[], &scheduler);
     }
-    assert_eq!(tap.failure().as_deref(), Some("no space left"));
-    tap.finish(20_000, &scheduler, "done");
+    assert_eq!(log.status().unwrap().failure.as_deref(), Some("no space left"));
+    log.finish(&scheduler, "done");
     assert_eq!(recorder.finish().unwrap_err().to_string(), "writing the recording: no space left");
     let (records, error) = read(&memory.bytes());
-    assert!(!records.is_empty() && error.is_some(), "what was written can be read");
+    assert!(!records.is_empty() && error.is_some(), "the written part is readable");
 }
 
 #[test]
 fn inputs_are_flushed_while_the_recording_is_still_open() {
-    let memory = Memory::default();
+    let memory = MemoryWriter::default();
     let sink = io::BufWriter::with_capacity(1 << 20, memory.clone());
-    let (recorder, mut tap) = Recorder::start(Box::new(sink), &header(), RecorderOptions::default()).unwrap();
+    let (recorder, mut log) = Recorder::start(Box::new(sink), &header(), RecorderOptions::default()).unwrap();
     let scheduler = header().scheduler(&in_tree_registry(), false).unwrap();
-    tap.took(0, START, Input::Timeout, [], &scheduler);
+    log.record(START, &Input::Timeout, &[], &scheduler);
     wait_for("the periodic flush", || !read(&memory.bytes()).0.is_empty());
-    drop(tap);
+    drop(log);
     recorder.finish().unwrap();
     let all = records(&memory.bytes());
     assert_eq!(all.last(), Some(&Record::End { inputs: 1, reason: "closed".to_owned() }));
@@ -101,8 +102,8 @@ fn recording_file_is_accessible_only_to_its_owner() {
     use std::os::unix::fs::PermissionsExt as _;
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("a.rec");
-    let (recorder, tap) = Recorder::create(&path, &header(), RecorderOptions::default()).unwrap();
-    drop(tap);
+    let (recorder, log) = Recorder::create(&path, &header(), RecorderOptions::default()).unwrap();
+    drop(log);
     recorder.finish().unwrap();
     assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
 }

@@ -2,21 +2,21 @@
 
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::RecorderOptions;
-use schedscope::recording::{Compression, REDACTION_NOTICE, RecordingReader, RedactReport, Replay, redact};
+use schedscope::recording::{Compression, REDACTION_NOTICE, RecordingReader, RedactReport, Replayer, redact};
 use schedscope::scheduler::view::Counts;
 use schedscope::testkit::sandboxes::{node, pod, pod_of};
 
 use super::session::{Session, recorded};
-use super::{Memory, checked, records};
+use super::{MemoryWriter, checked, records};
 use crate::conformance::archive::read_packed;
 
 pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
-    let result = std::cell::RefCell::new(Memory::default());
-    let mut begin = || {
-        *result.borrow_mut() = Memory::default();
+    let result = std::cell::RefCell::new(MemoryWriter::default());
+    let mut create = || {
+        *result.borrow_mut() = MemoryWriter::default();
         Ok(result.borrow().clone())
     };
-    let report = redact(&mut || Ok(bytes), &mut begin, Compression::None, &in_tree_registry()).unwrap();
+    let report = redact(&mut || Ok(bytes), &mut create, Compression::None, &in_tree_registry()).unwrap();
     (result.into_inner().bytes(), report)
 }
 
@@ -24,11 +24,11 @@ pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
 /// failures.
 fn counts(bytes: &[u8]) -> Counts {
     let header = RecordingReader::new(bytes).unwrap().header().clone();
-    let mut replay = Replay::new(&header, &in_tree_registry(), false).unwrap();
+    let mut replayer = Replayer::new(&header, &in_tree_registry(), false).unwrap();
     for record in records(bytes) {
-        replay.take(record).unwrap();
+        replayer.apply(record).unwrap();
     }
-    replay.scheduler().counts()
+    replayer.scheduler().counts()
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn redacted_session_has_the_same_decisions_and_no_names() {
         session.run(1_000);
         let original = session.finish();
         let (result, report) = redacted(&original);
-        assert!(report.inputs >= 1_000 && report.words > 50 && report.cut.is_none());
+        assert!(report.inputs >= 1_000 && report.words > 50 && report.truncation.is_none());
         assert!(checked(&result).1.is_ok());
         assert_eq!(counts(&result), counts(&original));
         let text = String::from_utf8(result).unwrap();
@@ -51,10 +51,10 @@ fn redacted_session_has_the_same_decisions_and_no_names() {
             "disk",
             "\"z1\"",
             "dedicated",
-            "a word about it",
+            "a test note",
             "default\"",
         ] {
-            assert!(!text.contains(word), "{word} is still there");
+            assert!(!text.contains(word), "{word} is not redacted");
         }
         assert!(text.contains("topology.kubernetes.io/zone") && text.contains("NoSchedule"));
     }
@@ -65,19 +65,19 @@ fn redacting_while_recording_equals_redacting_afterward() {
     let manifest = schedscope::sandbox::sample::source().text;
     let record = |redact_with| {
         let options = RecorderOptions { digest_interval_min: 10, redact_with, ..RecorderOptions::default() };
-        let (mut simulator, recorder, memory) = recorded(&manifest, options);
-        simulator.mark("secret place");
-        schedscope::sandbox::run::run_until_idle(&mut simulator);
-        simulator.note("a word about it");
-        simulator.finish_recording("at rest");
+        let (mut sandbox, recorder, memory) = recorded(&manifest, options);
+        sandbox.mark("secret place");
+        schedscope::sandbox::run::run_until_idle(&mut sandbox);
+        sandbox.note("a test note");
+        sandbox.finish_recording("at rest");
         recorder.finish().unwrap();
         memory.bytes()
     };
-    let at_once = record(Some(in_tree_registry()));
-    assert!(checked(&at_once).1.is_ok());
-    let (later, _) = redacted(&record(None));
-    assert!(at_once == later);
-    assert!(!String::from_utf8(at_once).unwrap().contains("secret"));
+    let while_recording = record(Some(in_tree_registry()));
+    assert!(checked(&while_recording).1.is_ok());
+    let (afterward, _) = redacted(&record(None));
+    assert!(while_recording == afterward);
+    assert!(!String::from_utf8(while_recording).unwrap().contains("secret"));
 }
 
 #[test]
@@ -89,9 +89,9 @@ fn golden_clusters_are_redacted_without_a_change_of_any_decision() {
         if !manifest.contains("kind: Pod") {
             continue;
         }
-        let (mut simulator, recorder, memory) = recorded(&manifest, RecorderOptions::default());
-        schedscope::sandbox::run::run_until_idle(&mut simulator);
-        simulator.finish_recording("at rest");
+        let (mut sandbox, recorder, memory) = recorded(&manifest, RecorderOptions::default());
+        schedscope::sandbox::run::run_until_idle(&mut sandbox);
+        sandbox.finish_recording("at rest");
         recorder.finish().unwrap();
         let (result, _) = redacted(&memory.bytes());
         let outcome = checked(&result).1;
@@ -105,12 +105,11 @@ fn golden_clusters_are_redacted_without_a_change_of_any_decision() {
 fn condition_with_a_scheduler_message_still_matches_after_redaction() {
     let run = |status: &str| {
         let pod = pod("web", "100", "", "").replace("---\n", status) + "---\n";
-        let (mut simulator, recorder, memory) =
-            recorded(&(node("n1", "4") + &pod), RecorderOptions::default());
-        schedscope::sandbox::run::run_until_idle(&mut simulator);
-        simulator.finish_recording("at rest");
+        let (mut sandbox, recorder, memory) = recorded(&(node("n1", "4") + &pod), RecorderOptions::default());
+        schedscope::sandbox::run::run_until_idle(&mut sandbox);
+        sandbox.finish_recording("at rest");
         recorder.finish().unwrap();
-        (pod_of(&simulator, "web").unwrap(), memory.bytes())
+        (pod_of(&sandbox, "web").unwrap(), memory.bytes())
     };
     let (first, _) = run("");
     let condition = first.condition("PodScheduled").unwrap();
@@ -129,7 +128,7 @@ fn truncated_recording_is_redacted_up_to_the_truncation() {
     session.run(200);
     let original = session.finish();
     let (result, report) = redacted(&original[..original.len() / 2]);
-    assert!(report.cut.is_some());
+    assert!(report.truncation.is_some());
     let (checked_report, outcome) = checked(&result);
     assert!(outcome.is_ok() && checked_report.inputs == report.inputs);
 }
@@ -137,7 +136,7 @@ fn truncated_recording_is_redacted_up_to_the_truncation() {
 #[test]
 fn unredacted_data_is_documented() {
     let docs = include_str!("../../docs/recording.md").split_whitespace().collect::<Vec<_>>().join(" ");
-    for what in REDACTION_NOTICE {
-        assert!(docs.contains(what), "docs/recording.md does not say: {what}");
+    for sentence in REDACTION_NOTICE {
+        assert!(docs.contains(sentence), "docs/recording.md does not contain: {sentence}");
     }
 }

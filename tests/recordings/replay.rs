@@ -5,8 +5,7 @@ use proptest::prelude::*;
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, Divergence, Record, ReplayError};
 use schedscope::sandbox::edit::Edit;
-use schedscope::session::stepper::Stepper;
-use schedscope::session::{BackTo, SessionCommand};
+use schedscope::session::{BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend};
 use schedscope::testkit::sandboxes::{node, pod};
 
 use super::session::{Session, recorded};
@@ -19,10 +18,10 @@ fn session(seed: u64, n_inputs: u64, compression: Compression) -> Vec<u8> {
 }
 
 /// Asserts that the recording replays without divergence and returns its number of inputs.
-fn holds(bytes: &[u8]) -> u64 {
+fn assert_replays(bytes: &[u8]) -> u64 {
     let (report, outcome) = checked(bytes);
     assert!(outcome.is_ok(), "{} after {report:?}", outcome.unwrap_err());
-    assert_eq!(report.end.as_deref(), Some("the test is over"));
+    assert_eq!(report.end.as_deref(), Some("end of test"));
     assert!(report.compares_digests && report.digests > 0);
     report.inputs
 }
@@ -30,7 +29,7 @@ fn holds(bytes: &[u8]) -> u64 {
 #[test]
 fn random_sessions_replay_identically() {
     for (seed, compression) in [(1, Compression::None), (2, Compression::Zstd)] {
-        assert!(holds(&session(seed, 2_500, compression)) >= 2_500);
+        assert!(assert_replays(&session(seed, 2_500, compression)) >= 2_500);
     }
 }
 
@@ -38,7 +37,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
     #[test]
     fn short_random_sessions_replay_identically(seed: u64) {
-        holds(&session(seed, 300, Compression::None));
+        assert_replays(&session(seed, 300, Compression::None));
     }
 }
 
@@ -46,7 +45,7 @@ proptest! {
 #[ignore = "soak test: takes minutes"]
 fn soak_long_random_sessions_replay_identically() {
     for seed in 100..104 {
-        assert!(holds(&session(seed, 100_000, Compression::Zstd)) >= 100_000);
+        assert!(assert_replays(&session(seed, 100_000, Compression::Zstd)) >= 100_000);
     }
 }
 
@@ -62,10 +61,10 @@ fn equal_sessions_give_equal_bytes() {
     }
 }
 
-/// Returns the index of the first record that matches `is_wanted`, and the number of inputs up to and
+/// Returns the index of the first record that matches `predicate`, and the number of inputs up to and
 /// including it.
-fn find(records: &[Record], is_wanted: impl Fn(&Record) -> bool) -> (usize, u64) {
-    let at = records.iter().position(is_wanted).unwrap();
+fn find(records: &[Record], predicate: impl Fn(&Record) -> bool) -> (usize, u64) {
+    let at = records.iter().position(predicate).unwrap();
     let inputs = records[..=at].iter().filter(|record| matches!(record, Record::Input { .. })).count();
     (at, inputs as u64)
 }
@@ -82,12 +81,12 @@ fn diverging_decision_is_reported_at_its_input() {
     });
     let (report, outcome) = checked(&other);
     assert_eq!(report.inputs, number);
-    let Err(ReplayError::Diverged(Divergence::Decision { input, recorded, found_check, .. })) = outcome
+    let Err(ReplayError::Diverged(Divergence::Decision { input, recorded, found_checksum, .. })) = outcome
     else {
         panic!("{outcome:?}");
     };
     assert_eq!(input, number);
-    assert_ne!(recorded, found_check);
+    assert_ne!(recorded, found_checksum);
 }
 
 #[test]
@@ -134,36 +133,35 @@ fn missing_input_is_detected() {
 fn session_with_rewinds_and_branches_is_one_recording() {
     let manifest = node("n1", "4") + &node("n2", "4") + &pod("a", "1", "", "") + &pod("b", "1", "", "");
     let options = RecorderOptions { digest_interval_min: 1, ..RecorderOptions::default() };
-    let (simulator, recorder, memory) = recorded(&manifest, options);
-    let mut stepper = Stepper::new(simulator);
-    let mut tell = |command| assert!(stepper.command(command));
+    let (sandbox, recorder, memory) = recorded(&manifest, options);
+    let mut backend = SandboxBackend::new(sandbox);
     for command in [
-        SessionCommand::StepCycle,
-        SessionCommand::StepCycle,
+        Command::Run(RunCommand::StepCycle),
+        Command::Run(RunCommand::StepCycle),
         // Rewinding and repeating the same steps records nothing.
-        SessionCommand::Back(BackTo::Start),
-        SessionCommand::StepCycle,
-        SessionCommand::Back(BackTo::Phase),
+        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Run(RunCommand::StepCycle),
+        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
         // Start a new branch from inside a cycle.
-        SessionCommand::Edit(Edit::Cordon("n1".into())),
-        SessionCommand::StepCycle,
-        SessionCommand::StepCycle,
-        SessionCommand::Back(BackTo::Start),
-        SessionCommand::Edit(Edit::Cordon("n2".into())),
-        SessionCommand::StepCycle,
-        SessionCommand::Back(BackTo::Start),
-        SessionCommand::Edit(Edit::Label { node: "n2".into(), label: "a=b".to_owned() }),
-        SessionCommand::Back(BackTo::Start),
-        SessionCommand::Edit(Edit::Label { node: "n2".into(), label: "a=c".to_owned() }),
-        SessionCommand::StepCycle,
-        SessionCommand::Back(BackTo::Phase),
+        Command::Edit(Edit::Cordon("n1".into())),
+        Command::Run(RunCommand::StepCycle),
+        Command::Run(RunCommand::StepCycle),
+        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Edit(Edit::Cordon("n2".into())),
+        Command::Run(RunCommand::StepCycle),
+        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Edit(Edit::Label { node: "n2".into(), label: "a=b".to_owned() }),
+        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Edit(Edit::Label { node: "n2".into(), label: "a=c".to_owned() }),
+        Command::Run(RunCommand::StepCycle),
+        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
     ] {
-        tell(command);
+        backend.command(command);
     }
-    stepper.finish_recording("the test is over");
+    backend.finish_recording("end of test");
     recorder.finish().unwrap();
     let bytes = memory.bytes();
-    holds(&bytes);
+    assert_replays(&bytes);
     let (report, _) = checked(&bytes);
     assert!(report.rewinds >= 4, "{report:?}");
     let ahead = rewritten(&bytes, |records| {

@@ -10,11 +10,11 @@ use schedscope::api::objects::{Container, ContainerPort, Pod, PodCondition, Reso
 use schedscope::api::{Object, Quantity, Rng, Str, Time};
 use schedscope::config::{FeatureGates, PluginCatalog, ReadOptions, SchedulerConfig};
 use schedscope::framework::extender::ExtenderAnswer;
-use schedscope::recording::{Compression, Header, READ_ANNOTATIONS, Record, Slim};
+use schedscope::recording::{Compression, Header, Masking, READ_ANNOTATIONS, Record};
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, EffectId};
 use schedscope::scheduler::input::{Command, Input};
-use schedscope::scheduler::turns::BackgroundTask;
+use schedscope::scheduler::tasks::BackgroundTask;
 use schedscope::testkit::sandboxes::START;
 
 use super::{header_of, recording_of, records};
@@ -29,35 +29,35 @@ fn inputs_of(bytes: &[u8]) -> Vec<(Time, Input)> {
 }
 
 /// Asserts that `inputs` round-trip, both uncompressed and compressed.
-fn survive(inputs: &[(Time, Input)], slim: &Slim) {
+fn assert_round_trip(inputs: &[(Time, Input)], masking: &Masking) {
     for compression in [Compression::None, Compression::Zstd] {
-        let read = inputs_of(&recording_of(inputs, compression, slim.clone()));
+        let read = inputs_of(&recording_of(inputs, compression, masking.clone()));
         assert_eq!(read.len(), inputs.len());
         for (read, written) in read.iter().zip(inputs) {
             assert_eq!(read, written);
-            assert_eq!(spelled(&read.1), spelled(&written.1), "{written:?}");
+            assert_eq!(quantity_strings(&read.1), quantity_strings(&written.1), "{written:?}");
         }
     }
 }
 
-/// Returns the spelling of a pod's quantities, which equality ignores.
-fn spelled(input: &Input) -> Vec<String> {
+/// Returns the string form of a pod's quantities, which equality ignores.
+fn quantity_strings(input: &Input) -> Vec<String> {
     let (Input::Added(Object::Pod(pod)) | Input::Deleted(Object::Pod(pod))) = input else {
         return Vec::new();
     };
     let containers = pod.spec.containers.iter().flat_map(|container| container.resources.requests.values());
-    containers.chain(pod.spec.overhead.values()).map(|quantity| quantity.spelling()).collect()
+    containers.chain(pod.spec.overhead.values()).map(|quantity| quantity.to_lossless_string()).collect()
 }
 
-/// Returns a projection that keeps all annotations of the objects in `inputs`.
-fn keeping_all(inputs: &[(Time, Input)]) -> Slim {
+/// Returns a masking that preserves all annotations of the objects in `inputs`.
+fn preserving_all_annotations(inputs: &[(Time, Input)]) -> Masking {
     let objects = inputs.iter().flat_map(|(_, input)| match input {
         Input::Added(object) | Input::Deleted(object) => vec![object],
         Input::Updated { old, new } => vec![old, new],
         _ => Vec::new(),
     });
-    Slim {
-        kept_annotations: objects
+    Masking {
+        preserved_annotations: objects
             .flat_map(|object| object.metadata().annotations.keys())
             .map(ToString::to_string)
             .collect(),
@@ -65,7 +65,7 @@ fn keeping_all(inputs: &[(Time, Input)]) -> Slim {
 }
 
 /// Returns add, update and delete inputs for each object, including some with a stale old version.
-fn story_of(objects: &[Object]) -> Vec<(Time, Input)> {
+fn inputs_for(objects: &[Object]) -> Vec<(Time, Input)> {
     let mut inputs = Vec::new();
     for (i, object) in objects.iter().enumerate() {
         let at = START + schedscope::api::Duration::from_nanos(i as u64 * 7);
@@ -81,13 +81,13 @@ fn story_of(objects: &[Object]) -> Vec<(Time, Input)> {
 }
 
 /// Returns the inputs with their objects projected to the fields that the scheduler reads.
-fn as_kept(inputs: &[(Time, Input)], kept: &Slim) -> Vec<(Time, Input)> {
-    let slim = |object: &Object| kept.object(object).into_owned();
+fn masked(inputs: &[(Time, Input)], masking: &Masking) -> Vec<(Time, Input)> {
+    let mask = |object: &Object| masking.object(object).into_owned();
     let inputs = inputs.iter().map(|(at, input)| {
         let input = match input {
-            Input::Added(object) => Input::Added(slim(object)),
-            Input::Updated { old, new } => Input::Updated { old: slim(old), new: slim(new) },
-            Input::Deleted(object) => Input::Deleted(slim(object)),
+            Input::Added(object) => Input::Added(mask(object)),
+            Input::Updated { old, new } => Input::Updated { old: mask(old), new: mask(new) },
+            Input::Deleted(object) => Input::Deleted(mask(object)),
             other => other.clone(),
         };
         (*at, input)
@@ -107,10 +107,10 @@ fn every_object_of_the_golden_clusters_round_trips() {
                 .collect();
             let Ok(loaded) = load(&sources) else { continue };
             n_objects += loaded.objects.len();
-            let inputs = story_of(&loaded.objects);
-            let kept = keeping_all(&inputs);
-            let read = inputs_of(&recording_of(&inputs, Compression::None, kept.clone()));
-            assert!(read == as_kept(&inputs, &kept), "{case}");
+            let inputs = inputs_for(&loaded.objects);
+            let masking = preserving_all_annotations(&inputs);
+            let read = inputs_of(&recording_of(&inputs, Compression::None, masking.clone()));
+            assert!(read == masked(&inputs, &masking), "{case}");
         }
     }
     assert!(n_objects > 2_000, "{n_objects} objects");
@@ -137,10 +137,10 @@ fn every_kind_of_input_round_trips() {
         Input::ExtenderAnswered { id: EffectId(11), answer: ExtenderAnswer::Failed("timeout".to_owned()) },
         Input::Command(Command::ScheduleOne),
         Input::Command(Command::NextPhase),
-        Input::Command(Command::GoOn(BackgroundTask::Preemption(Str::from("u")))),
-        Input::Command(Command::GoOn(BackgroundTask::Binding(Str::from("")))),
-        Input::Command(Command::GoOn(BackgroundTask::BackoffFlush)),
-        Input::Command(Command::GoOn(BackgroundTask::LeftoverFlush)),
+        Input::Command(Command::ResumeTask(BackgroundTask::Preemption(Str::from("u")))),
+        Input::Command(Command::ResumeTask(BackgroundTask::Binding(Str::from("")))),
+        Input::Command(Command::ResumeTask(BackgroundTask::BackoffFlush)),
+        Input::Command(Command::ResumeTask(BackgroundTask::LeftoverFlush)),
         Input::Command(Command::Activate(vec![])),
         Input::Command(Command::Activate(vec![Arc::clone(&pod), pod])),
         Input::Command(Command::AllowWaitingPod { uid: Str::from("u"), plugin: "P".to_owned() }),
@@ -152,7 +152,7 @@ fn every_kind_of_input_round_trips() {
     ];
     let times = [0, 1, 1_767_225_600_000_000_001, u64::MAX - 1, u64::MAX].into_iter().cycle();
     let inputs: Vec<(Time, Input)> = times.map(Time::from_nanos).zip(inputs).collect();
-    survive(&inputs, &Slim::default());
+    assert_round_trip(&inputs, &Masking::default());
 }
 
 /// Returns a pod with arbitrary field values.
@@ -164,7 +164,7 @@ fn any_pod(rng: &mut Rng) -> Pod {
         (0..n).map(|_| characters[rng.below(characters.len())]).collect::<String>()
     };
     let quantity = |rng: &mut Rng| -> Quantity {
-        let spellings = [
+        let quantities = [
             "0",
             "0.5",
             "0.50",
@@ -182,7 +182,7 @@ fn any_pod(rng: &mut Rng) -> Pod {
             "1024",
             "3.000",
         ];
-        spellings[rng.below(spellings.len())].parse().unwrap()
+        quantities[rng.below(quantities.len())].parse().unwrap()
     };
     let numbers = [
         json!(0.1),
@@ -254,9 +254,9 @@ proptest! {
     fn arbitrary_pods_round_trip(seed: u64, nanos: u64) {
         let mut rng = Rng::new(seed);
         let pods: Vec<Object> = (0..5).map(|_| Object::from(any_pod(&mut rng))).collect();
-        let mut inputs = story_of(&pods);
+        let mut inputs = inputs_for(&pods);
         inputs[0].0 = Time::from_nanos(nanos);
-        survive(&inputs, &Slim::default());
+        assert_round_trip(&inputs, &Masking::default());
     }
 }
 

@@ -6,39 +6,50 @@ use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::Compression;
 use schedscope::recording::recorder::{InputLog, Recorder, RecorderOptions};
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::edit::Edit;
-use schedscope::sandbox::simulator::Simulator;
+use schedscope::sandbox::run::run_until_idle;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::testkit::sandboxes::START;
 
-use super::{Memory, default_configuration, header_of};
+use super::{MemoryWriter, default_configuration, header_of};
 
 /// Returns a sandbox for `manifest` that is recorded to memory.
-pub fn recorded(manifest: &str, options: RecorderOptions) -> (Simulator, Recorder, Memory) {
-    let memory = Memory::default();
+pub fn recorded(manifest: &str, options: RecorderOptions) -> (Sandbox, Recorder, MemoryWriter) {
+    let memory = MemoryWriter::default();
     let header = header_of(&default_configuration());
-    let (recorder, tap) = Recorder::start(Box::new(memory.clone()), &header, options).unwrap();
-    (with_input_log(manifest, tap), recorder, memory)
+    let (recorder, log) = Recorder::start(Box::new(memory.clone()), &header, options).unwrap();
+    (with_input_log(manifest, log), recorder, memory)
 }
 
-/// Returns a sandbox for `manifest` that sends its inputs to `tap`.
-pub fn with_input_log(manifest: &str, tap: InputLog) -> Simulator {
+/// Records a sandbox for `manifest` that runs until it is idle after `prepare`.
+pub fn record_until_idle(manifest: &str, prepare: impl FnOnce(&mut Sandbox)) -> Vec<u8> {
+    let (mut sandbox, recorder, memory) = recorded(manifest, RecorderOptions::default());
+    prepare(&mut sandbox);
+    run_until_idle(&mut sandbox);
+    sandbox.finish_recording("at rest");
+    recorder.finish().unwrap();
+    memory.bytes()
+}
+
+/// Returns a sandbox for `manifest` that sends its inputs to `log`.
+pub fn with_input_log(manifest: &str, log: InputLog) -> Sandbox {
     let config = default_configuration();
     let sources = [Source { name: "test".to_owned(), text: manifest.to_owned() }];
     let loaded = load(&sources).unwrap();
     let (api, _) = SandboxApi::from_manifests(loaded, &sources, START).unwrap();
     let profiles = build_profiles(&config.profiles, &in_tree_registry(), &config.gates).unwrap();
     let profiles = profiles.into_values().collect();
-    Simulator::recorded(profiles, SchedulerOptions::default(), api, START, Some(tap)).unwrap()
+    Sandbox::recorded(profiles, SchedulerOptions::default(), api, START, Some(log)).unwrap()
 }
 
 /// A recorded sandbox driven by random steps, edits and time advances.
 pub struct Session {
     rng: Rng,
-    pub simulator: Simulator,
+    pub sandbox: Sandbox,
     recorder: Recorder,
-    memory: Memory,
+    memory: MemoryWriter,
     n_pods: usize,
     n_nodes: usize,
 }
@@ -52,32 +63,32 @@ impl Session {
                      spec: {selector: {matchLabels: {app: a}}, minAvailable: 1}\nstatus: {disruptionsAllowed: 1}\n---\n\
                      apiVersion: v1\nkind: Service\nmetadata: {name: b}\nspec: {selector: {app: b}}\n---\n";
         let options = RecorderOptions { compression, digest_interval_min: 20, ..RecorderOptions::default() };
-        let (simulator, recorder, memory) = recorded(&(nodes + &pods + extra), options);
-        Self { rng, simulator, recorder, memory, n_pods: 20, n_nodes: 12 }
+        let (sandbox, recorder, memory) = recorded(&(nodes + &pods + extra), options);
+        Self { rng, sandbox, recorder, memory, n_pods: 20, n_nodes: 12 }
     }
 
     /// Performs random actions until at least `n_inputs` inputs have been recorded.
     pub fn run(&mut self, n_inputs: u64) {
-        while self.simulator.n_recorded() < n_inputs {
+        while self.sandbox.input_log().unwrap().inputs() < n_inputs {
             self.act();
         }
     }
 
     /// Finishes the recording and returns its bytes.
     pub fn finish(mut self) -> Vec<u8> {
-        self.simulator.finish_recording("the test is over");
+        self.sandbox.finish_recording("end of test");
         self.recorder.finish().unwrap();
         self.memory.bytes()
     }
 
     fn act(&mut self) {
         match self.rng.below(100) {
-            0..50 => _ = self.simulator.step_cycle(),
-            50..65 => _ = self.simulator.step_phase(),
+            0..50 => _ = self.sandbox.step_cycle(),
+            50..65 => _ = self.sandbox.step_phase(),
             65..75 => {
                 let by = Duration::from_millis(1 + self.rng.below(20_000) as u64);
-                let to = self.simulator.now() + by;
-                self.simulator.advance_to(to, |_| true);
+                let to = self.sandbox.now() + by;
+                self.sandbox.advance_to(to, |_| true);
             }
             75..86 => {
                 let text = pod(self.n_pods, &mut self.rng);
@@ -85,7 +96,7 @@ impl Session {
                 self.edit(&Edit::Apply { source: "test".to_owned(), text });
             }
             86..93 => {
-                let pods: Vec<NamespacedName> = self.simulator.api().objects().pods.keys().cloned().collect();
+                let pods: Vec<NamespacedName> = self.sandbox.api().objects().pods.keys().cloned().collect();
                 if pods.len() > 10 {
                     let pod = pods[self.rng.below(pods.len())].clone();
                     self.edit(&Edit::DeletePod(pod));
@@ -97,7 +108,7 @@ impl Session {
                 self.edit(&Edit::Apply { source: "test".to_owned(), text });
             }
             94 => {
-                if self.simulator.api().objects().nodes.len() > 8 {
+                if self.sandbox.api().objects().nodes.len() > 8 {
                     let node = self.any_node();
                     self.edit(&Edit::DeleteNode(node));
                 }
@@ -118,19 +129,18 @@ impl Session {
                 let (node, zone) = (self.any_node(), self.rng.below(4));
                 self.edit(&Edit::Label { node, label: format!("topology.kubernetes.io/zone=z{zone}") });
             }
-            _ => self.simulator.note("a word about it"),
+            _ => self.sandbox.note("a test note"),
         }
     }
 
     fn any_node(&mut self) -> Str {
-        let nodes: Vec<Str> =
-            self.simulator.api().objects().nodes.keys().map(|key| key.name.clone()).collect();
+        let nodes: Vec<Str> = self.sandbox.api().objects().nodes.keys().map(|key| key.name.clone()).collect();
         nodes[self.rng.below(nodes.len())].clone()
     }
 
     /// Applies an edit, ignoring errors.
     fn edit(&mut self, edit: &Edit) {
-        let _ = self.simulator.edit(edit);
+        let _ = self.sandbox.edit(edit);
     }
 }
 

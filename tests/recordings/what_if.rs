@@ -1,19 +1,16 @@
 //! Tests for replaying a recording with a different configuration, and for sessions that change their
 //! configuration.
 
-use schedscope::analysis::whatif::reconfigured_replay::what_if;
+use schedscope::analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope::api::Duration;
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::recorder::RecorderOptions;
-use schedscope::recording::{CheckReport, Comparison, Standing, check, compare};
+use schedscope::recording::{CheckReport, Comparison, NodeResult, check, compare};
 use schedscope::sandbox::edit::Edit;
-use schedscope::sandbox::run::run_until_idle;
-use schedscope::sandbox::simulator::Simulator;
 use schedscope::testkit::sandboxes::{apply, node, pod};
 
 use super::default_configuration;
-use super::session::{Session, recorded};
+use super::session::{Session, record_until_idle};
 
 const PACKING: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1
@@ -37,18 +34,9 @@ fn configuration(text: &str) -> SchedulerConfig {
         .unwrap()
 }
 
-fn session(manifest: &str, act: impl FnOnce(&mut Simulator)) -> Vec<u8> {
-    let (mut simulator, recorder, memory) = recorded(manifest, RecorderOptions::default());
-    act(&mut simulator);
-    run_until_idle(&mut simulator);
-    simulator.finish_recording("at rest");
-    recorder.finish().unwrap();
-    memory.bytes()
-}
-
-fn under(recording: &[u8], config: &SchedulerConfig) -> (Comparison, Vec<u8>) {
+fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (Comparison, Vec<u8>) {
     let registry = in_tree_registry();
-    let other = what_if(&mut || Ok(recording), config, &registry).unwrap();
+    let other = replay_with_config(&mut || Ok(recording), config, &registry).unwrap();
     let comparison = compare(&mut || Ok(recording), &mut || Ok(&*other.recording), &registry).unwrap();
     (comparison, other.recording)
 }
@@ -60,14 +48,14 @@ fn manifest() -> String {
 
 #[test]
 fn same_configuration_gives_the_same_result() {
-    let a = session(&manifest(), |simulator| {
-        simulator.advance_to(simulator.now() + Duration::from_secs(5), |_| true);
-        apply(simulator, &node("more", "200"));
+    let a = record_until_idle(&manifest(), |sandbox| {
+        sandbox.advance_to(sandbox.now() + Duration::from_secs(5), |_| true);
+        apply(sandbox, &node("more", "200"));
     });
-    let (comparison, other) = under(&a, &default_configuration());
+    let (comparison, other) = compare_with_config(&a, &default_configuration());
     assert_eq!((comparison.moved.len(), comparison.n_equal), (0, 4), "{comparison:?}");
     let mut report = CheckReport::default();
-    check(&mut || Ok(&*other), &in_tree_registry(), &mut report).expect("it is a recording itself");
+    check(&mut || Ok(&*other), &in_tree_registry(), &mut report).expect("the result is a valid recording");
     assert!(report.end.is_some());
 }
 
@@ -77,7 +65,7 @@ fn random_sessions_give_the_same_result_with_the_same_configuration() {
         let mut session = Session::new(seed, schedscope::recording::Compression::None);
         session.run(1_500);
         let a = session.finish();
-        let (comparison, _) = under(&a, &default_configuration());
+        let (comparison, _) = compare_with_config(&a, &default_configuration());
         let n = comparison.moved.len() + comparison.n_equal;
         assert_eq!(comparison.moved.len(), 0, "seed {seed}: {n} pods");
         assert_eq!(comparison.waits.0, comparison.waits.1, "seed {seed}");
@@ -86,24 +74,26 @@ fn random_sessions_give_the_same_result_with_the_same_configuration() {
 
 #[test]
 fn different_configuration_moves_pods_and_reports_why() {
-    let a = session(&manifest(), |_| {});
-    let (comparison, _) = under(&a, &configuration(PACKING));
+    let a = record_until_idle(&manifest(), |_| {});
+    let (comparison, _) = compare_with_config(&a, &configuration(PACKING));
     assert!(!comparison.moved.is_empty());
     for moved in &comparison.moved {
-        let node =
-            |ending: &Option<schedscope::recording::Ending>| ending.as_ref().unwrap().node.clone().unwrap();
-        assert_eq!((&*node(&moved.a), &*node(&moved.b)), ("big", "small"));
-        let why = moved.why_b.as_ref().unwrap();
-        let (Some(Standing::Feasible(here)), Some(Standing::Feasible(there))) = (&why.here, &why.there)
-        else {
-            panic!("{why:?}");
+        let node = |outcome: &Option<schedscope::recording::PodOutcome>| {
+            outcome.as_ref().unwrap().node.clone().unwrap()
         };
-        assert_eq!(here.plugins.len(), 1, "one plugin scores");
-        assert!(here.total > there.total);
+        assert_eq!((&*node(&moved.a), &*node(&moved.b)), ("big", "small"));
+        let cycle = moved.cycle_b.as_ref().unwrap();
+        let (Some(NodeResult::Feasible(own)), Some(NodeResult::Feasible(other))) =
+            (&cycle.own_node, &cycle.other_node)
+        else {
+            panic!("{cycle:?}");
+        };
+        assert_eq!(own.plugins.len(), 1, "one plugin scores");
+        assert!(own.total > other.total);
     }
     assert_eq!(comparison.nodes.len(), 2, "totals per node");
     assert_eq!((comparison.waits.0.n, comparison.waits.1.n), (3, 3));
-    assert_eq!((comparison.waits.0.n_without, comparison.waits.1.n_without), (1, 1));
+    assert_eq!((comparison.waits.0.n_pending, comparison.waits.1.n_pending), (1, 1));
 }
 
 #[test]
@@ -113,7 +103,7 @@ fn recorded_evictions_are_not_carried_over() {
         .map(|on| pod(&format!("low-{on}"), "2", "", &format!(", nodeName: {on}")))
         .collect();
     let cluster = node("a", "2") + &node("b", "2") + &low + &pod("high", "2", "", ", priority: 100");
-    let a = session(&cluster, |_| {});
+    let a = record_until_idle(&cluster, |_| {});
     let without = "
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
@@ -121,7 +111,7 @@ profiles:
 - schedulerName: default-scheduler
   plugins: {postFilter: {disabled: [{name: DefaultPreemption}]}}
 ";
-    let (comparison, _) = under(&a, &configuration(without));
+    let (comparison, _) = compare_with_config(&a, &configuration(without));
     let [moved] = &comparison.moved[..] else { panic!("{comparison:?}") };
     assert_eq!(moved.pod.to_string(), "default/high");
     assert!(moved.a.as_ref().unwrap().node.is_some() && moved.b.as_ref().unwrap().node.is_none());
@@ -131,19 +121,19 @@ profiles:
 
 #[test]
 fn a_session_in_which_the_configuration_changes_replays() {
-    let a = session(&manifest(), |simulator| {
-        simulator.step_cycle();
-        simulator.edit(&Edit::Weight { plugin: "NodeResourcesFit".into(), weight: 7 }).unwrap();
-        simulator.step_cycle();
-        simulator.edit(&Edit::Configure { source: "x".to_owned(), text: PACKING.to_owned() }).unwrap();
-        simulator.step_cycle();
+    let a = record_until_idle(&manifest(), |sandbox| {
+        sandbox.step_cycle();
+        sandbox.edit(&Edit::Weight { plugin: "NodeResourcesFit".into(), weight: 7 }).unwrap();
+        sandbox.step_cycle();
+        sandbox.edit(&Edit::Configure { source: "x".to_owned(), text: PACKING.to_owned() }).unwrap();
+        sandbox.step_cycle();
     });
     let mut report = CheckReport::default();
     check(&mut || Ok(&*a), &in_tree_registry(), &mut report).unwrap();
     let text = String::from_utf8(a.clone()).unwrap();
     assert!(text.contains(r#""in":"setWeight","plugin":"NodeResourcesFit","weight":7"#), "{text}");
     assert!(text.contains(r#""in":"configure""#));
-    let memory = super::Memory::default();
+    let memory = super::MemoryWriter::default();
     let (registry, compression) = (in_tree_registry(), schedscope::recording::Compression::None);
     schedscope::recording::redact(&mut || Ok(&*a), &mut || Ok(memory.clone()), compression, &registry)
         .unwrap();

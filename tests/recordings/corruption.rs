@@ -4,14 +4,14 @@ use proptest::prelude::*;
 
 use schedscope::api::Object;
 use schedscope::api::objects::{Node, Pod};
-use schedscope::recording::{Compression, Place, ReadError, Record, RecordingReader, Slim};
+use schedscope::recording::{Compression, Location, Masking, ReadError, Record, RecordingReader};
 use schedscope::scheduler::input::{Command, Input};
 use schedscope::testkit::sandboxes::START;
 
 use super::{checked, header, read, recording_of, records};
 
 /// Returns a small recording that consists mostly of its header.
-fn small(compression: Compression) -> Vec<u8> {
+fn small_recording(compression: Compression) -> Vec<u8> {
     let mut node = Node::default();
     node.metadata.name = "n".into();
     let mut pod = Pod::default();
@@ -22,7 +22,7 @@ fn small(compression: Compression) -> Vec<u8> {
         Input::Added(Object::from(pod)),
         Input::Command(Command::ScheduleOne),
     ];
-    recording_of(&inputs.map(|input| (START, input)), compression, Slim::default())
+    recording_of(&inputs.map(|input| (START, input)), compression, Masking::default())
 }
 
 /// Returns the offsets of the line feeds in an uncompressed recording.
@@ -32,31 +32,33 @@ fn line_ends(bytes: &[u8]) -> Vec<usize> {
 
 #[test]
 fn truncation_at_any_byte_preserves_earlier_records() {
-    let whole = small(Compression::None);
-    let all = records(&whole);
-    let ends = line_ends(&whole);
-    for cut in 0..whole.len() {
-        let (found, error) = read(&whole[..cut]);
+    let intact = small_recording(Compression::None);
+    let all = records(&intact);
+    let ends = line_ends(&intact);
+    for length in 0..intact.len() {
+        let (found, error) = read(&intact[..length]);
         // A line that lacks only its line feed counts as complete.
-        let n_lines = ends.iter().filter(|end| **end <= cut).count();
-        assert_eq!(found, all[..n_lines.saturating_sub(1)], "cut at {cut}");
+        let n_lines = ends.iter().filter(|end| **end <= length).count();
+        assert_eq!(found, all[..n_lines.saturating_sub(1)], "truncated at {length}");
         match error {
-            Some(ReadError::NotARecording(_)) => assert_eq!(cut, 0),
-            Some(ReadError::Cut { at, .. }) => assert_eq!(at, cut as u64),
-            other => panic!("cut at {cut}: {other:?}"),
+            Some(ReadError::NotARecording(_)) => assert_eq!(length, 0),
+            Some(ReadError::Truncated { at, .. }) => assert_eq!(at, length as u64),
+            other => panic!("truncated at {length}: {other:?}"),
         }
     }
 }
 
 #[test]
 fn truncation_of_a_compressed_recording_is_reported() {
-    let whole = small(Compression::Zstd);
-    for cut in 0..whole.len() {
-        let (_, error) = read(&whole[..cut]);
+    let intact = small_recording(Compression::Zstd);
+    for length in 0..intact.len() {
+        let (_, error) = read(&intact[..length]);
         match error {
-            Some(ReadError::NotARecording(_)) => assert_eq!(cut, 0),
-            Some(ReadError::Cut { at, .. }) => assert!(at <= cut as u64, "cut at {cut}, reported at {at}"),
-            other => panic!("cut at {cut}: {other:?}"),
+            Some(ReadError::NotARecording(_)) => assert_eq!(length, 0),
+            Some(ReadError::Truncated { at, .. }) => {
+                assert!(at <= length as u64, "truncated at {length}, reported at {at}")
+            }
+            other => panic!("truncated at {length}: {other:?}"),
         }
     }
 }
@@ -64,12 +66,12 @@ fn truncation_of_a_compressed_recording_is_reported() {
 #[test]
 fn flushed_records_of_an_unfinished_recording_can_be_read() {
     for compression in [Compression::None, Compression::Zstd] {
-        let memory = super::Memory::default();
+        let memory = super::MemoryWriter::default();
         let mut writer = schedscope::recording::RecordingWriter::new(
             memory.clone(),
             compression,
             &header(),
-            Slim::default(),
+            Masking::default(),
         )
         .unwrap();
         for _ in 0..10 {
@@ -79,7 +81,7 @@ fn flushed_records_of_an_unfinished_recording_can_be_read() {
         let flushed = memory.bytes();
         let (found, error) = read(&flushed);
         assert_eq!(found.len(), 10);
-        assert!(matches!(error, Some(ReadError::Cut { .. })), "{error:?}");
+        assert!(matches!(error, Some(ReadError::Truncated { .. })), "{error:?}");
         let (report, outcome) = checked(&flushed);
         assert_eq!(report.inputs, 10);
         assert!(outcome.is_err());
@@ -88,20 +90,20 @@ fn flushed_records_of_an_unfinished_recording_can_be_read() {
 
 #[test]
 fn every_flipped_bit_is_detected_and_located() {
-    let whole = small(Compression::None);
-    let ends = line_ends(&whole);
+    let intact = small_recording(Compression::None);
+    let ends = line_ends(&intact);
     // The header is long, so test only its start and end.
     let header_end = ends[0];
-    let places = (0..150).chain(header_end - 100..whole.len());
-    for at in places {
+    let offsets = (0..150).chain(header_end - 100..intact.len());
+    for at in offsets {
         for bit in 0..8 {
-            let mut damaged = whole.clone();
-            damaged[at] ^= 1 << bit;
-            let (_, error) = read(&damaged);
-            let Some(ReadError::Damaged { line, place, .. }) = error else {
+            let mut corrupted = intact.clone();
+            corrupted[at] ^= 1 << bit;
+            let (_, error) = read(&corrupted);
+            let Some(ReadError::Corrupt { line, location, .. }) = error else {
                 panic!("bit {bit} of byte {at}: {error:?}");
             };
-            assert_eq!(place, Place::Byte(at as u64), "bit {bit} of byte {at}");
+            assert_eq!(location, Location::Byte(at as u64), "bit {bit} of byte {at}");
             assert_eq!(line, 1 + ends.iter().filter(|end| **end < at).count() as u64);
         }
     }
@@ -109,31 +111,31 @@ fn every_flipped_bit_is_detected_and_located() {
 
 #[test]
 fn every_flipped_bit_in_a_compressed_recording_is_detected() {
-    let whole = small(Compression::Zstd);
+    let intact = small_recording(Compression::Zstd);
     let mut n_located = 0;
-    for at in 0..whole.len() {
+    for at in 0..intact.len() {
         for bit in 0..8 {
-            let mut damaged = whole.clone();
-            damaged[at] ^= 1 << bit;
-            let (_, error) = read(&damaged);
+            let mut corrupted = intact.clone();
+            corrupted[at] ^= 1 << bit;
+            let (_, error) = read(&corrupted);
             match error {
-                Some(ReadError::Damaged { place: Place::Byte(place), .. }) => {
-                    assert_eq!(place, at as u64, "bit {bit} of byte {at}");
+                Some(ReadError::Corrupt { location: Location::Byte(offset), .. }) => {
+                    assert_eq!(offset, at as u64, "bit {bit} of byte {at}");
                     n_located += 1;
                 }
                 // A corrupted length may point beyond the end of the file.
-                Some(ReadError::Damaged { .. } | ReadError::Cut { .. }) => {}
+                Some(ReadError::Corrupt { .. } | ReadError::Truncated { .. }) => {}
                 other => panic!("bit {bit} of byte {at}: {other:?}"),
             }
         }
     }
-    assert!(n_located * 100 > whole.len() * 8 * 95, "{n_located} of {}", whole.len() * 8);
+    assert!(n_located * 100 > intact.len() * 8 * 95, "{n_located} of {}", intact.len() * 8);
 }
 
 #[test]
 fn missing_swapped_or_repeated_lines_are_detected() {
-    let whole = small(Compression::None);
-    let lines: Vec<&[u8]> = whole.split_inclusive(|byte| *byte == b'\n').collect();
+    let intact = small_recording(Compression::None);
+    let lines: Vec<&[u8]> = intact.split_inclusive(|byte| *byte == b'\n').collect();
     for order in [
         vec![0, 2, 3, 4],
         vec![0, 2, 1, 3, 4],
@@ -143,7 +145,7 @@ fn missing_swapped_or_repeated_lines_are_detected() {
     ] {
         let changed: Vec<u8> = order.iter().flat_map(|line| lines[*line].to_vec()).collect();
         let (_, error) = read(&changed);
-        assert!(matches!(error, Some(ReadError::Damaged { .. })), "{order:?}: {error:?}");
+        assert!(matches!(error, Some(ReadError::Corrupt { .. })), "{order:?}: {error:?}");
     }
 }
 
@@ -166,8 +168,8 @@ fn newer_format_and_unrelated_files_are_distinguished_from_corruption() {
 
 #[test]
 fn invalid_line_with_a_valid_checksum_is_reported() {
-    let whole = small(Compression::None);
-    let text = String::from_utf8(whole).unwrap();
+    let intact = small_recording(Compression::None);
+    let text = String::from_utf8(intact).unwrap();
     let mut chain = crc32fast::Hasher::new();
     let mut resealed = String::new();
     for line in text.lines() {
@@ -195,26 +197,30 @@ proptest! {
     fn any_modification_is_detected_without_a_panic(
         compressed: bool,
         from in 0.0..1.0_f64,
-        n_gone in 0_usize..20,
-        put_in: Vec<u8>,
+        n_removed in 0_usize..20,
+        inserted: Vec<u8>,
     ) {
-        let whole = small(if compressed { Compression::Zstd } else { Compression::None });
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss, reason = "a place in a small file")]
-        let from = (from * whole.len() as f64) as usize;
-        let to = (from + n_gone).min(whole.len());
-        let changed = [&whole[..from], &put_in, &whole[to..]].concat();
+        let intact = small_recording(if compressed { Compression::Zstd } else { Compression::None });
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss, reason = "an offset in a small file")]
+        let from = (from * intact.len() as f64) as usize;
+        let to = (from + n_removed).min(intact.len());
+        let changed = [&intact[..from], &inserted, &intact[to..]].concat();
         let (_, error) = read(&changed);
-        prop_assert!(changed == whole || error.is_some());
+        prop_assert!(changed == intact || error.is_some());
     }
 }
 
 #[test]
 fn nothing_is_read_after_an_error() {
-    let mut damaged = small(Compression::None);
-    let at = line_ends(&damaged)[1] - 30;
-    damaged[at] ^= 1;
-    let mut reader = RecordingReader::new(&damaged[..]).unwrap();
+    let mut corrupted = small_recording(Compression::None);
+    let at = line_ends(&corrupted)[1] - 30;
+    corrupted[at] ^= 1;
+    let mut reader = RecordingReader::new(&corrupted[..]).unwrap();
     assert!(reader.next_entry().is_err());
     assert!(matches!(reader.next_entry(), Ok(None)));
-    assert!(records(&small(Compression::None)).iter().any(|record| matches!(record, Record::End { .. })));
+    assert!(
+        records(&small_recording(Compression::None))
+            .iter()
+            .any(|record| matches!(record, Record::End { .. }))
+    );
 }

@@ -11,19 +11,19 @@ use schedscope::framework::extender::{Extender, ExtenderAnswer, ExtenderCall};
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::InputLog;
-use schedscope::recording::{Header, Slim};
+use schedscope::recording::{Header, Masking};
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::edit::Edit;
-use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::transport::ExtenderTransport;
-use schedscope::session::record::RecordingControl;
-use schedscope::session::stepper::Stepper;
-use schedscope::session::{Advance, RecordTo, SessionCommand};
+use schedscope::session::{
+    Advance, Backend, NavigateCommand, RecordCommand, RecordTo, RecordingControl, RunCommand, SandboxBackend,
+};
 use schedscope::testkit::sandboxes::{START, node, pod};
 
 use super::checked;
-use super::player::stepper_on;
+use super::player::open_replay;
 
 const CONFIG: &str = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nextenders:\n\
     - {urlPrefix: 'http://127.0.0.1:1/ext', filterVerb: filter, nodeCacheCapable: true}\n";
@@ -55,40 +55,37 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let sources = [Source { name: "test".to_owned(), text: node("a", "64") + &node("b", "64") }];
     let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
-    let tap = InputLog::in_memory_of(20_000);
+    let log = InputLog::with_memory_limit(20_000);
     let transport = Arc::new(OnlyB::default());
-    let simulator =
-        Simulator::recorded(profiles.into_values().collect(), options, api, START, Some(tap)).unwrap();
+    let sandbox =
+        Sandbox::recorded(profiles.into_values().collect(), options, api, START, Some(log)).unwrap();
     let shared: Arc<dyn ExtenderTransport> = Arc::<OnlyB>::clone(&transport);
-    let mut stepper = Stepper::new(simulator.with_transport(shared));
-    stepper.set_recording_control(RecordingControl::new(header, Slim::default(), None));
+    let mut backend = SandboxBackend::new(sandbox.with_transport(shared));
+    backend.set_recording_control(RecordingControl::new(header, Masking::default(), None));
     for i in 0..20 {
         let name = format!("pod-{i}");
-        stepper.command(SessionCommand::Edit(Edit::Apply {
-            source: "test".to_owned(),
-            text: pod(&name, "1", "", ""),
-        }));
-        stepper.command(SessionCommand::StepCycle);
-        stepper.command(SessionCommand::Advance(Advance::By(Duration::from_secs(10))));
+        backend.command(Edit::Apply { source: "test".to_owned(), text: pod(&name, "1", "", "") });
+        backend.command(RunCommand::StepCycle);
+        backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(10))));
         if i % 2 == 0 {
-            stepper.command(SessionCommand::Edit(Edit::DeletePod(NamespacedName::new("default", &*name))));
-            stepper.command(SessionCommand::Advance(Advance::By(Duration::from_secs(31))));
+            backend.command(Edit::DeletePod(NamespacedName::new("default", &*name)));
+            backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(31))));
         }
     }
     let n_calls = transport.0.load(Ordering::Relaxed);
     assert_eq!(n_calls, 20);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
-    stepper.command(SessionCommand::SaveLast(RecordTo::File(path.clone())));
-    let said = stepper.notice().map(|notice| notice.text.clone()).unwrap_or_default();
-    assert!(said.contains("extenders were not called again"), "{said}");
-    assert!(said.contains("attempts match the original run"), "{said}");
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    let notice = backend.notice().map(|notice| notice.text.clone()).unwrap_or_default();
+    assert!(notice.contains("extenders were not called again"), "{notice}");
+    assert!(notice.contains("attempts match the original run"), "{notice}");
     assert_eq!(transport.0.load(Ordering::Relaxed), n_calls, "no extender was called");
     let bytes = std::fs::read(path).unwrap();
     let (report, outcome) = checked(&bytes);
     assert!(outcome.is_ok() && report.end.is_some(), "{outcome:?} {report:?}");
-    let mut replay = stepper_on(&bytes, true);
-    replay.command(SessionCommand::ToEnd);
-    let on_a = replay.simulator().scheduler().objects().pods.values();
-    assert_eq!(on_a.filter(|pod| &*pod.spec.node_name == "a").count(), 0);
+    let mut replay = open_replay(&bytes, true);
+    replay.command(NavigateCommand::ToEnd);
+    let pods = replay.target().scheduler().objects().pods.values();
+    assert_eq!(pods.filter(|pod| &*pod.spec.node_name == "a").count(), 0);
 }

@@ -6,15 +6,15 @@ use schedscope::framework::runtime::{PluginDefinition, Registry, build_profiles}
 use schedscope::framework::{CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, Status};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
-use schedscope::recording::{CheckReport, Slim, check};
+use schedscope::recording::{CheckReport, Masking, check};
+use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::edit::Edit;
 use schedscope::sandbox::run::run_until_idle;
-use schedscope::sandbox::simulator::Simulator;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::testkit::sandboxes::START;
 
-use super::{Memory, checked, header_of};
+use super::{MemoryWriter, checked, header_of};
 
 const KEY: &str = "example.com/room";
 const CONFIGURATION: &str = "
@@ -78,22 +78,22 @@ fn configuration(registry: &Registry) -> SchedulerConfig {
 fn recorded() -> Vec<u8> {
     let registry = registry();
     let config = configuration(&registry);
-    let memory = Memory::default();
-    let slim = Slim { kept_annotations: registry.annotations().map(str::to_owned).collect() };
-    let options = RecorderOptions { slim, ..RecorderOptions::default() };
-    let (recorder, tap) = Recorder::start(Box::new(memory.clone()), &header_of(&config), options).unwrap();
+    let memory = MemoryWriter::default();
+    let masking = Masking { preserved_annotations: registry.annotations().map(str::to_owned).collect() };
+    let options = RecorderOptions { masking, ..RecorderOptions::default() };
+    let (recorder, log) = Recorder::start(Box::new(memory.clone()), &header_of(&config), options).unwrap();
     let sources = [Source { name: "test".to_owned(), text: CLUSTER.to_owned() }];
     let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let profiles = profiles.into_values().collect();
-    let mut simulator =
-        Simulator::recorded(profiles, SchedulerOptions::default(), api, START, Some(tap)).unwrap();
+    let mut sandbox =
+        Sandbox::recorded(profiles, SchedulerOptions::default(), api, START, Some(log)).unwrap();
     // The plugin is still available after a restart with the same configuration.
-    let again = Edit::Configure { source: "test".to_owned(), text: CONFIGURATION.to_owned() };
-    simulator.edit(&again).unwrap();
-    let summary = run_until_idle(&mut simulator);
+    let reconfigure = Edit::Configure { source: "test".to_owned(), text: CONFIGURATION.to_owned() };
+    sandbox.edit(&reconfigure).unwrap();
+    let summary = run_until_idle(&mut sandbox);
     assert_eq!(summary.pods[0].node.as_deref(), Some("b"));
-    simulator.finish_recording("at rest");
+    sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
 }
