@@ -1,231 +1,228 @@
-//! Arming, disarming, bind confirmation and the handling of election events.
+//! Decides when a session may write: after the pre-flight check, and only while it holds the Lease.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc;
-use tokio::sync::mpsc::UnboundedReceiver;
+use kube::Client;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
 
-use schedscope_api::Str;
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Mode, PendingConfirmation};
-use schedscope_cluster::leader_election::{Elected, elect};
+use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::leader_election::{ElectionEvent, LeaseName, elect};
 use schedscope_cluster::leadership::Leadership;
-use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::peers::{PreflightCheck, survey};
-use schedscope_cluster::reflector::feed;
-use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
-use schedscope_scheduler::input::Input;
-use schedscope_scheduler::view::View;
+use schedscope_cluster::lease::{ElectionOptions, Watchdog};
+use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
+use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
 
-use super::{Live, Purpose};
-use crate::{NoticeLevel, RunState};
+use super::effects::{EffectExecutor, profile_names};
+use crate::error::CommandError;
+use crate::reply::Reply;
 
-/// Maximum time that an ending session waits for the results of in-flight writes.
-const WRITE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum time to wait for the election task at shutdown.
+const ELECTION_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Live {
-    /// Starts the reflectors, unless they are already running.
-    pub(super) fn start_reflectors(&mut self) {
-        let Some((reports, kinds)) = self.reflectors.take() else { return };
-        for kind in kinds {
-            self.runtime.spawn(feed(self.client.clone(), kind, reports.clone()));
-        }
+/// The purpose of a pre-flight check.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Purpose {
+    Display,
+    /// To arm the session if no other scheduler serves the same names, or regardless if `is_forced` is set.
+    Arm {
+        is_forced: bool,
+    },
+}
+
+pub(super) enum ArmingEvent {
+    Election(ElectionEvent),
+    Preflight(PreflightCheck, Purpose),
+}
+
+/// This instance's part in the election. The task releases the Lease and exits once `events` is dropped.
+struct Candidacy {
+    events: UnboundedReceiver<ElectionEvent>,
+    task: JoinHandle<()>,
+}
+
+/// The pre-flight checks and the leader election of a session.
+pub(super) struct Arming {
+    client: Client,
+    runtime: Handle,
+    election: Option<(LeaseName, ElectionOptions)>,
+    candidacy: Option<Candidacy>,
+    leadership: Leadership,
+    /// Set in a headless session.
+    monitor: Option<(watch::Sender<Leadership>, Arc<Watchdog>)>,
+    check_sender: UnboundedSender<ArmingEvent>,
+    checks: UnboundedReceiver<ArmingEvent>,
+}
+
+impl Arming {
+    pub fn new(
+        client: Client,
+        runtime: Handle,
+        election: Option<(LeaseName, ElectionOptions)>,
+        monitor: Option<(watch::Sender<Leadership>, Arc<Watchdog>)>,
+    ) -> Self {
+        let (check_sender, checks) = unbounded_channel();
+        let leadership = Leadership::None;
+        Self { client, runtime, election, candidacy: None, leadership, monitor, check_sender, checks }
     }
 
-    /// Logs the outcome of a write, and shows it if the session is paused or confirming binds.
-    pub(super) fn settle(&mut self, outcome: &Input) {
-        let notification = self.ledger.record_outcome(outcome, now());
-        let is_watched = self.run_state == RunState::Paused || self.engine.is_confirming();
-        if let (Some(text), true) = (notification, is_watched) {
-            self.say(NoticeLevel::Info, text);
-        }
-    }
-
-    /// Waits for the results of in-flight writes, so that their outcomes are logged.
-    pub(super) async fn finish(&mut self, outcomes: &mut UnboundedReceiver<Input>) {
-        let all = async {
-            while self.ledger.n_in_flight() > 0 {
-                let Some(outcome) = outcomes.recv().await else { return };
-                self.ledger.record_outcome(&outcome, now());
-            }
-        };
-        // Writes without a result by then are logged as unknown.
-        let _ = tokio::time::timeout(WRITE_DRAIN_TIMEOUT, all).await;
-        self.ledger.give_up(now());
-        if self.engine.mode() == Mode::Operate {
-            self.ledger.session("disarm", "done", "the session has ended", now());
-        }
-        self.writer.set_open(false);
-    }
-
-    /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
-    pub(super) fn confirm(&mut self, id: EffectId, is_wanted: bool) -> bool {
-        let Some(bind) = self.engine.to_confirm().find(|bind| bind.id == id).cloned() else { return false };
-        let PendingConfirmation { pod, uid, node, .. } = bind;
-        let effect = Effect { id, kind: EffectKind::Bind { pod, uid, node } };
-        self.ledger.decided(&effect, is_wanted, self.engine.informers().objects(), now());
-        self.engine.confirm(id, is_wanted, now())
-    }
-
-    /// Starts the pre-flight check in the background. Its result is handled according to `purpose`.
-    pub(super) fn survey(&mut self, purpose: Purpose) {
-        let names: Vec<Str> =
-            self.engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect();
-        let own = self.election.as_ref().map(|(lease, _)| lease.clone());
-        let (client, surveys) = (self.client.clone(), self.surveys.clone());
+    /// Starts the pre-flight check in the background.
+    pub fn start_preflight(&self, engine: &Engine, purpose: Purpose) {
+        let names = profile_names(engine);
+        let lease = self.election.as_ref().map(|(lease, _)| lease.clone());
+        let (client, sender) = (self.client.clone(), self.check_sender.clone());
         self.runtime.spawn(async move {
-            let survey = survey(&client, &names, own.as_ref()).await;
+            let check = run_preflight(&client, &names, lease.as_ref()).await;
             // The receiver is gone if the session has ended.
-            let _ = surveys.send((survey, purpose));
+            let _ = sender.send(ArmingEvent::Preflight(check, purpose));
         });
     }
 
     /// Arms the session, which starts writing as soon as no other instance does.
-    pub(super) fn arm(&mut self, anyway: bool) {
-        if self.engine.mode() == Mode::Operate || matches!(self.leadership, Leadership::Waiting { .. }) {
-            return self.say(NoticeLevel::Info, "already armed");
+    pub fn arm(&self, engine: &Engine, log: &MutationLog, is_forced: bool) -> Result<Reply, CommandError> {
+        if engine.mode() == Mode::Operate || matches!(self.leadership, Leadership::Waiting { .. }) {
+            return Err(CommandError::AlreadyArmed);
         }
-        let anyway = anyway || self.ledger.steering().serves_anyway;
-        self.survey(Purpose::Arm { anyway });
+        self.start_preflight(engine, Purpose::Arm { is_forced: is_forced || log.settings().serves_anyway });
+        Ok(Reply::Done)
     }
 
-    pub(super) fn record_preflight(&mut self, survey: PreflightCheck, purpose: Purpose) {
-        let refusal = survey.refusal();
-        let unread = survey.unread.first().map(|(lease, error)| {
-            format!("cannot determine whether another scheduler serves the same pods: lease {lease}: {error}")
-        });
-        self.ledger.record_preflight(survey);
-        let Purpose::Arm { anyway } = purpose else { return };
-        if let Some(text) = unread {
-            tracing::warn!(target: "live", "{text}");
+    pub fn disarm(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        effects.disable_writes(engine, "disarmed by the operator");
+        // Keep a held Lease, so that no other instance writes while the user investigates. Stop waiting for
+        // one that is not held.
+        let is_waiting = matches!(self.leadership, Leadership::Waiting { .. });
+        if let Some(candidacy) = self.candidacy.take_if(|_| is_waiting) {
+            candidacy.task.abort();
         }
-        match refusal {
-            Some(text) if !anyway => {
-                tracing::warn!(target: "live", "not armed: {text}");
-                self.ledger.session("arm", "refused", &text, now());
-                if let Some(notification) = &self.leadership_sender {
-                    notification.send_replace(Leadership::Refused { why: text.clone() });
-                }
-                self.say(NoticeLevel::Error, format!("not armed: {text}"));
+        if is_waiting || self.leadership == Leadership::Unguarded {
+            self.leadership = Leadership::None;
+        }
+        Reply::Disarmed
+    }
+
+    pub async fn next_event(&mut self) -> Option<ArmingEvent> {
+        tokio::select! {
+            biased;
+            Some(event) = async { self.candidacy.as_mut()?.events.recv().await } => {
+                Some(ArmingEvent::Election(event))
             }
-            _ => self.acquire_leadership(),
+            check = self.checks.recv() => check,
         }
     }
 
-    /// Joins the election after the pre-flight check, or starts writing if there is no election.
-    fn acquire_leadership(&mut self) {
+    pub fn handle_event(
+        &mut self,
+        event: ArmingEvent,
+        engine: &mut Engine,
+        effects: &mut EffectExecutor,
+    ) -> Reply {
+        match event {
+            ArmingEvent::Election(event) => {
+                let reply = self.handle_election(event, engine, effects);
+                self.publish(self.leadership.clone());
+                reply
+            }
+            ArmingEvent::Preflight(check, Purpose::Display) => {
+                effects.log.record_preflight(check);
+                Reply::Done
+            }
+            ArmingEvent::Preflight(check, Purpose::Arm { is_forced }) => {
+                if let Some((lease, error)) = check.unreadable.first() {
+                    tracing::warn!(
+                        target: "live",
+                        "cannot determine whether another scheduler serves the same pods: lease {lease}: {error}"
+                    );
+                }
+                let conflict = check.conflict_message().filter(|_| !is_forced);
+                effects.log.record_preflight(check);
+                let Some(reason) = conflict else { return self.acquire_leadership(engine, effects) };
+                tracing::warn!(target: "live", "not armed: {reason}");
+                effects.log.record_session_event("arm", "refused", &reason, now());
+                self.publish(Leadership::Refused { reason: reason.clone() });
+                Reply::NotArmed { reason }
+            }
+        }
+    }
+
+    /// Joins the election, or starts writing if there is none.
+    fn acquire_leadership(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
         match self.leadership {
-            Leadership::Waiting { .. } => return,
-            Leadership::Leading => return self.start_writing(),
+            Leadership::Waiting { .. } => return Reply::Done,
+            Leadership::Leading => return effects.enable_writes(engine),
             Leadership::None | Leadership::Unguarded | Leadership::Refused { .. } => {}
         }
         let Some((lease, options)) = self.election.clone() else {
             self.leadership = Leadership::Unguarded;
-            self.report_leadership();
-            return self.start_writing();
+            self.publish(Leadership::Unguarded);
+            return effects.enable_writes(engine);
         };
         self.leadership = Leadership::Waiting { holder: String::new() };
-        self.say(NoticeLevel::Info, format!("waiting for the lease {}/{}", lease.namespace, lease.name));
-        let (notification, elections) = mpsc::unbounded_channel();
-        self.elections = Some(elections);
-        let election = elect(self.client.clone(), lease, options, notification, Arc::clone(&self.watchdog));
-        self.election_task = Some(self.runtime.spawn(election));
+        let reply = Reply::WaitingForLease { lease: qualified_name(&lease) };
+        let watchdog = self.monitor.as_ref().map(|(_, watchdog)| Arc::clone(watchdog)).unwrap_or_default();
+        let (sender, events) = unbounded_channel();
+        let task = self.runtime.spawn(elect(self.client.clone(), lease, options, sender, watchdog));
+        self.candidacy = Some(Candidacy { events, task });
+        reply
     }
 
-    fn start_writing(&mut self) {
-        self.start_reflectors();
-        if let Some(text) = self.ledger.open_audit() {
-            tracing::warn!(target: "live", "{text}");
-        }
-        self.writer.set_open(true);
-        self.engine.set_mode(Mode::Operate, now());
-        let profiles: Vec<Str> =
-            self.engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect();
-        let text = format!("ARMED: pods of {} are bound from now on", profiles.join(", "));
-        tracing::info!(target: "live", "{text}");
-        self.ledger.session("arm", "done", &text, now());
-        self.say(NoticeLevel::Warning, text);
-    }
-
-    pub(super) fn disarm(&mut self) {
-        let was_waiting = matches!(self.leadership, Leadership::Waiting { .. });
-        self.stop_writing("disarmed by the operator");
-        // Keep a held Lease, so that no other instance writes while the user investigates. Stop waiting for
-        // one that is not held.
-        if was_waiting && let Some(election) = self.election_task.take() {
-            election.abort();
-            self.elections = None;
-        }
-        if was_waiting || self.leadership == Leadership::Unguarded {
-            self.leadership = Leadership::None;
-        }
-        self.say(NoticeLevel::Info, "writes are disabled");
-    }
-
-    /// Stops all writes, including those that are already queued.
-    fn stop_writing(&mut self, why: &str) {
-        self.writer.set_open(false);
-        if self.engine.mode() == Mode::Operate {
-            for bind in self.engine.to_confirm() {
-                let PendingConfirmation { id, pod, uid, node, .. } = bind.clone();
-                let effect = Effect { id, kind: EffectKind::Bind { pod, uid, node } };
-                self.ledger.withheld(&effect, self.engine.informers().objects(), now());
-            }
-            tracing::warn!(target: "live", "Writes are disabled: {why}");
-            self.ledger.session("disarm", "done", why, now());
-        }
-        self.engine.set_mode(Mode::Observe, now());
-    }
-
-    pub(super) fn elected(&mut self, elected: Elected) {
-        match elected {
-            Elected::Leading => {
+    fn handle_election(
+        &mut self,
+        event: ElectionEvent,
+        engine: &mut Engine,
+        effects: &mut EffectExecutor,
+    ) -> Reply {
+        match event {
+            ElectionEvent::Leading => {
                 self.leadership = Leadership::Leading;
-                self.start_writing();
+                effects.enable_writes(engine)
             }
-            Elected::Lost { why } => {
-                let was_leading = self.leadership == Leadership::Leading;
-                self.stop_writing("the lease is lost");
-                self.leadership = Leadership::None;
-                self.election_task = None;
-                if was_leading {
-                    let text = format!("the lease is lost ({why}): writes are disabled");
-                    tracing::error!(target: "live", "{text}");
-                    self.say(NoticeLevel::Error, text);
+            ElectionEvent::Lost { reason } => {
+                effects.disable_writes(engine, "the lease is lost");
+                self.candidacy = None;
+                if std::mem::replace(&mut self.leadership, Leadership::None) != Leadership::Leading {
+                    return Reply::Done;
                 }
+                let reply = Reply::LeaseLost { reason };
+                tracing::error!(target: "live", "{reply}");
+                reply
             }
-            Elected::Other { holder } => {
-                if let Leadership::Waiting { holder: known } = &mut self.leadership {
-                    known.clone_from(&holder);
-                    self.say(NoticeLevel::Info, format!("standing by: {holder} holds the lease"));
-                }
+            ElectionEvent::Other { holder } if matches!(self.leadership, Leadership::Waiting { .. }) => {
+                self.leadership = Leadership::Waiting { holder: holder.clone() };
+                Reply::StandingBy { holder }
             }
-            Elected::Failing { error } => {
+            ElectionEvent::Other { .. } => Reply::Done,
+            ElectionEvent::Failing { error } => {
                 tracing::warn!(target: "live", err = error, "Error retrieving or updating the lease");
-                self.say(NoticeLevel::Warning, format!("the lease: {error}"));
+                Reply::LeaseFailing { error }
             }
         }
-        self.report_leadership();
     }
 
-    pub(super) fn steering_view(&self) -> OperatorView {
-        let lease = self.election.as_ref().map(|(lease, _)| format!("{}/{}", lease.namespace, lease.name));
-        self.ledger.view(&self.leadership, lease)
-    }
-
-    /// Returns the scheduler's view, showing the cycle of the bind that awaits confirmation unless the user
-    /// is stepping through another.
-    pub(super) fn scheduler_view(&self) -> View {
-        let scheduler = self.engine.scheduler();
-        let mut view = scheduler.view();
-        let is_stepping = self.run_state == RunState::Paused
-            && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle());
-        if !is_stepping
-            && let Some(trace) = self.engine.to_confirm().next().and_then(|bind| bind.trace.clone())
-        {
-            view.cycle = Some(trace);
+    fn publish(&self, leadership: Leadership) {
+        if let Some((sender, _)) = &self.monitor {
+            sender.send_replace(leadership);
         }
-        view
     }
+
+    /// Leaves the election. A leader releases the Lease, so that other instances need not wait for it to expire.
+    pub async fn resign(&mut self) {
+        if let Some(Candidacy { events, task }) = self.candidacy.take() {
+            drop(events);
+            // After the timeout, the Lease expires by itself.
+            let _ = tokio::time::timeout(ELECTION_SHUTDOWN_TIMEOUT, task).await;
+        }
+    }
+
+    pub fn view(&self, log: &MutationLog) -> OperatorView {
+        log.view(&self.leadership, self.election.as_ref().map(|(lease, _)| qualified_name(lease)))
+    }
+}
+
+fn qualified_name(lease: &LeaseName) -> String {
+    format!("{}/{}", lease.namespace, lease.name)
 }

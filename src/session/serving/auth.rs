@@ -8,8 +8,6 @@
 //! Any client can trigger a review, and each review in flight holds a connection to the API server, so their number is
 //! limited. A request without a token for an always-allowed path, such as a health probe, needs no review and never waits.
 
-#![expect(clippy::disallowed_methods, reason = "answers are kept for a time")]
-
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -24,11 +22,10 @@ use kube::api::PostParams;
 use kube::{Api, Client};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::Semaphore;
-use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use schedscope_cluster::connect::words;
+use schedscope_cluster::connect::describe_error;
 
-use super::authorities::{AuthResult, Authorities};
+use super::authorities::{AuthResult, Authorities, User};
 
 /// How long a review result is cached.
 const CACHE_TTL: Duration = Duration::from_secs(10);
@@ -68,57 +65,9 @@ impl ReviewQueue {
         let _pending = self.pending.try_acquire().map_err(|_| ReviewError::Overloaded)?;
         let queued = async {
             let _running = self.running.acquire().await.map_err(|_| ReviewError::Overloaded)?;
-            review.await.map_err(|error| ReviewError::Api(words(&error)))
+            review.await.map_err(|error| ReviewError::Api(describe_error(&error)))
         };
         tokio::time::timeout(REVIEW_TIMEOUT, queued).await.map_err(|_| ReviewError::Timeout)?
-    }
-}
-
-/// The identity of a client.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct User {
-    /// The username.
-    pub name: String,
-    uid: String,
-    groups: Vec<String>,
-    extra: BTreeMap<String, Vec<String>>,
-}
-
-impl User {
-    /// Creates a user from attributes that a front proxy asserted.
-    pub fn asserted(
-        name: String,
-        uid: String,
-        groups: Vec<String>,
-        extra: BTreeMap<String, Vec<String>>,
-    ) -> Self {
-        Self { name, uid, groups, extra }
-    }
-
-    /// Returns the user of a verified certificate: its common name, with its organizations as groups.
-    pub fn from_certificate(cert: &CertificateDer<'_>) -> Option<Self> {
-        let (_, cert) = X509Certificate::from_der(cert).ok()?;
-        let name = cert.subject().iter_common_name().next()?.as_str().ok()?.to_owned();
-        let groups = cert.subject().iter_organization();
-        let groups = groups.filter_map(|group| Some(group.as_str().ok()?.to_owned())).collect();
-        (!name.is_empty()).then(|| Self { name, uid: String::new(), groups, extra: BTreeMap::new() })
-    }
-
-    fn anonymous() -> Self {
-        Self {
-            name: "system:anonymous".to_owned(),
-            uid: String::new(),
-            groups: vec!["system:unauthenticated".to_owned()],
-            extra: BTreeMap::new(),
-        }
-    }
-
-    fn authenticated(mut self) -> Self {
-        let group = "system:authenticated";
-        if !self.groups.iter().any(|known| known == group) {
-            self.groups.push(group.to_owned());
-        }
-        self
     }
 }
 
@@ -176,7 +125,7 @@ fn cached<T: Clone>(cache: &Cache<T>, key: &str) -> Option<T> {
     cache.get(key).filter(|(until, _)| *until > Instant::now()).map(|(_, value)| value.clone())
 }
 
-fn keep<T>(cache: &Cache<T>, key: String, value: T) {
+fn store<T>(cache: &Cache<T>, key: String, value: T) {
     let mut cache = cache.lock().unwrap_or_else(PoisonError::into_inner);
     let now = Instant::now();
     if cache.len() >= CACHE_SIZE {
@@ -194,14 +143,14 @@ impl Guard {
     }
 
     /// Authenticates and authorizes a request.
-    pub async fn judge(
+    pub async fn check(
         &self,
         certs: &[CertificateDer<'static>],
         headers: &HeaderMap,
         method: &str,
         path: &str,
     ) -> Verdict {
-        let user = match self.user(certs, headers).await {
+        let user = match self.authenticate(certs, headers).await {
             Ok(user) => user,
             Err(ReviewError::Overloaded) => return Verdict::Overloaded,
             Err(error) => {
@@ -216,11 +165,11 @@ impl Guard {
             );
             return Verdict::Unauthorized;
         };
-        if self.is_open(path) || user.groups.iter().any(|group| group == "system:masters") {
+        if self.is_always_allowed(path) || user.groups.iter().any(|group| group == "system:masters") {
             return Verdict::Allowed;
         }
         let verb = method.to_ascii_lowercase();
-        match self.may(&user, &verb, path).await {
+        match self.authorize(&user, &verb, path).await {
             Ok((true, _)) => Verdict::Allowed,
             Ok((false, reason)) => {
                 let reason = if reason.is_empty() { reason } else { format!(": {reason}") };
@@ -232,51 +181,52 @@ impl Guard {
         }
     }
 
-    fn is_open(&self, path: &str) -> bool {
-        self.options.always_allow_paths.iter().any(|open| match open.strip_suffix('*') {
+    fn is_always_allowed(&self, path: &str) -> bool {
+        self.options.always_allow_paths.iter().any(|pattern| match pattern.strip_suffix('*') {
             Some(prefix) => path.starts_with(prefix),
-            None => path == open,
+            None => path == pattern,
         })
     }
 
     /// Authenticates a request. Returns `None` if its credentials are invalid.
-    async fn user(
+    async fn authenticate(
         &self,
         certs: &[CertificateDer<'static>],
         headers: &HeaderMap,
     ) -> Result<Option<User>, ReviewError> {
-        let mut is_refused = false;
-        if let Some((own, between)) = certs.split_first() {
+        let mut is_rejected = false;
+        if let Some((leaf, intermediates)) = certs.split_first() {
             let authorities = &self.options.authorities;
-            let words = [authorities.proxied(own, between, headers), authorities.client(own, between)];
-            for word in words {
-                match word {
-                    AuthResult::Is(user) => return Ok(Some(user.authenticated())),
-                    AuthResult::Refused => is_refused = true,
-                    AuthResult::Nothing => {}
+            let proxy = authorities.authenticate_proxy(leaf, intermediates, headers);
+            for result in [proxy, authorities.authenticate_client(leaf, intermediates)] {
+                match result {
+                    AuthResult::Authenticated(user) => return Ok(Some(user.authenticated())),
+                    AuthResult::Rejected => is_rejected = true,
+                    AuthResult::NoOpinion => {}
                 }
             }
         }
-        let anonymous = || Ok((!is_refused).then(User::anonymous));
+        let anonymous = || Ok((!is_rejected).then(User::anonymous));
         let authorization = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let Some(token) = authorization.and_then(bearer_token) else { return anonymous() };
         // Without a TokenReview client, the token is ignored.
         let Some(client) = self.options.token_review_client.clone() else { return anonymous() };
-        if let Some(known) = cached(&self.users, token) {
-            return Ok(known);
+        if let Some(user) = cached(&self.users, token) {
+            return Ok(user);
         }
         let user = self.reviews.run(review_token(client, token)).await?.map(User::authenticated);
-        keep(&self.users, token.to_owned(), user.clone());
+        store(&self.users, token.to_owned(), user.clone());
         Ok(user)
     }
 
-    async fn may(&self, user: &User, verb: &str, path: &str) -> Result<(bool, String), ReviewError> {
+    /// Returns whether the request is allowed, and the authorizer's reason.
+    async fn authorize(&self, user: &User, verb: &str, path: &str) -> Result<(bool, String), ReviewError> {
         let Some(client) = self.options.access_review_client.clone() else {
             return Ok((false, String::new()));
         };
         let key = format!("{user:?} {verb} {path}");
-        if let Some(known) = cached(&self.verdicts, &key) {
-            return Ok(known);
+        if let Some(verdict) = cached(&self.verdicts, &key) {
+            return Ok(verdict);
         }
         let review = SubjectAccessReview {
             spec: SubjectAccessReviewSpec {
@@ -296,7 +246,7 @@ impl Guard {
         let params = PostParams::default();
         let status = self.reviews.run(reviews.create(&params, &review)).await?.status.unwrap_or_default();
         let verdict = (status.allowed, status.reason.unwrap_or_default());
-        keep(&self.verdicts, key, verdict.clone());
+        store(&self.verdicts, key, verdict.clone());
         Ok(verdict)
     }
 }
@@ -306,12 +256,6 @@ fn bearer_token(header: &str) -> Option<&str> {
     let token = token.trim_start();
     let token = token.split(' ').next().unwrap_or_default();
     (scheme.eq_ignore_ascii_case("bearer") && !token.is_empty()).then_some(token)
-}
-
-/// Returns the common name of a certificate.
-pub(crate) fn name_of(cert: &CertificateDer<'_>) -> Option<String> {
-    let (_, cert) = X509Certificate::from_der(cert).ok()?;
-    Some(cert.subject().iter_common_name().next()?.as_str().ok()?.to_owned())
 }
 
 /// Runs a TokenReview. Returns `None` if the token is not authenticated.
@@ -350,7 +294,7 @@ mod tests {
     fn always_allowed_paths_match_exactly_or_by_wildcard_prefix() {
         let authorities =
             Authorities::new(AuthorityOptions { client_ca: None, proxy_ca: None, lookup_in_cluster: false });
-        let Ok(authorities) = authorities else { unreachable!("nothing is read") };
+        let Ok(authorities) = authorities else { unreachable!("no file is read") };
         let options = GuardOptions {
             token_review_client: None,
             access_review_client: None,
@@ -358,8 +302,8 @@ mod tests {
             always_allow_paths: vec!["/healthz".to_owned(), "/livez/*".to_owned()],
         };
         let guard = Guard::new(options);
-        let opens = |path| guard.is_open(path);
-        assert!(opens("/healthz") && opens("/livez/ping"));
-        assert!(!opens("/healthz/ping") && !opens("/livez"));
+        let allows = |path| guard.is_always_allowed(path);
+        assert!(allows("/healthz") && allows("/livez/ping"));
+        assert!(!allows("/healthz/ping") && !allows("/livez"));
     }
 }

@@ -5,7 +5,7 @@
 //! in effect if its source is deleted or becomes invalid.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -18,16 +18,15 @@ use kube::{Api, Client};
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
-use schedscope_cluster::connect::words;
+use schedscope_cluster::connect::describe_error;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::metrics::work_queue::WorkQueue;
-use schedscope_cluster::tls::certs::client_verifier;
-use schedscope_cluster::tls::reload::follow;
+use schedscope_cluster::tls::certs::{PemError, client_verifier};
+use schedscope_cluster::tls::reload::watch_files;
 use schedscope_recording::files;
-
-use super::auth::{User, name_of};
 
 /// Name of the ConfigMap that the API server maintains.
 const CONFIG_MAP: &str = "extension-apiserver-authentication";
@@ -60,19 +59,99 @@ pub struct AuthorityOptions {
     pub lookup_in_cluster: bool,
 }
 
-type Verifier = Arc<dyn ClientCertVerifier>;
+/// An error in loading a certificate authority.
+#[derive(Debug, thiserror::Error)]
+pub enum AuthorityError {
+    /// The file of a command-line flag is unusable.
+    #[error("{0}: {1}")]
+    Flag(&'static str, Box<Self>),
+    /// A file cannot be read.
+    #[error("{path}: {1}", path = .0.display())]
+    Read(PathBuf, std::io::Error),
+    /// A file contains no valid CA certificate.
+    #[error("{path}: {1}", path = .0.display())]
+    InvalidFile(PathBuf, PemError),
+    /// A bundle in the ConfigMap contains no valid CA certificate.
+    #[error(transparent)]
+    InvalidBundle(#[from] PemError),
+    /// The ConfigMap has no bundle under this key.
+    #[error("missing content for CA bundle {0:?}")]
+    MissingBundle(&'static str),
+    /// The ConfigMap's value for this key is not a JSON list.
+    #[error("{0}: {1}")]
+    InvalidList(&'static str, serde_json::Error),
+}
 
-struct Proxies {
-    verifier: Verifier,
-    headers: ProxyHeaders,
+/// The identity of a client.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct User {
+    pub name: String,
+    pub uid: String,
+    pub groups: Vec<String>,
+    pub extra: BTreeMap<String, Vec<String>>,
+}
+
+impl User {
+    /// Returns the user of a verified certificate: its common name, with its organizations as groups.
+    fn from_certificate(cert: &CertificateDer<'_>) -> Option<Self> {
+        let (_, cert) = X509Certificate::from_der(cert).ok()?;
+        let name = cert.subject().iter_common_name().next()?.as_str().ok()?.to_owned();
+        let groups = cert.subject().iter_organization();
+        let groups = groups.filter_map(|group| Some(group.as_str().ok()?.to_owned())).collect();
+        Some(Self { name, groups, ..Self::default() })
+    }
+
+    pub fn anonymous() -> Self {
+        let groups = vec!["system:unauthenticated".to_owned()];
+        Self { name: "system:anonymous".to_owned(), groups, ..Self::default() }
+    }
+
+    pub fn authenticated(mut self) -> Self {
+        let group = "system:authenticated".to_owned();
+        if !self.groups.contains(&group) {
+            self.groups.push(group);
+        }
+        self
+    }
+}
+
+/// A loaded CA bundle, with the settings that were loaded with it.
+struct Bundle<T> {
+    pem: Vec<u8>,
+    settings: T,
+    verifier: Arc<dyn ClientCertVerifier>,
+}
+
+/// The bundle currently in effect.
+struct CurrentBundle<T>(RwLock<Option<Arc<Bundle<T>>>>);
+
+impl<T: PartialEq> CurrentBundle<T> {
+    fn get(&self) -> Option<Arc<Bundle<T>>> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Replaces the bundle. Returns whether it changed.
+    fn set(&self, pem: Vec<u8>, settings: T) -> Result<bool, PemError> {
+        if self.get().is_some_and(|current| current.pem == pem && current.settings == settings) {
+            return Ok(false);
+        }
+        let bundle = Bundle { verifier: client_verifier(&pem)?, pem, settings };
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(bundle));
+        Ok(true)
+    }
+
+    /// Replaces the bundle with the content of a file. Returns whether it changed.
+    fn load(&self, path: &Path, settings: T) -> Result<bool, AuthorityError> {
+        let pem = files::read(path).map_err(|error| AuthorityError::Read(path.to_owned(), error))?;
+        self.set(pem, settings).map_err(|error| AuthorityError::InvalidFile(path.to_owned(), error))
+    }
 }
 
 /// The client and front proxy certificate authorities.
 pub struct Authorities {
     options: AuthorityOptions,
-    clients: RwLock<Option<(Vec<u8>, Verifier)>>,
-    proxies: RwLock<Option<Arc<Proxies>>>,
-    proxy_ca: RwLock<Vec<u8>>,
+    clients: CurrentBundle<()>,
+    proxies: CurrentBundle<ProxyHeaders>,
 }
 
 impl std::fmt::Debug for Authorities {
@@ -83,21 +162,13 @@ impl std::fmt::Debug for Authorities {
 
 /// The result of authenticating a client certificate.
 #[derive(Debug, PartialEq, Eq)]
-pub enum AuthResult {
+pub(super) enum AuthResult {
     /// The request is authenticated as this user.
-    Is(User),
+    Authenticated(User),
     /// The authenticator does not apply, or found no identity.
-    Nothing,
+    NoOpinion,
     /// The certificate was rejected.
-    Refused,
-}
-
-fn read<T>(lock: &RwLock<T>) -> std::sync::RwLockReadGuard<'_, T> {
-    lock.read().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn write<T>(lock: &RwLock<T>) -> std::sync::RwLockWriteGuard<'_, T> {
-    lock.write().unwrap_or_else(PoisonError::into_inner)
+    Rejected,
 }
 
 impl Authorities {
@@ -105,90 +176,67 @@ impl Authorities {
     ///
     /// # Errors
     /// Returns an error if a file cannot be read or contains no CA certificate.
-    pub fn new(options: AuthorityOptions) -> Result<Self, String> {
-        let authorities = Self {
-            options,
-            clients: RwLock::default(),
-            proxies: RwLock::default(),
-            proxy_ca: RwLock::default(),
-        };
-        authorities.read_client_ca().map_err(|error| format!("--client-ca-file: {error}"))?;
-        authorities.read_proxy_ca().map_err(|error| format!("--requestheader-client-ca-file: {error}"))?;
-        Ok(authorities)
-    }
-
-    /// Reloads the client CA file. Returns whether it changed.
-    fn read_client_ca(&self) -> Result<bool, String> {
-        let Some(path) = &self.options.client_ca else { return Ok(false) };
-        let text = files::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        self.set_client_ca(text).map_err(|error| format!("{}: {error}", path.display()))
-    }
-
-    fn read_proxy_ca(&self) -> Result<bool, String> {
-        let Some((path, headers)) = &self.options.proxy_ca else { return Ok(false) };
-        let text = files::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        self.set_proxies(text, headers.clone()).map_err(|error| format!("{}: {error}", path.display()))
-    }
-
-    fn set_client_ca(&self, text: Vec<u8>) -> Result<bool, String> {
-        if read(&self.clients).as_ref().is_some_and(|(known, _)| *known == text) {
-            return Ok(false);
+    pub fn new(options: AuthorityOptions) -> Result<Self, AuthorityError> {
+        let (clients, proxies) = (CurrentBundle(RwLock::default()), CurrentBundle(RwLock::default()));
+        let in_flag = |flag| move |error| AuthorityError::Flag(flag, Box::new(error));
+        if let Some(path) = &options.client_ca {
+            clients.load(path, ()).map_err(in_flag("--client-ca-file"))?;
         }
-        let verifier = client_verifier(&text)?;
-        *write(&self.clients) = Some((text, verifier));
-        Ok(true)
-    }
-
-    fn set_proxies(&self, text: Vec<u8>, headers: ProxyHeaders) -> Result<bool, String> {
-        let known = read(&self.proxies).clone();
-        if known.is_some_and(|known| known.headers == headers) && *read(&self.proxy_ca) == text {
-            return Ok(false);
+        if let Some((path, headers)) = &options.proxy_ca {
+            proxies.load(path, headers.clone()).map_err(in_flag("--requestheader-client-ca-file"))?;
         }
-        let verifier = client_verifier(&text)?;
-        *write(&self.proxies) = Some(Arc::new(Proxies { verifier, headers }));
-        *write(&self.proxy_ca) = text;
-        Ok(true)
+        Ok(Self { options, clients, proxies })
     }
 
     /// Authenticates a client certificate against the client CA.
-    pub fn client(&self, own: &CertificateDer<'_>, between: &[CertificateDer<'_>]) -> AuthResult {
-        let Some((_, verifier)) = read(&self.clients).clone() else { return AuthResult::Nothing };
-        if verifier.verify_client_cert(own, between, UnixTime::now()).is_err() {
-            return AuthResult::Refused;
+    pub(super) fn authenticate_client(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+    ) -> AuthResult {
+        let Some(clients) = self.clients.get() else { return AuthResult::NoOpinion };
+        if clients.verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
+            return AuthResult::Rejected;
         }
-        User::from_certificate(own).map_or(AuthResult::Nothing, AuthResult::Is)
+        let user = User::from_certificate(leaf).filter(|user| !user.name.is_empty());
+        user.map_or(AuthResult::NoOpinion, AuthResult::Authenticated)
     }
 
     /// Authenticates a request from a front proxy by its certificate and headers.
-    pub fn proxied(
+    pub(super) fn authenticate_proxy(
         &self,
-        own: &CertificateDer<'_>,
-        between: &[CertificateDer<'_>],
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         headers: &HeaderMap,
     ) -> AuthResult {
-        let Some(proxies) = read(&self.proxies).clone() else { return AuthResult::Nothing };
-        if proxies.verifier.verify_client_cert(own, between, UnixTime::now()).is_err() {
-            return AuthResult::Refused;
+        let Some(proxies) = self.proxies.get() else { return AuthResult::NoOpinion };
+        if proxies.verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
+            return AuthResult::Rejected;
         }
-        let allowed = &proxies.headers.allowed_names;
-        if !allowed.is_empty() && !name_of(own).is_some_and(|name| allowed.contains(&name)) {
-            return AuthResult::Refused;
+        let allowed = &proxies.settings.allowed_names;
+        if !allowed.is_empty()
+            && !User::from_certificate(leaf).is_some_and(|proxy| allowed.contains(&proxy.name))
+        {
+            return AuthResult::Rejected;
         }
-        user_from_headers(&proxies.headers, headers).map_or(AuthResult::Nothing, AuthResult::Is)
+        user_from_headers(&proxies.settings, headers).map_or(AuthResult::NoOpinion, AuthResult::Authenticated)
     }
 
     /// Keeps the authorities up to date until the future is dropped.
-    pub async fn keep(self: &Arc<Self>, client: Option<Client>, registry: &Arc<Registry>) {
+    pub async fn run(self: &Arc<Self>, client: Option<Client>, registry: &Arc<Registry>) {
         let options = &self.options;
         let client_ca = async {
             let Some(path) = &options.client_ca else { return };
             let queue = WorkQueue::new(registry, "DynamicCABundle-client-ca-bundle");
-            follow("client-ca-bundle", vec![path.clone()], queue, || self.read_client_ca()).await;
+            watch_files("client-ca-bundle", vec![path.clone()], queue, || self.clients.load(path, ())).await;
         };
         let proxy_ca = async {
-            let Some((path, _)) = &options.proxy_ca else { return };
+            let Some((path, headers)) = &options.proxy_ca else { return };
             let queue = WorkQueue::new(registry, "DynamicCABundle-request-header");
-            follow("request-header", vec![path.clone()], queue, || self.read_proxy_ca()).await;
+            watch_files("request-header", vec![path.clone()], queue, || {
+                self.proxies.load(path, headers.clone())
+            })
+            .await;
         };
         let lacks_any = options.client_ca.is_none() || options.proxy_ca.is_none();
         let cluster = async {
@@ -209,17 +257,17 @@ impl Authorities {
         let maps: Api<ConfigMap> = Api::namespaced(client, "kube-system");
         let config = watcher::Config::default().fields(&format!("metadata.name={CONFIG_MAP}"));
         let mut events = std::pin::pin!(watcher::watcher(maps, config).default_backoff());
-        let mut rechecks = tokio::time::interval(RESYNC_INTERVAL);
-        rechecks.reset();
+        let mut resync = tokio::time::interval(RESYNC_INTERVAL);
+        resync.reset();
         let mut found: Option<ConfigMap> = None;
-        let mut asserted: Vec<String> = Vec::new();
+        let mut logged_errors: Vec<String> = Vec::new();
         loop {
             let event = tokio::select! {
                 event = events.next() => match event {
                     Some(event) => event,
                     None => return,
                 },
-                _ = rechecks.tick() => Ok(Event::InitDone),
+                _ = resync.tick() => Ok(Event::InitDone),
             };
             match event {
                 Ok(Event::Init) => {
@@ -234,8 +282,8 @@ impl Authorities {
                 Ok(Event::Delete(_)) => found = None,
                 Ok(Event::InitDone) => {}
                 Err(error) => {
-                    let error = words(&error);
-                    if asserted != [error.as_str()] {
+                    let error = describe_error(&error);
+                    if logged_errors != [error.as_str()] {
                         let fix = ShellCommand::kubectl("create")
                             .object("rolebinding", "ROLEBINDING_NAME")
                             .namespace("kube-system")
@@ -247,7 +295,7 @@ impl Authorities {
                             err = error,
                             "Unable to get configmap/{CONFIG_MAP} in kube-system. Usually fixed by '{fix}'"
                         );
-                        asserted = vec![error];
+                        logged_errors = vec![error];
                     }
                     continue;
                 }
@@ -258,13 +306,13 @@ impl Authorities {
                 match result {
                     Ok(false) => {}
                     Ok(true) => tracing::info!(v = 2, "Loaded new CA bundles from {CONFIG_MAP}"),
-                    Err(error) => errors.push(error),
+                    Err(error) => errors.push(error.to_string()),
                 }
             }
-            for error in errors.iter().filter(|error| !asserted.contains(error)) {
+            for error in errors.iter().filter(|error| !logged_errors.contains(error)) {
                 tracing::warn!(err = error, "Some client certificates are not accepted");
             }
-            asserted = errors;
+            logged_errors = errors;
         }
     }
 
@@ -274,21 +322,21 @@ impl Authorities {
         data: Option<&BTreeMap<String, String>>,
         bundles: &WorkQueue,
         headers: &WorkQueue,
-    ) -> Vec<Result<bool, String>> {
+    ) -> Vec<Result<bool, AuthorityError>> {
         let get = |key: &str| data.and_then(|data| data.get(key)).filter(|text| !text.is_empty());
-        let bundle = |key: &str| get(key).ok_or_else(|| format!("missing content for CA bundle {key:?}"));
+        let pem =
+            |key| get(key).map(|text| text.clone().into_bytes()).ok_or(AuthorityError::MissingBundle(key));
+        let list = |key| match get(key) {
+            None => Ok(Vec::new()),
+            Some(text) => serde_json::from_str(text).map_err(|error| AuthorityError::InvalidList(key, error)),
+        };
         let mut results = Vec::new();
         if self.options.client_ca.is_none() {
-            let take = || bundle("client-ca-file").and_then(|text| self.set_client_ca(text.clone().into()));
-            results.push(bundles.run(take));
+            results.push(bundles.run(|| Ok(self.clients.set(pem("client-ca-file")?, ())?)));
         }
         if self.options.proxy_ca.is_none() {
-            let list = |key: &str| match get(key) {
-                None => Ok(Vec::new()),
-                Some(text) => serde_json::from_str(text).map_err(|error| format!("{key}: {error}")),
-            };
-            let read = headers.run(|| {
-                Ok::<_, String>(ProxyHeaders {
+            let headers = headers.run(|| {
+                Ok(ProxyHeaders {
                     allowed_names: list("requestheader-allowed-names")?,
                     user: list("requestheader-username-headers")?,
                     uid: list("requestheader-uid-headers")?,
@@ -296,11 +344,8 @@ impl Authorities {
                     extra_prefix: list("requestheader-extra-headers-prefix")?,
                 })
             });
-            results.push(read.and_then(|proxy_headers| {
-                bundles.run(|| {
-                    let text = bundle("requestheader-client-ca-file")?;
-                    self.set_proxies(text.clone().into(), proxy_headers)
-                })
+            results.push(headers.and_then(|headers| {
+                bundles.run(|| Ok(self.proxies.set(pem("requestheader-client-ca-file")?, headers)?))
             }));
         }
         results
@@ -326,17 +371,11 @@ fn user_from_headers(names: &ProxyHeaders, headers: &HeaderMap) -> Option<User> 
     for prefix in names.extra_prefix.iter().map(|prefix| prefix.to_ascii_lowercase()) {
         for header in headers.keys() {
             let Some(key) = header.as_str().strip_prefix(&prefix) else { continue };
-            let list = extra.entry(unescaped(key)).or_default();
-            list.extend(
-                headers
-                    .get_all(header)
-                    .into_iter()
-                    .filter_map(|value| value.to_str().ok())
-                    .map(ToOwned::to_owned),
-            );
+            let values = headers.get_all(header).into_iter().filter_map(|value| value.to_str().ok());
+            extra.entry(unescaped(key)).or_default().extend(values.map(ToOwned::to_owned));
         }
     }
-    Some(User::asserted(name, first(&names.uid).unwrap_or_default(), groups, extra))
+    Some(User { name, uid: first(&names.uid).unwrap_or_default(), groups, extra })
 }
 
 /// Percent-decodes the key of a user extra. A key that is not validly encoded is returned unchanged.
@@ -349,7 +388,7 @@ fn unescaped(key: &str) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use http::{HeaderName, HeaderValue};
@@ -388,6 +427,6 @@ mod tests {
         let extra = [("100%", "q"), ("acme.com/project", "p")];
         let extra = extra.map(|(key, value)| (key.to_owned(), vec![value.to_owned()])).into();
         let groups = vec!["a".to_owned(), "b".to_owned()];
-        assert_eq!(user, Some(User::asserted("second".to_owned(), "u".to_owned(), groups, extra)));
+        assert_eq!(user, Some(User { name: "second".to_owned(), uid: "u".to_owned(), groups, extra }));
     }
 }

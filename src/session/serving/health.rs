@@ -10,15 +10,26 @@ use schedscope_cluster::metrics::registry::Registry;
 
 /// The process state that the health checks read.
 #[derive(Debug, Default)]
-pub struct Standing {
+pub struct ProcessState {
     /// Whether the initial list of every kind has completed.
     pub has_synced: AtomicBool,
     /// Whether the process is shutting down.
-    pub is_ending: AtomicBool,
+    pub is_shutting_down: AtomicBool,
     /// Whether the lease was lost.
     pub has_lost_lease: AtomicBool,
     /// Detects a leader that fails to renew its lease.
     pub watchdog: Arc<Watchdog>,
+}
+
+/// The reason error a health check failed.
+#[derive(Debug, thiserror::Error)]
+enum CheckError {
+    #[error("failed election to renew leadership on lease kube-scheduler")]
+    LeaseNotRenewed,
+    #[error("process is shutting down")]
+    ShuttingDown,
+    #[error("handlers are not fully synchronized")]
+    NotSynced,
 }
 
 /// A health check.
@@ -40,14 +51,14 @@ impl Check {
         }
     }
 
-    fn ask(self, standing: &Standing) -> Result<(), &'static str> {
-        let is = |flag: &AtomicBool| flag.load(Ordering::Relaxed);
+    fn run(self, state: &ProcessState) -> Result<(), CheckError> {
+        let is_set = |flag: &AtomicBool| flag.load(Ordering::Relaxed);
         match self {
-            Self::LeaderElection if is(&standing.has_lost_lease) || !standing.watchdog.is_healthy(now()) => {
-                Err("failed election to renew leadership on lease kube-scheduler")
+            Self::LeaderElection if is_set(&state.has_lost_lease) || !state.watchdog.is_healthy(now()) => {
+                Err(CheckError::LeaseNotRenewed)
             }
-            Self::Shutdown if is(&standing.is_ending) => Err("process is shutting down"),
-            Self::HandlerSync if !is(&standing.has_synced) => Err("handlers are not fully synchronized"),
+            Self::Shutdown if is_set(&state.is_shutting_down) => Err(CheckError::ShuttingDown),
+            Self::HandlerSync if !is_set(&state.has_synced) => Err(CheckError::NotSynced),
             _ => Ok(()),
         }
     }
@@ -56,40 +67,40 @@ impl Check {
 /// The three health endpoints.
 #[derive(Clone, Debug)]
 pub struct Health {
-    standing: Arc<Standing>,
+    state: Arc<ProcessState>,
     registry: Arc<Registry>,
-    is_elected: bool,
+    has_election: bool,
 }
 
 /// An HTTP status code and response body.
-pub type Answer = (u16, String);
+pub type HealthResponse = (u16, String);
 
 impl Health {
-    /// Creates the endpoints. `is_elected` is whether leader election is enabled.
-    pub fn new(standing: Arc<Standing>, registry: Arc<Registry>, is_elected: bool) -> Self {
-        Self { standing, registry, is_elected }
+    /// Creates the endpoints. `has_election` is whether leader election is enabled.
+    pub fn new(state: Arc<ProcessState>, registry: Arc<Registry>, has_election: bool) -> Self {
+        Self { state, registry, has_election }
     }
 
     fn checks(&self, endpoint: &str) -> Vec<Check> {
-        let elected = self.is_elected.then_some(Check::LeaderElection);
+        let election = self.has_election.then_some(Check::LeaderElection);
         match endpoint {
             "livez" => vec![Check::Ping],
-            "readyz" => elected.into_iter().chain([Check::Shutdown, Check::HandlerSync]).collect(),
+            "readyz" => election.into_iter().chain([Check::Shutdown, Check::HandlerSync]).collect(),
             // An endpoint without other checks falls back to `ping`.
-            _ => vec![elected.unwrap_or(Check::Ping)],
+            _ => vec![election.unwrap_or(Check::Ping)],
         }
     }
 
-    fn ask(&self, endpoint: &str, check: Check) -> Result<(), &'static str> {
-        let result = check.ask(&self.standing);
-        let (status, is_good) = if result.is_ok() { ("success", 1.0) } else { ("error", 0.0) };
-        self.registry.set(Metric::KubernetesHealthcheck, &[check.name(), endpoint], is_good);
+    fn run(&self, endpoint: &str, check: Check) -> Result<(), CheckError> {
+        let result = check.run(&self.state);
+        let (status, gauge) = if result.is_ok() { ("success", 1.0) } else { ("error", 0.0) };
+        self.registry.set(Metric::KubernetesHealthcheck, &[check.name(), endpoint], gauge);
         self.registry.add(Metric::KubernetesHealthchecksTotal, &[check.name(), status, endpoint], 1.0);
         result
     }
 
     /// Returns the response for a path, or `None` if it is not a health endpoint.
-    pub fn answer(&self, path: &str, query: &str) -> Option<Answer> {
+    pub fn respond(&self, path: &str, query: &str) -> Option<HealthResponse> {
         let path = path.strip_prefix('/')?;
         let (endpoint, check) = match path.split_once('/') {
             Some((endpoint, check)) => (endpoint, Some(check)),
@@ -100,16 +111,16 @@ impl Health {
         }
         let checks = self.checks(endpoint);
         let Some(name) = check.filter(|name| !name.is_empty()) else {
-            return Some(self.all(endpoint, &checks, query));
+            return Some(self.run_all(endpoint, &checks, query));
         };
         let check = checks.into_iter().find(|check| check.name() == name)?;
-        Some(match self.ask(endpoint, check) {
+        Some(match self.run(endpoint, check) {
             Ok(()) => (200, "ok".to_owned()),
-            Err(why) => (500, format!("internal server error: {why}\n")),
+            Err(error) => (500, format!("internal server error: {error}\n")),
         })
     }
 
-    fn all(&self, endpoint: &str, checks: &[Check], query: &str) -> Answer {
+    fn run_all(&self, endpoint: &str, checks: &[Check], query: &str) -> HealthResponse {
         let parameters = || query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         let is_verbose = parameters().any(|(name, _)| name == "verbose");
         let mut excluded: Vec<&str> =
@@ -123,7 +134,7 @@ impl Health {
                 text.push_str(&format!("[+]{name} excluded: ok\n"));
                 continue;
             }
-            match self.ask(endpoint, *check) {
+            match self.run(endpoint, *check) {
                 Ok(()) => text.push_str(&format!("[+]{name} ok\n")),
                 Err(_) => {
                     failed.push(name);
@@ -151,54 +162,54 @@ mod tests {
     use schedscope_cluster::lease::{Election, ElectionOptions, LeaseRecord};
     use std::time::Duration;
 
-    fn health(is_elected: bool) -> (Arc<Standing>, Health) {
-        let standing = Arc::new(Standing::default());
-        let health = Health::new(Arc::clone(&standing), Arc::new(Registry::default()), is_elected);
-        (standing, health)
+    fn health(has_election: bool) -> (Arc<ProcessState>, Health) {
+        let state = Arc::new(ProcessState::default());
+        let health = Health::new(Arc::clone(&state), Arc::new(Registry::default()), has_election);
+        (state, health)
     }
 
-    fn ok(text: &str) -> Option<Answer> {
+    fn ok(text: &str) -> Option<HealthResponse> {
         Some((200, text.to_owned()))
     }
 
     // The expected responses were recorded from kube-scheduler v1.36.3.
     #[test]
     fn every_endpoint_has_its_checks() {
-        let (standing, health) = health(true);
-        standing.has_synced.store(true, Ordering::Relaxed);
+        let (state, health) = health(true);
+        state.has_synced.store(true, Ordering::Relaxed);
         for endpoint in ["/healthz", "/livez", "/readyz"] {
-            assert_eq!(health.answer(endpoint, ""), ok("ok"));
+            assert_eq!(health.respond(endpoint, ""), ok("ok"));
         }
-        let verbose = |endpoint: &str| health.answer(endpoint, "verbose");
+        let verbose = |endpoint: &str| health.respond(endpoint, "verbose");
         assert_eq!(verbose("/healthz"), ok("[+]leaderElection ok\nhealthz check passed\n"));
         assert_eq!(verbose("/livez"), ok("[+]ping ok\nlivez check passed\n"));
         let ready = "[+]leaderElection ok\n[+]shutdown ok\n[+]sched-handler-sync ok\nreadyz check passed\n";
         assert_eq!(verbose("/readyz"), ok(ready));
-        assert_eq!(health.answer("/livez/ping", ""), ok("ok"));
-        assert_eq!(health.answer("/readyz/sched-handler-sync", ""), ok("ok"));
-        assert_eq!(health.answer("/readyz/ping", ""), None);
-        assert_eq!(health.answer("/nothing", ""), None);
+        assert_eq!(health.respond("/livez/ping", ""), ok("ok"));
+        assert_eq!(health.respond("/readyz/sched-handler-sync", ""), ok("ok"));
+        assert_eq!(health.respond("/readyz/ping", ""), None);
+        assert_eq!(health.respond("/nothing", ""), None);
         let excluded = "[+]leaderElection ok\n[+]shutdown excluded: ok\n[+]sched-handler-sync ok\n\
                         warn: some health checks cannot be excluded: no matches for \"foo\"\n\
                         readyz check passed\n";
-        assert_eq!(health.answer("/readyz", "verbose&exclude=shutdown&exclude=foo"), ok(excluded));
+        assert_eq!(health.respond("/readyz", "verbose&exclude=shutdown&exclude=foo"), ok(excluded));
     }
 
     #[test]
     fn failed_check_is_listed_with_reason_withheld() {
-        let (standing, health) = health(false);
+        let (state, health) = health(false);
         let text = "[+]shutdown ok\n[-]sched-handler-sync failed: reason withheld\nreadyz check failed\n";
-        assert_eq!(health.answer("/readyz", ""), Some((500, text.to_owned())));
+        assert_eq!(health.respond("/readyz", ""), Some((500, text.to_owned())));
         let text = "internal server error: handlers are not fully synchronized\n";
-        assert_eq!(health.answer("/readyz/sched-handler-sync", ""), Some((500, text.to_owned())));
-        assert_eq!(health.answer("/livez", ""), ok("ok"));
-        standing.is_ending.store(true, Ordering::Relaxed);
-        assert_eq!(health.answer("/readyz/shutdown", "").map(|(status, _)| status), Some(500));
+        assert_eq!(health.respond("/readyz/sched-handler-sync", ""), Some((500, text.to_owned())));
+        assert_eq!(health.respond("/livez", ""), ok("ok"));
+        state.is_shutting_down.store(true, Ordering::Relaxed);
+        assert_eq!(health.respond("/readyz/shutdown", "").map(|(status, _)| status), Some(500));
     }
 
     #[test]
     fn a_leader_that_does_not_renew_its_lease_fails() {
-        let (standing, health) = health(true);
+        let (state, health) = health(true);
         let options = ElectionOptions {
             identity: "a".to_owned(),
             lease_duration: Duration::from_secs(15),
@@ -209,17 +220,17 @@ mod tests {
         let record = |holder: &str| LeaseRecord { holder: holder.to_owned(), ..LeaseRecord::default() };
         let long_ago = schedscope_api::Time::from_nanos(now().as_nanos() - 36_000_000_000);
         election.written(record("a"), long_ago);
-        standing.watchdog.record_election(&election);
+        state.watchdog.record_election(&election);
         let text = "internal server error: failed election to renew leadership on lease kube-scheduler\n";
-        assert_eq!(health.answer("/healthz/leaderElection", ""), Some((500, text.to_owned())));
+        assert_eq!(health.respond("/healthz/leaderElection", ""), Some((500, text.to_owned())));
         let withheld = "[-]leaderElection failed: reason withheld\nhealthz check failed\n";
-        assert_eq!(health.answer("/healthz", ""), Some((500, withheld.to_owned())));
-        assert_eq!(health.answer("/livez", ""), ok("ok"));
+        assert_eq!(health.respond("/healthz", ""), Some((500, withheld.to_owned())));
+        assert_eq!(health.respond("/livez", ""), ok("ok"));
         election.written(record("a"), now());
-        standing.watchdog.record_election(&election);
-        assert_eq!(health.answer("/healthz", ""), ok("ok"));
+        state.watchdog.record_election(&election);
+        assert_eq!(health.respond("/healthz", ""), ok("ok"));
         election.written(record("b"), long_ago);
-        standing.watchdog.record_election(&election);
-        assert_eq!(health.answer("/healthz", ""), ok("ok"));
+        state.watchdog.record_election(&election);
+        assert_eq!(health.respond("/healthz", ""), ok("ok"));
     }
 }

@@ -17,13 +17,14 @@ use tokio::time::timeout;
 
 use schedscope_apiserver::listener;
 use schedscope_apiserver::listener::{Limits, RequestBody, RequestContext};
+use schedscope_cluster::engine::{Engine, Mode};
 use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::{Family, Registry};
 use schedscope_cluster::metrics::scrape;
 use schedscope_scheduler::framework::RequestOptions;
 
 use super::auth::{Guard, Verdict};
-use super::health::{Health, Standing};
+use super::health::{Health, ProcessState};
 use crate::live::Inspection;
 
 /// Timeout for a query to the scheduler.
@@ -35,7 +36,7 @@ pub struct Endpoints {
     /// The health endpoints.
     pub health: Health,
     /// The process state that the health checks read.
-    pub standing: Arc<Standing>,
+    pub state: Arc<ProcessState>,
     /// The metrics registry.
     pub registry: Arc<Registry>,
     /// The response body of `/configz`.
@@ -52,14 +53,14 @@ pub async fn serve(listener: TcpListener, tls: ServerConfig, guard: Arc<Guard>, 
         let (guard, endpoints) = (Arc::clone(&guard), Arc::clone(&endpoints));
         // No endpoint reads a body.
         let request = request.map(drop);
-        async move { answer(&context, &guard, &endpoints, &request).await }
+        async move { handle(&context, &guard, &endpoints, &request).await }
     };
     listener::serve(listener, tls, Limits::default(), handler).await;
 }
 
-type Answer = Response<Full<Bytes>>;
+type HttpResponse = Response<Full<Bytes>>;
 
-fn respond(status: u16, content_type: &'static str, text: String) -> Answer {
+fn respond(status: u16, content_type: &'static str, text: String) -> HttpResponse {
     let mut response = Response::new(Full::new(Bytes::from(text)));
     *response.status_mut() = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
@@ -73,7 +74,7 @@ const PLAIN: &str = "text/plain; charset=utf-8";
 const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
 /// Builds a failure `Status` response, formatted like upstream's.
-fn refuse(code: u16, reason: &str, message: &str, has_details: bool) -> Answer {
+fn failure(code: u16, reason: &str, message: &str, has_details: bool) -> HttpResponse {
     let mut status = json!({
         "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": message,
         "reason": reason,
@@ -85,32 +86,32 @@ fn refuse(code: u16, reason: &str, message: &str, has_details: bool) -> Answer {
     respond(code, "application/json", serde_json::to_string_pretty(&status).unwrap_or_default())
 }
 
-async fn answer(
+async fn handle(
     context: &RequestContext,
     guard: &Guard,
     endpoints: &Endpoints,
     request: &Request<()>,
-) -> Answer {
+) -> HttpResponse {
     let path = request.uri().path();
     // For non-resource URLs, the authorization verb is the HTTP method.
-    match guard.judge(context.client_certificates(), request.headers(), request.method().as_str(), path).await
+    match guard.check(context.client_certificates(), request.headers(), request.method().as_str(), path).await
     {
         Verdict::Allowed => {}
-        Verdict::Unauthorized => return refuse(401, "Unauthorized", "Unauthorized", false),
-        Verdict::Forbidden { message } => return refuse(403, "Forbidden", &message, true),
+        Verdict::Unauthorized => return failure(401, "Unauthorized", "Unauthorized", false),
+        Verdict::Forbidden { message } => return failure(403, "Forbidden", &message, true),
         Verdict::Overloaded => {
             let mut response =
-                refuse(429, "TooManyRequests", "Too many requests, please try again later.", true);
+                failure(429, "TooManyRequests", "Too many requests, please try again later.", true);
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
             return response;
         }
         Verdict::Failed { message } => {
             let message = format!("Internal Server Error: {path:?}: {message}");
-            return refuse(500, "InternalError", &message, true);
+            return failure(500, "InternalError", &message, true);
         }
     }
     let query = request.uri().query().unwrap_or_default();
-    if let Some((status, text)) = endpoints.health.answer(path, query) {
+    if let Some((status, text)) = endpoints.health.respond(path, query) {
         return respond(status, PLAIN, text);
     }
     context.mark_authorized();
@@ -119,8 +120,8 @@ async fn answer(
     }
     match path {
         "/metrics" => {
-            endpoints.gauges().await;
-            respond(200, PROMETHEUS, endpoints.registry.text(|family| !is_elsewhere(family)))
+            endpoints.update_gauges().await;
+            respond(200, PROMETHEUS, endpoints.registry.text(|family| !has_own_endpoint(family)))
         }
         "/metrics/slis" => {
             let text = endpoints.registry.text(|family| family.name.starts_with("kubernetes_healthcheck"));
@@ -136,7 +137,7 @@ async fn answer(
 }
 
 /// Whether a metric family is served by its own endpoint instead of `/metrics`.
-fn is_elsewhere(family: &Family) -> bool {
+fn has_own_endpoint(family: &Family) -> bool {
     family.name.starts_with("kubernetes_healthcheck") || family.name.starts_with("kube_pod_resource")
 }
 
@@ -144,18 +145,18 @@ impl Endpoints {
     /// Runs a closure on the engine between two scheduler steps.
     async fn inspect<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&schedscope_cluster::engine::Engine) -> T + Send + 'static,
+        query: impl FnOnce(&Engine) -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, receiver) = oneshot::channel();
         let inspection: Inspection = Box::new(move |engine| {
             // The receiver may have timed out.
-            let _ = sender.send(look(engine));
+            let _ = sender.send(query(engine));
         });
         self.inspections.send(inspection).ok()?;
         timeout(INSPECTION_TIMEOUT, receiver).await.ok()?.ok()
     }
 
-    async fn gauges(&self) {
+    async fn update_gauges(&self) {
         scrape::put_process(&self.registry);
         if let Some(gauges) = self.inspect(|engine| engine.scheduler().gauges()).await {
             scrape::put_gauges(&self.registry, &gauges);
@@ -166,7 +167,7 @@ impl Endpoints {
     async fn resources(&self) -> Option<String> {
         let pods = self.inspect(|engine| {
             let pods = &engine.informers().objects().pods;
-            let is_leading = engine.mode() == schedscope_cluster::engine::Mode::Operate;
+            let is_leading = engine.mode() == Mode::Operate;
             if is_leading { pods.values().cloned().collect() } else { Vec::new() }
         });
         let (pods, requests) = (pods.await?, self.requests);
@@ -178,7 +179,7 @@ impl Endpoints {
         while !self.inspect(|engine| engine.informers().has_started()).await.unwrap_or(false) {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
-        self.standing.has_synced.store(true, Ordering::Relaxed);
+        self.state.has_synced.store(true, Ordering::Relaxed);
         tracing::info!(v = 3, "Handlers synced");
     }
 
@@ -189,7 +190,6 @@ impl Endpoints {
 
     /// Sets the leader election gauge.
     pub fn set_leader_gauge(&self, lease: &str, is_leader: bool) {
-        let number = if is_leader { 1.0 } else { 0.0 };
-        self.registry.set(Metric::LeaderElectionMasterStatus, &[lease], number);
+        self.registry.set(Metric::LeaderElectionMasterStatus, &[lease], f64::from(is_leader));
     }
 }

@@ -4,60 +4,61 @@
 use proptest::prelude::*;
 
 use schedscope_api::{Duration, NamespacedName};
-use schedscope_debugger::breakpoints::{Condition, DebugCommand, Watched};
+use schedscope_debugger::breakpoints::{Condition, DebugCommand, WatchExpression};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::trace::Phase;
-use schedscope_session::stepper::Stepper;
-use schedscope_session::{Advance, BackTo, RunState, SessionCommand, Speed};
+use schedscope_session::{
+    Advance, BackTo, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend, Speed,
+};
 
 /// Returns a session with two 2-CPU nodes, three 1-CPU pods and one pod that fits nowhere.
-fn stepper() -> Stepper {
+fn session() -> SandboxBackend {
     let nodes = node("a", "2") + &node("b", "2");
     let pods = pod("one", "1", ", labels: {app: web}", "")
         + &pod("two", "1", "", "")
         + &pod("three", "1", ", labels: {app: web}", "");
-    Stepper::new(sandbox(&(nodes + &pods + &pod("zz-big", "8", "", ""))))
+    SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-big", "8", "", ""))))
 }
 
 fn condition(text: &str) -> Condition {
     Condition::parse(text).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn set(stepper: &mut Stepper, text: &str) {
+fn set(session: &mut SandboxBackend, text: &str) {
     let condition = condition(text);
-    stepper.command(SessionCommand::Debug(DebugCommand::Break { condition, is_once: false, n_ignored: 0 }));
+    session.command(DebugCommand::Break { condition, is_once: false, n_ignored: 0 });
 }
 
 /// Runs until the session pauses.
-fn run(stepper: &mut Stepper) {
-    stepper.command(SessionCommand::SetSpeed(Speed::Max));
-    stepper.command(SessionCommand::Run);
+fn run(session: &mut SandboxBackend) {
+    session.command(RunCommand::SetSpeed(Speed::Max));
+    session.command(RunCommand::Continue);
     for _ in 0..100 {
-        if stepper.run_state() == RunState::Paused {
+        if session.run_state() == RunState::Paused {
             return;
         }
-        stepper.tick(Duration::from_millis(100), || false);
+        session.tick(Duration::from_millis(100), || false);
     }
-    panic!("it does not stop");
+    panic!("the session does not pause");
 }
 
 /// Returns the pod and phase of the current cycle.
-fn place(stepper: &Stepper) -> (String, Phase) {
-    let trace = stepper.simulator().scheduler().newest_trace().expect("an attempt");
+fn current_phase(session: &SandboxBackend) -> (String, Phase) {
+    let trace = session.target().scheduler().newest_trace().expect("a cycle");
     (trace.pod_key().name.to_string(), trace.phase)
 }
 
-fn notice(stepper: &Stepper) -> String {
-    stepper.notice().map(|notice| notice.text.clone()).unwrap_or_default()
+fn notice(session: &SandboxBackend) -> String {
+    session.notice().map(|notice| notice.text.clone()).unwrap_or_default()
 }
 
-fn hits(stepper: &Stepper) -> Vec<u64> {
-    stepper.debug_view().breaks.iter().map(|known| known.n_hits).collect()
+fn hits(session: &SandboxBackend) -> Vec<u64> {
+    session.debug_view().breakpoints.iter().map(|breakpoint| breakpoint.n_hits).collect()
 }
 
-fn digest(stepper: &Stepper) -> u64 {
-    stepper.simulator().scheduler().digest()
+fn digest(session: &SandboxBackend) -> u64 {
+    session.target().scheduler().digest()
 }
 
 #[test]
@@ -75,104 +76,93 @@ fn breakpoint_stops_at_the_phase_where_its_condition_becomes_true() {
         ("feasible == 0", "zz-big", Phase::Filter),
         ("point == Bind && cycle >= 2", "two", Phase::Bind),
     ] {
-        let mut stepper = stepper();
-        set(&mut stepper, text);
-        run(&mut stepper);
-        assert!(notice(&stepper).starts_with("stopped: breakpoint 1 at "), "{text}: {}", notice(&stepper));
+        let mut session = session();
+        set(&mut session, text);
+        run(&mut session);
+        assert!(notice(&session).starts_with("stopped: breakpoint 1 at "), "{text}: {}", notice(&session));
         let names = if text == "point == Bind && cycle >= 2" { None } else { Some(pod.to_owned()) };
-        let (found, at) = place(&stepper);
+        let (found, at) = current_phase(&session);
         assert_eq!(at, phase, "{text}");
         if let Some(name) = names {
             assert_eq!(found, name, "{text}");
         }
-        assert_eq!(hits(&stepper), [1], "{text}");
+        assert_eq!(hits(&session), [1], "{text}");
     }
 }
 
 #[test]
 fn breakpoint_hit_is_reported_with_the_matching_values() {
-    let mut stepper = stepper();
-    set(&mut stepper, "plugin == NodeResourcesFit && code ~ unsched && reason ~ \"Insufficient*\"");
-    run(&mut stepper);
-    let said = notice(&stepper);
+    let mut session = session();
+    set(&mut session, "plugin == NodeResourcesFit && code ~ unsched && reason ~ \"Insufficient*\"");
+    run(&mut session);
+    let message = notice(&session);
     let expected = "stopped: breakpoint 1 at Filter of default/zz-big (cycle 4): plugin NodeResourcesFit, \
                     code UnschedulableAndUnresolvable, reason Insufficient cpu, node ";
-    assert!(said.starts_with(expected), "{said}");
-    let view = stepper.debug_view();
+    assert!(message.starts_with(expected), "{message}");
+    let view = session.debug_view();
     assert!(view.stopped.as_deref().is_some_and(|stopped| stopped.starts_with("breakpoint 1 at Filter")));
-    stepper.command(SessionCommand::StepPhase);
-    assert_eq!(stepper.debug_view().stopped, None);
+    session.command(RunCommand::StepPhase);
+    assert_eq!(session.debug_view().stopped, None);
 }
 
 #[test]
 fn continuing_stops_at_the_next_hit_and_counts_each_once() {
-    let mut stepper = stepper();
-    set(&mut stepper, "point == Score");
-    set(&mut stepper, "point == PreScore && pod == three");
+    let mut session = session();
+    set(&mut session, "point == Score");
+    set(&mut session, "point == PreScore && pod == three");
     let mut stops = Vec::new();
     loop {
-        run(&mut stepper);
-        if !notice(&stepper).starts_with("stopped") {
+        run(&mut session);
+        if !notice(&session).starts_with("stopped") {
             break;
         }
-        stops.push(place(&stepper).1);
+        stops.push(current_phase(&session).1);
     }
     // Each of the three pods fits on both nodes, so all three are scored.
     assert_eq!(stops.iter().filter(|phase| **phase == Phase::Score).count(), 3);
     assert_eq!(stops.iter().filter(|phase| **phase == Phase::PreScore).count(), 1);
-    assert_eq!(hits(&stepper), [3, 1]);
+    assert_eq!(hits(&session), [3, 1]);
 }
 
 #[test]
 fn one_shot_ignore_count_and_disabling_are_respected() {
-    let mut stepper = stepper();
+    let mut session = session();
     let once = condition("point == Select");
-    stepper.command(SessionCommand::Debug(DebugCommand::Break {
-        condition: once,
-        is_once: true,
-        n_ignored: 0,
-    }));
-    run(&mut stepper);
-    assert_eq!(place(&stepper).1, Phase::Select);
-    assert!(!stepper.debug_view().breaks[0].is_enabled);
+    session.command(DebugCommand::Break { condition: once, is_once: true, n_ignored: 0 });
+    run(&mut session);
+    assert_eq!(current_phase(&session).1, Phase::Select);
+    assert!(!session.debug_view().breakpoints[0].is_enabled);
     let after = condition("point == Permit");
-    stepper.command(SessionCommand::Debug(DebugCommand::Break {
-        condition: after,
-        is_once: false,
-        n_ignored: 2,
-    }));
-    run(&mut stepper);
-    assert_eq!((place(&stepper).1, stepper.simulator().scheduler().counts().cycles), (Phase::Permit, 3));
-    assert_eq!(hits(&stepper), [1, 3]);
-    stepper.command(SessionCommand::Debug(DebugCommand::Enable(2, false)));
-    run(&mut stepper);
-    assert!(notice(&stepper).starts_with("idle: nothing"), "{}", notice(&stepper));
-    stepper.command(SessionCommand::Debug(DebugCommand::Delete(1)));
-    assert_eq!(stepper.debug_view().breaks.len(), 1);
-    stepper.command(SessionCommand::Debug(DebugCommand::Delete(1)));
-    assert_eq!(notice(&stepper), "breakpoint or watch 1 not found");
+    session.command(DebugCommand::Break { condition: after, is_once: false, n_ignored: 2 });
+    run(&mut session);
+    assert_eq!((current_phase(&session).1, session.target().scheduler().counts().cycles), (Phase::Permit, 3));
+    assert_eq!(hits(&session), [1, 3]);
+    session.command(DebugCommand::Enable(2, false));
+    run(&mut session);
+    assert!(notice(&session).starts_with("idle: nothing"), "{}", notice(&session));
+    session.command(DebugCommand::Delete(1));
+    assert_eq!(session.debug_view().breakpoints.len(), 1);
+    session.command(DebugCommand::Delete(1));
+    assert_eq!(notice(&session), "breakpoint or watch 1 not found");
 }
 
 #[test]
 fn breakpoints_stop_on_events_queue_moves_and_outcomes() {
-    let mut stepper = stepper();
-    set(&mut stepper, "outcome == Unschedulable");
-    run(&mut stepper);
-    assert!(notice(&stepper).contains("the end of cycle 4 (default/zz-big)"), "{}", notice(&stepper));
-    set(&mut stepper, "event == Node/Update && hint == Queue");
-    stepper.command(SessionCommand::Run);
-    stepper.command(SessionCommand::Edit(Edit::Taint {
-        node: "a".into(),
-        taint: "gpu=yes:NoSchedule".to_owned(),
-    }));
-    assert_eq!(stepper.run_state(), RunState::Paused, "{}", notice(&stepper));
-    assert!(notice(&stepper).contains("event Node/UpdateNodeTaint, hint Queue"), "{}", notice(&stepper));
+    let mut session = session();
+    set(&mut session, "outcome == Unschedulable");
+    run(&mut session);
+    assert!(notice(&session).contains("the end of cycle 4 (default/zz-big)"), "{}", notice(&session));
+    set(&mut session, "event == Node/Update && hint == Queue");
+    session.command(RunCommand::Continue);
+    session.command(Edit::Taint { node: "a".into(), taint: "gpu=yes:NoSchedule".to_owned() });
+    assert_eq!(session.run_state(), RunState::Paused, "{}", notice(&session));
+    assert!(notice(&session).contains("event Node/UpdateNodeTaint, hint Queue"), "{}", notice(&session));
     // An event matches even if it requeues no pod.
-    set(&mut stepper, "event == Namespace/Add");
-    stepper.command(SessionCommand::Run);
+    set(&mut session, "event == Namespace/Add");
+    session.command(RunCommand::Continue);
     let text = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n".to_owned();
-    stepper.command(SessionCommand::Edit(Edit::Apply { source: "test".to_owned(), text }));
-    assert!(notice(&stepper).contains("a change of namespace shop"), "{}", notice(&stepper));
+    session.command(Edit::Apply { source: "test".to_owned(), text });
+    assert!(notice(&session).contains("a change of namespace shop"), "{}", notice(&session));
 }
 
 #[test]
@@ -180,115 +170,115 @@ fn breakpoints_stop_on_preemption_and_on_a_non_nominated_node() {
     let on = |node: &str| format!(", terminationGracePeriodSeconds: 5, nodeName: {node}");
     let low = pod("low-1", "2", "", &on("a")) + &pod("low-2", "2", "", &on("b"));
     let high = pod("zz-high", "2", "", ", priority: 100");
-    let mut stepper = Stepper::new(sandbox(&(node("a", "2") + &node("b", "2") + &low + &high)));
-    set(&mut stepper, "preemption");
-    set(&mut stepper, "chosen != last");
-    run(&mut stepper);
-    assert_eq!(place(&stepper), ("zz-high".to_owned(), Phase::PostFilter));
-    let trace = stepper.simulator().scheduler().newest_trace().unwrap();
+    let mut session = SandboxBackend::new(sandbox(&(node("a", "2") + &node("b", "2") + &low + &high)));
+    set(&mut session, "preemption");
+    set(&mut session, "chosen != last");
+    run(&mut session);
+    assert_eq!(current_phase(&session), ("zz-high".to_owned(), Phase::PostFilter));
+    let trace = session.target().scheduler().newest_trace().unwrap();
     let nominated = trace.post_filter.as_ref().unwrap().nominated_node.clone().unwrap();
-    set(&mut stepper, "victim ~ low");
-    stepper.command(SessionCommand::ToEnd);
-    stepper.command(SessionCommand::Edit(Edit::Cordon(nominated.clone())));
-    stepper.command(SessionCommand::Edit(Edit::Apply { source: "test".to_owned(), text: node("c", "2") }));
-    run(&mut stepper);
-    assert!(notice(&stepper).contains(&format!("chosen c, last {nominated}")), "{}", notice(&stepper));
+    set(&mut session, "victim ~ low");
+    session.command(NavigateCommand::ToEnd);
+    session.command(Edit::Cordon(nominated.clone()));
+    session.command(Edit::Apply { source: "test".to_owned(), text: node("c", "2") });
+    run(&mut session);
+    assert!(notice(&session).contains(&format!("chosen c, last {nominated}")), "{}", notice(&session));
 }
 
 #[test]
 fn stepping_stops_at_breakpoints() {
-    let mut stepper = stepper();
-    set(&mut stepper, "point == Filter && cycle == 2");
-    stepper.command(SessionCommand::StepCycle);
-    assert_eq!(stepper.debug_view().stopped, None);
-    stepper.command(SessionCommand::StepCycle);
-    assert_eq!(place(&stepper).1, Phase::Filter);
-    assert!(stepper.moment().phases_inside > 0);
-    stepper.command(SessionCommand::StepCycle);
-    assert_eq!(stepper.simulator().scheduler().counts().cycles, 2);
-    assert!(!stepper.moment().is_past());
+    let mut session = session();
+    set(&mut session, "point == Filter && cycle == 2");
+    session.command(RunCommand::StepCycle);
+    assert_eq!(session.debug_view().stopped, None);
+    session.command(RunCommand::StepCycle);
+    assert_eq!(current_phase(&session).1, Phase::Filter);
+    assert!(session.position().phases_inside > 0);
+    session.command(RunCommand::StepCycle);
+    assert_eq!(session.target().scheduler().counts().cycles, 2);
+    assert!(!session.position().is_past());
     for _ in 0..3 {
-        stepper.command(SessionCommand::StepPhase);
+        session.command(RunCommand::StepPhase);
     }
-    assert_eq!(hits(&stepper), [1]);
+    assert_eq!(hits(&session), [1]);
     // Replaying the same history hits the breakpoint again.
-    stepper.command(SessionCommand::Back(BackTo::Start));
-    stepper.command(SessionCommand::Run);
-    stepper.tick(Duration::from_secs(60), || false);
-    assert_eq!((place(&stepper).1, hits(&stepper)[0]), (Phase::Filter, 2));
+    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(RunCommand::Continue);
+    session.tick(Duration::from_secs(60), || false);
+    assert_eq!((current_phase(&session).1, hits(&session)[0]), (Phase::Filter, 2));
 }
 
 #[test]
 fn run_to_and_run_back_to_stop_at_the_condition() {
-    let mut stepper = stepper();
-    stepper.command(SessionCommand::Debug(DebugCommand::RunTo(condition("pod == zz-big && feasible == 0"))));
-    while stepper.run_state() != RunState::Paused {
-        stepper.tick(Duration::from_millis(10), || false);
+    let mut session = session();
+    session.command(DebugCommand::RunTo(condition("pod == zz-big && feasible == 0")));
+    while session.run_state() != RunState::Paused {
+        session.tick(Duration::from_millis(10), || false);
     }
-    assert_eq!(place(&stepper), ("zz-big".to_owned(), Phase::Filter));
-    let there = digest(&stepper);
-    stepper.command(SessionCommand::ToEnd);
-    let end = digest(&stepper);
+    assert_eq!(current_phase(&session), ("zz-big".to_owned(), Phase::Filter));
+    let at_condition = digest(&session);
+    session.command(NavigateCommand::ToEnd);
+    let end = digest(&session);
     // Running backward returns to the same position.
-    stepper.command(SessionCommand::Debug(DebugCommand::RunBackTo(condition("feasible == 0"))));
-    assert!(notice(&stepper).starts_with("back: here at Filter of default/zz-big"), "{}", notice(&stepper));
-    assert_eq!(digest(&stepper), there);
+    session.command(DebugCommand::RunBackTo(condition("feasible == 0")));
+    assert!(notice(&session).starts_with("back: here at Filter of default/zz-big"), "{}", notice(&session));
+    assert_eq!(digest(&session), at_condition);
     // There is no earlier match.
-    stepper.command(SessionCommand::Debug(DebugCommand::RunBackTo(condition("feasible == 0"))));
+    session.command(DebugCommand::RunBackTo(condition("feasible == 0")));
     assert!(
-        notice(&stepper).starts_with("the condition was not true at any earlier position"),
+        notice(&session).starts_with("the condition was not true at any earlier position"),
         "{}",
-        notice(&stepper)
+        notice(&session)
     );
-    assert_eq!(digest(&stepper), there);
+    assert_eq!(digest(&session), at_condition);
     // Run backward to an earlier phase of the same cycle, then to earlier cycles, newest first.
-    stepper.command(SessionCommand::Debug(DebugCommand::RunBackTo(condition("point == PreFilter"))));
-    assert_eq!(place(&stepper), ("zz-big".to_owned(), Phase::PreFilter));
+    session.command(DebugCommand::RunBackTo(condition("point == PreFilter")));
+    assert_eq!(current_phase(&session), ("zz-big".to_owned(), Phase::PreFilter));
     let mut cycles = Vec::new();
     for _ in 0..3 {
-        stepper.command(SessionCommand::Debug(DebugCommand::RunBackTo(condition("point == Select"))));
-        assert_eq!(place(&stepper).1, Phase::Select);
-        cycles.push(stepper.simulator().scheduler().counts().cycles);
+        session.command(DebugCommand::RunBackTo(condition("point == Select")));
+        assert_eq!(current_phase(&session).1, Phase::Select);
+        cycles.push(session.target().scheduler().counts().cycles);
     }
     assert_eq!(cycles, [3, 2, 1]);
-    stepper.command(SessionCommand::ToEnd);
-    assert_eq!(digest(&stepper), end);
-    assert_eq!(stepper.moment().n_branches, 1, "the way that is known stays as it was");
+    session.command(NavigateCommand::ToEnd);
+    assert_eq!(digest(&session), end);
+    assert_eq!(session.position().n_branches, 1, "no branch was started");
 }
 
 #[test]
 fn run_to_without_a_match_stops_when_idle() {
-    let mut stepper = stepper();
-    stepper.command(SessionCommand::Debug(DebugCommand::RunTo(condition("pod == missing"))));
+    let mut session = session();
+    session.command(DebugCommand::RunTo(condition("pod == missing")));
     for _ in 0..50 {
-        stepper.tick(Duration::from_millis(10), || false);
+        session.tick(Duration::from_millis(10), || false);
     }
-    assert_eq!(stepper.run_state(), RunState::Paused);
-    assert!(notice(&stepper).starts_with("idle: nothing"), "{}", notice(&stepper));
+    assert_eq!(session.run_state(), RunState::Paused);
+    assert!(notice(&session).starts_with("idle: nothing"), "{}", notice(&session));
 }
 
 #[test]
 fn watches_show_values_as_they_change() {
-    let mut stepper = stepper();
+    let mut session = session();
     for text in ["chosen", "feasible", "attempts > 1", "score(NodeResourcesFit)", "outcome"] {
-        stepper.command(SessionCommand::Debug(DebugCommand::Watch(Watched::parse(text).unwrap())));
+        session.command(DebugCommand::Watch(WatchExpression::parse(text).unwrap()));
     }
-    let values = |stepper: &mut Stepper| {
-        stepper.update_watches();
-        stepper.debug_view().watches.iter().map(|watch| watch.value.clone()).collect::<Vec<_>>()
+    let values = |session: &mut SandboxBackend| {
+        session.update_watches();
+        session.debug_view().watches.iter().map(|watch| watch.value.clone()).collect::<Vec<_>>()
     };
-    assert_eq!(values(&mut stepper), ["-", "-", "no", "-", "-"]);
+    assert_eq!(values(&mut session), ["-", "-", "no", "-", "-"]);
     for _ in 0..3 {
-        stepper.command(SessionCommand::StepCycle);
-        values(&mut stepper);
+        session.command(RunCommand::StepCycle);
+        values(&mut session);
     }
-    stepper.command(SessionCommand::StepCycle);
-    assert_eq!(values(&mut stepper), ["-", "0", "no", "-", "Unschedulable"]);
-    let view = stepper.debug_view();
-    assert_eq!(view.watches[4].before.as_deref(), Some("Bound"));
-    assert_eq!((view.watches[1].before.as_deref(), view.watches[1].changed_in), (Some("2"), 4));
-    assert_eq!(stepper.run_state(), RunState::Paused);
-    assert!(view.watches[3].before.as_deref().is_some_and(|scores| scores.contains(' ')));
+    session.command(RunCommand::StepCycle);
+    assert_eq!(values(&mut session), ["-", "0", "no", "-", "Unschedulable"]);
+    let view = session.debug_view();
+    assert_eq!(view.watches[4].previous.as_deref(), Some("Bound"));
+    assert_eq!((view.watches[1].previous.as_deref(), view.watches[1].changed_in), (Some("2"), 4));
+    assert_eq!(session.run_state(), RunState::Paused);
+    assert!(view.watches[3].previous.as_deref().is_some_and(|scores| scores.contains(' ')));
 }
 
 fn a_condition() -> impl Strategy<Value = &'static str> {
@@ -313,27 +303,27 @@ proptest! {
         conditions in proptest::collection::vec(a_condition(), 1..4),
         steps in proptest::collection::vec(0_u8..6, 1..14),
     ) {
-        let (mut plain, mut watched) = (stepper(), stepper());
+        let (mut plain, mut watched) = (session(), session());
         for text in conditions {
             set(&mut watched, text);
-            watched.command(SessionCommand::Debug(DebugCommand::Watch(Watched::parse(text).unwrap())));
+            watched.command(DebugCommand::Watch(WatchExpression::parse(text).unwrap()));
         }
         for step in steps {
             let command = match step {
-                0 | 1 => SessionCommand::StepCycle,
-                2 => SessionCommand::Advance(Advance::ToNextTimeout),
-                3 => SessionCommand::Edit(Edit::Label { node: "a".into(), label: format!("x={}", plain.moment().end) }),
-                4 => SessionCommand::Edit(Edit::DeletePod(NamespacedName::new("default", "one"))),
-                _ => SessionCommand::StepPhase,
+                0 | 1 => Command::Run(RunCommand::StepCycle),
+                2 => Command::Run(RunCommand::Advance(Advance::ToNextTimeout)),
+                3 => Command::Edit(Edit::Label { node: "a".into(), label: format!("x={}", plain.position().end) }),
+                4 => Command::Edit(Edit::DeletePod(NamespacedName::new("default", "one"))),
+                _ => Command::Run(RunCommand::StepPhase),
             };
             plain.command(command.clone());
             watched.command(command);
             watched.update_watches();
             // If a breakpoint stopped inside a cycle, finishing the cycle must give the same state.
-            watched.command(SessionCommand::ToEnd);
+            watched.command(NavigateCommand::ToEnd);
             prop_assert_eq!(digest(&plain), digest(&watched));
         }
-        prop_assert_eq!(watched.moment().n_branches, 1);
+        prop_assert_eq!(watched.position().n_branches, 1);
         run(&mut plain);
         for _ in 0..60 {
             run(&mut watched);
@@ -347,12 +337,12 @@ proptest! {
 
 #[test]
 fn condition_on_an_unknown_plugin_produces_a_warning() {
-    let mut stepper = stepper();
-    set(&mut stepper, "plugin == NodeResourceFit && code == Unschedulable");
-    assert!(notice(&stepper).contains("no profile runs a plugin NodeResourceFit"), "{}", notice(&stepper));
-    let watched = Watched::parse("score(ImageLocalty)").unwrap_or_else(|error| panic!("{error}"));
-    stepper.command(SessionCommand::Debug(DebugCommand::Watch(watched)));
-    assert!(notice(&stepper).contains("no profile runs a plugin ImageLocalty"), "{}", notice(&stepper));
-    set(&mut stepper, "plugin == NodeResourcesFit || score(ImageLocality) > 3");
-    assert!(!notice(&stepper).contains("no profile"), "{}", notice(&stepper));
+    let mut session = session();
+    set(&mut session, "plugin == NodeResourceFit && code == Unschedulable");
+    assert!(notice(&session).contains("no profile runs a plugin NodeResourceFit"), "{}", notice(&session));
+    let watched = WatchExpression::parse("score(ImageLocalty)").unwrap_or_else(|error| panic!("{error}"));
+    session.command(DebugCommand::Watch(watched));
+    assert!(notice(&session).contains("no profile runs a plugin ImageLocalty"), "{}", notice(&session));
+    set(&mut session, "plugin == NodeResourcesFit || score(ImageLocality) > 3");
+    assert!(!notice(&session).contains("no profile"), "{}", notice(&session));
 }

@@ -2,146 +2,155 @@
 
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
-use schedscope_debugger::inspect::{Found, Inspect};
-use schedscope_debugger::search::{SeekTo, Wanted};
+use schedscope_debugger::inspect::{Inspect, InspectResult};
+use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::job::JobControl;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::stepper::Stepper;
-use schedscope_session::{Advance, BackTo, SessionCommand};
+use schedscope_session::{
+    Advance, AnalysisCommand, BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend,
+};
 
 /// Returns a session with two branches in which all pods have been tried. It has two nodes, six pods that fit
 /// and one that does not.
-fn stepper() -> Stepper {
+fn session() -> SandboxBackend {
     let nodes = node("a", "8") + &node("b", "8");
     let pods: String = (0..6).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
-    let mut stepper = Stepper::new(sandbox(&(nodes + &pods + &pod("zz-huge", "100", "", ""))));
+    let mut session = SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-huge", "100", "", ""))));
     for _ in 0..8 {
-        stepper.command(SessionCommand::StepCycle);
+        session.command(RunCommand::StepCycle);
     }
-    stepper.command(SessionCommand::Back(BackTo::Start));
-    stepper.command(SessionCommand::Edit(Edit::Cordon("a".into())));
+    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(Edit::Cordon("a".into()));
     for _ in 0..8 {
-        stepper.command(SessionCommand::StepCycle);
+        session.command(RunCommand::StepCycle);
     }
-    stepper
+    session
 }
 
-fn digest(stepper: &Stepper) -> u64 {
-    stepper.simulator().scheduler().digest()
+fn digest(session: &SandboxBackend) -> u64 {
+    session.target().scheduler().digest()
 }
 
-fn notice(stepper: &Stepper) -> String {
-    stepper.notice().map(|notice| notice.text.clone()).unwrap_or_default()
+fn notice(session: &SandboxBackend) -> String {
+    session.notice().map(|notice| notice.text.clone()).unwrap_or_default()
 }
 
 /// Executes a command that is canceled before it starts.
-fn canceled(stepper: &mut Stepper, command: SessionCommand) {
-    let work = JobControl::default();
-    work.cancel(1);
-    stepper.set_work(&work);
-    stepper.command(command);
-    stepper.set_work(&JobControl::default());
+fn canceled(session: &mut SandboxBackend, command: Command) {
+    let job = JobHandle::default();
+    job.cancel(1);
+    session.set_job(&job);
+    session.command(command);
+    session.set_job(&JobHandle::default());
 }
 
 #[test]
 fn canceled_seek_keeps_the_current_position() {
     let condition = Condition::parse("pod == web-0").expect("a condition");
-    let ways = [
-        SessionCommand::Back(BackTo::Phase),
-        SessionCommand::Back(BackTo::Cycle),
-        SessionCommand::Back(BackTo::Start),
-        SessionCommand::Back(BackTo::Change(Kind::Pod, NamespacedName::new("default", "web-1"))),
-        SessionCommand::ToElapsed(Duration::ZERO),
-        SessionCommand::ToBranch(0),
-        SessionCommand::Seek(SeekTo::Percent(10)),
-        SessionCommand::Seek(SeekTo::Position(1)),
-        SessionCommand::Seek(SeekTo::Previous(Wanted::Text("web-1".to_owned()))),
-        SessionCommand::Debug(DebugCommand::RunBackTo(condition)),
+    let commands = [
+        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
+        Command::Navigate(NavigateCommand::Back(BackTo::Cycle)),
+        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Navigate(NavigateCommand::Back(BackTo::Change(
+            Kind::Pod,
+            NamespacedName::new("default", "web-1"),
+        ))),
+        Command::Navigate(NavigateCommand::ToElapsed(Duration::ZERO)),
+        Command::Navigate(NavigateCommand::ToBranch(0)),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Percent(10))),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(1))),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Previous(SearchQuery::Text("web-1".to_owned())))),
+        Command::Debug(DebugCommand::RunBackTo(condition)),
     ];
-    for way in ways {
-        let mut stepper = stepper();
+    for command in commands {
+        let mut session = session();
         // Also test from inside a cycle that was run in a single step.
-        for is_inside in [false, true] {
-            if is_inside {
-                stepper.command(SessionCommand::Back(BackTo::Cycle));
-                stepper.command(SessionCommand::StepPhase);
-                stepper.command(SessionCommand::StepPhase);
-                assert!(stepper.moment().phases_inside > 0);
-                if matches!(way, SessionCommand::Back(BackTo::Phase | BackTo::Cycle)) {
+        for is_mid_cycle in [false, true] {
+            if is_mid_cycle {
+                session.command(NavigateCommand::Back(BackTo::Cycle));
+                session.command(RunCommand::StepPhase);
+                session.command(RunCommand::StepPhase);
+                assert!(session.position().phases_inside > 0);
+                if matches!(command, Command::Navigate(NavigateCommand::Back(BackTo::Phase | BackTo::Cycle)))
+                {
                     // This is a single step on a copy and finishes before it can be canceled.
                     continue;
                 }
             }
-            let before = (digest(&stepper), stepper.moment());
-            canceled(&mut stepper, way.clone());
-            assert_eq!((digest(&stepper), stepper.moment()), before, "{way:?} inside: {is_inside}");
-            assert_eq!(notice(&stepper), "canceled: the state is unchanged", "{way:?}");
+            let before = (digest(&session), session.position());
+            canceled(&mut session, command.clone());
+            assert_eq!((digest(&session), session.position()), before, "{command:?} inside: {is_mid_cycle}");
+            assert_eq!(notice(&session), "canceled: the state is unchanged", "{command:?}");
         }
         // The command succeeds when repeated.
-        let before = stepper.moment();
-        stepper.command(way.clone());
-        assert_ne!(stepper.moment(), before, "{way:?}");
+        let before = session.position();
+        session.command(command.clone());
+        assert_ne!(session.position(), before, "{command:?}");
     }
 }
 
 #[test]
 fn repeating_a_canceled_seek_reaches_the_same_state() {
-    let mut stepper = stepper();
-    let end = digest(&stepper);
-    stepper.command(SessionCommand::Back(BackTo::Start));
-    let start = digest(&stepper);
-    canceled(&mut stepper, SessionCommand::ToEnd);
-    assert_eq!(digest(&stepper), start);
-    stepper.command(SessionCommand::ToEnd);
-    assert_eq!(digest(&stepper), end);
+    let mut session = session();
+    let end = digest(&session);
+    session.command(NavigateCommand::Back(BackTo::Start));
+    let start = digest(&session);
+    canceled(&mut session, Command::Navigate(NavigateCommand::ToEnd));
+    assert_eq!(digest(&session), start);
+    session.command(NavigateCommand::ToEnd);
+    assert_eq!(digest(&session), end);
 }
 
 #[test]
 fn canceled_comparison_has_no_result() {
-    let mut stepper = stepper();
-    canceled(&mut stepper, SessionCommand::Compare(0, 1));
-    assert!(stepper.comparison().is_none());
-    assert_eq!(notice(&stepper), "canceled: the state is unchanged");
-    stepper.command(SessionCommand::Compare(0, 1));
-    assert!(stepper.comparison().is_some());
+    let mut session = session();
+    canceled(&mut session, Command::Analyze(AnalysisCommand::Compare(0, 1)));
+    assert!(session.comparison().is_none());
+    assert_eq!(notice(&session), "canceled: the state is unchanged");
+    session.command(AnalysisCommand::Compare(0, 1));
+    assert!(session.comparison().is_some());
 }
 
 #[test]
 fn canceled_full_evaluation_is_reported_and_can_be_repeated() {
-    let mut stepper = stepper();
-    let question = SessionCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "zz-huge")));
-    stepper.command(question.clone());
-    let work = JobControl::default();
-    work.cancel(1);
-    stepper.set_work(&work);
-    let inspected = stepper.inspected().expect("an answer");
+    let mut session = session();
+    let query =
+        Command::Analyze(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "zz-huge"))));
+    session.command(query.clone());
+    let job = JobHandle::default();
+    job.cancel(1);
+    session.set_job(&job);
+    let inspected = session.inspected().expect("a result");
     assert!(
-        matches!(&inspected.found, Found::Nothing(why) if why.contains("Canceled before every node")),
+        matches!(&inspected.result, InspectResult::Unavailable(reason) if reason.contains("Canceled before every node")),
         "{inspected:?}"
     );
-    stepper.command(question);
-    let inspected = stepper.inspected().expect("an answer");
-    assert!(matches!(&inspected.found, Found::Reading(reading) if reading.nodes.len() == 2), "{inspected:?}");
+    session.command(query);
+    let inspected = session.inspected().expect("a result");
+    assert!(
+        matches!(&inspected.result, InspectResult::Evaluation(evaluation) if evaluation.nodes.len() == 2),
+        "{inspected:?}"
+    );
 }
 
 #[test]
 fn full_evaluation_is_cached_per_position() {
-    let mut stepper = stepper();
-    stepper.command(SessionCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "zz-huge"))));
-    let first = stepper.inspected().expect("an answer");
-    stepper.command(SessionCommand::Faster);
-    assert!(std::sync::Arc::ptr_eq(&first, &stepper.inspected().expect("an answer")));
-    stepper.command(SessionCommand::Edit(Edit::Uncordon("a".into())));
-    assert!(!std::sync::Arc::ptr_eq(&first, &stepper.inspected().expect("an answer")));
+    let mut session = session();
+    session.command(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "zz-huge"))));
+    let first = session.inspected().expect("a result");
+    session.command(RunCommand::Faster);
+    assert!(std::sync::Arc::ptr_eq(&first, &session.inspected().expect("a result")));
+    session.command(Edit::Uncordon("a".into()));
+    assert!(!std::sync::Arc::ptr_eq(&first, &session.inspected().expect("a result")));
 }
 
 #[test]
 fn canceled_time_advance_reports_its_progress() {
-    let mut stepper = stepper();
-    let before = stepper.simulator().now();
-    canceled(&mut stepper, SessionCommand::Advance(Advance::By(Duration::from_secs(3600))));
-    let by = stepper.simulator().now() - before;
+    let mut session = session();
+    let before = session.target().now();
+    canceled(&mut session, Command::Run(RunCommand::Advance(Advance::By(Duration::from_secs(3600)))));
+    let by = session.target().now() - before;
     assert!(by < Duration::from_secs(3600), "{by:?}");
-    assert!(notice(&stepper).starts_with("interrupted: time advanced by"), "{}", notice(&stepper));
+    assert!(notice(&session).starts_with("interrupted: time advanced by"), "{}", notice(&session));
 }

@@ -4,8 +4,8 @@
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::PodGroup;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{
     WITH_TEST_PLUGINS, annotations, apply, build, drain, node, node_of, pod, pod_of,
@@ -13,8 +13,7 @@ use schedscope_sandbox::testkit::sandboxes::{
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::pod_group_trace::{GroupOutcome, GroupStep, GroupTrace, MemberVerdict};
 use schedscope_scheduler::{SchedulerOptions, TieBreak};
-use schedscope_session::stepper::Stepper;
-use schedscope_session::{BackTo, SessionCommand};
+use schedscope_session::{AnalysisCommand, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
 const GATES: &str = "GenericWorkload=true,GangScheduling=true";
 
@@ -28,13 +27,13 @@ fn gang(min_count: i32) -> String {
     group(&format!("schedulingPolicy: {{gang: {{minCount: {min_count}}}}}"))
 }
 
-fn sandbox_with(gates: &str, manifest: &str) -> Simulator {
+fn sandbox_with(gates: &str, manifest: &str) -> Sandbox {
     let gates = FeatureGates::parse(gates).unwrap();
     let options = SchedulerOptions { gates, tie_break: TieBreak::ByName, ..SchedulerOptions::default() };
     build(manifest, None, &Calls::default(), options)
 }
 
-fn gang_sandbox(manifest: &str) -> Simulator {
+fn gang_sandbox(manifest: &str) -> Sandbox {
     sandbox_with(GATES, manifest)
 }
 
@@ -46,73 +45,73 @@ fn in_zone(name: &str, cpu: &str, zone: &str) -> String {
     node(name, cpu).replacen("labels: {", &format!("labels: {{zone: {zone}, "), 1)
 }
 
-fn gated_by(simulator: &Simulator, name: &str) -> Option<String> {
-    let view = simulator.scheduler().view();
+fn gated_by(cluster: &Sandbox, name: &str) -> Option<String> {
+    let view = cluster.scheduler().view();
     let row = view.unschedulable_pods.iter().find(|row| row.pod.metadata.name.as_ref() == name);
     row.and_then(|row| row.gated_by.as_ref().map(ToString::to_string))
 }
 
-fn trace_of(simulator: &Simulator) -> GroupTrace {
-    simulator.scheduler().group_trace().as_deref().cloned().expect("the cycle of a group")
+fn trace_of(cluster: &Sandbox) -> GroupTrace {
+    cluster.scheduler().group_trace().as_deref().cloned().expect("the cycle of a group")
 }
 
 /// Returns the status, reason and message of the group's `PodGroupScheduled` condition.
-fn condition(simulator: &Simulator) -> (String, String, String) {
+fn condition(cluster: &Sandbox) -> (String, String, String) {
     let key = NamespacedName::new("default", "train");
-    let group: &PodGroup = simulator.api().objects().pod_groups.get(&key).unwrap();
+    let group: &PodGroup = cluster.api().objects().pod_groups.get(&key).unwrap();
     let condition = group.condition("PodGroupScheduled").cloned().unwrap();
     (condition.status, condition.reason, condition.message)
 }
 
-fn message(simulator: &Simulator, name: &str) -> String {
-    pod_of(simulator, name).unwrap().condition("PodScheduled").cloned().unwrap_or_default().message
+fn message(cluster: &Sandbox, name: &str) -> String {
+    pod_of(cluster, name).unwrap().condition("PodScheduled").cloned().unwrap_or_default().message
 }
 
 #[test]
 fn gang_is_ungated_with_group_and_quorum_and_bound_in_one_cycle() {
-    let mut simulator = gang_sandbox(&(node("a", "2") + &node("b", "2") + &worker("w1", "2")));
-    assert_eq!(gated_by(&simulator, "w1").as_deref(), Some("GangScheduling"), "its group is not there");
-    apply(&mut simulator, &gang(2));
-    assert_eq!(gated_by(&simulator, "w1").as_deref(), Some("GangScheduling"), "it is alone");
-    apply(&mut simulator, &worker("w2", "2"));
-    assert_eq!((gated_by(&simulator, "w1"), gated_by(&simulator, "w2")), (None, None));
-    assert!(simulator.step_cycle());
-    assert_eq!([node_of(&simulator, "w1"), node_of(&simulator, "w2")], ["a", "b"]);
-    assert_eq!(trace_of(&simulator).outcome, GroupOutcome::Scheduled);
-    assert_eq!(condition(&simulator), ("True".to_owned(), "Scheduled".to_owned(), String::new()));
+    let mut cluster = gang_sandbox(&(node("a", "2") + &node("b", "2") + &worker("w1", "2")));
+    assert_eq!(gated_by(&cluster, "w1").as_deref(), Some("GangScheduling"), "its PodGroup does not exist");
+    apply(&mut cluster, &gang(2));
+    assert_eq!(gated_by(&cluster, "w1").as_deref(), Some("GangScheduling"), "the quorum is not reached");
+    apply(&mut cluster, &worker("w2", "2"));
+    assert_eq!((gated_by(&cluster, "w1"), gated_by(&cluster, "w2")), (None, None));
+    assert!(cluster.step_cycle());
+    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["a", "b"]);
+    assert_eq!(trace_of(&cluster).outcome, GroupOutcome::Scheduled);
+    assert_eq!(condition(&cluster), ("True".to_owned(), "Scheduled".to_owned(), String::new()));
 }
 
 #[test]
 fn no_member_is_bound_and_each_gets_a_reason_if_the_quorum_does_not_fit() {
     let manifest = node("a", "2") + &gang(2) + &worker("w1", "2") + &worker("w2", "2");
-    let mut simulator = gang_sandbox(&manifest);
-    assert!(simulator.step_cycle());
-    assert_eq!([node_of(&simulator, "w1"), node_of(&simulator, "w2")], ["", ""]);
+    let mut cluster = gang_sandbox(&manifest);
+    assert!(cluster.step_cycle());
+    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["", ""]);
     assert_eq!(
-        message(&simulator, "w1"),
+        message(&cluster, "w1"),
         "pod group is unschedulable, waiting for minCount pods from a gang to be scheduled, one or more plugins asked to \
          wait and no plugin rejected pod"
     );
     assert_eq!(
-        message(&simulator, "w2"),
+        message(&cluster, "w2"),
         "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: \
          1 No preemption victims found for incoming pod."
     );
     let unschedulable = "pod group is unschedulable".to_owned();
-    assert_eq!(condition(&simulator), ("False".to_owned(), "Unschedulable".to_owned(), unschedulable));
-    let view = simulator.scheduler().view();
-    assert_eq!(view.backoff_q.len(), 2, "both come back by backoff alone");
+    assert_eq!(condition(&cluster), ("False".to_owned(), "Unschedulable".to_owned(), unschedulable));
+    let view = cluster.scheduler().view();
+    assert_eq!(view.backoff_q.len(), 2, "both are retried after their backoff");
     assert!(view.waiting.is_empty());
 }
 
 #[test]
 fn failed_group_cycle_leaves_the_snapshot_unchanged() {
     let manifest = node("a", "2") + &gang(2) + &worker("w1", "2") + &worker("w2", "2");
-    let mut simulator = gang_sandbox(&manifest);
-    simulator.step_phase();
-    let before = simulator.scheduler().snapshot().clone();
-    simulator.step_cycle();
-    assert_eq!(*simulator.scheduler().snapshot(), before);
+    let mut cluster = gang_sandbox(&manifest);
+    cluster.step_phase();
+    let before = cluster.scheduler().snapshot().clone();
+    cluster.step_cycle();
+    assert_eq!(*cluster.scheduler().snapshot(), before);
     assert_eq!(before.list()[0].pods().len(), 0);
 }
 
@@ -120,23 +119,23 @@ fn failed_group_cycle_leaves_the_snapshot_unchanged() {
 fn basic_group_binds_the_members_that_fit() {
     let manifest =
         node("a", "2") + &group("schedulingPolicy: {basic: {}}") + &worker("w1", "2") + &worker("w2", "2");
-    let mut simulator = gang_sandbox(&manifest);
-    assert!(simulator.step_cycle());
-    assert_eq!([node_of(&simulator, "w1"), node_of(&simulator, "w2")], ["a", ""]);
-    assert_eq!(condition(&simulator).0, "True");
+    let mut cluster = gang_sandbox(&manifest);
+    assert!(cluster.step_cycle());
+    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["a", ""]);
+    assert_eq!(condition(&cluster).0, "True");
 }
 
 #[test]
 fn highest_priority_member_is_tried_first() {
     let high = pod("w2", "2", "", ", priority: 7, schedulingGroup: {podGroupName: train}");
     let manifest = node("a", "2") + &group("schedulingPolicy: {basic: {}}") + &worker("w1", "2") + &high;
-    let mut simulator = gang_sandbox(&manifest);
-    drain_one(&mut simulator);
-    assert_eq!([node_of(&simulator, "w1"), node_of(&simulator, "w2")], ["", "a"]);
+    let mut cluster = gang_sandbox(&manifest);
+    drain_one(&mut cluster);
+    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["", "a"]);
 }
 
-fn drain_one(simulator: &mut Simulator) {
-    assert!(simulator.step_cycle(), "an attempt");
+fn drain_one(cluster: &mut Sandbox) {
+    assert!(cluster.step_cycle(), "a cycle");
 }
 
 #[test]
@@ -145,14 +144,12 @@ fn a_group_with_a_topology_constraint_is_put_into_one_domain() {
     let nodes = in_zone("a", "2", "za") + &in_zone("b", "4", "zb") + &in_zone("c", "4", "zb");
     let spec = "schedulingPolicy: {gang: {minCount: 2}}, schedulingConstraints: {topology: [{key: zone}]}";
     let manifest = nodes + &group(spec) + &worker("w1", "2") + &worker("w2", "2");
-    let mut simulator = sandbox_with(&gates, &manifest);
-    assert!(simulator.step_cycle());
+    let mut cluster = sandbox_with(&gates, &manifest);
+    assert!(cluster.step_cycle());
     assert!(
-        [node_of(&simulator, "w1"), node_of(&simulator, "w2")]
-            .iter()
-            .all(|node| ["b", "c"].contains(&&**node))
+        [node_of(&cluster, "w1"), node_of(&cluster, "w2")].iter().all(|node| ["b", "c"].contains(&&**node))
     );
-    let trace = trace_of(&simulator);
+    let trace = trace_of(&cluster);
     let run = trace.schedule_run().unwrap();
     assert_eq!(run.placement_names, ["za".into(), "zb".into()]);
     assert_eq!(run.chosen.as_deref(), Some("zb"));
@@ -172,14 +169,14 @@ fn group_preempts_as_a_whole_and_reprieves_unneeded_victims() {
     let victims = running("v1", "a") + &running("v2", "b") + &running("v3", "c");
     let spec = "schedulingPolicy: {gang: {minCount: 2}}, priority: 5";
     let manifest = nodes + &victims + &group(spec) + &worker("w1", "2") + &worker("w2", "2");
-    let mut simulator = sandbox_with(&gates, &manifest);
-    assert!(simulator.step_cycle());
-    let trace = trace_of(&simulator);
-    assert_eq!(trace.victims.len(), 2, "one of three may stay");
-    assert_eq!(trace.runs.len(), 5, "with all, without all, and one for each that might be spared");
+    let mut cluster = sandbox_with(&gates, &manifest);
+    assert!(cluster.step_cycle());
+    let trace = trace_of(&cluster);
+    assert_eq!(trace.victims.len(), 2, "one of three is reprieved");
+    assert_eq!(trace.runs.len(), 5, "with all victims, with none, and once per reprieve");
     let GroupOutcome::WaitingOnPreemption { message } = &trace.outcome else { panic!("{:?}", trace.outcome) };
     assert_eq!(message, "pod group is unschedulable");
-    let view = simulator.scheduler().view();
+    let view = cluster.scheduler().view();
     let note = &view.events.iter().find(|event| event.reason == "Preempted").unwrap().note;
     assert!(note.starts_with("Preempted by podgroup ") && note.ends_with(" on node cluster"), "{note}");
 }
@@ -196,7 +193,7 @@ fn stepping_through_a_group_gives_the_same_placements_as_whole_cycles() {
         phases += 1;
         assert!(phases < 200, "phases do not end");
     }
-    let nodes = |simulator: &Simulator| ["w1", "w2", "w3"].map(|name| node_of(simulator, name));
+    let nodes = |cluster: &Sandbox| ["w1", "w2", "w3"].map(|name| node_of(cluster, name));
     assert_eq!(nodes(&whole), nodes(&stepped));
     assert!(nodes(&whole).iter().all(|node| !node.is_empty()));
     assert!(phases > 20, "each member goes through its phases: {phases}");
@@ -223,13 +220,13 @@ fn group_cycle_is_stepped_one_placement_at_a_time() {
     let nodes = in_zone("a", "4", "za") + &in_zone("b", "4", "zb");
     let spec = "schedulingPolicy: {gang: {minCount: 2}}, schedulingConstraints: {topology: [{key: zone}]}";
     let manifest = nodes + &group(spec) + &worker("w1", "2") + &worker("w2", "2");
-    let mut stepper = Stepper::new(sandbox_with(&gates, &manifest));
+    let mut session = SandboxBackend::new(sandbox_with(&gates, &manifest));
     let mut steps = Vec::new();
     for _ in 0..5 {
-        stepper.command(SessionCommand::StepPlacement);
-        let trace = trace_of(stepper.simulator());
+        session.command(RunCommand::StepPlacement);
+        let trace = trace_of(session.target().sandbox().unwrap());
         let placements = trace.runs.first().map_or(0, |run| run.placements.len());
-        steps.push((stepper.simulator().scheduler().next_group_step(), placements));
+        steps.push((session.target().scheduler().next_group_step(), placements));
     }
     let step = |step, placements| (Some(step), placements);
     assert_eq!(
@@ -250,8 +247,8 @@ fn test_plugin_calls_can_be_restored_from_a_copy() {
     let before = calls.copy();
     let annotated = pod("w1", "1", &annotations(&[("permit-a", "unschedulable,success")]), "");
     let options = SchedulerOptions::default();
-    let mut simulator = build(&(node("a", "2") + &annotated), Some(WITH_TEST_PLUGINS), &calls, options);
-    simulator.step_cycle();
+    let mut cluster = build(&(node("a", "2") + &annotated), Some(WITH_TEST_PLUGINS), &calls, options);
+    cluster.step_cycle();
     assert!(!calls.copy().take().is_empty());
     calls.restore(&before);
     assert!(calls.take().is_empty());
@@ -260,48 +257,48 @@ fn test_plugin_calls_can_be_restored_from_a_copy() {
 #[test]
 fn group_is_ignored_without_the_feature_gates() {
     let manifest = node("a", "4") + &worker("w1", "2");
-    let mut simulator = build(&manifest, None, &Calls::default(), SchedulerOptions::default());
-    drain(&mut simulator);
-    assert_eq!(node_of(&simulator, "w1"), "a");
+    let mut cluster = build(&manifest, None, &Calls::default(), SchedulerOptions::default());
+    drain(&mut cluster);
+    assert_eq!(node_of(&cluster, "w1"), "a");
 }
 
 /// All members of a gang are scheduled in a single step.
 #[test]
 fn run_back_to_reaches_the_cycle_of_each_member() {
     let manifest = node("a", "4") + &gang(3) + &worker("w1", "1") + &worker("w2", "1") + &worker("w3", "1");
-    let mut stepper = Stepper::new(gang_sandbox(&manifest));
-    stepper.command(SessionCommand::StepCycle);
-    let after = stepper.simulator().scheduler().digest();
+    let mut session = SandboxBackend::new(gang_sandbox(&manifest));
+    session.command(RunCommand::StepCycle);
+    let after = session.target().scheduler().digest();
     for member in ["w1", "w2", "w3"] {
         let text = format!("pod == {member} && point == Filter");
         let condition = Condition::parse(&text).unwrap();
-        stepper.command(SessionCommand::ToEnd);
-        stepper.command(SessionCommand::Debug(DebugCommand::RunBackTo(condition)));
-        let notice = stepper.notice().map(|notice| notice.text.clone()).unwrap_or_default();
+        session.command(NavigateCommand::ToEnd);
+        session.command(DebugCommand::RunBackTo(condition));
+        let notice = session.notice().map(|notice| notice.text.clone()).unwrap_or_default();
         assert!(notice.starts_with(&format!("back: here at Filter of default/{member}")), "{notice}");
-        let trace = stepper.simulator().scheduler().newest_trace().expect("an attempt");
+        let trace = session.target().scheduler().newest_trace().expect("a cycle");
         assert_eq!(&*trace.pod_key().name, member);
     }
-    stepper.command(SessionCommand::ToEnd);
-    assert_eq!(stepper.simulator().scheduler().digest(), after);
+    session.command(NavigateCommand::ToEnd);
+    assert_eq!(session.target().scheduler().digest(), after);
 }
 
 #[test]
 fn branch_comparison_covers_the_cycle_of_every_member() {
     let members: String = ["w1", "w2", "w3"].iter().map(|name| worker(name, "1")).collect();
     let manifest = node("a", "4") + &node("b", "4") + &gang(3) + &members;
-    let mut stepper = Stepper::new(gang_sandbox(&manifest));
-    stepper.command(SessionCommand::StepCycle);
-    stepper.command(SessionCommand::Back(BackTo::Start));
-    stepper.command(SessionCommand::Edit(Edit::Cordon("a".into())));
-    stepper.command(SessionCommand::StepCycle);
-    stepper.command(SessionCommand::Compare(0, 1));
-    let (_, comparison) = stepper.comparison().cloned().expect("a comparison");
+    let mut session = SandboxBackend::new(gang_sandbox(&manifest));
+    session.command(RunCommand::StepCycle);
+    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(Edit::Cordon("a".into()));
+    session.command(RunCommand::StepCycle);
+    session.command(AnalysisCommand::Compare(0, 1));
+    let (_, comparison) = session.comparison().cloned().expect("a comparison");
     assert!(!comparison.differences.is_empty(), "{comparison:?}");
     for difference in &comparison.differences {
-        for decided in &difference.decided {
-            let decided = decided.as_ref().unwrap_or_else(|| panic!("{difference:?}"));
-            assert!(decided.node.is_some() && decided.reason.is_some(), "{difference:?}");
+        for decision in &difference.decisions {
+            let decision = decision.as_ref().unwrap_or_else(|| panic!("{difference:?}"));
+            assert!(decision.node.is_some() && decision.reason.is_some(), "{difference:?}");
         }
     }
 }

@@ -4,44 +4,44 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Object};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::parse::ReadError;
 use schedscope_sandbox::run::{run_until_idle, run_with_cycle_time};
 use schedscope_sandbox::scenario::bundled::BUNDLED;
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
 use schedscope_sandbox::scenario::plan::StepAction;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, sandbox};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
-use schedscope_session::stepper::Stepper;
-use schedscope_session::{Advance, BackTo, SessionCommand};
+use schedscope_session::{Advance, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
-fn no_file(name: &str) -> Result<String, String> {
-    Err(format!("{name}: no such file"))
+fn no_file(name: &str) -> Result<String, ReadError> {
+    Err(format!("{name}: no such file").into())
 }
 
-fn no_recording(name: &str) -> Result<Vec<(Duration, Object)>, String> {
-    Err(format!("{name}: there is no such recording"))
+fn no_recording(name: &str) -> Result<Vec<(Duration, Object)>, ReadError> {
+    Err(format!("{name}: there is no such recording").into())
 }
 
 fn try_read(name: &str, text: &str) -> Result<ScenarioFile, String> {
-    let elsewhere =
+    let sources =
         ExternalSources { file: &no_file, recording: &no_recording, object_limit: Default::default() };
-    read(name, text, elsewhere).map_err(|errors| errors.to_string())
+    read(name, text, sources).map_err(|errors| errors.to_string())
 }
 
-fn started(file: &ScenarioFile) -> Simulator {
+fn started(file: &ScenarioFile) -> Sandbox {
     let manifests: Vec<&str> = file.manifests.iter().map(|source| source.text.as_str()).collect();
     let gates = FeatureGates::parse(&file.feature_gates).unwrap();
     let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
     build(&manifests.join("\n---\n"), None, &Calls::default(), options).with_scenario(Arc::clone(&file.plan))
 }
 
-fn run(file: &ScenarioFile) -> Simulator {
-    let mut simulator = started(file);
-    run_with_cycle_time(&mut simulator, file.plan.attempt, &mut |_, _| true);
-    simulator
+fn run(file: &ScenarioFile) -> Sandbox {
+    let mut cluster = started(file);
+    run_with_cycle_time(&mut cluster, file.plan.attempt, &mut |_, _| true);
+    cluster
 }
 
 const CLUSTER: &str = "
@@ -66,33 +66,33 @@ steps:
     let file = try_read("x.yaml", &text).unwrap();
     let by_scenario = run(&file);
     let manifests: Vec<&str> = file.manifests.iter().map(|source| source.text.as_str()).collect();
-    let mut by_hand = sandbox(&manifests.join("\n---\n"));
-    let start = by_hand.start();
+    let mut manual = sandbox(&manifests.join("\n---\n"));
+    let start = manual.start();
     let steps = file.plan.steps.clone();
     for step in &steps {
         let at = start + step.at;
-        while by_hand.next_timeout().is_some_and(|(next, _)| next < at) {
-            by_hand.go_to_next_timeout();
+        while manual.next_timeout().is_some_and(|(next, _)| next < at) {
+            manual.go_to_next_timeout();
         }
-        by_hand.advance_time_to(at);
+        manual.advance_time_to(at);
         let StepAction::Edit(edit) = &step.action else { unreachable!() };
-        by_hand.edit(edit).unwrap();
-        run_to_rest_of_attempts(&mut by_hand);
+        manual.edit(edit).unwrap();
+        run_pending_cycles(&mut manual);
     }
-    run_until_idle(&mut by_hand);
-    let message = |simulator: &Simulator| -> Vec<(String, String)> {
-        let pods = simulator.api().objects().pods.values();
+    run_until_idle(&mut manual);
+    let message = |cluster: &Sandbox| -> Vec<(String, String)> {
+        let pods = cluster.api().objects().pods.values();
         pods.map(|pod| (pod.key().to_string(), pod.spec.node_name.to_string())).collect()
     };
-    assert_eq!(message(&by_scenario), message(&by_hand));
-    let nodes = |simulator: &Simulator| {
-        simulator.api().objects().nodes.values().map(|it| it.spec.clone()).collect::<Vec<_>>()
+    assert_eq!(message(&by_scenario), message(&manual));
+    let nodes = |cluster: &Sandbox| {
+        cluster.api().objects().nodes.values().map(|it| it.spec.clone()).collect::<Vec<_>>()
     };
-    assert_eq!(nodes(&by_scenario), nodes(&by_hand));
+    assert_eq!(nodes(&by_scenario), nodes(&manual));
 }
 
-fn run_to_rest_of_attempts(simulator: &mut Simulator) {
-    while simulator.step_cycle() {}
+fn run_pending_cycles(cluster: &mut Sandbox) {
+    while cluster.step_cycle() {}
 }
 
 #[test]
@@ -113,29 +113,30 @@ steps:
 "
     );
     let file = try_read("x.yaml", &text).unwrap();
-    let mut stepper = Stepper::new(started(&file));
+    let mut session = SandboxBackend::new(started(&file));
     let mut digests = Vec::new();
     for _ in 0..30 {
-        stepper.command(SessionCommand::Advance(Advance::By(Duration::from_secs(20))));
+        session.command(RunCommand::Advance(Advance::By(Duration::from_secs(20))));
         for _ in 0..8 {
-            stepper.command(SessionCommand::StepCycle);
+            session.command(RunCommand::StepCycle);
         }
-        digests.push((stepper.moment().position, stepper.simulator().scheduler().digest()));
+        digests.push((session.position().index, session.target().scheduler().digest()));
     }
-    assert!(stepper.simulator().scenario().unwrap().arrived().any(|(_, n)| n > 30));
-    stepper.command(SessionCommand::Back(BackTo::Start));
-    let wanted = digests.last().copied().unwrap();
-    stepper.command(SessionCommand::ToEnd);
-    assert_eq!((stepper.moment().position, stepper.simulator().scheduler().digest()), wanted);
+    assert!(session.target().sandbox().unwrap().scenario().unwrap().arrival_counts().any(|(_, n)| n > 30));
+    session.command(NavigateCommand::Back(BackTo::Start));
+    let expected = digests.last().copied().unwrap();
+    session.command(NavigateCommand::ToEnd);
+    assert_eq!((session.position().index, session.target().scheduler().digest()), expected);
     // An edit in the middle starts a branch, in which the scenario continues.
-    stepper.command(SessionCommand::ToElapsed(Duration::from_secs(60)));
-    let arrived =
-        |stepper: &Stepper| stepper.simulator().scenario().unwrap().arrived().map(|(_, n)| n).sum::<u64>();
-    let before = arrived(&stepper);
-    stepper.command(SessionCommand::Edit(Edit::Cordon("b".into())));
-    stepper.command(SessionCommand::Advance(Advance::By(Duration::from_secs(60))));
-    assert_eq!(stepper.moment().branch, 1);
-    assert!(arrived(&stepper) > before);
+    session.command(NavigateCommand::ToElapsed(Duration::from_secs(60)));
+    let arrived = |session: &SandboxBackend| {
+        session.target().sandbox().unwrap().scenario().unwrap().arrival_counts().map(|(_, n)| n).sum::<u64>()
+    };
+    let before = arrived(&session);
+    session.command(Edit::Cordon("b".into()));
+    session.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
+    assert_eq!(session.position().branch, 1);
+    assert!(arrived(&session) > before);
 }
 
 #[test]
@@ -178,14 +179,14 @@ finally:
 "
     );
     let file = try_read("x.yaml", &text).unwrap();
-    let simulator = run(&file);
-    let scenario = simulator.scenario().unwrap();
+    let cluster = run(&file);
+    let scenario = cluster.scenario().unwrap();
     assert!(!scenario.has_pending_work());
     let message: Vec<String> = scenario
-        .findings()
+        .results()
         .iter()
-        .filter_map(|finding| finding.differs.as_ref())
-        .map(|(wanted, found)| format!("{wanted}: {found}"))
+        .filter_map(|result| result.mismatch.as_ref())
+        .map(|mismatch| format!("{}: {}", mismatch.expected, mismatch.actual))
         .collect();
     assert_eq!(scenario.n_failed(), 3);
     assert!(
@@ -256,10 +257,10 @@ fn bundled_scenarios_meet_their_expectations() {
         let file = try_read(&format!("{}.toml", bundled.name), bundled.text)
             .unwrap_or_else(|error| unreachable!("{}: {error}", bundled.name));
         assert_eq!(&*file.plan.about, bundled.about);
-        let simulator = run(&file);
-        let scenario = simulator.scenario().unwrap();
-        let said: Vec<_> = scenario.said().filter(|said| said.is_error).collect();
-        assert!(said.is_empty(), "{}: {said:?}", bundled.name);
+        let cluster = run(&file);
+        let scenario = cluster.scenario().unwrap();
+        let message: Vec<_> = scenario.log().filter(|entry| entry.is_error).collect();
+        assert!(message.is_empty(), "{}: {message:?}", bundled.name);
         assert_eq!(scenario.n_failed(), 0, "{}", bundled.name);
         assert!(!scenario.has_pending_work(), "{}", bundled.name);
     }

@@ -1,0 +1,270 @@
+//! The commands of a session.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use schedscope_analysis::fix::FixQuery;
+use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_debugger::Operation;
+use schedscope_debugger::breakpoints::DebugCommand;
+use schedscope_debugger::inspect::Inspect;
+use schedscope_debugger::search::SeekTo;
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::Edit;
+use schedscope_scheduler::effect::EffectId;
+
+/// A command for a session. Each group converts into it with [`From`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// Runs, pauses or steps the scheduler.
+    Run(RunCommand),
+    /// Moves to another position in the history, and pauses.
+    Navigate(NavigateCommand),
+    /// Edits the sandbox.
+    Edit(Edit),
+    /// Sets breakpoints and watches, or moves to a position at which a condition holds.
+    Debug(DebugCommand),
+    /// Controls the recording.
+    Record(RecordCommand),
+    /// Starts an analysis or applies its result.
+    Analyze(AnalysisCommand),
+    /// Controls the writes to a live cluster.
+    Live(LiveCommand),
+    /// Replaces the sandbox and its history, and pauses.
+    LoadPreset(Preset),
+    /// Cancels the job with this number ([`SessionHandle::job`](crate::SessionHandle::job)).
+    CancelJob(u64),
+    /// Ends the session.
+    Quit,
+}
+
+macro_rules! command_from {
+    ($($variant:ident($group:ty)),*) => {$(
+        impl From<$group> for Command {
+            fn from(command: $group) -> Self {
+                Self::$variant(command)
+            }
+        }
+    )*};
+}
+
+command_from!(Run(RunCommand), Navigate(NavigateCommand), Edit(Edit), Debug(DebugCommand));
+command_from!(Record(RecordCommand), Analyze(AnalysisCommand), Live(LiveCommand));
+
+/// Runs, pauses or steps the scheduler.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunCommand {
+    /// Runs the next phase, starting a scheduling cycle if necessary.
+    StepPhase,
+    /// Evaluates a pod group in one placement, or runs the next step of its cycle. Otherwise runs the next
+    /// phase.
+    StepPlacement,
+    /// Finishes the current scheduling cycle, including its binding cycle, or runs a whole one.
+    StepCycle,
+    /// Runs until a pod is bound or rejected, advancing time whenever the scheduler is idle.
+    ToOutcome,
+    /// Runs continuously.
+    Continue,
+    /// Pauses the session.
+    Pause,
+    /// Changes the speed.
+    SetSpeed(Speed),
+    /// Selects the next higher speed.
+    Faster,
+    /// Selects the next lower speed.
+    Slower,
+    /// Advances simulated time and pauses.
+    Advance(Advance),
+}
+
+/// The speed of simulated time while the session runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Speed {
+    /// A multiple of wall-clock speed, with at most ten scheduling cycles per simulated second.
+    Times(u32),
+    /// As fast as possible.
+    Max,
+}
+
+impl Speed {
+    /// The speeds that the user can step through.
+    pub const STEPS: [Self; 6] =
+        [Self::Times(1), Self::Times(2), Self::Times(10), Self::Times(60), Self::Times(600), Self::Max];
+
+    /// Returns the next faster speed.
+    pub fn faster(self) -> Self {
+        Self::STEPS.into_iter().find(|step| *step > self).unwrap_or(self)
+    }
+
+    /// Returns the next slower speed.
+    pub fn slower(self) -> Self {
+        Self::STEPS.into_iter().rev().find(|step| *step < self).unwrap_or(self)
+    }
+}
+
+impl std::fmt::Display for Speed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Times(n) => write!(f, "×{n}"),
+            Self::Max => f.write_str("max"),
+        }
+    }
+}
+
+/// How far to advance simulated time while the session is paused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Advance {
+    /// By a fixed duration.
+    By(Duration),
+    /// To the next timer: the end of a backoff or grace period, a Permit timeout, or the periodic flush.
+    ToNextTimeout,
+}
+
+/// Moves to another position in the history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NavigateCommand {
+    /// Rewinds to an earlier position.
+    Back(BackTo),
+    /// Seeks to the end of the history.
+    ToEnd,
+    /// Seeks to this simulated time since the start.
+    ToElapsed(Duration),
+    /// Seeks to the end of a branch.
+    ToBranch(usize),
+    /// Seeks to a position, a marker or a search match.
+    Seek(SeekTo),
+    /// Repeats the last search forward.
+    SearchNext,
+    /// Repeats the last search backward.
+    SearchPrevious,
+    /// Starts a branch at the current position, as a sandbox.
+    Fork,
+    /// Like `Fork`, but only in a replay.
+    ForkReplay,
+}
+
+/// A rewind destination.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BackTo {
+    /// Before the last phase.
+    Phase,
+    /// Before the current or most recent scheduling cycle.
+    Cycle,
+    /// The start of the history.
+    Start,
+    /// Just after the last change of an object.
+    Change(Kind, NamespacedName),
+}
+
+/// Controls the recording of a session.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RecordCommand {
+    /// Records the session from its start.
+    Start(RecordTo),
+    /// Ends the recording.
+    Stop,
+    /// Saves the session so far as a recording. For a very long session, saves only the last minutes.
+    Save(RecordTo),
+    /// Adds a marker at the current position.
+    Mark(String),
+    /// Adds a note at the current position.
+    Note(String),
+}
+
+/// The destination of a recording.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RecordTo {
+    /// A new file in the current directory, named after the source.
+    AnyFile,
+    /// A new file at this path.
+    File(PathBuf),
+}
+
+/// Starts an analysis or applies its result. An analysis does not change the session.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AnalysisCommand {
+    /// Inspects the scheduler: every plugin's result for a pod, or its internal state.
+    Inspect(Inspect),
+    /// Compares two branches.
+    Compare(usize, usize),
+    /// Finds changes that make a pod schedulable.
+    Fix(FixQuery),
+    /// Counts how many more copies of a pod fit.
+    Capacity {
+        /// The pod to copy.
+        pod: NamespacedName,
+        /// Whether copies may preempt.
+        may_preempt: bool,
+    },
+    /// Applies the fix with this zero-based index from the latest analysis.
+    TryFix(usize),
+    /// Starts a what-if query, in the syntax of [`schedscope_sandbox::edit::parse`].
+    WhatIf(String),
+    /// Applies the edits of the what-if query in a new branch.
+    ApplyWhatIf,
+    /// Discards the what-if query.
+    DiscardWhatIf,
+}
+
+/// A command that only live sessions support.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LiveCommand {
+    /// Runs the pre-flight check, which shows the authenticated user and other schedulers that serve the same
+    /// names.
+    PreflightCheck,
+    /// Starts writing, unless another scheduler serves the same names.
+    Arm,
+    /// Starts writing, even if another scheduler serves the same names.
+    ForceArm,
+    /// Stops writing.
+    Disarm,
+    /// Sets whether new binds require confirmation.
+    SetConfirming(bool),
+    /// Publishes a view, for a client that has just attached.
+    Refresh,
+    /// Takes control of a session that several clients are attached to.
+    TakeControl,
+    /// Releases control of the session.
+    ReleaseControl,
+    /// Confirms or declines a waiting bind.
+    Confirm {
+        /// The ID of the Bind effect.
+        id: EffectId,
+        /// Whether the bind is confirmed.
+        is_approved: bool,
+    },
+    /// Confirms or declines all waiting binds.
+    ConfirmAll {
+        /// Whether the binds are confirmed.
+        is_approved: bool,
+    },
+}
+
+/// An initial sandbox and the operations to apply to it.
+///
+/// Lessons use presets to start, restart and show their solutions. The operations become the session's
+/// history, so rewinding steps back through them.
+#[derive(Clone, Debug)]
+pub struct Preset {
+    initial: Arc<Mutex<Sandbox>>,
+    pub(crate) operations: Arc<[Operation]>,
+}
+
+impl Preset {
+    /// Creates the preset that results from applying `operations` to `initial`.
+    pub fn new(initial: Sandbox, operations: &[Operation]) -> Self {
+        Self { initial: Arc::new(Mutex::new(initial)), operations: operations.into() }
+    }
+
+    pub(crate) fn initial(&self) -> Sandbox {
+        self.initial.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl PartialEq for Preset {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.initial, &other.initial) && self.operations == other.operations
+    }
+}
+
+impl Eq for Preset {}

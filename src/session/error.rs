@@ -1,0 +1,117 @@
+//! The errors of commands.
+
+use schedscope_analysis::AnalysisError;
+use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::breakpoints::BreakpointError;
+use schedscope_debugger::restart::RestartError;
+use schedscope_recording::recorder::{LogTruncated, RecorderError};
+use schedscope_sandbox::edit::EditError;
+use schedscope_sandbox::edit::parse::ParseError;
+
+use crate::view::NoticeLevel;
+
+/// The reason why a command was not executed. Its text is the notice that the user sees.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum CommandError {
+    #[error("this session does not support the command")]
+    Unsupported,
+    #[error("canceled: the state is unchanged")]
+    Canceled,
+    #[error(transparent)]
+    Edit(#[from] EditError),
+    #[error(transparent)]
+    Breakpoint(#[from] BreakpointError),
+
+    #[error("there is no branch {branch}; branches are 0 to {last}")]
+    BranchNotFound { branch: usize, last: usize },
+    #[error("there are no such branches; branches are 0 to {last}")]
+    BranchesNotFound { last: usize },
+    #[error("no previous search: use :search TEXT")]
+    NoSearch,
+    #[error("this is already a sandbox")]
+    NotAReplay,
+    #[error("already at the end of branch {0}: changes are applied to this branch")]
+    AtEndOfBranch(usize),
+
+    #[error(transparent)]
+    Analysis(#[from] AnalysisError),
+    #[error("pod {0} not found")]
+    PodNotFound(NamespacedName),
+    #[error("no fixes yet: run :fix first")]
+    NoFixes,
+    #[error("there is no fix {}", index + 1)]
+    FixNotFound { index: usize },
+    #[error("usage: :whatif CHANGE, such as :whatif drain NODE")]
+    EmptyWhatIf,
+    #[error(transparent)]
+    InvalidWhatIf(#[from] ParseError),
+    #[error("cannot start the analysis thread: {0}")]
+    WhatIfThread(#[source] std::io::Error),
+    #[error("no what-if result: run :whatif CHANGE first")]
+    NoWhatIf,
+    #[error("the what-if analysis has not finished")]
+    WhatIfUnfinished,
+
+    #[error("this session cannot be recorded")]
+    NotRecordable,
+    #[error("a replay cannot be recorded again; fork it first with :leave or a change")]
+    ReplayNotRecordable,
+    #[error("this session is being recorded: use :record stop to stop")]
+    AlreadyRecording,
+    #[error("this session is not being recorded")]
+    NotRecording,
+    #[error(transparent)]
+    LogTruncated(#[from] LogTruncated),
+    #[error(transparent)]
+    Restart(#[from] RestartError),
+    #[error(transparent)]
+    CreateRecording(#[from] RecorderError),
+    #[error("{file}: {source}")]
+    WriteRecording { file: Str, source: RecorderError },
+    #[error("canceled: nothing was saved to {file}")]
+    SaveCanceled { file: Str },
+
+    #[error("this is a sandbox: nothing is live")]
+    NotLive,
+    #[error("this session has no history")]
+    NoHistory,
+    #[error("a live cluster cannot be edited here: fork it (:fork) and edit the fork, or use kubectl")]
+    LiveEdit,
+    #[error("time cannot be controlled in a live cluster")]
+    LiveTime,
+    #[error("what-if analysis requires a sandbox: run :fork first")]
+    LiveWhatIf,
+    #[error("this is the live cluster: :fork copies it into a sandbox")]
+    LiveForkReplay,
+    #[error("the cluster is not synced yet: not every kind has been listed")]
+    NotSynced,
+    #[error("already armed")]
+    AlreadyArmed,
+    #[error("that bind is no longer waiting")]
+    BindNotWaiting,
+}
+
+impl CommandError {
+    /// Returns the severity of the notice. A command that merely does not apply at present is not shown as a
+    /// failure.
+    pub const fn level(&self) -> NoticeLevel {
+        match self {
+            Self::Canceled
+            | Self::NoSearch
+            | Self::NotAReplay
+            | Self::AtEndOfBranch(_)
+            | Self::NoWhatIf
+            | Self::WhatIfUnfinished
+            | Self::AlreadyRecording
+            | Self::NotRecording
+            | Self::LiveTime
+            | Self::LiveWhatIf
+            | Self::LiveForkReplay
+            | Self::NotSynced
+            | Self::AlreadyArmed
+            | Self::BindNotWaiting => NoticeLevel::Info,
+            _ => NoticeLevel::Error,
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! The UI's side of a session.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use tokio::sync::watch;
+
+use schedscope_sandbox::job::{JobHandle, JobProgress};
+
+use crate::backend::{Backend, Message, Sender};
+use crate::command::Command;
+use crate::view::SessionView;
+
+/// A handle to a session. Dropping it ends the session.
+pub struct SessionHandle {
+    commands: Box<dyn Fn(Command) -> bool + Send>,
+    n_sent: AtomicU64,
+    views: watch::Receiver<Arc<SessionView>>,
+    job: JobHandle,
+    progress: watch::Receiver<Option<JobProgress>>,
+}
+
+impl std::fmt::Debug for SessionHandle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SessionHandle").finish_non_exhaustive()
+    }
+}
+
+impl SessionHandle {
+    pub(crate) fn new<B: Backend<Command = Command, Event: Send> + 'static>(
+        sender: Sender<B>,
+        views: watch::Receiver<Arc<SessionView>>,
+        job: JobHandle,
+    ) -> Self {
+        let (progress_sender, progress) = watch::channel(None);
+        job.on_progress(move |progress| _ = progress_sender.send_replace(progress));
+        let commands = Box::new(move |command| {
+            let message = if command == Command::Quit { Message::Quit } else { Message::Command(command) };
+            sender.send(message).is_ok()
+        });
+        Self { commands, n_sent: AtomicU64::new(0), views, job, progress }
+    }
+
+    /// Sends a command. Returns `false` if the session has ended. A cancellation bypasses the queue, so it
+    /// does not wait for the running job.
+    pub fn send(&self, command: impl Into<Command>) -> bool {
+        let command = command.into();
+        if let Command::CancelJob(number) = command {
+            self.job.cancel(number);
+            return true;
+        }
+        self.n_sent.fetch_add(1, Ordering::Relaxed);
+        (self.commands)(command)
+    }
+
+    /// Returns the number of commands sent. A view whose [`SessionView::n_processed`] equals this number
+    /// reflects all of them.
+    pub fn n_sent(&self) -> u64 {
+        self.n_sent.load(Ordering::Relaxed)
+    }
+
+    /// Returns a receiver for future views.
+    pub fn watch(&self) -> watch::Receiver<Arc<SessionView>> {
+        self.views.clone()
+    }
+
+    /// Returns the latest view.
+    pub fn view(&self) -> Arc<SessionView> {
+        Arc::clone(&self.views.borrow())
+    }
+
+    /// Returns the long-running job in progress, if any.
+    pub fn job(&self) -> Option<JobProgress> {
+        self.progress.borrow().clone()
+    }
+
+    /// Returns a receiver for the progress of long-running jobs.
+    pub fn watch_job(&self) -> watch::Receiver<Option<JobProgress>> {
+        self.progress.clone()
+    }
+
+    /// Waits for a new view or a job progress update. Returns `false` if the session has ended.
+    pub async fn changed(&mut self) -> bool {
+        tokio::select! {
+            changed = self.views.changed() => changed.is_ok(),
+            // This channel never closes, because the job handle holds its sender.
+            _ = self.progress.changed() => true,
+        }
+    }
+}
+
+impl Drop for SessionHandle {
+    fn drop(&mut self) {
+        // Clients of a served API also hold senders, so the channel does not close by itself.
+        self.send(Command::Quit);
+    }
+}

@@ -1,0 +1,523 @@
+//! The backend of a live cluster.
+//!
+//! Commands that rewind, search or address a branch are forwarded to the history thread. While a past position
+//! or a fork is shown, steps and edits are forwarded too, and none of them reaches the live scheduler. Commands
+//! that arm, disarm or confirm always do.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use kube::Client;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::{self, UnboundedReceiver};
+
+use schedscope_api::{Kind, Time};
+use schedscope_cluster::clock::now;
+use schedscope_cluster::connect::Target;
+use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::informers::Report;
+use schedscope_cluster::metrics::plugin_latency::Latencies;
+use schedscope_cluster::mutation_log::MutationLog;
+use schedscope_cluster::reflector::reflect;
+use schedscope_cluster::view::LiveView;
+use schedscope_cluster::writer::Writer;
+use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
+use schedscope_debugger::inspect::Inspector;
+use schedscope_debugger::live::HISTORY_BYTES_MAX;
+use schedscope_debugger::restart::RestartPoint;
+use schedscope_recording::MarkKind;
+use schedscope_sandbox::edit::{self, Edit};
+use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::effect::EffectId;
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::view::View;
+
+use super::arming::{Arming, ArmingEvent, Purpose};
+use super::effects::{EVENT_REFRESH, EffectExecutor};
+use super::history::{HistoryCommand, HistoryHandle, HistoryView};
+use super::setup::{Inspection, LiveSetup};
+use super::stepping::{Stepping, TIME_SLICE};
+use crate::backend::{Backend, Notices, Refresh};
+use crate::command::{AnalysisCommand, Command, LiveCommand, NavigateCommand, RecordCommand};
+use crate::error::CommandError;
+use crate::recording::{RecordingControl, SESSION_CLOSED};
+use crate::reply::Reply;
+use crate::sandbox::{attach_meter, log_internal_errors};
+use crate::view::{NoticeLevel, RecorderView, RunState, SessionView};
+
+/// Capacity of the report channel. The reflectors block when it is full.
+const REPORT_CHANNEL_CAPACITY: usize = 4_096;
+/// The refresh after the scheduler's state has changed.
+const CHANGED: Refresh = Refresh::After(Duration::from_millis(100));
+/// Interval between views while a past position or fork is shown and nothing else changes.
+const FORK_VIEW_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The events of a live session, in order of priority.
+pub(super) enum LiveEvent {
+    EffectResult(Input),
+    Arming(ArmingEvent),
+    HistoryChanged,
+    Inspection(Inspection),
+    Report(Kind, Report),
+}
+
+/// What the user sees, or has requested to see.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shown {
+    Cluster,
+    Past,
+    Fork,
+}
+
+/// Runs the scheduler of a live cluster.
+pub(super) struct LiveBackend {
+    engine: Engine,
+    target: Target,
+    started: Time,
+    stepping: Stepping,
+    arming: Arming,
+    effects: EffectExecutor,
+    /// Starts the reflectors. `None` once they are running.
+    start_reflectors: Option<Box<dyn FnOnce() + Send>>,
+    reports: mpsc::Receiver<(Kind, Report)>,
+    history: Option<HistoryHandle>,
+    /// The number of the last notice taken over from the history thread.
+    last_history_notice: u64,
+    recording: RecordingControl,
+    notices: Notices,
+    inspector: Inspector,
+    job: JobHandle,
+    /// `None` if the scheduler collects metrics instead.
+    latencies: Option<Arc<Latencies>>,
+    headless: Option<Headless>,
+}
+
+struct Headless {
+    inspections: UnboundedReceiver<Inspection>,
+    /// Whether a console is attached. Traces and views are built only then.
+    has_console: bool,
+}
+
+impl LiveBackend {
+    /// Starts the reflectors, the history if `recording` has a header, and arming if requested.
+    pub fn start(
+        setup: LiveSetup,
+        client: &Client,
+        runtime: &Handle,
+        mut recording: RecordingControl,
+        job: JobHandle,
+    ) -> std::io::Result<Self> {
+        let LiveSetup { mut engine, target, kinds, .. } = setup;
+        let (mut history, mut started) = (None, now());
+        if let Some(header) = &recording.header {
+            let (scheduler, source) = (engine.scheduler(), target.context.as_str().into());
+            let (handle, capture) =
+                HistoryHandle::start(scheduler, header, source, &recording, HISTORY_BYTES_MAX, &job)?;
+            engine = engine.with_capture(capture).with_input_history();
+            (history, started) = (Some(handle), header.start);
+        }
+        if recording.file.is_empty() {
+            recording.file = setup.recording_file;
+        }
+        let latencies = (!engine.scheduler().has_metrics()).then(Latencies::new);
+        if let Some(latencies) = &latencies {
+            attach_meter(engine.scheduler_mut(), latencies);
+        }
+        let mut writer = {
+            let _context = runtime.enter();
+            Writer::new(client.clone(), setup.qps, setup.burst, &setup.host)
+        };
+        let (mut monitor, mut headless) = (None, None);
+        if let Some(hooks) = setup.headless {
+            writer = writer.with_metrics(hooks.registry, &target.server);
+            monitor = Some((hooks.leadership, hooks.watchdog));
+            headless = Some(Headless { inspections: hooks.inspections, has_console: true });
+        }
+        // A standby instance may delay its caches if configured to; an observing session always needs them.
+        let delays_caches = setup.is_armed && setup.election.is_some() && setup.operator.delays_caches;
+        let log = MutationLog::new(setup.operator, &target);
+        if log.logs_withheld() {
+            engine.retain_withheld();
+        }
+        let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
+        let mut start_reflectors: Option<Box<dyn FnOnce() + Send>> = Some(Box::new({
+            let (client, runtime) = (client.clone(), runtime.clone());
+            move || {
+                for kind in kinds {
+                    runtime.spawn(reflect(client.clone(), kind, report_sender.clone()));
+                }
+            }
+        }));
+        if let Some(start) = start_reflectors.take_if(|_| !delays_caches) {
+            start();
+        }
+        let run_state = if setup.is_running { RunState::Running } else { RunState::Paused };
+        let mut backend = Self {
+            engine,
+            target,
+            started,
+            stepping: Stepping { run_state, breakpoints: Breakpoints::default(), stop: None },
+            arming: Arming::new(client.clone(), runtime.clone(), setup.election, monitor),
+            effects: EffectExecutor::new(log, writer, setup.transport, runtime.clone()),
+            start_reflectors,
+            reports,
+            history,
+            last_history_notice: 0,
+            recording,
+            notices: Notices::default(),
+            inspector: Inspector::default(),
+            job,
+            latencies,
+            headless,
+        };
+        if setup.is_armed {
+            backend.command(LiveCommand::Arm);
+        }
+        Ok(backend)
+    }
+
+    /// Waits for in-flight writes, finishes the recordings and releases the Lease.
+    pub fn shut_down(mut self, runtime: &Handle) {
+        runtime.block_on(self.effects.drain(self.engine.mode()));
+        self.engine.finish_recording(SESSION_CLOSED);
+        if let Some(history) = self.history {
+            history.shut_down();
+        }
+        if let Err(error) = self.recording.finish() {
+            tracing::error!(target: "live", "the recording {error}");
+        }
+        runtime.block_on(self.arming.resign());
+    }
+
+    fn history_view(&self) -> Option<Arc<HistoryView>> {
+        self.history.as_ref()?.view()
+    }
+
+    fn shown(&self) -> Shown {
+        match (&self.history, self.history_view()) {
+            (_, Some(view)) if view.is_fork => Shown::Fork,
+            (Some(history), Some(view)) if view.shown.is_some() || !history.is_current(&view) => Shown::Past,
+            _ => Shown::Cluster,
+        }
+    }
+
+    /// Sends a command to the history thread, whose reply arrives with its next view.
+    fn forward(&mut self, command: HistoryCommand) -> Result<Reply, CommandError> {
+        let is_sent = self.history.as_mut().is_some_and(|history| history.send(command));
+        is_sent.then_some(Reply::Done).ok_or(CommandError::NoHistory)
+    }
+
+    fn control(&mut self, command: LiveCommand) -> Result<Reply, CommandError> {
+        let Self { engine, arming, effects, .. } = self;
+        match command {
+            LiveCommand::Arm => arming.arm(engine, &effects.log, false),
+            LiveCommand::ForceArm => arming.arm(engine, &effects.log, true),
+            LiveCommand::Disarm => Ok(arming.disarm(engine, effects)),
+            LiveCommand::PreflightCheck => {
+                arming.start_preflight(engine, Purpose::Display);
+                Ok(Reply::Done)
+            }
+            LiveCommand::SetConfirming(is_confirming) => {
+                engine.set_confirming(is_confirming);
+                Ok(Reply::Confirming(is_confirming))
+            }
+            LiveCommand::Confirm { id, is_approved } => effects
+                .confirm(engine, id, is_approved)
+                .then_some(Reply::Done)
+                .ok_or(CommandError::BindNotWaiting),
+            LiveCommand::ConfirmAll { is_approved } => {
+                let ids: Vec<EffectId> = engine.to_confirm().map(|bind| bind.id).collect();
+                for id in ids {
+                    effects.confirm(engine, id, is_approved);
+                }
+                Ok(Reply::Done)
+            }
+            // Every command is followed by a view.
+            LiveCommand::Refresh => Ok(Reply::Done),
+            LiveCommand::TakeControl | LiveCommand::ReleaseControl => Ok(Reply::HasControl),
+        }
+    }
+
+    /// Allows or rejects a pod that is waiting at Permit, which are the only edits of a live cluster.
+    fn edit(&mut self, edit: &Edit) -> Result<Reply, CommandError> {
+        let (inputs, outcome) = match edit {
+            Edit::Allow(pod) => edit::scheduler::allow(self.engine.scheduler(), pod)?,
+            Edit::Reject(pod) => edit::scheduler::reject(self.engine.scheduler(), pod)?,
+            _ => return Err(CommandError::LiveEdit),
+        };
+        for input in inputs {
+            self.engine.input(input, now());
+        }
+        Ok(Reply::Edited { outcome, new_branch: None })
+    }
+
+    fn record(&mut self, command: RecordCommand) -> Result<Reply, CommandError> {
+        let history = self.history_view();
+        let needs_shadow = history.is_some() && self.engine.input_log().is_some_and(|log| !log.is_complete());
+        match command {
+            RecordCommand::Start(_) if self.recorder_view().is_some() => Err(CommandError::AlreadyRecording),
+            RecordCommand::Start(to) if needs_shadow => {
+                self.forward(HistoryCommand::RecordShadow(RestartPoint::Now, to))
+            }
+            RecordCommand::Save(to) if needs_shadow => {
+                self.forward(HistoryCommand::RecordShadow(RestartPoint::LastMinutes, to))
+            }
+            RecordCommand::Stop if history.is_some_and(|history| history.recorder.is_some()) => {
+                self.forward(HistoryCommand::StopShadow)
+            }
+            RecordCommand::Start(to) => {
+                let (log, _) = self.engine.input_log_mut().ok_or(CommandError::NotRecordable)?;
+                self.recording.start(log, &to)
+            }
+            RecordCommand::Save(to) => {
+                let log = self.engine.input_log().ok_or(CommandError::NotRecordable)?;
+                let _job = self.job.begin("saving");
+                self.recording.save(log, self.engine.scheduler(), &to, &self.job)
+            }
+            RecordCommand::Stop => {
+                let (log, scheduler) = self.engine.input_log_mut().ok_or(CommandError::NotRecording)?;
+                self.recording.stop(log, scheduler)
+            }
+            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
+            RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
+        }
+    }
+
+    fn mark(&mut self, kind: MarkKind, text: String) -> Reply {
+        self.engine.mark(kind, &text);
+        Reply::Marked(kind, text)
+    }
+
+    fn recorder_view(&self) -> Option<RecorderView> {
+        let shadow = self.history_view().and_then(|history| history.recorder.clone());
+        shadow.or_else(|| Some(self.recording.view(self.engine.input_log()?.status()?)))
+    }
+
+    fn handle_report(&mut self, kind: Kind, report: Report) {
+        match &report {
+            Report::Forbidden { message } => {
+                tracing::warn!(target: "live", "{}: forbidden: {message}", kind.resource());
+            }
+            Report::Failing { error } => tracing::warn!(target: "live", "{}: {error}", kind.resource()),
+            Report::Unreadable { key, error } => {
+                tracing::warn!(target: "live", "{kind} {key} cannot be read: {error}");
+            }
+            _ => {}
+        }
+        let before = self.stepping.begin_move(&mut self.engine);
+        self.engine.report(kind, report, now());
+        self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
+    }
+
+    /// Returns the scheduler's view, showing the cycle of the bind that awaits confirmation unless the user
+    /// is stepping through another.
+    fn scheduler_view(&self) -> View {
+        let scheduler = self.engine.scheduler();
+        let mut view = scheduler.view();
+        let is_stepping = self.stepping.run_state == RunState::Paused
+            && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle());
+        if !is_stepping
+            && let Some(trace) = self.engine.to_confirm().next().and_then(|bind| bind.trace.clone())
+        {
+            view.cycle = Some(trace);
+        }
+        view
+    }
+}
+
+impl Backend for LiveBackend {
+    type Command = Command;
+    type Event = LiveEvent;
+    type View = SessionView;
+
+    /// The effects of one message are dispatched before the next can arm or disarm the session.
+    const BATCH_SIZE: usize = 1;
+
+    fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
+        use NavigateCommand::{ForkReplay, ToBranch, ToEnd};
+        match (command, self.shown()) {
+            (Command::Live(command), _) => self.control(command),
+            (Command::LoadPreset(_) | Command::CancelJob(_) | Command::Quit, _) => {
+                Err(CommandError::Unsupported)
+            }
+
+            (Command::Navigate(ToEnd | ToBranch(0)), Shown::Cluster) => Ok(Reply::AtLiveCluster),
+            (Command::Navigate(ToEnd), Shown::Past) | (Command::Navigate(ToBranch(0)), _) => {
+                self.forward(HistoryCommand::ShowLive)
+            }
+            (Command::Navigate(ForkReplay), Shown::Cluster) => Err(CommandError::LiveForkReplay),
+
+            (Command::Debug(DebugCommand::RunTo(condition)), Shown::Cluster) => {
+                self.stepping.breakpoints.run_to(Some(condition));
+                self.stepping.run_state = RunState::Running;
+                Ok(Reply::Done)
+            }
+            (command @ Command::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
+                self.forward(HistoryCommand::Session(command))
+            }
+            // Breakpoints and watches are shared with the history and the forks.
+            (Command::Debug(command), _) => {
+                if let Some(history) = &self.history {
+                    history.change_breakpoints(command.clone());
+                }
+                Ok(Reply::BreakpointsChanged(
+                    self.stepping.breakpoints.change(command, self.engine.scheduler())?,
+                ))
+            }
+
+            (Command::Record(command), Shown::Cluster)
+            | (
+                Command::Record(
+                    command @ (RecordCommand::Start(_) | RecordCommand::Stop | RecordCommand::Save(_)),
+                ),
+                Shown::Past,
+            ) => self.record(command),
+            (Command::Run(command), Shown::Cluster) => self.stepping.execute(&mut self.engine, command),
+            (Command::Edit(edit), Shown::Cluster) => self.edit(&edit),
+            (Command::Analyze(AnalysisCommand::Inspect(query)), Shown::Cluster) => {
+                self.inspector.set_query(query);
+                Ok(Reply::Done)
+            }
+            (
+                Command::Analyze(
+                    AnalysisCommand::WhatIf(_)
+                    | AnalysisCommand::ApplyWhatIf
+                    | AnalysisCommand::DiscardWhatIf,
+                ),
+                Shown::Cluster,
+            ) => Err(CommandError::LiveWhatIf),
+
+            (command @ (Command::Navigate(_) | Command::Analyze(_)), _)
+            | (command, Shown::Past | Shown::Fork) => self.forward(HistoryCommand::Session(command)),
+        }
+    }
+
+    fn notices(&mut self) -> &mut Notices {
+        &mut self.notices
+    }
+
+    async fn next_event(&mut self) -> Option<LiveEvent> {
+        // A source that is absent or closed yields `None`, which disables its branch.
+        tokio::select! {
+            biased;
+            Some(result) = self.effects.results.recv() => Some(LiveEvent::EffectResult(result)),
+            Some(event) = self.arming.next_event() => Some(LiveEvent::Arming(event)),
+            Some(()) = async { self.history.as_mut()?.views.changed().await.ok() } => Some(LiveEvent::HistoryChanged),
+            Some(inspection) = async { self.headless.as_mut()?.inspections.recv().await } => {
+                Some(LiveEvent::Inspection(inspection))
+            }
+            report = self.reports.recv() => report.map(|(kind, report)| LiveEvent::Report(kind, report)),
+        }
+    }
+
+    fn handle_event(&mut self, event: LiveEvent) -> Refresh {
+        match event {
+            LiveEvent::EffectResult(result) => {
+                if let Some(description) = self.effects.log.record_outcome(&result, now())
+                    && (self.stepping.run_state == RunState::Paused || self.engine.is_confirming())
+                {
+                    self.notices.push(NoticeLevel::Info, description);
+                }
+                self.engine.input(result, now());
+                CHANGED
+            }
+            LiveEvent::Arming(event) => {
+                self.notices.reply(&self.arming.handle_event(event, &mut self.engine, &mut self.effects));
+                if let Some(start) = self.start_reflectors.take_if(|_| self.engine.mode() == Mode::Operate) {
+                    start();
+                }
+                Refresh::Now
+            }
+            LiveEvent::HistoryChanged => {
+                let notice = self.history_view().and_then(|history| history.notice.clone());
+                if let Some(notice) = notice.filter(|notice| notice.number > self.last_history_notice) {
+                    self.last_history_notice = notice.number;
+                    self.notices.push(notice.level, notice.text);
+                }
+                Refresh::Now
+            }
+            LiveEvent::Inspection(inspect) => {
+                inspect(&self.engine);
+                Refresh::Never
+            }
+            LiveEvent::Report(kind, report) => {
+                self.handle_report(kind, report);
+                let start = Instant::now();
+                while start.elapsed() < TIME_SLICE
+                    && let Ok((kind, report)) = self.reports.try_recv()
+                {
+                    self.handle_report(kind, report);
+                }
+                CHANGED
+            }
+        }
+    }
+
+    fn poll(&mut self, _elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
+        // The live cluster keeps moving ahead of a past position.
+        let mut refresh =
+            if self.shown() == Shown::Cluster { Refresh::Never } else { Refresh::After(FORK_VIEW_INTERVAL) };
+        if self.engine.scheduler().poll_timeout().is_some_and(|at| at <= now()) {
+            self.engine.input(Input::Timeout, now());
+            refresh = CHANGED;
+        }
+        if self.engine.next_analysis_at().is_some_and(|at| at <= now()) {
+            self.engine.analyze_disagreements(now());
+            refresh = CHANGED;
+        }
+        if self.stepping.can_run(&self.engine) {
+            self.notices.reply(&self.stepping.run(&mut self.engine));
+            refresh = CHANGED;
+        }
+        self.engine.flush_capture();
+        self.effects.dispatch(&mut self.engine);
+        log_internal_errors(self.engine.scheduler_mut());
+        refresh
+    }
+
+    fn next_poll(&self) -> Option<Duration> {
+        if self.stepping.can_run(&self.engine) {
+            return Some(Duration::ZERO);
+        }
+        let timers = self.engine.scheduler().poll_timeout().into_iter().chain(self.engine.next_analysis_at());
+        timers.map(|at| at.saturating_since(now())).chain([EVENT_REFRESH]).min()
+    }
+
+    fn update_viewers(&mut self, n_receivers: usize) -> bool {
+        let Some(headless) = &mut self.headless else { return true };
+        // The session handle holds one receiver.
+        let has_console = n_receivers > 1;
+        if std::mem::replace(&mut headless.has_console, has_console) != has_console {
+            self.engine.scheduler_mut().set_tracing(has_console);
+        }
+        has_console
+    }
+
+    fn view(&mut self, n_processed: u64) -> SessionView {
+        let scheduler = self.engine.scheduler();
+        self.stepping.breakpoints.update_watches(scheduler);
+        let inspected = self.inspector.view(scheduler, None, &self.job);
+        let now = now();
+        let view = SessionView {
+            n_processed,
+            run_state: self.stepping.run_state,
+            elapsed: now - self.started,
+            next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
+            debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
+            live: Some(Arc::new(LiveView::new(
+                &self.engine,
+                &self.target,
+                self.arming.view(&self.effects.log),
+            ))),
+            recorder: self.recorder_view(),
+            latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
+            inspected,
+            notice: self.notices.latest().cloned(),
+            ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
+        };
+        match self.history_view() {
+            Some(history) => history.merge_into(view),
+            None => view,
+        }
+    }
+}

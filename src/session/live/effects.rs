@@ -1,0 +1,165 @@
+//! Sends the engine's effects to the cluster and logs every write.
+//!
+//! This is the only code of a session that enables the writer or switches the engine's mode.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+use schedscope_api::Str;
+use schedscope_cluster::clock::now;
+use schedscope_cluster::engine::{Engine, Mode, PendingConfirmation};
+use schedscope_cluster::mutation_log::MutationLog;
+use schedscope_cluster::pod_ordering::PodWriteOrder;
+use schedscope_cluster::writer::{DISARMED_MESSAGE, EffectContext, Writer};
+use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
+use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderVerb};
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::transport::ExtenderTransport;
+
+use crate::reply::Reply;
+
+/// Interval at which Event series are refreshed.
+pub(super) const EVENT_REFRESH: Duration = Duration::from_secs(60);
+/// Maximum time that an ending session waits for the results of in-flight writes.
+const WRITE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Executes effects on the runtime and collects their results.
+pub(super) struct EffectExecutor {
+    pub log: MutationLog,
+    writer: Writer,
+    write_order: PodWriteOrder,
+    transport: Arc<dyn ExtenderTransport>,
+    runtime: Handle,
+    /// Sending fails only after the session has ended.
+    result_sender: UnboundedSender<Input>,
+    pub results: UnboundedReceiver<Input>,
+    last_event_refresh: Instant,
+}
+
+impl EffectExecutor {
+    pub fn new(
+        log: MutationLog,
+        writer: Writer,
+        transport: Arc<dyn ExtenderTransport>,
+        runtime: Handle,
+    ) -> Self {
+        let (result_sender, results) = unbounded_channel();
+        let (write_order, last_event_refresh) = (PodWriteOrder::default(), Instant::now());
+        Self { log, writer, write_order, transport, runtime, result_sender, results, last_event_refresh }
+    }
+
+    /// Starts the pending effects, logs the withheld ones and periodically refreshes Event series.
+    pub fn dispatch(&mut self, engine: &mut Engine) {
+        for effect in engine.take_withheld() {
+            self.log.record_withheld(&effect, engine.informers().objects(), now());
+        }
+        for effect in engine.take_cluster_effects() {
+            self.log.record_sent(&effect, engine.informers().objects(), now());
+            self.start(effect, engine);
+        }
+        if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
+            self.last_event_refresh = Instant::now();
+            if engine.mode() == Mode::Operate {
+                let writer = self.writer.clone();
+                self.runtime.spawn(async move { writer.refresh_events(now()).await });
+            }
+        }
+    }
+
+    fn start(&mut self, effect: Effect, engine: &Engine) {
+        let (id, results) = (effect.id, self.result_sender.clone());
+        if let EffectKind::CallExtender(call) = effect.kind {
+            if call.verb == ExtenderVerb::Bind && engine.mode() == Mode::Observe {
+                let answer = ExtenderAnswer::Failed(DISARMED_MESSAGE.to_owned());
+                let _ = results.send(Input::ExtenderAnswered { id, answer });
+            } else {
+                let transport = Arc::clone(&self.transport);
+                self.runtime.spawn_blocking(move || {
+                    let _ = results.send(Input::ExtenderAnswered { id, answer: transport.call(&call) });
+                });
+            }
+            return;
+        }
+        let pods = &engine.informers().objects().pods;
+        let context = match &effect.kind {
+            EffectKind::Event(event) => EffectContext {
+                regarding: pods.get(&event.regarding).cloned(),
+                related: event.related.as_ref().and_then(|key| pods.get(key)).cloned(),
+            },
+            _ => EffectContext::default(),
+        };
+        let writer = self.writer.clone();
+        // The ticket is held until the write has completed.
+        let mut ticket = self.write_order.enqueue(&effect.kind);
+        self.runtime.spawn(async move {
+            ticket.wait().await;
+            if let Some(result) = writer.execute(effect, context, now()).await {
+                let _ = results.send(result);
+            }
+        });
+    }
+
+    /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
+    pub fn confirm(&mut self, engine: &mut Engine, id: EffectId, is_approved: bool) -> bool {
+        let Some(bind) = engine.to_confirm().find(|bind| bind.id == id).map(bind_effect) else {
+            return false;
+        };
+        self.log.record_confirmation(&bind, is_approved, engine.informers().objects(), now());
+        engine.confirm(id, is_approved, now())
+    }
+
+    pub fn enable_writes(&mut self, engine: &mut Engine) -> Reply {
+        if let Some(warning) = self.log.open_audit() {
+            tracing::warn!(target: "live", "{warning}");
+        }
+        self.writer.set_enabled(true);
+        engine.set_mode(Mode::Operate, now());
+        let reply = Reply::Armed { profiles: profile_names(engine) };
+        tracing::info!(target: "live", "{reply}");
+        self.log.record_session_event("arm", "done", &reply.to_string(), now());
+        reply
+    }
+
+    /// Stops all writes, including those that are already queued.
+    pub fn disable_writes(&mut self, engine: &mut Engine, reason: &str) {
+        self.writer.set_enabled(false);
+        if engine.mode() == Mode::Operate {
+            for bind in engine.to_confirm() {
+                self.log.record_withheld(&bind_effect(bind), engine.informers().objects(), now());
+            }
+            tracing::warn!(target: "live", "Writes are disabled: {reason}");
+            self.log.record_session_event("disarm", "done", reason, now());
+        }
+        engine.set_mode(Mode::Observe, now());
+    }
+
+    /// Waits for the results of in-flight writes, so that their outcomes are logged, and disables the writer.
+    pub async fn drain(&mut self, mode: Mode) {
+        let all_results = async {
+            while self.log.n_in_flight() > 0
+                && let Some(result) = self.results.recv().await
+            {
+                self.log.record_outcome(&result, now());
+            }
+        };
+        // Writes without a result by then are logged as unknown.
+        let _ = tokio::time::timeout(WRITE_DRAIN_TIMEOUT, all_results).await;
+        self.log.abandon_in_flight(now());
+        if mode == Mode::Operate {
+            self.log.record_session_event("disarm", "done", "the session has ended", now());
+        }
+        self.writer.set_enabled(false);
+    }
+}
+
+fn bind_effect(bind: &PendingConfirmation) -> Effect {
+    let kind = EffectKind::Bind { pod: bind.pod.clone(), uid: bind.uid.clone(), node: bind.node.clone() };
+    Effect { id: bind.id, kind }
+}
+
+pub(super) fn profile_names(engine: &Engine) -> Vec<Str> {
+    engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect()
+}

@@ -1,0 +1,365 @@
+//! The results of commands and events, and their text.
+
+use std::fmt;
+use std::sync::Arc;
+
+use schedscope_api::time::human_duration;
+use schedscope_api::{Duration, Kind, NamespacedName, Str};
+use schedscope_debugger::Operation;
+use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
+use schedscope_debugger::marks::Mark;
+use schedscope_debugger::recorded::Ending;
+use schedscope_debugger::restart::SavedRun;
+use schedscope_debugger::search::{SearchQuery, SeekTo};
+use schedscope_recording::segment::SegmentKind;
+use schedscope_recording::{Divergence, MarkKind};
+use schedscope_sandbox::edit::EditOutcome;
+
+use crate::view::{AnalysisResult, NoticeLevel};
+
+/// The result of a command, or an event of a running session. Its text is the notice that the user sees.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "the messages in `Display` describe the variants")]
+pub enum Reply {
+    /// There is nothing to report.
+    Done,
+
+    NothingToSchedule {
+        next_timer: Option<Str>,
+    },
+    NoTimers,
+    Idle,
+    TimeAdvanced {
+        by: Duration,
+        is_interrupted: bool,
+    },
+    Edited {
+        outcome: EditOutcome,
+        new_branch: Option<usize>,
+    },
+    BreakpointsChanged(BreakpointChange),
+    Stopped(Stop),
+    RewoundToCondition(Stop),
+    ConditionNeverTrue(Condition),
+
+    AtStart,
+    AtEnd,
+    AtEndOfRecording(Option<Ending>),
+    AtLiveCluster,
+    AtMarks(Vec<Mark>),
+    AtChange {
+        kind: Kind,
+        key: NamespacedName,
+        cause: Operation,
+        cycle: u64,
+        elapsed: Duration,
+    },
+    NoEarlierChange(Kind, NamespacedName),
+    Found {
+        description: Option<String>,
+    },
+    NotFound(SeekTo),
+    NotFoundYet {
+        to: SeekTo,
+        percent_scanned: u8,
+    },
+    Diverged(Arc<Divergence>),
+    Branched {
+        branch: usize,
+    },
+    ForkedReplay {
+        branch: usize,
+    },
+    ForkedLive {
+        branch: usize,
+    },
+
+    Compared {
+        a: usize,
+        b: usize,
+        n_differences: usize,
+    },
+    Analyzed(Arc<AnalysisResult>),
+    FixApplied {
+        branch: usize,
+        title: String,
+        pod: NamespacedName,
+        node: Option<Str>,
+    },
+    WhatIfApplied {
+        query: String,
+        branch: usize,
+    },
+
+    Marked(MarkKind, String),
+    IncompleteRecording {
+        reason: String,
+    },
+    Recording {
+        file: Str,
+    },
+    RecordingAfterRestart {
+        file: Str,
+    },
+    RecordingShadow {
+        file: Str,
+    },
+    RecordingStopped {
+        file: Str,
+        n_inputs: Option<u64>,
+    },
+    Saved {
+        file: Str,
+        n_inputs: u64,
+    },
+    SavedLastMinutes {
+        file: Str,
+        n_inputs: u64,
+        run: SavedRun,
+    },
+
+    LiveQueueEmpty,
+    LiveStopped(Stop),
+    PositionDiscarded,
+    HasControl,
+    Confirming(bool),
+    Armed {
+        profiles: Vec<Str>,
+    },
+    NotArmed {
+        reason: String,
+    },
+    Disarmed,
+    WaitingForLease {
+        lease: String,
+    },
+    StandingBy {
+        holder: String,
+    },
+    LeaseFailing {
+        error: String,
+    },
+    LeaseLost {
+        reason: String,
+    },
+}
+
+impl Reply {
+    /// Returns the severity of the notice, or `None` if there is no notice.
+    pub const fn level(&self) -> Option<NoticeLevel> {
+        Some(match self {
+            Self::Done => return None,
+            Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
+            Self::IncompleteRecording { .. }
+            | Self::RecordingAfterRestart { .. }
+            | Self::RecordingShadow { .. }
+            | Self::SavedLastMinutes { run: SavedRun { comparison: None, .. }, .. }
+            | Self::PositionDiscarded
+            | Self::Armed { .. }
+            | Self::LeaseFailing { .. } => NoticeLevel::Warning,
+            _ => NoticeLevel::Info,
+        })
+    }
+}
+
+impl fmt::Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const UNCHANGED: &str = "other branches are unchanged";
+        const NO_POD: &str = "no pod is ready for scheduling";
+        match self {
+            Self::Done => Ok(()),
+
+            Self::NothingToSchedule { next_timer: Some(timer) } => {
+                write!(f, "{NO_POD}; next: {timer} (advance time to get there)")
+            }
+            Self::NothingToSchedule { next_timer: None } => write!(f, "{NO_POD}, and no timers are pending"),
+            Self::NoTimers => f.write_str("no timers are pending: no backoff, timeout or flush"),
+            Self::Idle => f.write_str("idle: nothing to schedule until the cluster changes; paused"),
+            Self::TimeAdvanced { by, is_interrupted } => {
+                let prefix = if *is_interrupted { "interrupted: " } else { "" };
+                write!(f, "{prefix}time advanced by {}", human_duration(*by))
+            }
+            Self::Edited { outcome, new_branch: None } => write!(f, "{outcome}"),
+            Self::Edited { outcome, new_branch: Some(branch) } => {
+                write!(f, "{outcome}; now on branch {branch}, {UNCHANGED}")
+            }
+            Self::BreakpointsChanged(change) => write!(f, "{change}"),
+            Self::Stopped(stop) => write!(f, "stopped: {stop}"),
+            Self::RewoundToCondition(stop) => write!(f, "back: {stop}"),
+            Self::ConditionNeverTrue(condition) => {
+                write!(f, "the condition was not true at any earlier position: {condition}")
+            }
+
+            Self::AtStart => f.write_str("this is the start of the history"),
+            Self::AtEnd => f.write_str("this is the end of the history"),
+            Self::AtEndOfRecording(ending) => {
+                let reason = match ending {
+                    Some(Ending::Complete(reason)) if reason.is_empty() => String::new(),
+                    Some(Ending::Complete(reason) | Ending::Truncated(reason) | Ending::Corrupt(reason)) => {
+                        format!(" ({reason})")
+                    }
+                    None => String::new(),
+                };
+                write!(f, "the recording ends here{reason}; :leave continues in a sandbox")
+            }
+            Self::AtLiveCluster => f.write_str("this is the current state of the live cluster"),
+            Self::AtMarks(marks) => f.write_str(marks_text(marks).trim_end_matches(':')),
+            Self::AtChange { kind, key, cause, cycle, elapsed } => {
+                let (kind, cause) = (kind.as_str().to_lowercase(), cause_text(cause, *cycle));
+                write!(f, "{kind} {key} was changed {cause}, {} after the start", human_duration(*elapsed))
+            }
+            Self::NoEarlierChange(kind, key) => {
+                write!(f, "no earlier change to {} {key}", kind.as_str().to_lowercase())
+            }
+            Self::Found { description } => f.write_str(description.as_deref().unwrap_or("found")),
+            Self::NotFound(to) => f.write_str(&not_found_text(to)),
+            Self::NotFoundYet { to, percent_scanned } => {
+                let not_found = not_found_text(to);
+                write!(f, "{not_found} in the {percent_scanned} % indexed so far; the search continues")
+            }
+            Self::Diverged(divergence) => write!(f, "the replay differs: {divergence}"),
+            Self::Branched { branch } => write!(f, "now on branch {branch}; {UNCHANGED}"),
+            Self::ForkedReplay { branch } => {
+                write!(f, "forked into a sandbox as branch {branch}; the recording is unchanged (:branch 0)")
+            }
+            Self::ForkedLive { branch } => write!(
+                f,
+                "forked: branch {branch} is a paused sandbox; changes do not affect the cluster, which keeps \
+                 running (:branch 0)"
+            ),
+
+            Self::Compared { a, b, n_differences } => {
+                let pods = if *n_differences == 1 { "pod" } else { "pods" };
+                write!(f, "branch {a} and branch {b}: {n_differences} {pods} placed differently")
+            }
+            Self::Analyzed(result) => f.write_str(&analysis_text(result)),
+            Self::FixApplied { branch, title, pod, node: Some(node) } => {
+                write!(f, "applied on branch {branch}: {title}; {pod} is on {node}")
+            }
+            Self::FixApplied { branch, title, pod, node: None } => {
+                write!(f, "applied on branch {branch}: {title}; continue until {pod} is scheduled")
+            }
+            Self::WhatIfApplied { query, branch } => {
+                write!(f, "{query}: now on branch {branch}, {UNCHANGED}; continue to see the result")
+            }
+
+            Self::Marked(MarkKind::Marker, name) => write!(f, "marked as {name:?}"),
+            Self::Marked(MarkKind::Note, _) => f.write_str("noted"),
+            Self::IncompleteRecording { reason } => write!(f, "the recording is incomplete: {reason}"),
+            Self::Recording { file } => write!(f, "recording to {file}, from the start of the session"),
+            Self::RecordingAfterRestart { file } => write!(
+                f,
+                "recording to {file} from here on: the history limit was exceeded, so the scheduler was restarted \
+                 on the current cluster state (backoffs and attempt counts are reset; step back to undo this)"
+            ),
+            Self::RecordingShadow { file } => write!(
+                f,
+                "recording to {file} from here on: the history limit was exceeded, so it records a new scheduler \
+                 that runs beside the live one with the same inputs"
+            ),
+            Self::RecordingStopped { file, n_inputs: Some(n) } => write!(f, "recorded {n} inputs to {file}"),
+            Self::RecordingStopped { file, n_inputs: None } => write!(f, "the recording {file} is complete"),
+            Self::Saved { file, n_inputs } => write!(f, "saved {n_inputs} inputs to {file}"),
+            Self::SavedLastMinutes { file, n_inputs, run: SavedRun { span, n_cycles, comparison } } => {
+                write!(f, "saved the last {} as a ", human_duration(*span))?;
+                match comparison {
+                    Some(comparison) => write!(f, "separate run, {n_inputs} inputs, to {file}: {comparison}"),
+                    None => {
+                        write!(
+                            f,
+                            "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
+                        )
+                    }
+                }
+            }
+
+            Self::LiveQueueEmpty => f.write_str(NO_POD),
+            Self::LiveStopped(stop) => write!(f, "stopped: {stop}; no pods are bound until you continue"),
+            Self::PositionDiscarded => {
+                f.write_str("this is the oldest stored position; the previous position was discarded")
+            }
+            Self::HasControl => f.write_str("you have control: no other console is attached to this session"),
+            Self::Confirming(true) => f.write_str("each bind now requires confirmation"),
+            Self::Confirming(false) => {
+                f.write_str("new binds no longer require confirmation; waiting binds still do")
+            }
+            Self::Armed { profiles } => {
+                write!(f, "ARMED: pods of {} are bound from now on", profiles.join(", "))
+            }
+            Self::NotArmed { reason } => write!(f, "not armed: {reason}"),
+            Self::Disarmed => f.write_str("writes are disabled"),
+            Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
+            Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
+            Self::LeaseFailing { error } => write!(f, "the lease: {error}"),
+            Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
+        }
+    }
+}
+
+/// Joins the marks of one position, as in `marker: note; marker:`.
+fn marks_text(marks: &[Mark]) -> String {
+    let mut text = String::new();
+    for mark in marks {
+        let is_marker = mark.kind == MarkKind::Marker;
+        if !text.is_empty() {
+            text.push_str(if is_marker && !text.ends_with(':') { "; " } else { " " });
+        }
+        text.push_str(&mark.text);
+        if is_marker {
+            text.push(':');
+        }
+    }
+    text
+}
+
+fn cause_text(cause: &Operation, cycle: u64) -> String {
+    let text = match cause {
+        Operation::StepPhase | Operation::StepCycle => return format!("in cycle {cycle}"),
+        Operation::Recorded(segment) if segment.is_step() => return format!("in cycle {cycle}"),
+        Operation::Recorded(segment) if segment.kind == SegmentKind::Load => "when the recording began",
+        Operation::Recorded(_) => "externally",
+        Operation::NextTimeout | Operation::TimeTo(_) => "by a timer",
+        Operation::Edit(_) | Operation::Fork(_) => "manually",
+        Operation::Request(_) => "by an API client",
+        Operation::Restart(_) => "when the scheduler was restarted",
+    };
+    text.to_owned()
+}
+
+fn not_found_text(to: &SeekTo) -> String {
+    let (query, side) = match to {
+        SeekTo::Next(query) => (query, "after this position"),
+        SeekTo::Previous(query) => (query, "before this position"),
+        SeekTo::Marker(name) => return format!("there is no marker {name:?} on this branch"),
+        SeekTo::Position(_) | SeekTo::Percent(_) => return "nothing found".to_owned(),
+    };
+    match query {
+        SearchQuery::Mark => format!("there is no marker {side}"),
+        SearchQuery::CycleOf(pod) => format!("there is no attempt of {pod} {side}"),
+        SearchQuery::Preemption => format!("there is no preemption {side}"),
+        SearchQuery::Failure => format!("there is no failure {side}"),
+        SearchQuery::Text(text) => format!("there is no {text:?} {side}"),
+    }
+}
+
+fn analysis_text(result: &AnalysisResult) -> String {
+    let report = match result {
+        AnalysisResult::Capacity(report) => {
+            return report.text().lines().next().unwrap_or_default().to_owned();
+        }
+        AnalysisResult::Fix(report) => report,
+    };
+    let pod = &report.query.pod;
+    match (&report.already_fits_on, report.fixes.as_slice()) {
+        (Some(node), _) => format!("no fix is needed: pod {pod} is scheduled on {node} without changes"),
+        (None, []) => format!("no fix for {pod} was found"),
+        (None, [only]) => format!("1 fix for {pod}: {} (:try-fix 1 applies it)", only.title()),
+        (None, fixes @ [first, ..]) => {
+            format!(
+                "{} fixes for {pod}, the cheapest: {} (:try-fix 1 applies it)",
+                fixes.len(),
+                first.title()
+            )
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Fix and capacity analyses and branch comparisons, which run on copies as cancelable jobs.
+
+use std::sync::Arc;
+
+use schedscope_analysis::Analysis as _;
+use schedscope_analysis::capacity::CapacityQuery;
+use schedscope_analysis::fix::{Fix, FixQuery};
+use schedscope_api::{Duration, NamespacedName};
+use schedscope_debugger::branches::BranchComparison;
+use schedscope_debugger::{Debugger, Operation, Step, Target};
+use schedscope_sandbox::job::JobHandle;
+
+use crate::error::CommandError;
+use crate::reply::Reply;
+use crate::view::{AnalysisResult, Numbered};
+
+/// Maximum number of pod copies in a capacity analysis.
+const MAX_POD_COPIES: usize = 10_000;
+/// Maximum number of cycles or timeouts to run after applying a fix, while waiting for the pod to be bound.
+const MAX_FIX_CYCLES: usize = 500;
+/// Maximum simulated time to wait for the pod to be bound after applying a fix.
+const FIX_BIND_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The latest results.
+#[derive(Debug, Default)]
+pub(super) struct Analyses {
+    pub result: Option<Numbered<AnalysisResult>>,
+    pub comparison: Option<Numbered<BranchComparison>>,
+}
+
+impl Analyses {
+    pub fn find_fixes(
+        &mut self,
+        target: &Target,
+        query: FixQuery,
+        job: &JobHandle,
+    ) -> Result<Reply, CommandError> {
+        let report = query.run(&target.to_sandbox(), job)?;
+        // A canceled search still reports the fixes verified so far, but not an empty result.
+        if report.fixes.is_empty() && job.has_stopped() {
+            return Err(CommandError::Canceled);
+        }
+        Ok(Reply::Analyzed(store(&mut self.result, AnalysisResult::Fix(report))))
+    }
+
+    pub fn capacity(
+        &mut self,
+        target: &Target,
+        pod: NamespacedName,
+        may_preempt: bool,
+        job: &JobHandle,
+    ) -> Result<Reply, CommandError> {
+        let pod =
+            target.scheduler().objects().pods.get(&pod).cloned().ok_or(CommandError::PodNotFound(pod))?;
+        let report = CapacityQuery { pod, may_preempt, max_replicas: MAX_POD_COPIES }
+            .run(&target.to_sandbox(), job)?;
+        Ok(Reply::Analyzed(store(&mut self.result, AnalysisResult::Capacity(report))))
+    }
+
+    pub fn compare(&mut self, debugger: &Debugger, a: usize, b: usize) -> Result<Reply, CommandError> {
+        let last = debugger.position().n_branches.saturating_sub(1);
+        let comparison = debugger.compare_branches([a, b]).ok_or(CommandError::BranchesNotFound { last })?;
+        Ok(Reply::Compared { a, b, n_differences: store(&mut self.comparison, comparison).differences.len() })
+    }
+
+    /// Returns a fix from the latest result, and the pod that it is for.
+    pub fn fix(&self, index: usize) -> Result<(Fix, NamespacedName), CommandError> {
+        let Some(AnalysisResult::Fix(report)) = self.result.as_ref().map(|(_, result)| &**result) else {
+            return Err(CommandError::NoFixes);
+        };
+        let fix = report.fixes.get(index).ok_or(CommandError::FixNotFound { index })?;
+        Ok((fix.clone(), report.query.pod.clone()))
+    }
+}
+
+fn store<T>(latest: &mut Option<Numbered<T>>, result: T) -> Arc<T> {
+    let number = latest.as_ref().map_or(0, |(number, _)| *number) + 1;
+    Arc::clone(&latest.insert((number, Arc::new(result))).1)
+}
+
+/// Runs scheduling cycles, ignoring breakpoints, until `pod` is bound. Returns `false` if it remains pending.
+pub(super) fn run_until_bound(debugger: &mut Debugger, pod: &NamespacedName) -> bool {
+    let is_bound = |debugger: &Debugger| {
+        let pod = debugger.target().sandbox().and_then(|sandbox| sandbox.api().objects().pods.get(pod));
+        pod.is_some_and(|pod| pod.is_assigned())
+    };
+    let deadline = debugger.target().now() + FIX_BIND_TIMEOUT;
+    for _ in 0..MAX_FIX_CYCLES {
+        if is_bound(debugger) {
+            break;
+        }
+        let has_timer = debugger.target().next_timeout().is_some_and(|(at, _)| at <= deadline);
+        if !debugger.step_unchecked(Step::Cycle) {
+            if !has_timer {
+                break;
+            }
+            debugger.apply(Operation::NextTimeout);
+        }
+    }
+    is_bound(debugger)
+}

@@ -1,0 +1,564 @@
+//! The backend of a sandbox or a replay.
+
+mod analyses;
+mod navigation;
+mod playback;
+mod what_if;
+
+use std::sync::Arc;
+use std::sync::mpsc::TryRecvError;
+use std::time::Instant;
+
+use schedscope_api::{Duration, Str};
+use schedscope_apiserver::publish::{Publisher, Ticket};
+use schedscope_apiserver::watch_cache::WatchCache;
+use schedscope_cluster::metrics::plugin_latency::Latencies;
+use schedscope_debugger::branches::BranchComparison;
+use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
+use schedscope_debugger::inspect::{Inspected, Inspector};
+use schedscope_debugger::recorded::Ending;
+use schedscope_debugger::recorded::scan::Scan;
+use schedscope_debugger::restart::{Restart, RestartPoint};
+use schedscope_debugger::timeline::Timeline;
+use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
+use schedscope_recording::MarkKind;
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::meter::Meter;
+
+use self::analyses::Analyses;
+use self::playback::Playback;
+use self::what_if::WhatIf;
+use crate::backend::{Backend, Notices, Refresh};
+use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RecordTo, RunCommand, Speed};
+use crate::error::CommandError;
+use crate::recording::RecordingControl;
+use crate::reply::Reply;
+use crate::view::{
+    AnalysisResult, Notice, Numbered, RecorderView, ReplayView, RunState, SessionView, WhatIfView,
+};
+
+/// Minimum interval between views while the session runs, and the length of a time slice.
+pub(crate) const VIEW_INTERVAL: Duration = Duration::from_millis(33);
+/// Interval at which the results of the background scan are drained.
+const SCAN_INTERVAL: Duration = Duration::from_millis(40);
+/// Interval at which scan progress is published.
+const SCAN_VIEW_INTERVAL: Duration = Duration::from_millis(200);
+/// Interval at which a running what-if query is polled.
+const WHAT_IF_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Runs, pauses, steps and rewinds a sandbox or a replay.
+///
+/// To drive it without a thread or a clock, call [`Backend::command`] and [`tick`](Self::tick).
+#[derive(Debug)]
+pub struct SandboxBackend {
+    source: Str,
+    pub(crate) debugger: Debugger,
+    playback: Playback,
+    /// Whether the session was running at the end of the last poll. Time spent paused is not simulated.
+    was_running: bool,
+    notices: Notices,
+    recording: RecordingControl,
+    inspector: Inspector,
+    analyses: Analyses,
+    what_if: WhatIf,
+    job: JobHandle,
+    latencies: Option<Arc<Latencies>>,
+    /// Set while the recording is being scanned in the background.
+    scan: Option<Scan>,
+    /// Set while the sandbox is served as a Kubernetes API.
+    publisher: Option<Publisher>,
+    /// Number of controller events that have been logged.
+    n_logged: u64,
+}
+
+impl SandboxBackend {
+    /// Creates a paused backend for a sandbox.
+    pub fn new(sandbox: Sandbox) -> Self {
+        Self::with_debugger(Debugger::new(sandbox))
+    }
+
+    /// Like `new`, but also measures plugin latencies.
+    pub(crate) fn with_latencies(mut sandbox: Sandbox) -> Self {
+        let latencies = Latencies::new();
+        attach_meter(sandbox.scheduler_mut(), &latencies);
+        Self { latencies: Some(latencies), ..Self::new(sandbox) }
+    }
+
+    /// Creates a paused backend for a sandbox or a recording with its history.
+    pub fn with_debugger(mut debugger: Debugger) -> Self {
+        let mut notices = Notices::default();
+        if let Some(Ending::Truncated(reason) | Ending::Corrupt(reason)) = debugger.ending() {
+            notices.reply(&Reply::IncompleteRecording { reason: reason.clone() });
+        }
+        notices.reply(&navigation::arrival(&mut debugger).unwrap_or(Reply::Done));
+        Self {
+            source: Str::default(),
+            debugger,
+            playback: Playback::PAUSED,
+            was_running: false,
+            notices,
+            recording: RecordingControl::default(),
+            inspector: Inspector::default(),
+            analyses: Analyses::default(),
+            what_if: WhatIf::default(),
+            job: JobHandle::default(),
+            latencies: None,
+            scan: None,
+            publisher: None,
+            n_logged: 0,
+        }
+    }
+
+    /// Sets the name of the cluster in views.
+    pub fn set_source(&mut self, source: Str) {
+        self.source = source;
+    }
+
+    /// Sets the handle through which long-running jobs report progress and check for cancellation.
+    pub fn set_job(&mut self, job: &JobHandle) {
+        self.debugger.set_job(job.clone());
+        self.job = job.clone();
+    }
+
+    /// Enables starting and saving recordings.
+    pub fn set_recording_control(&mut self, recording: RecordingControl) {
+        if let Some(header) = &recording.header {
+            self.debugger.enable_fork_recording(header);
+        }
+        self.recording = recording;
+    }
+
+    pub(crate) fn set_scan(&mut self, scan: Scan) {
+        self.scan = Some(scan);
+    }
+
+    /// Returns the debugger.
+    pub const fn debugger(&self) -> &Debugger {
+        &self.debugger
+    }
+
+    /// Returns the sandbox or replay at the current position.
+    pub fn target(&self) -> &Target {
+        self.debugger.target()
+    }
+
+    /// Returns the current position in the history.
+    pub fn position(&self) -> Position {
+        self.debugger.position()
+    }
+
+    /// Returns the run state.
+    pub const fn run_state(&self) -> RunState {
+        self.playback.run_state
+    }
+
+    /// Returns the simulation speed.
+    pub const fn speed(&self) -> Speed {
+        self.playback.speed
+    }
+
+    /// Returns the latest notice.
+    pub const fn notice(&self) -> Option<&Notice> {
+        self.notices.latest()
+    }
+
+    /// Returns the latest comparison of two branches.
+    pub const fn comparison(&self) -> Option<&Numbered<BranchComparison>> {
+        self.analyses.comparison.as_ref()
+    }
+
+    /// Returns the result of the latest fix or capacity analysis.
+    pub const fn analysis(&self) -> Option<&Numbered<AnalysisResult>> {
+        self.analyses.result.as_ref()
+    }
+
+    /// Returns the latest what-if query with its progress or result.
+    pub fn what_if(&mut self) -> Option<Arc<WhatIfView>> {
+        self.what_if.poll()
+    }
+
+    /// Returns the result of the inspection query. It is not refreshed while the session runs.
+    pub fn inspected(&mut self) -> Option<Arc<Inspected>> {
+        let position = (!self.playback.is_running()).then(|| self.position());
+        self.inspector.view(self.debugger.target().scheduler(), position, &self.job)
+    }
+
+    /// Returns the timeline of the current branch.
+    pub fn timeline(&mut self) -> Arc<Timeline> {
+        self.debugger.timeline()
+    }
+
+    /// Reevaluates the watches.
+    pub fn update_watches(&mut self) {
+        self.debugger.update_watches();
+    }
+
+    /// Returns the breakpoints and watches.
+    pub fn debug_view(&self) -> Arc<DebugView> {
+        self.debugger.debug_view()
+    }
+
+    /// Returns the replay status, or `None` if no recording is being played.
+    pub fn replay_view(&self) -> Option<ReplayView> {
+        Some(ReplayView {
+            ending: self.debugger.ending()?.clone(),
+            percent_scanned: self.debugger.percent_scanned(),
+            divergence: self.debugger.divergence().cloned(),
+        })
+    }
+
+    /// Returns the status of the active recording, if any.
+    pub fn recorder_view(&self) -> Option<RecorderView> {
+        Some(self.recording.view(self.debugger.sandbox()?.input_log()?.status()?))
+    }
+
+    /// Ends the recording, if there is one.
+    pub fn finish_recording(&mut self, reason: &str) {
+        if let Some(sandbox) = self.debugger.sandbox_mut() {
+            sandbox.finish_recording(reason);
+        }
+    }
+
+    /// Advances a running simulation by `wall` of wall-clock time. Returns early once `is_over` returns
+    /// `true`, so if the machine cannot sustain the speed, simulated time advances as fast as possible.
+    pub fn tick(&mut self, wall: Duration, is_over: impl FnMut() -> bool) {
+        if self.playback.is_running() {
+            self.notices.reply(&self.playback.tick(&mut self.debugger, wall, is_over));
+            log_internal_errors(self.debugger.target_mut().scheduler_mut());
+        }
+    }
+
+    /// Drains the results of a background scan. Returns `Disconnected` once the scan has finished.
+    pub fn apply_scan_results(&mut self, scan: &Scan) -> TryRecvError {
+        let mut has_results = false;
+        let state = loop {
+            match scan.try_next() {
+                Ok(result) => self.debugger.apply_scan_result(result),
+                Err(state) => break state,
+            }
+            has_results = true;
+        };
+        // Retry a seek that found nothing in the part scanned so far.
+        if has_results
+            && let Some(to) = self.debugger.take_pending_seek()
+            && !self.playback.is_running()
+        {
+            match navigation::seek(&mut self.debugger, to) {
+                Reply::NotFoundYet { .. } => {}
+                Reply::Done => self.notices.reply(&Reply::Found { description: None }),
+                reply => self.notices.reply(&reply),
+            }
+        }
+        state
+    }
+
+    /// Starts publishing the sandbox to `cache`. The change feed must have been enabled from the start
+    /// ([`Sandbox::enable_change_feed`]), so that rewinding to a position reproduces the same state.
+    pub fn serve_api(&mut self, cache: Arc<WatchCache>) {
+        let n_restores = self.debugger.history().n_restores();
+        self.publisher =
+            self.debugger.sandbox().map(|sandbox| Publisher::new(cache, sandbox.api(), n_restores));
+        self.publish();
+    }
+
+    /// Brings the watch cache up to date.
+    pub fn publish(&mut self) {
+        let n_restores = self.debugger.history().n_restores();
+        if let Some(publisher) = &mut self.publisher
+            && let Some(sandbox) = self.debugger.sandbox_mut()
+        {
+            let feed = sandbox.drain_change_feed();
+            publisher.publish(sandbox, feed, n_restores);
+        }
+    }
+
+    /// Applies a write of an API client and responds to it.
+    fn serve_write(&mut self, ticket: &Ticket) {
+        if self.position().is_past() || self.debugger.is_mid_cycle() {
+            return ticket.reject(
+                "the sandbox is rewound; writes are rejected until the console returns to the latest position",
+            );
+        }
+        let request = ticket.request();
+        if ticket.is_dry_run() {
+            return ticket
+                .respond_dry_run(self.target().to_sandbox_without_controllers().execute_request(request));
+        }
+        let start = self.debugger.begin_move();
+        let result = self.debugger.apply(Operation::Request(Arc::clone(request)));
+        self.publish();
+        let (OperationResult::Responded(result), Some(publisher)) = (result, &self.publisher) else {
+            return ticket.reject("unexpected response from the sandbox");
+        };
+        let response = publisher.reply(request, result);
+        if self.debugger.check_breakpoints(start) {
+            self.notices.reply(&self.playback.pause_at_breakpoint(&self.debugger));
+        }
+        ticket.respond(response);
+    }
+
+    fn dispatch(&mut self, command: Command) -> Result<Reply, CommandError> {
+        match command {
+            Command::Run(command) => Ok(self.playback.execute(&mut self.debugger, &self.job, command)),
+            Command::Navigate(command) => {
+                let result = navigation::execute(&mut self.debugger, command);
+                if !matches!(result, Err(CommandError::NoSearch)) {
+                    self.playback.pause();
+                }
+                result
+            }
+            Command::Edit(edit) => self.edit(edit),
+            Command::Debug(command) => self.debug(command),
+            Command::Record(command) => self.record(command),
+            Command::Analyze(command) => self.analyze(command),
+            Command::LoadPreset(preset) => Ok(self.load_preset(&preset)),
+            Command::Live(_) => Err(CommandError::NotLive),
+            // The session handle executes these.
+            Command::CancelJob(_) | Command::Quit => Err(CommandError::Unsupported),
+        }
+    }
+
+    fn edit(&mut self, edit: Edit) -> Result<Reply, CommandError> {
+        let n_branches = self.position().n_branches;
+        let start = self.debugger.begin_move().filter(|_| self.playback.is_running());
+        self.debugger.validate_edit(&edit)?;
+        let OperationResult::Edited(result) = self.debugger.apply(Operation::Edit(edit)) else {
+            return Ok(Reply::Done);
+        };
+        if self.debugger.check_breakpoints(start) {
+            return Ok(self.playback.pause_at_breakpoint(&self.debugger));
+        }
+        let position = self.position();
+        let new_branch = (position.n_branches > n_branches).then_some(position.branch);
+        Ok(Reply::Edited { outcome: result?, new_branch })
+    }
+
+    fn debug(&mut self, command: DebugCommand) -> Result<Reply, CommandError> {
+        match command {
+            DebugCommand::RunTo(condition) => {
+                self.debugger.breakpoints_mut().run_to(Some(condition));
+                self.playback.start(&self.debugger, RunState::Running);
+                Ok(Reply::Done)
+            }
+            DebugCommand::RunBackTo(condition) => {
+                self.playback.pause();
+                let stop = self.debugger.back_to_condition(&condition).cloned();
+                Ok(stop.map_or(Reply::ConditionNeverTrue(condition), Reply::RewoundToCondition))
+            }
+            command => Ok(Reply::BreakpointsChanged(self.debugger.change_breakpoints(command)?)),
+        }
+    }
+
+    fn record(&mut self, command: RecordCommand) -> Result<Reply, CommandError> {
+        let sandbox = self.debugger.sandbox();
+        let is_truncated = sandbox.and_then(Sandbox::input_log).is_some_and(|log| !log.is_complete());
+        let lock_log = || sandbox.and_then(|sandbox| Some((sandbox.input_log()?, sandbox.scheduler())));
+        match command {
+            RecordCommand::Start(_) if self.recorder_view().is_some() => Err(CommandError::AlreadyRecording),
+            RecordCommand::Start(to) if is_truncated => self.record_restart(RestartPoint::Now, &to),
+            RecordCommand::Save(to) if is_truncated => self.record_restart(RestartPoint::LastMinutes, &to),
+            RecordCommand::Start(to) => {
+                let (mut log, _) = lock_log().ok_or(CommandError::ReplayNotRecordable)?;
+                self.recording.start(&mut log, &to)
+            }
+            RecordCommand::Save(to) => {
+                let (log, scheduler) = lock_log().ok_or(CommandError::ReplayNotRecordable)?;
+                self.recording.save(&log, scheduler, &to, &self.job)
+            }
+            RecordCommand::Stop => {
+                let (mut log, scheduler) = lock_log().ok_or(CommandError::NotRecording)?;
+                self.recording.stop(&mut log, scheduler)
+            }
+            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
+            RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
+        }
+    }
+
+    fn record_restart(&mut self, point: RestartPoint, to: &RecordTo) -> Result<Reply, CommandError> {
+        let restart = Restart::of_sandbox(&self.debugger, point, self.recording.header()?)?;
+        let started = |file| Reply::RecordingAfterRestart { file };
+        self.recording.record_restart(restart, &mut self.debugger, to, started)
+    }
+
+    fn mark(&mut self, kind: MarkKind, text: String) -> Reply {
+        self.debugger.mark(kind, &text);
+        Reply::Marked(kind, text)
+    }
+
+    fn analyze(&mut self, command: AnalysisCommand) -> Result<Reply, CommandError> {
+        let target = self.debugger.target();
+        match command {
+            AnalysisCommand::Compare(a, b) => return self.analyses.compare(&self.debugger, a, b),
+            AnalysisCommand::Fix(query) => return self.analyses.find_fixes(target, query, &self.job),
+            AnalysisCommand::Capacity { pod, may_preempt } => {
+                return self.analyses.capacity(target, pod, may_preempt, &self.job);
+            }
+            AnalysisCommand::TryFix(index) => return self.try_fix(index),
+            AnalysisCommand::ApplyWhatIf => {
+                return self.what_if.apply(&mut self.debugger, &mut self.playback);
+            }
+            AnalysisCommand::WhatIf(text) => {
+                self.what_if.start(target, &text)?;
+                self.playback.pause();
+            }
+            AnalysisCommand::DiscardWhatIf => self.what_if.discard(),
+            AnalysisCommand::Inspect(query) => self.inspector.set_query(query),
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Applies a fix and runs until its pod is bound. Forks first in a recording or at a past position.
+    fn try_fix(&mut self, index: usize) -> Result<Reply, CommandError> {
+        let (fix, pod) = self.analyses.fix(index)?;
+        if self.position().is_recorded || self.debugger.is_past() {
+            self.playback.pause();
+            self.debugger.fork();
+        }
+        self.edit(fix.edit())?;
+        let node = analyses::run_until_bound(&mut self.debugger, &pod).then(|| fix.node.clone());
+        Ok(Reply::FixApplied { branch: self.position().branch, title: fix.title(), pod, node })
+    }
+
+    fn load_preset(&mut self, preset: &Preset) -> Reply {
+        self.playback.pause();
+        self.debugger.reset(preset.initial());
+        if let Some(latencies) = &self.latencies {
+            attach_meter(self.debugger.target_mut().scheduler_mut(), latencies);
+        }
+        for operation in preset.operations.iter() {
+            self.debugger.apply(operation.clone());
+        }
+        Reply::Done
+    }
+
+    fn log_controller_events(&mut self) {
+        let Some(log) = self.debugger.target().sandbox().and_then(Sandbox::controllers) else { return };
+        for event in log.since(self.n_logged) {
+            let simulated_at = event.at.as_nanos();
+            if event.is_warning {
+                tracing::warn!(target: "sandbox", simulated_at, "{event}");
+            } else {
+                tracing::info!(target: "sandbox", simulated_at, "{event}");
+            }
+        }
+        // The total is lower after a rewind.
+        self.n_logged = log.n_events();
+    }
+}
+
+impl Backend for SandboxBackend {
+    type Command = Command;
+    /// A write of a client of the served API.
+    type Event = Ticket;
+    type View = SessionView;
+
+    fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
+        if !matches!(command, Command::Run(RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower))
+        {
+            self.debugger.breakpoints_mut().run_to(None);
+        }
+        let job = job_label(&command).map(|label| self.job.begin(label));
+        let reports_cancellation =
+            matches!(command, Command::Run(RunCommand::Advance(_)) | Command::Record(RecordCommand::Save(_)));
+        let mut result = self.dispatch(command);
+        if job.is_some_and(|job| job.is_canceled()) && !reports_cancellation {
+            result = Err(CommandError::Canceled);
+        }
+        log_internal_errors(self.debugger.target_mut().scheduler_mut());
+        let arrival = navigation::arrival(&mut self.debugger);
+        result.map(|reply| arrival.unwrap_or(reply))
+    }
+
+    fn notices(&mut self) -> &mut Notices {
+        &mut self.notices
+    }
+
+    fn handle_event(&mut self, ticket: Ticket) -> Refresh {
+        self.serve_write(&ticket);
+        Refresh::Now
+    }
+
+    fn poll(&mut self, elapsed: Duration, mut has_message: impl FnMut() -> bool) -> Refresh {
+        let start = Instant::now();
+        let wall = if self.was_running { elapsed } else { Duration::ZERO };
+        self.tick(wall, || has_message() || start.elapsed() >= VIEW_INTERVAL);
+        self.was_running = self.playback.is_running();
+        self.scan = self.scan.take().filter(|scan| self.apply_scan_results(scan) == TryRecvError::Empty);
+        self.publish();
+        self.log_controller_events();
+        match (self.was_running, &self.scan) {
+            (true, _) => Refresh::After(VIEW_INTERVAL),
+            (false, Some(_)) => Refresh::After(SCAN_VIEW_INTERVAL),
+            (false, None) => Refresh::Now,
+        }
+    }
+
+    fn next_poll(&self) -> Option<Duration> {
+        let scan = self.scan.is_some().then_some(SCAN_INTERVAL);
+        let what_if = self.what_if.is_running().then_some(WHAT_IF_INTERVAL);
+        [self.playback.next_tick(&self.debugger), scan, what_if].into_iter().flatten().min()
+    }
+
+    fn view(&mut self, n_processed: u64) -> SessionView {
+        self.update_watches();
+        let (timeline, inspected, what_if) = (self.timeline(), self.inspected(), self.what_if());
+        let target = self.target();
+        SessionView {
+            n_processed,
+            run_state: self.run_state(),
+            speed: self.speed(),
+            elapsed: target.elapsed(),
+            next_timeout: target.next_timeout().map(|(at, timer)| (at - target.now(), timer)),
+            position: self.position(),
+            timeline,
+            branches: self.debugger.branch_views(),
+            debug: self.debug_view(),
+            replay: self.replay_view().map(Arc::new),
+            recorder: self.recorder_view(),
+            controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
+            latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
+            inspected,
+            comparison: self.comparison().cloned(),
+            analysis: self.analysis().cloned(),
+            what_if,
+            notice: self.notice().cloned(),
+            ..SessionView::new(self.source.clone(), Arc::new(target.scheduler().view()))
+        }
+    }
+
+    fn preview(&self, last: &SessionView) -> Option<SessionView> {
+        let run_state = self.run_state();
+        (run_state != last.run_state).then(|| SessionView { run_state, ..last.clone() })
+    }
+}
+
+/// Makes `scheduler` report its plugin latencies to `latencies`.
+pub(crate) fn attach_meter(scheduler: &mut Scheduler, latencies: &Arc<Latencies>) {
+    let meter: Arc<dyn Meter> = Arc::<Latencies>::clone(latencies);
+    scheduler.measure(&meter);
+}
+
+pub(crate) fn log_internal_errors(scheduler: &mut Scheduler) {
+    for error in scheduler.take_internal_errors() {
+        tracing::warn!(target: "scheduler", "{error}");
+    }
+}
+
+/// Returns the progress label of a command that may take long, or `None` for other commands.
+fn job_label(command: &Command) -> Option<String> {
+    Some(match command {
+        Command::Navigate(command) => return navigation::job_label(command),
+        Command::Analyze(AnalysisCommand::Fix(query)) => format!("searching for fixes for {}", query.pod),
+        Command::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
+            format!("computing the capacity for {pod}")
+        }
+        Command::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
+        Command::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
+        Command::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
+        Command::Record(RecordCommand::Save(_)) => "saving".to_owned(),
+        _ => return None,
+    })
+}

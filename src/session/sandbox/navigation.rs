@@ -1,0 +1,128 @@
+//! Moves a debugger through its history: rewinding, seeking, searching and forking.
+
+use std::sync::Arc;
+
+use schedscope_api::time::human_duration;
+use schedscope_debugger::Debugger;
+use schedscope_debugger::search::{SeekResult, SeekTo};
+
+use crate::command::{BackTo, NavigateCommand};
+use crate::error::CommandError;
+use crate::reply::Reply;
+
+pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Result<Reply, CommandError> {
+    let last_search = |debugger: &Debugger| debugger.last_search().cloned().ok_or(CommandError::NoSearch);
+    match command {
+        NavigateCommand::Back(to) => Ok(back(debugger, to)),
+        NavigateCommand::ToEnd => Ok(if debugger.go_to_end() { Reply::Done } else { Reply::AtEnd }),
+        NavigateCommand::ToElapsed(elapsed) => {
+            debugger.go_to_time(debugger.target().start() + elapsed);
+            Ok(Reply::Done)
+        }
+        NavigateCommand::ToBranch(branch) => {
+            let last = debugger.position().n_branches.saturating_sub(1);
+            debugger
+                .go_to_branch(branch)
+                .then_some(Reply::Done)
+                .ok_or(CommandError::BranchNotFound { branch, last })
+        }
+        NavigateCommand::Seek(to) => Ok(seek(debugger, to)),
+        NavigateCommand::SearchNext => last_search(debugger).map(|query| seek(debugger, SeekTo::Next(query))),
+        NavigateCommand::SearchPrevious => {
+            last_search(debugger).map(|query| seek(debugger, SeekTo::Previous(query)))
+        }
+        NavigateCommand::Fork => fork(debugger),
+        NavigateCommand::ForkReplay if debugger.position().is_recorded => {
+            debugger.fork();
+            Ok(Reply::ForkedReplay { branch: debugger.position().branch })
+        }
+        NavigateCommand::ForkReplay => Err(CommandError::NotAReplay),
+    }
+}
+
+fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
+    let has_moved = match to {
+        BackTo::Phase => debugger.back_phase(),
+        BackTo::Cycle => debugger.back_cycle(),
+        BackTo::Start => debugger.back_to_start(),
+        BackTo::Change(kind, key) => {
+            let Some(cause) = debugger.back_to_change(kind, &key) else {
+                return Reply::NoEarlierChange(kind, key);
+            };
+            let (cycle, elapsed) =
+                (debugger.target().scheduler().counts().cycles, debugger.target().elapsed());
+            return Reply::AtChange { kind, key, cause, cycle, elapsed };
+        }
+    };
+    if has_moved { Reply::Done } else { Reply::AtStart }
+}
+
+pub(super) fn seek(debugger: &mut Debugger, to: SeekTo) -> Reply {
+    match debugger.seek(&to) {
+        SeekResult::Found(None) => Reply::Done,
+        SeekResult::Found(description) => Reply::Found { description },
+        SeekResult::NotFound => Reply::NotFound(to),
+        SeekResult::Pending(percent_scanned) => Reply::NotFoundYet { to, percent_scanned },
+    }
+}
+
+/// Forks the current position into a sandbox with the same cluster, queue and clock.
+fn fork(debugger: &mut Debugger) -> Result<Reply, CommandError> {
+    let position = debugger.position();
+    if !position.is_recorded && !debugger.is_past() {
+        return Err(CommandError::AtEndOfBranch(position.branch));
+    }
+    let is_from_live = debugger.is_on_live_branch();
+    debugger.fork();
+    let branch = debugger.position().branch;
+    Ok(if position.is_recorded && !debugger.is_live() {
+        Reply::ForkedReplay { branch }
+    } else if is_from_live {
+        Reply::ForkedLive { branch }
+    } else {
+        Reply::Branched { branch }
+    })
+}
+
+/// Reports the divergence or the marks at the current position, once per visit.
+pub(super) fn arrival(debugger: &mut Debugger) -> Option<Reply> {
+    let marks = debugger.take_unreported_marks()?;
+    match debugger.divergence() {
+        Some(divergence) => Some(Reply::Diverged(Arc::clone(divergence))),
+        None => (!marks.is_empty()).then_some(Reply::AtMarks(marks)),
+    }
+}
+
+/// Reports why the history cannot be played any further.
+pub(super) fn end_of_recording(debugger: &Debugger) -> Reply {
+    match debugger.divergence() {
+        Some(divergence) => Reply::Diverged(Arc::clone(divergence)),
+        None if debugger.is_live() => Reply::AtLiveCluster,
+        None => Reply::AtEndOfRecording(debugger.ending().cloned()),
+    }
+}
+
+/// Returns the progress label of a command that may take long.
+pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
+    Some(match command {
+        NavigateCommand::Back(BackTo::Phase) => "rewinding one phase".to_owned(),
+        NavigateCommand::Back(BackTo::Cycle) => "rewinding one cycle".to_owned(),
+        NavigateCommand::Back(BackTo::Start) => "rewinding to the start".to_owned(),
+        NavigateCommand::Back(BackTo::Change(kind, key)) => {
+            format!("rewinding to the last change of {} {key}", kind.as_str().to_lowercase())
+        }
+        NavigateCommand::ToEnd => "seeking to the end".to_owned(),
+        NavigateCommand::ToElapsed(elapsed) => format!("going to {}", human_duration(*elapsed)),
+        NavigateCommand::ToBranch(branch) => format!("going to branch {branch}"),
+        NavigateCommand::Seek(SeekTo::Marker(name)) => format!("going to {name}"),
+        NavigateCommand::Seek(SeekTo::Percent(percent)) => format!("going to {percent} %"),
+        NavigateCommand::Seek(SeekTo::Position(_)) => "seeking".to_owned(),
+        NavigateCommand::Seek(SeekTo::Next(_)) | NavigateCommand::SearchNext => {
+            "searching forward".to_owned()
+        }
+        NavigateCommand::Seek(SeekTo::Previous(_)) | NavigateCommand::SearchPrevious => {
+            "searching backward".to_owned()
+        }
+        NavigateCommand::Fork | NavigateCommand::ForkReplay => return None,
+    })
+}

@@ -1,0 +1,239 @@
+//! Runs, pauses and steps a debugger, and paces simulated time against the wall clock.
+//!
+//! This module reads no clock. The caller passes in the elapsed wall-clock time.
+
+use schedscope_api::{Duration, Time};
+use schedscope_debugger::{Debugger, Operation, Step, StepOutcome};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::job::JobHandle;
+
+use super::navigation;
+use crate::command::{Advance, RunCommand, Speed};
+use crate::reply::Reply;
+use crate::view::RunState;
+
+/// Simulated time between scheduling cycles while running, so that the user can follow them.
+const CYCLE_INTERVAL: Duration = Duration::from_millis(100);
+/// Minimum interval between two ticks at a limited speed.
+const MIN_TICK_INTERVAL: Duration = Duration::from_millis(16);
+
+/// The run state and speed of a simulation.
+#[derive(Debug)]
+pub(super) struct Playback {
+    pub run_state: RunState,
+    pub speed: Speed,
+    /// Earliest start of the next scheduling cycle while running.
+    next_cycle_at: Time,
+    /// Number of outcomes when the run to an outcome started.
+    outcomes_at_start: u64,
+    /// Simulated time that has elapsed while playing the history but has not been consumed by operations yet.
+    credit: Duration,
+}
+
+impl Playback {
+    pub const PAUSED: Self = Self {
+        run_state: RunState::Paused,
+        speed: Speed::Times(1),
+        next_cycle_at: Time::ZERO,
+        outcomes_at_start: 0,
+        credit: Duration::ZERO,
+    };
+
+    pub fn execute(&mut self, debugger: &mut Debugger, job: &JobHandle, command: RunCommand) -> Reply {
+        match command {
+            RunCommand::StepPhase => return self.step(debugger, Step::Phase),
+            RunCommand::StepPlacement => return self.step(debugger, Step::Placement),
+            RunCommand::StepCycle => return self.step(debugger, Step::Cycle),
+            RunCommand::Advance(advance) => return self.advance(debugger, job, advance),
+            RunCommand::ToOutcome => self.start(debugger, RunState::RunningToOutcome),
+            RunCommand::Continue => self.start(debugger, RunState::Running),
+            RunCommand::Pause => self.pause(),
+            RunCommand::SetSpeed(speed) => self.speed = speed,
+            RunCommand::Faster => self.speed = self.speed.faster(),
+            RunCommand::Slower => self.speed = self.speed.slower(),
+        }
+        Reply::Done
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.run_state != RunState::Paused
+    }
+
+    pub fn start(&mut self, debugger: &Debugger, run_state: RunState) {
+        self.run_state = run_state;
+        self.next_cycle_at = debugger.target().now();
+        self.outcomes_at_start = debugger.target().scheduler().n_outcomes();
+        self.credit = Duration::ZERO;
+    }
+
+    pub const fn pause(&mut self) {
+        self.run_state = RunState::Paused;
+    }
+
+    /// Pauses at the breakpoint that the debugger has just hit.
+    pub fn pause_at_breakpoint(&mut self, debugger: &Debugger) -> Reply {
+        self.pause();
+        debugger.stop().cloned().map_or(Reply::Done, Reply::Stopped)
+    }
+
+    fn step(&mut self, debugger: &mut Debugger, step: Step) -> Reply {
+        self.pause();
+        match debugger.step(step) {
+            StepOutcome::Moved => Reply::Done,
+            StepOutcome::Stopped => self.pause_at_breakpoint(debugger),
+            StepOutcome::Idle if debugger.is_at_end_of_recording() => navigation::end_of_recording(debugger),
+            StepOutcome::Idle => Reply::NothingToSchedule {
+                next_timer: debugger.target().next_timeout().map(|(_, timer)| timer),
+            },
+        }
+    }
+
+    fn advance(&mut self, debugger: &mut Debugger, job: &JobHandle, advance: Advance) -> Reply {
+        self.pause();
+        if debugger.is_at_end_of_recording() {
+            return navigation::end_of_recording(debugger);
+        }
+        let from = debugger.target().now();
+        let to = match (advance, debugger.target().next_timeout()) {
+            (Advance::By(by), _) => from + by,
+            (Advance::ToNextTimeout, Some((at, _))) => at,
+            (Advance::ToNextTimeout, None) => return Reply::NoTimers,
+        };
+        debugger.clear_stop();
+        if debugger.is_past() {
+            debugger.go_to_time(to);
+        } else if debugger.advance_to(to, |_| true) {
+            return self.pause_at_breakpoint(debugger);
+        }
+        Reply::TimeAdvanced { by: debugger.target().now() - from, is_interrupted: job.has_stopped() }
+    }
+
+    /// Returns the ratio of simulated to wall-clock time, or `None` to run as fast as possible. Running to an
+    /// outcome or a condition ignores the speed setting.
+    fn rate(&self, debugger: &Debugger) -> Option<u32> {
+        match (self.run_state, self.speed) {
+            (RunState::Running, Speed::Times(n)) if !debugger.breakpoints().is_running_to() => Some(n),
+            _ => None,
+        }
+    }
+
+    /// Returns the wall-clock time until the next tick is due, or `None` if paused.
+    pub fn next_tick(&self, debugger: &Debugger) -> Option<Duration> {
+        let interval = |rate: u32| (CYCLE_INTERVAL / rate.max(1)).max(MIN_TICK_INTERVAL);
+        self.is_running().then(|| self.rate(debugger).map_or(Duration::ZERO, interval))
+    }
+
+    /// Advances a running simulation by `wall` of wall-clock time, or until `is_over` returns `true`.
+    pub fn tick(&mut self, debugger: &mut Debugger, wall: Duration, is_over: impl FnMut() -> bool) -> Reply {
+        if !self.is_running() {
+            return Reply::Done;
+        }
+        let budget = self.rate(debugger).map(|rate| wall.saturating_mul(rate));
+        if debugger.is_past() || debugger.is_at_end_of_recording() {
+            return self.play_history(debugger, budget, is_over);
+        }
+        match budget {
+            Some(budget) => self.run_for(debugger, budget, is_over),
+            None => self.run_at_max_speed(debugger, is_over),
+        }
+    }
+
+    fn run_for(
+        &mut self,
+        debugger: &mut Debugger,
+        span: Duration,
+        mut is_over: impl FnMut() -> bool,
+    ) -> Reply {
+        let end = debugger.target().now() + span;
+        while !is_over() {
+            let now = debugger.target().now();
+            let is_stopped = if debugger.target().scheduler().can_schedule() && self.next_cycle_at <= now {
+                self.next_cycle_at = now + CYCLE_INTERVAL;
+                debugger.apply_checked(Operation::StepCycle)
+            } else if now < end {
+                let to = if self.next_cycle_at > now { end.min(self.next_cycle_at) } else { end };
+                debugger.advance_to(to, |target| !target.scheduler().can_schedule() && !is_over())
+            } else {
+                break;
+            };
+            if is_stopped {
+                return self.pause_at_breakpoint(debugger);
+            }
+        }
+        Reply::Done
+    }
+
+    fn run_at_max_speed(&mut self, debugger: &mut Debugger, mut is_over: impl FnMut() -> bool) -> Reply {
+        while self.is_running() && !is_over() {
+            let is_stopped = match debugger.step(Step::Cycle) {
+                StepOutcome::Moved => false,
+                StepOutcome::Stopped => true,
+                StepOutcome::Idle if debugger.target().sandbox().is_some_and(Sandbox::is_settled) => {
+                    if self.advance_toward_flush(debugger) {
+                        continue;
+                    }
+                    self.pause();
+                    debugger.breakpoints_mut().run_to(None);
+                    return Reply::Idle;
+                }
+                StepOutcome::Idle if debugger.target().next_timeout().is_none() => break,
+                StepOutcome::Idle => debugger.apply_checked(Operation::NextTimeout),
+            };
+            if is_stopped {
+                return self.pause_at_breakpoint(debugger);
+            }
+            self.pause_at_outcome(debugger);
+        }
+        Reply::Done
+    }
+
+    /// Advances to the next timeout when running to an outcome, so that the flush of unschedulable pods can
+    /// produce one. Returns whether a pod can then be scheduled.
+    fn advance_toward_flush(&self, debugger: &mut Debugger) -> bool {
+        self.run_state == RunState::RunningToOutcome
+            && debugger.target().next_timeout().is_some()
+            && !debugger.apply_checked(Operation::NextTimeout)
+            && debugger.target().scheduler().can_schedule()
+    }
+
+    /// Plays the existing history for `budget` of simulated time, or as fast as possible if it is `None`.
+    fn play_history(
+        &mut self,
+        debugger: &mut Debugger,
+        budget: Option<Duration>,
+        mut is_over: impl FnMut() -> bool,
+    ) -> Reply {
+        self.credit = self.credit.saturating_add(budget.unwrap_or_default());
+        let mut reply = Reply::Done;
+        while self.is_running() && !is_over() {
+            let Some(entry) = debugger.next_entry() else { break };
+            if budget.is_some() {
+                let gap = entry.summary.at - debugger.target().now();
+                // A scheduling cycle takes a minimum time, even if it was recorded as instantaneous.
+                let duration = if entry.op.is_step() { gap.max(CYCLE_INTERVAL) } else { gap };
+                let Some(credit) = self.credit.checked_sub(duration) else { break };
+                self.credit = credit;
+            }
+            match debugger.step(Step::Operation) {
+                StepOutcome::Idle => break,
+                StepOutcome::Stopped => reply = self.pause_at_breakpoint(debugger),
+                StepOutcome::Moved => reply = navigation::arrival(debugger).unwrap_or(reply),
+            }
+            self.pause_at_outcome(debugger);
+        }
+        self.next_cycle_at = debugger.target().now();
+        if self.is_running() && debugger.is_at_end_of_recording() {
+            self.pause();
+            return navigation::end_of_recording(debugger);
+        }
+        reply
+    }
+
+    fn pause_at_outcome(&mut self, debugger: &Debugger) {
+        if self.run_state == RunState::RunningToOutcome
+            && debugger.target().scheduler().n_outcomes() > self.outcomes_at_start
+        {
+            self.pause();
+        }
+    }
+}

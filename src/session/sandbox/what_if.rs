@@ -1,0 +1,98 @@
+//! What-if queries, which run on a copy in a background thread and can be applied as a new branch.
+
+use std::sync::Arc;
+use std::thread::JoinHandle;
+
+use schedscope_analysis::whatif::{WhatIfQuery, WhatIfReport};
+use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
+use schedscope_recording::files;
+use schedscope_sandbox::edit::parse::{ReadError, parse};
+use schedscope_sandbox::job::JobHandle;
+
+use super::playback::Playback;
+use crate::error::CommandError;
+use crate::reply::Reply;
+use crate::view::{WhatIfStatus, WhatIfView};
+
+/// The latest what-if query. Dropping it cancels the query.
+#[derive(Debug, Default)]
+pub(super) struct WhatIf {
+    n_queries: u64,
+    job: JobHandle,
+    thread: Option<JoinHandle<Result<WhatIfReport, AnalysisError>>>,
+    view: Option<Arc<WhatIfView>>,
+}
+
+impl WhatIf {
+    /// Parses `text` as a list of edits and starts a query for them.
+    pub fn start(&mut self, target: &Target, text: &str) -> Result<(), CommandError> {
+        let arguments: Vec<&str> = text.split_whitespace().collect();
+        let edits = parse(&arguments, &read_file)?;
+        if edits.is_empty() {
+            return Err(CommandError::EmptyWhatIf);
+        }
+        let (target, job) = (target.clone(), JobHandle::default());
+        let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
+            let job = job.clone();
+            move || WhatIfQuery { edits }.run(&target.to_sandbox(), &job)
+        });
+        let thread = Some(thread.map_err(CommandError::WhatIfThread)?);
+        let number = self.n_queries + 1;
+        let view = WhatIfView { number, text: arguments.join(" "), status: WhatIfStatus::Running(0) };
+        *self = Self { n_queries: number, job, thread, view: Some(Arc::new(view)) };
+        Ok(())
+    }
+
+    pub const fn is_running(&self) -> bool {
+        self.thread.is_some()
+    }
+
+    /// Returns the query with its current progress or result.
+    pub fn poll(&mut self) -> Option<Arc<WhatIfView>> {
+        let view = self.view.as_mut()?;
+        let status = match self.thread.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
+            Some(Ok(Ok(report))) => WhatIfStatus::Finished(Arc::new(report)),
+            Some(Ok(Err(error))) => WhatIfStatus::Failed(error.to_string()),
+            Some(Err(_panic)) => WhatIfStatus::Failed("the simulation ended without a result".to_owned()),
+            None if self.thread.is_some() => WhatIfStatus::Running(self.job.done()),
+            None => return Some(Arc::clone(view)),
+        };
+        if status != view.status {
+            Arc::make_mut(view).status = status;
+        }
+        Some(Arc::clone(view))
+    }
+
+    /// Applies the edits of the finished query in a new branch, and pauses.
+    pub fn apply(&mut self, debugger: &mut Debugger, playback: &mut Playback) -> Result<Reply, CommandError> {
+        let view = self.view.clone().ok_or(CommandError::NoWhatIf)?;
+        let WhatIfStatus::Finished(report) = &view.status else { return Err(CommandError::WhatIfUnfinished) };
+        playback.pause();
+        debugger.begin_branch();
+        for edit in report.edits.iter() {
+            if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit.clone())) {
+                result?;
+            }
+        }
+        self.discard();
+        Ok(Reply::WhatIfApplied { query: view.text.clone(), branch: debugger.position().branch })
+    }
+
+    /// Discards the query, canceling it if it is still running.
+    pub fn discard(&mut self) {
+        self.job.cancel_all();
+        self.thread = None;
+        self.view = None;
+    }
+}
+
+impl Drop for WhatIf {
+    fn drop(&mut self) {
+        self.job.cancel_all();
+    }
+}
+
+fn read_file(name: &str) -> Result<String, ReadError> {
+    files::read_regular_text(name.as_ref()).map_err(|error| format!("{name}: {error}").into())
+}

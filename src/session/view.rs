@@ -1,0 +1,205 @@
+//! The snapshots that a session publishes.
+
+use std::sync::Arc;
+
+use schedscope_analysis::capacity::CapacityReport;
+use schedscope_analysis::fix::FixReport;
+use schedscope_analysis::whatif::WhatIfReport;
+use schedscope_api::{Duration, Str};
+use schedscope_cluster::metrics::plugin_latency::LatencyView;
+use schedscope_cluster::view::LiveView;
+use schedscope_debugger::Position;
+use schedscope_debugger::branches::{BranchComparison, BranchView};
+use schedscope_debugger::breakpoints::DebugView;
+use schedscope_debugger::inspect::Inspected;
+use schedscope_debugger::recorded::Ending;
+use schedscope_debugger::timeline::Timeline;
+use schedscope_recording::Divergence;
+use schedscope_recording::recorder::RecorderStats;
+use schedscope_sandbox::controllers::manager::ControllersView;
+use schedscope_scheduler::view::View;
+
+use crate::command::Speed;
+
+/// A result with its sequence number, starting at 1, by which the UI recognizes a new result.
+pub type Numbered<T> = (u64, Arc<T>);
+
+/// A snapshot of a session.
+#[derive(Clone, Debug)]
+pub struct SessionView {
+    /// Name of the cluster, such as `sample`, the name of the first file or the kubeconfig context.
+    pub source: Str,
+    /// Number of sent commands that have been executed.
+    pub n_processed: u64,
+    /// Whether the session is running or paused.
+    pub run_state: RunState,
+    /// The simulation speed.
+    pub speed: Speed,
+    /// Simulated time since the start.
+    pub elapsed: Duration,
+    /// Time until the next timer, and its description.
+    pub next_timeout: Option<(Duration, Str)>,
+    /// A snapshot of the scheduler.
+    pub scheduler: Arc<View>,
+    /// The current position in the history.
+    pub position: Position,
+    /// The timeline with its markers.
+    pub timeline: Arc<Timeline>,
+    /// The branches in order of creation; empty while there is only one.
+    pub branches: Arc<[BranchView]>,
+    /// Breakpoints and watches.
+    pub debug: Arc<DebugView>,
+    /// The live cluster, if this is a live session.
+    pub live: Option<Arc<LiveView>>,
+    /// Set if a live session shows a past position or a fork instead of the current cluster.
+    pub fork_view: Option<ForkView>,
+    /// Set while a recording is being replayed.
+    pub replay: Option<Arc<ReplayView>>,
+    /// Set while the session is being recorded.
+    pub recorder: Option<RecorderView>,
+    /// Set if simulated controllers are running.
+    pub controllers: Option<Arc<ControllersView>>,
+    /// Plugin latencies so far, if they are measured.
+    pub latency: Option<Arc<LatencyView>>,
+    /// The result of the latest inspection.
+    pub inspected: Option<Arc<Inspected>>,
+    /// The latest branch comparison.
+    pub comparison: Option<Numbered<BranchComparison>>,
+    /// The result of the latest fix or capacity analysis.
+    pub analysis: Option<Numbered<AnalysisResult>>,
+    /// The current what-if query, if any.
+    pub what_if: Option<Arc<WhatIfView>>,
+    /// The latest notice.
+    pub notice: Option<Notice>,
+    /// The panic message, if the session thread panicked. The UI displays it.
+    pub failure: Option<Str>,
+}
+
+impl SessionView {
+    /// Creates the view of a paused session that has no history.
+    pub fn new(source: Str, scheduler: Arc<View>) -> Self {
+        Self {
+            source,
+            n_processed: 0,
+            run_state: RunState::Paused,
+            speed: Speed::Times(1),
+            elapsed: Duration::ZERO,
+            next_timeout: None,
+            scheduler,
+            position: Position::default(),
+            timeline: Arc::default(),
+            branches: Arc::default(),
+            debug: Arc::default(),
+            live: None,
+            fork_view: None,
+            replay: None,
+            recorder: None,
+            controllers: None,
+            latency: None,
+            inspected: None,
+            comparison: None,
+            analysis: None,
+            what_if: None,
+            notice: None,
+            failure: None,
+        }
+    }
+}
+
+/// The run state of a session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunState {
+    /// Paused; only explicit steps are run.
+    Paused,
+    /// Time advances and scheduling cycles run.
+    Running,
+    /// Running until the next pod is bound or rejected.
+    RunningToOutcome,
+}
+
+/// The severity of a notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NoticeLevel {
+    /// An informational message.
+    Info,
+    /// Something unexpected happened.
+    Warning,
+    /// A command failed.
+    Error,
+}
+
+/// A one-line message about the result of a command or an event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Notice {
+    /// Sequence number, starting at 1, with which the UI tracks the notices that it has shown.
+    pub number: u64,
+    /// The severity.
+    pub level: NoticeLevel,
+    /// The message.
+    pub text: String,
+}
+
+/// What a live session shows instead of the current cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ForkView {
+    /// A past position, which can be inspected and forked.
+    Past {
+        /// How far the live cluster is ahead of this position.
+        ahead: Duration,
+    },
+    /// A sandbox forked from the cluster.
+    Fork,
+}
+
+/// The status of a recording in progress.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecorderView {
+    /// Name of the file.
+    pub file: Str,
+    /// Statistics so far.
+    pub stats: RecorderStats,
+    /// The error that stopped the recording, if any.
+    pub failure: Option<Str>,
+}
+
+/// The status of a replay.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplayView {
+    /// How the recording ends.
+    pub ending: Ending,
+    /// Percentage of the recording that has been scanned.
+    pub percent_scanned: u8,
+    /// The divergence from the recording, if the replay diverged at this position.
+    pub divergence: Option<Arc<Divergence>>,
+}
+
+/// The result of a fix or capacity analysis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AnalysisResult {
+    /// The fixes that were found, if any.
+    Fix(FixReport),
+    /// The number of copies that fit.
+    Capacity(CapacityReport),
+}
+
+/// A what-if query with its progress or result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WhatIfView {
+    /// Sequence number of the query, starting at 1.
+    pub number: u64,
+    /// The query text.
+    pub text: String,
+    /// Progress or result.
+    pub status: WhatIfStatus,
+}
+
+/// The state of a what-if query.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WhatIfStatus {
+    /// Running, with the number of scheduling cycles so far.
+    Running(usize),
+    /// Finished, with the result.
+    Finished(Arc<WhatIfReport>),
+    /// Failed, with the error message.
+    Failed(String),
+}
