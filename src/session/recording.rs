@@ -8,7 +8,7 @@ use schedscope_debugger::restart::{Restart, RestartError, RestartOutcome};
 use schedscope_recording::recorder::{
     InputLog, LogTruncated, Recorder, RecorderError, RecorderOptions, RecorderStatus, remove_partial_file,
 };
-use schedscope_recording::{Compression, Header, Slim};
+use schedscope_recording::{Compression, Header, Masking};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 
@@ -27,7 +27,7 @@ pub(crate) const RECORDING_STOPPED: &str = "recording was stopped";
 pub struct RecordingControl {
     /// The header of new recordings.
     pub(crate) header: Option<Header>,
-    slim: Slim,
+    masking: Masking,
     is_redacted: bool,
     /// The name of the latest recording.
     pub(crate) file: Str,
@@ -37,8 +37,13 @@ pub struct RecordingControl {
 
 impl RecordingControl {
     /// Creates the recording control. `file` is set if the session is recorded from the start.
-    pub fn new(header: Header, slim: Slim, file: Option<&Path>) -> Self {
-        Self { header: Some(header), slim, file: file.map(file_name).unwrap_or_default(), ..Self::default() }
+    pub fn new(header: Header, masking: Masking, file: Option<&Path>) -> Self {
+        Self {
+            header: Some(header),
+            masking,
+            file: file.map(file_name).unwrap_or_default(),
+            ..Self::default()
+        }
     }
 
     /// Sets whether names must be redacted. If so, recordings cannot be started mid-session, because they
@@ -51,8 +56,8 @@ impl RecordingControl {
 
     /// Returns a recording control with the same settings and no recording.
     pub(crate) fn clone_settings(&self) -> Self {
-        let (header, slim) = (self.header.clone(), self.slim.clone());
-        Self { header, slim, is_redacted: self.is_redacted, ..Self::default() }
+        let (header, masking) = (self.header.clone(), self.masking.clone());
+        Self { header, masking, is_redacted: self.is_redacted, ..Self::default() }
     }
 
     pub(crate) fn header(&self) -> Result<&Header, CommandError> {
@@ -157,7 +162,7 @@ impl RecordingControl {
         };
         let options = RecorderOptions {
             compression: Compression::of_name(&path.to_string_lossy()),
-            slim: self.slim.clone(),
+            masking: self.masking.clone(),
             ..RecorderOptions::default()
         };
         let (recorder, output) = Recorder::create(&path, header, options)?;

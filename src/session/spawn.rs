@@ -10,7 +10,7 @@ use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::recorded::scan::{Scan, ScanError};
-use schedscope_recording::{HeaderError, Slim};
+use schedscope_recording::{HeaderError, Masking};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -89,7 +89,7 @@ pub fn spawn_replay(
     })?;
     let mut backend = SandboxBackend::with_debugger(debugger);
     backend.set_scan(scan);
-    let recording = RecordingControl::new(recorded.header.clone(), Slim::default(), None);
+    let recording = RecordingControl::new(recorded.header.clone(), Masking::default(), None);
     Ok(spawn(backend, source, Some(recording))?.0)
 }
 
