@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use schedscope_api::objects::ResourceClaim;
 use schedscope_api::{Duration, NamespacedName, Rng};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{apply, drain, events, node, node_of, pod, pod_of, sandbox};
 
 const CLASS: &str = "apiVersion: resource.k8s.io/v1\nkind: DeviceClass\nmetadata: {name: gpu}\nspec: {selectors: \
@@ -33,18 +33,18 @@ fn pod_with(name: &str, claim: &str) -> String {
     pod(name, "1", "", &format!(", resourceClaims: [{{name: r, resourceClaimName: {claim}}}]"))
 }
 
-fn claim_of(simulator: &Simulator, name: &str) -> ResourceClaim {
+fn claim_of(simulator: &Sandbox, name: &str) -> ResourceClaim {
     let key = NamespacedName::new("default", name);
     (**simulator.api().objects().resource_claims.get(&key).unwrap()).clone()
 }
 
-fn devices_of(simulator: &Simulator, name: &str) -> Vec<String> {
+fn devices_of(simulator: &Sandbox, name: &str) -> Vec<String> {
     let allocation = claim_of(simulator, name).status.allocation.into_iter();
     let results = allocation.flat_map(|allocation| allocation.devices.results);
     results.map(|result| format!("{}/{}", result.pool, result.device)).collect()
 }
 
-fn users_of(simulator: &Simulator, name: &str) -> Vec<String> {
+fn users_of(simulator: &Sandbox, name: &str) -> Vec<String> {
     let users = claim_of(simulator, name).status.reserved_for.into_iter();
     users.map(|user| user.name.to_string()).collect()
 }
@@ -142,7 +142,7 @@ const BINDING: &str =
     "{name: g0, bindingConditions: [example.com/ready], bindingFailureConditions: [example.com/broken]}";
 
 /// Updates the claim with a device condition, as the driver does.
-fn reported(simulator: &mut Simulator, condition: &str) {
+fn reported(simulator: &mut Sandbox, condition: &str) {
     let mut claim = claim_of(simulator, "c");
     let status = serde_saphyr::from_str(&format!(
         "{{driver: gpu.example.com, pool: a, device: g0, conditions: [{condition}]}}"
@@ -154,7 +154,7 @@ fn reported(simulator: &mut Simulator, condition: &str) {
     apply(simulator, &text.to_string());
 }
 
-fn waiting() -> Simulator {
+fn waiting() -> Sandbox {
     let manifest = node("a", "4") + CLASS + &slice("a", BINDING);
     let mut simulator = sandbox(&(manifest + &claim("c", 1) + &pod_with("p", "c")));
     drain(&mut simulator);
@@ -200,7 +200,7 @@ fn the_wait_for_devices_ends_after_ten_minutes() {
 }
 
 /// Returns the devices that are allocated to more than one claim.
-fn held_twice(simulator: &Simulator) -> Vec<String> {
+fn held_twice(simulator: &Sandbox) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let claims = simulator.api().objects().resource_claims.values();
     let results = claims.flat_map(|claim| &claim.status.allocation).flat_map(|found| &found.devices.results);
@@ -262,7 +262,7 @@ fn binding_reports_pending_devices_and_its_deadline() {
     let view = simulator.scheduler().view();
     let wait = &view.binding[0].waits[0];
     assert_eq!(wait.plugin, "DynamicResources");
-    assert_eq!(wait.what, ["device gpu.example.com/a/g0 to become example.com/ready"]);
+    assert_eq!(wait.operations, ["device gpu.example.com/a/g0 to become example.com/ready"]);
     // bindingTimeout is 600 s by default, and the plugin polls every five seconds.
     let left = |at: Option<schedscope_api::Time>| at.map(|at| at.saturating_since(view.now));
     assert_eq!(left(wait.until), Some(Duration::from_secs(600)));
@@ -270,14 +270,14 @@ fn binding_reports_pending_devices_and_its_deadline() {
 }
 
 #[test]
-fn cell_explains_why_each_device_does_not_match_the_claim() {
+fn result_explains_why_each_device_does_not_match_the_claim() {
     let devices = "{name: g0, attributes: {model: {string: big}}}, {name: g1, attributes: {model: {string: small}}}, \
                    {name: g2, attributes: {model: {string: big}}, taints: [{key: broken, value: 'yes', effect: \
                    NoSchedule}]}, {name: g3}";
     let selector =
         "selectors: [{cel: {expression: 'device.attributes[\"gpu.example.com\"].model == \"big\"'}}], ";
-    let wanting = claim("wanting", 1).replace("count:", &format!("{selector}count:"));
-    let manifest = node("a", "4") + CLASS + &slice("a", devices) + &claim("first", 1) + &wanting;
+    let pending = claim("wanting", 1).replace("count:", &format!("{selector}count:"));
+    let manifest = node("a", "4") + CLASS + &slice("a", devices) + &claim("first", 1) + &pending;
     let mut simulator = sandbox(&(manifest + &pod_with("p1", "first") + &pod_with("p2", "wanting")));
     assert!(simulator.step_cycle() && simulator.step_cycle());
     let view = simulator.scheduler().view();

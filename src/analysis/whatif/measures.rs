@@ -11,8 +11,26 @@ use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names;
 
-/// Utilization, in thousandths, at which a resource counts as exhausted.
-const EXHAUSTED_THRESHOLD: u64 = 950;
+use crate::explain::{ResourceUse, main_uses, resource_uses, stranded};
+
+/// Summary statistics of a simulation or a recording.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Totals {
+    /// Number of pods bound to a node.
+    pub placed: usize,
+    /// Number of pending pods.
+    pub pending: usize,
+    /// Number of preempted pods.
+    pub preempted: usize,
+    /// Total and failed scheduling cycles.
+    pub attempts: (u64, u64),
+    /// Time that pods waited to be scheduled.
+    pub waits: Waits,
+    /// Node metrics at the end of the run.
+    pub measures: Measures,
+    /// Elapsed simulated time.
+    pub simulated: Duration,
+}
 
 /// Utilization of one resource across the nodes that provide it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +66,7 @@ pub struct Waits {
 
 impl Waits {
     /// Computes the percentiles of `waits`.
-    pub fn of(mut waits: Vec<Duration>) -> Self {
+    pub fn new(mut waits: Vec<Duration>) -> Self {
         waits.sort_unstable();
         let at = |percent: usize| {
             let rank = (waits.len() * percent).div_ceil(100).saturating_sub(1);
@@ -92,28 +110,29 @@ impl Measures {
     }
 }
 
-fn whole(number: i64) -> u64 {
+fn non_negative(number: i64) -> u64 {
     u64::try_from(number).unwrap_or(0)
 }
 
-fn share(requested: u64, allocatable: u64) -> u64 {
-    requested.saturating_mul(1_000).checked_div(allocatable).unwrap_or(0)
-}
-
-/// Returns a node's `(resource, requested, allocatable)` for CPU, memory, pods and then its extended
-/// resources.
-fn uses(node: &NodeInfo) -> Vec<(Str, u64, u64)> {
-    let (used, there) = (node.requested(), node.allocatable());
-    let mut uses = vec![
-        (Str::from(names::CPU), whole(used.milli_cpu), whole(there.milli_cpu)),
-        (Str::from(names::MEMORY), whole(used.memory), whole(there.memory)),
-        (Str::from(names::PODS), node.pods().len() as u64, whole(there.allowed_pod_number)),
-    ];
-    uses.extend(there.scalar_resources.iter().filter(|(_, amount)| **amount > 0).map(|(name, amount)| {
-        let used = used.scalar_resources.get(name).copied().unwrap_or_default();
-        (Str::from(name.to_string()), whole(used), whole(*amount))
-    }));
-    uses
+/// Summarizes one resource, given its usage on each node that provides it.
+fn measure_resource(resource: Str, uses: &[ResourceUse]) -> ResourceMeasure {
+    let sum = |amount: fn(&ResourceUse) -> i64| {
+        uses.iter().map(amount).map(non_negative).fold(0, u64::saturating_add)
+    };
+    let share = |used: &ResourceUse| {
+        non_negative(used.requested).saturating_mul(1_000) / non_negative(used.allocatable).max(1)
+    };
+    let n = uses.len().max(1) as u64;
+    let mean = uses.iter().map(share).sum::<u64>() / n;
+    let squares: u64 = uses.iter().map(|used| share(used).abs_diff(mean).pow(2)).sum();
+    ResourceMeasure {
+        resource,
+        requested: sum(|used| used.requested),
+        allocatable: sum(|used| used.allocatable),
+        mean,
+        deviation: (squares / n).isqrt(),
+        highest: uses.iter().map(share).max().unwrap_or(0),
+    }
 }
 
 fn is_empty(node: &NodeInfo) -> bool {
@@ -121,61 +140,28 @@ fn is_empty(node: &NodeInfo) -> bool {
 }
 
 /// Computes the metrics for `nodes`.
-pub fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
+pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
-    let mut shares: BTreeMap<Str, Vec<u64>> = BTreeMap::new();
-    let mut sums: BTreeMap<Str, (u64, u64)> = BTreeMap::new();
+    let mut by_resource: BTreeMap<Str, Vec<ResourceUse>> = BTreeMap::new();
     for node in nodes {
         measures.empty_nodes += usize::from(is_empty(node));
-        let uses = uses(node);
-        let left = |at: usize| uses.get(at).map_or(0, |(_, used, there)| there.saturating_sub(*used));
-        let is_used_up = |at: usize| {
-            uses.get(at).is_some_and(|(_, used, there)| share(*used, *there) >= EXHAUSTED_THRESHOLD)
-        };
-        let (cpu, memory, places) = (left(0), left(1), left(2));
+        let [cpu, memory, pod_slots] = main_uses(node).map(|used| non_negative(used.free()));
         measures.free.0 += cpu;
         measures.free.1 += memory;
-        if places > 0 && measures.largest_free.is_none_or(|largest| (cpu, memory) > largest) {
+        if pod_slots > 0 && measures.largest_free.is_none_or(|largest| (cpu, memory) > largest) {
             measures.largest_free = Some((cpu, memory));
         }
-        if is_used_up(1) || is_used_up(2) {
-            measures.stranded.0 += cpu;
-        }
-        if is_used_up(0) || is_used_up(2) {
-            measures.stranded.1 += memory;
-        }
-        for (resource, used, there) in uses.iter().filter(|(.., there)| *there > 0) {
-            shares.entry(resource.clone()).or_default().push(share(*used, *there));
-            let sum = sums.entry(resource.clone()).or_default();
-            *sum = (sum.0.saturating_add(*used), sum.1.saturating_add(*there));
+        let (cpu, memory) = stranded(node);
+        measures.stranded.0 += non_negative(cpu);
+        measures.stranded.1 += non_negative(memory);
+        for used in resource_uses(node) {
+            if used.allocatable > 0 && !matches!(&*used.resource, names::PODS | names::EPHEMERAL_STORAGE) {
+                by_resource.entry(Str::from(&*used.resource)).or_default().push(used);
+            }
         }
     }
-    let mut resources: Vec<ResourceMeasure> = shares
-        .into_iter()
-        .filter(|(resource, _)| &**resource != names::PODS)
-        .map(|(resource, shares)| {
-            let (requested, allocatable) = sums.get(&resource).copied().unwrap_or_default();
-            let n = shares.len().max(1) as u64;
-            let mean = shares.iter().sum::<u64>() / n;
-            let squares: u64 = shares.iter().map(|share| share.abs_diff(mean).pow(2)).sum();
-            let highest = shares.iter().copied().max().unwrap_or(0);
-            ResourceMeasure {
-                resource,
-                requested,
-                allocatable,
-                mean,
-                deviation: (squares / n).isqrt(),
-                highest,
-            }
-        })
-        .collect();
-    let rank = |measure: &ResourceMeasure| match &*measure.resource {
-        names::CPU => 0,
-        names::MEMORY => 1,
-        _ => 2,
-    };
-    resources.sort_by(|a, b| (rank(a), &a.resource).cmp(&(rank(b), &b.resource)));
-    measures.resources = resources;
+    measures.resources = by_resource.into_iter().map(|(name, uses)| measure_resource(name, &uses)).collect();
+    measures.resources.sort_by_key(|it| (&*it.resource != names::CPU, &*it.resource != names::MEMORY));
     measures
 }
 
@@ -185,21 +171,21 @@ mod tests {
 
     #[test]
     fn percentiles_use_nearest_rank() {
-        let waits = Waits::of((1..=200).map(Duration::from_secs).collect());
+        let waits = Waits::new((1..=200).map(Duration::from_secs).collect());
         assert_eq!((waits.n, waits.p50.as_secs(), waits.p90.as_secs()), (200, 100, 180));
         assert_eq!((waits.p99.as_secs(), waits.max.as_secs()), (198, 200));
-        assert_eq!(Waits::of(Vec::new()), Waits::default());
+        assert_eq!(Waits::new(Vec::new()), Waits::default());
     }
 
     #[test]
     fn free_capacity_on_one_node_is_not_fragmented() {
-        let of = |largest: u64, free: u64| Measures {
+        let with_free_cpu = |largest: u64, free: u64| Measures {
             largest_free: Some((largest, 0)),
             free: (free, 0),
             ..Measures::default()
         };
-        assert_eq!(of(4_000, 4_000).fragmentation(), 0);
-        assert_eq!(of(1_000, 4_000).fragmentation(), 750);
-        assert_eq!(of(0, 0).fragmentation(), 0);
+        assert_eq!(with_free_cpu(4_000, 4_000).fragmentation(), 0);
+        assert_eq!(with_free_cpu(1_000, 4_000).fragmentation(), 750);
+        assert_eq!(with_free_cpu(0, 0).fragmentation(), 0);
     }
 }

@@ -10,6 +10,7 @@ use schedscope_api::Object;
 use schedscope_api::objects::Pod;
 
 use super::handle::Handle;
+use super::plugin_error::PluginError;
 
 /// The kind of object that an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -196,8 +197,7 @@ impl ClusterEvent {
     pub const UNSCHEDULED_POD_ADD: Self = Self::new(EventResource::UnschedulablePod, ActionType::ADD);
     /// An unscheduled pod was updated (`EventUnscheduledPodUpdate`).
     pub const UNSCHEDULED_POD_UPDATE: Self = Self::new(EventResource::UnschedulablePod, ActionType::UPDATE);
-    /// An unscheduled pod was deleted (`EventUnscheduledPodDelete`).
-    pub const UNSCHEDULED_POD_DELETE: Self = Self::new(EventResource::UnschedulablePod, ActionType::DELETE);
+
     /// A node was added.
     pub const NODE_ADD: Self = Self::new(EventResource::Node, ActionType::ADD);
     /// A node was deleted.
@@ -249,7 +249,7 @@ pub enum QueueingHint {
 /// Computes the queueing hint for a pod that the plugin rejected, from the old object (`None` on add) and the
 /// new object (`None` on delete). An error is treated as [`QueueingHint::Queue`].
 pub type QueueingHintFn = Arc<
-    dyn Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, String>
+    dyn Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, PluginError>
         + Send
         + Sync,
 >;
@@ -272,7 +272,12 @@ impl ClusterEventWithHint {
     /// Registers an event that requeues the pod depending on `hint`.
     pub fn hinted(
         event: ClusterEvent,
-        hint: impl Fn(&Handle<'_>, &Arc<Pod>, Option<&Object>, Option<&Object>) -> Result<QueueingHint, String>
+        hint: impl Fn(
+            &Handle<'_>,
+            &Arc<Pod>,
+            Option<&Object>,
+            Option<&Object>,
+        ) -> Result<QueueingHint, PluginError>
         + Send
         + Sync
         + 'static,

@@ -4,18 +4,19 @@
 //! needs only this module and [`schedscope_api`].
 
 pub mod affinity_terms;
-mod answers;
 pub mod api_write;
 mod cycle_state;
 mod diagnosis;
 mod events;
-pub mod explained;
+pub mod explain;
 pub mod extender;
+mod external_call;
 mod handle;
 mod label_bits;
 pub mod meter;
 mod node_info;
 mod plugin;
+mod plugin_error;
 pub mod plugin_state;
 pub mod pod_group;
 mod pod_index;
@@ -31,14 +32,14 @@ pub mod testing;
 pub mod topology;
 
 pub use affinity_terms::{AffinityTerm, PodAffinityTerms, WeightedAffinityTerm};
-pub use answers::{Answer, Answers, Question};
 pub use api_write::{ApiWrite, WriteResult, WriteVerb};
 pub use cycle_state::{CycleState, StateData};
 pub use diagnosis::{Diagnosis, FitError, NodeToStatus};
 pub use events::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, QueueingHint, QueueingHintFn,
 };
-pub use explained::{About, Asked, ExplainPlugin, PluginWords};
+pub use explain::{About, ExplainContext, ExplainPlugin, PluginExplanation};
+pub use external_call::{CallResult, CallResults, ExternalCall};
 pub use handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
 pub use label_bits::LabelBits;
 pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_ports};
@@ -49,6 +50,7 @@ pub use plugin::{
     PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin, PreFilterResult, PreScorePlugin,
     QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
 };
+pub use plugin_error::PluginError;
 pub use plugin_state::{ObjectChange, PluginState, PluginStates, QueueUpdate};
 pub use pod_index::{PodClass, PodIndex};
 pub use pod_info::{PodInfo, QueuedPodInfo};

@@ -6,7 +6,6 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use super::DefaultPreemption;
 use crate::framework::preemption::{Reprieve, Victims};
 use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, Status};
 use schedscope_api::objects::Pod;
@@ -70,7 +69,7 @@ fn rank(info: &PodInfo, now: Time) -> (Reverse<i32>, Time) {
 /// each group sorted by rank.
 fn reprieve_order(pods: Vec<Arc<PodInfo>>, budgets: &[DisruptionBudget], now: Time) -> Vec<Reprieve> {
     let mut order: Vec<Reprieve> =
-        pods.into_iter().map(|pod| Reprieve { pod, violates_budget: false, refusal: None }).collect();
+        pods.into_iter().map(|pod| Reprieve { pod, violates_budget: false, rejection: None }).collect();
     order.sort_by_key(|entry| rank(&entry.pod, now));
     for budget in budgets {
         // The allowed disruptions are spent on the most important pods that the budget covers.
@@ -85,48 +84,45 @@ fn reprieve_order(pods: Vec<Arc<PodInfo>>, budgets: &[DisruptionBudget], now: Ti
 
 /// Derives the victims from the recorded reprieve attempts.
 fn victims_of(tried: Vec<Reprieve>, now: Time) -> Victims {
-    let evicted = || tried.iter().filter(|entry| entry.refusal.is_some());
+    let evicted = || tried.iter().filter(|entry| entry.rejection.is_some());
     let num_pdb_violations = evicted().map(|entry| i64::from(entry.violates_budget)).sum();
     let mut pods: Vec<Arc<PodInfo>> = evicted().map(|entry| Arc::clone(&entry.pod)).collect();
     pods.sort_by_key(|pod| rank(pod, now));
     Victims { pods, num_pdb_violations, tried }
 }
 
-impl DefaultPreemption {
-    /// Returns the victims on a node; there are none if the pod fits already. `state` and `node` are modified, so
-    /// pass copies.
-    ///
-    /// # Errors
-    /// Returns the status if the node has no lower-priority pod, the pod does not fit even after evicting all
-    /// of them, or a plugin fails.
-    pub fn select_victims_on_node(
-        &self,
-        handle: &Handle<'_>,
-        state: &mut CycleState,
-        pod: &PodInfo,
-        node: &mut NodeInfo,
-        budgets: &[DisruptionBudget],
-    ) -> Result<Victims, Status> {
-        let priority = pod.pod.priority();
-        let preemptible: Vec<Arc<PodInfo>> =
-            node.pods().iter().filter(|other| other.pod.priority() < priority).cloned().collect();
-        if preemptible.is_empty() {
-            return Err(Status::unresolvable("No preemption victims found for incoming pod"));
-        }
-        let mut simulation = Simulation { handle, state, preemptor: pod, node };
-        // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
-        if let Some(rejection) = simulation.rejection_after(Change::Evict, &preemptible)? {
-            return Err(rejection);
-        }
-        let mut tried = reprieve_order(preemptible, budgets, handle.now);
-        for entry in &mut tried {
-            entry.refusal = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
-            if entry.refusal.is_some() {
-                simulation.apply(Change::Evict, &entry.pod)?;
-            }
-        }
-        Ok(victims_of(tried, handle.now))
+/// Returns the victims on a node; there are none if the pod fits already. `state` and `node` are modified, so
+/// pass copies.
+///
+/// # Errors
+/// Returns the status if the node has no lower-priority pod, the pod does not fit even after evicting all
+/// of them, or a plugin fails.
+pub fn select_victims_on_node(
+    handle: &Handle<'_>,
+    state: &mut CycleState,
+    pod: &PodInfo,
+    node: &mut NodeInfo,
+    budgets: &[DisruptionBudget],
+) -> Result<Victims, Status> {
+    let priority = pod.pod.priority();
+    let preemptible: Vec<Arc<PodInfo>> =
+        node.pods().iter().filter(|other| other.pod.priority() < priority).cloned().collect();
+    if preemptible.is_empty() {
+        return Err(Status::unresolvable("No preemption victims found for incoming pod"));
     }
+    let mut simulation = Simulation { handle, state, preemptor: pod, node };
+    // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
+    if let Some(rejection) = simulation.rejection_after(Change::Evict, &preemptible)? {
+        return Err(rejection);
+    }
+    let mut tried = reprieve_order(preemptible, budgets, handle.now);
+    for entry in &mut tried {
+        entry.rejection = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
+        if entry.rejection.is_some() {
+            simulation.apply(Change::Evict, &entry.pod)?;
+        }
+    }
+    Ok(victims_of(tried, handle.now))
 }
 
 /// A simulated change to the pods of a node.

@@ -8,27 +8,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::framework::{PluginState, QueueUpdate};
-use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
+use schedscope_api::objects::{ObjectMeta, PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, OfKind, Str};
 
-use super::volumes::KnownVolumes;
+use super::annotations::SELECTED_NODE;
+use super::error::VolumeError;
+use super::volumes::VolumeIndex;
 
 /// An object that can be assumed.
-trait Assumable: OfKind {
-    /// Returns `metadata.resourceVersion`.
-    fn version(&self) -> &str;
-    /// Returns the namespace and name.
-    fn object_key(&self) -> NamespacedName;
+pub(super) trait Assumable: OfKind {
+    fn metadata(&self) -> &ObjectMeta;
     /// Returns the object as last reported by the watch.
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>>;
+
+    fn version(&self) -> &str {
+        &self.metadata().resource_version
+    }
 }
 
 impl Assumable for PersistentVolume {
-    fn version(&self) -> &str {
-        &self.metadata.resource_version
-    }
-    fn object_key(&self) -> NamespacedName {
-        self.metadata.key()
+    fn metadata(&self) -> &ObjectMeta {
+        &self.metadata
     }
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>> {
         objects.persistent_volumes.get(key)
@@ -36,25 +36,17 @@ impl Assumable for PersistentVolume {
 }
 
 impl Assumable for PersistentVolumeClaim {
-    fn version(&self) -> &str {
-        &self.metadata.resource_version
-    }
-    fn object_key(&self) -> NamespacedName {
-        self.metadata.key()
+    fn metadata(&self) -> &ObjectMeta {
+        &self.metadata
     }
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>> {
         objects.persistent_volume_claims.get(key)
     }
 }
 
-/// Returns the API's "not found" message, which names the object by its resource.
-pub fn not_found(kind: Kind, key: &NamespacedName) -> String {
-    format!("{} {:?} not found", kind.resource(), key.to_string())
-}
-
 /// Assumed objects of one kind by key.
 #[derive(Clone, Debug)]
-struct AssumeCache<T>(BTreeMap<NamespacedName, Arc<T>>);
+pub(super) struct AssumeCache<T>(BTreeMap<NamespacedName, Arc<T>>);
 
 impl<T> Default for AssumeCache<T> {
     fn default() -> Self {
@@ -68,27 +60,26 @@ impl<T: Assumable> AssumeCache<T> {
         if self.0.is_empty() {
             return reported;
         }
-        let assumed = self.0.get(&reported.object_key());
+        let assumed = self.0.get(&reported.metadata().key());
         assumed.filter(|assumed| assumed.version() == reported.version()).unwrap_or(reported)
     }
 
-    fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), String> {
-        let key = object.object_key();
-        let reported = T::reported(objects, &key).ok_or_else(|| not_found(T::KIND, &key))?;
+    /// Stores the object as assumed. Fails if it was deleted or its resource version changed.
+    pub(super) fn assume(&mut self, objects: &ObjectStore, object: Arc<T>) -> Result<(), VolumeError> {
+        let key = object.metadata().key();
+        let reported = T::reported(objects, &key)
+            .ok_or_else(|| VolumeError::NotFound { kind: T::KIND, key: key.clone() })?;
         if reported.version() != object.version() {
-            return Err(format!(
-                "{:?} is out of sync (stored: {}, assume: {})",
-                key.to_string(),
-                reported.version(),
-                object.version()
-            ));
+            let (stored, assumed) = (reported.version().to_owned(), object.version().to_owned());
+            return Err(VolumeError::OutOfSync { key, stored, assumed });
         }
         self.0.insert(key, object);
         Ok(())
     }
 
-    fn restore(&mut self, object: &T) {
-        let key = object.object_key();
+    /// Drops the assumed object if it has the same resource version.
+    pub(super) fn restore(&mut self, object: &T) {
+        let key = object.metadata().key();
         if self.0.get(&key).is_some_and(|assumed| assumed.version() == object.version()) {
             self.0.remove(&key);
         }
@@ -97,7 +88,7 @@ impl<T: Assumable> AssumeCache<T> {
     /// Drops an assumed object if a watch event deleted it or changed its resource version.
     fn may_expire(&mut self, key: &NamespacedName, new: Option<&T>) {
         let is_current = |assumed: &Arc<T>| {
-            new.is_some_and(|new| new.object_key() == *key && new.version() == assumed.version())
+            new.is_some_and(|new| new.metadata().key() == *key && new.version() == assumed.version())
         };
         if self.0.get(key).is_some_and(|assumed| !is_current(assumed)) {
             self.0.remove(key);
@@ -116,8 +107,8 @@ impl<T: Assumable> AssumeCache<T> {
 /// The assumed volumes and claims of one profile.
 #[derive(Clone, Debug, Default)]
 pub struct Assumed {
-    volumes: AssumeCache<PersistentVolume>,
-    claims: AssumeCache<PersistentVolumeClaim>,
+    pub(super) volumes: AssumeCache<PersistentVolume>,
+    pub(super) claims: AssumeCache<PersistentVolumeClaim>,
 }
 
 impl Assumed {
@@ -134,40 +125,6 @@ impl Assumed {
         key: &NamespacedName,
     ) -> Option<&'a Arc<PersistentVolumeClaim>> {
         objects.persistent_volume_claims.get(key).map(|reported| self.claims.latest(reported))
-    }
-
-    /// Stores the volume as assumed.
-    ///
-    /// # Errors
-    /// Returns an error if the volume was deleted or its resource version changed.
-    pub fn assume_volume(
-        &mut self,
-        objects: &ObjectStore,
-        volume: Arc<PersistentVolume>,
-    ) -> Result<(), String> {
-        self.volumes.assume(objects, volume)
-    }
-
-    /// Stores the claim as assumed.
-    ///
-    /// # Errors
-    /// Returns an error if the claim was deleted or its resource version changed.
-    pub fn assume_claim(
-        &mut self,
-        objects: &ObjectStore,
-        claim: Arc<PersistentVolumeClaim>,
-    ) -> Result<(), String> {
-        self.claims.assume(objects, claim)
-    }
-
-    /// Drops the assumed volume if it has the same resource version.
-    pub fn restore_volume(&mut self, volume: &PersistentVolume) {
-        self.volumes.restore(volume);
-    }
-
-    /// Drops the assumed claim if it has the same resource version.
-    pub fn restore_claim(&mut self, claim: &PersistentVolumeClaim) {
-        self.claims.restore(claim);
     }
 
     /// Whether nothing is assumed.
@@ -190,15 +147,15 @@ impl Assumed {
 #[derive(Clone, Debug, Default)]
 pub struct VolumeState {
     /// The volumes and capacities reported by watches.
-    pub known: Arc<KnownVolumes>,
+    pub(super) index: Arc<VolumeIndex>,
     assumed: BTreeMap<Str, Assumed>,
-    nothing: Assumed,
+    empty: Assumed,
 }
 
 impl VolumeState {
     /// Returns the assume cache of a profile.
     pub fn assumed(&self, profile: &str) -> &Assumed {
-        self.assumed.get(profile).unwrap_or(&self.nothing)
+        self.assumed.get(profile).unwrap_or(&self.empty)
     }
 
     /// Returns a mutable reference to the assume cache of a profile, creating it if needed.
@@ -217,7 +174,7 @@ impl PluginState for VolumeState {
         match old.or(new).map(Object::kind) {
             Some(Kind::PersistentVolume) => {
                 let (old, new) = (old.and_then(OfKind::of), new.and_then(OfKind::of));
-                Arc::make_mut(&mut self.known).put_volume(old.map(AsRef::as_ref), new);
+                Arc::make_mut(&mut self.index).put_volume(old.map(AsRef::as_ref), new);
                 for assumed in self.assumed.values_mut() {
                     assumed.volumes.may_expire(&key, new.map(AsRef::as_ref));
                 }
@@ -230,11 +187,11 @@ impl PluginState for VolumeState {
             }
             Some(Kind::CSIStorageCapacity) => {
                 let old = old.and_then(OfKind::of).map(AsRef::as_ref);
-                Arc::make_mut(&mut self.known).put_capacity(old, new.and_then(OfKind::of));
+                Arc::make_mut(&mut self.index).put_capacity(old, new.and_then(OfKind::of));
             }
             Some(Kind::CSINode) => {
                 let new = new.and_then(OfKind::of).map(AsRef::as_ref);
-                Arc::make_mut(&mut self.known).put_csi_node(&key.name, new);
+                Arc::make_mut(&mut self.index).put_csi_node(&key.name, new);
             }
             _ => {}
         }
@@ -253,7 +210,7 @@ impl Digestible for VolumeState {
                 digest.str(claim.map_or("", |claim| &claim.uid));
             });
             assumed.claims.digest(digest, |claim, digest| {
-                digest.str(claim.metadata.annotations.get(super::SELECTED_NODE).map_or("", AsRef::as_ref));
+                digest.str(claim.metadata.annotations.get(SELECTED_NODE).map_or("", AsRef::as_ref));
             });
         }
     }

@@ -1,0 +1,267 @@
+//! Explains the full evaluation of a pod: which plugins reject which nodes, which nodes are one change away
+//! from feasible, and each plugin's result for a given node.
+
+use std::collections::BTreeMap;
+
+use schedscope_api::Str;
+use schedscope_api::objects::{Pod, TaintEffect};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::full_evaluation::{NodeEvaluation, PairScores, PodEvaluation, Rejection};
+use schedscope_scheduler::plugins::names;
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+
+use super::amount::{exact, percent};
+use super::plugin_result::{explain_filter_result, skip_reason};
+use super::resources::{Demand, shortages};
+use super::result_explanation::ResultExplanation;
+use super::selectors::tolerates;
+use super::text::{counted, listed};
+
+/// A node that is one change away from feasible, because exactly one plugin rejects it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OneChange {
+    /// The node.
+    pub node: Str,
+    /// The plugin.
+    pub plugin: &'static str,
+    /// The plugin's reason, or the resource shortfalls.
+    pub reason: String,
+    /// The largest shortfall in millionths of the node's allocatable amount, or 0 if resources are not the
+    /// cause.
+    shortage: i64,
+}
+
+/// Rejection counts for one plugin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RejectionCount {
+    /// The plugin.
+    pub plugin: &'static str,
+    /// Number of nodes that the plugin rejects, regardless of other plugins.
+    pub n: usize,
+    /// Number of those nodes that no other plugin rejects.
+    pub n_alone: usize,
+    /// The plugin's most frequent reason.
+    pub reason: String,
+}
+
+/// Returns the nodes that exactly one plugin rejects, sorted by shortfall, then by plugin, reason and name.
+pub fn one_change_away(evaluation: &PodEvaluation) -> Vec<OneChange> {
+    let mut found: Vec<OneChange> = evaluation
+        .nodes
+        .iter()
+        .filter_map(|node| Some(one_change(evaluation, &node.node, sole_rejection(evaluation, node)?)))
+        .collect();
+    let order = |change: &OneChange| (change.shortage, change.plugin);
+    found.sort_by(|a, b| {
+        order(a).cmp(&order(b)).then_with(|| (&a.reason, &a.node).cmp(&(&b.reason, &b.node)))
+    });
+    found
+}
+
+/// Returns the only rejection that keeps the pod off a node, if there is one. A cordon and its taint count as
+/// one.
+fn sole_rejection<'r>(evaluation: &PodEvaluation, node: &'r NodeEvaluation) -> Option<&'r Rejection> {
+    match node.rejections.as_slice() {
+        [only] => Some(only),
+        [cordon, taint]
+            if [cordon.plugin, taint.plugin] == [names::NODE_UNSCHEDULABLE, names::TAINT_TOLERATION] =>
+        {
+            let tolerations = &evaluation.trace.pod_info.pod.spec.tolerations;
+            let mut taints = evaluation.trace.snapshot.get(&node.node)?.node()?.spec.taints.iter();
+            let has_no_other = taints.all(|taint| {
+                &*taint.key == "node.kubernetes.io/unschedulable"
+                    || taint.effect == TaintEffect::PreferNoSchedule
+                    || tolerations.iter().any(|toleration| tolerates(toleration, taint))
+            });
+            has_no_other.then_some(cordon)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the first node with the fewest rejections.
+pub fn nearest_node(evaluation: &PodEvaluation) -> Option<&NodeEvaluation> {
+    evaluation.nodes.iter().min_by_key(|node| node.rejections.len())
+}
+
+/// Explains why a plugin rejects a node, with the relevant label, taint, port or amount. Returns `None` if it
+/// does not.
+pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -> Option<String> {
+    let rejections = &evaluation.nodes.iter().find(|other| *other.node == *node)?.rejections;
+    let rejection = rejections.iter().find(|rejection| rejection.plugin == plugin)?;
+    Some(
+        explain_filter_result(
+            &evaluation.trace,
+            evaluation.trace.snapshot.get(node)?,
+            plugin,
+            Some(&rejection.status),
+        )
+        .sentence,
+    )
+}
+
+fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> OneChange {
+    let plugin = rejection.plugin;
+    let missing = match (plugin, evaluation.trace.snapshot.get(node)) {
+        (names::NODE_RESOURCES_FIT, Some(info)) => shortages(&evaluation.trace.pod_info, info),
+        _ => Vec::new(),
+    };
+    let message = rejection.status.message();
+    let mut reason = if missing.is_empty() {
+        if message.is_empty() { rejection.status.code().to_string() } else { message }
+    } else {
+        listed(&missing.iter().map(describe_shortfall).collect::<Vec<_>>(), 4)
+    };
+    if rejection.is_for_nominated {
+        reason.push_str(" (including nominated pods)");
+    }
+    let millionths = |demand: &Demand| percent(demand.shortfall().saturating_mul(10_000), demand.allocatable);
+    let shortage =
+        missing.iter().map(|demand| millionths(demand).unwrap_or(i64::MAX)).max().unwrap_or_default();
+    OneChange { node: node.clone(), plugin, reason, shortage }
+}
+
+fn describe_shortfall(demand: &Demand) -> String {
+    let note = if demand.requested > demand.allocatable { ", request exceeds allocatable" } else { "" };
+    format!("{} {} short{note}", demand.resource, exact(&demand.resource, demand.shortfall()))
+}
+
+/// Returns why a full evaluation failed, or else the message of the pod's last attempt.
+pub(crate) fn failure_message(scheduler: &Scheduler, pod: &Pod, trace: &CycleTrace) -> String {
+    match &trace.outcome {
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message.clone(),
+        _ => scheduler.last_message(pod.uid()).map(ToString::to_string).unwrap_or_default(),
+    }
+}
+
+/// Counts the rejections of each plugin, highest count first.
+pub fn rejection_counts(evaluation: &PodEvaluation) -> Vec<RejectionCount> {
+    let mut counts: BTreeMap<&'static str, (usize, usize, BTreeMap<String, usize>)> = BTreeMap::new();
+    for node in &evaluation.nodes {
+        for rejection in &node.rejections {
+            let (n, n_alone, reasons) = counts.entry(rejection.plugin).or_default();
+            *n += 1;
+            *n_alone += usize::from(sole_rejection(evaluation, node) == Some(rejection));
+            *reasons.entry(rejection.status.message()).or_default() += 1;
+        }
+    }
+    let mut all: Vec<RejectionCount> = counts
+        .into_iter()
+        .map(|(plugin, (n, n_alone, reasons))| {
+            let top = reasons.into_iter().max_by(|(a, n), (b, m)| n.cmp(m).then_with(|| b.cmp(a)));
+            RejectionCount { plugin, n, n_alone, reason: top.map(|(reason, _)| reason).unwrap_or_default() }
+        })
+        .collect();
+    all.sort_by(|a, b| b.n.cmp(&a.n).then_with(|| a.plugin.cmp(b.plugin)));
+    all
+}
+
+/// Returns pairs of a rejection count and the number of nodes with that count, in ascending order.
+pub fn nodes_by_rejections(evaluation: &PodEvaluation) -> Vec<(usize, usize)> {
+    let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
+    for node in &evaluation.nodes {
+        *counts.entry(node.rejections.len()).or_default() += 1;
+    }
+    counts.into_iter().collect()
+}
+
+/// Summarizes the evaluation of all nodes in one sentence.
+pub fn evaluation_headline(evaluation: &PodEvaluation) -> String {
+    let n = evaluation.nodes.len();
+    let n_alone = evaluation.nodes.iter().filter(|node| sole_rejection(evaluation, node).is_some()).count();
+    let away = match n_alone {
+        0 => String::from("none is one change away"),
+        1 => String::from("1 is one change away"),
+        n => format!("{n} are one change away"),
+    };
+    match (n, evaluation.n_feasible) {
+        (0, _) => String::from("There are no nodes."),
+        (n, 0) => format!("None of {} fits; {away}.", counted(n, "node")),
+        (n, fit) if fit == n => format!("It fits on every one of {}.", counted(n, "node")),
+        (n, fit) => format!("It fits on {fit} of {}; of the others {away}.", counted(n, "node")),
+    }
+}
+
+/// A plugin's result for a pod and a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PluginVerdict {
+    /// The plugin.
+    pub plugin: &'static str,
+    /// The result and its explanation.
+    pub explanation: ResultExplanation,
+}
+
+/// Explains a single-node evaluation: the PreFilter plugins that rejected the pod, then every Filter plugin.
+pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
+    let Some(node) = evaluation.nodes.first() else { return Vec::new() };
+    let Some(info) = evaluation.trace.snapshot.get(&node.node) else { return Vec::new() };
+    let rejection = |plugin: &str| node.rejections.iter().find(|rejection| rejection.plugin == plugin);
+    let at_pre_filter = node
+        .rejections
+        .iter()
+        .map(|rejection| rejection.plugin)
+        .filter(|plugin| !evaluation.plugins.contains(plugin));
+    let plugins = at_pre_filter.chain(evaluation.plugins.iter().copied());
+    plugins
+        .map(|plugin| {
+            let rejection = rejection(plugin);
+            let explanation = match rejection {
+                None if evaluation.skipped.contains(plugin) => {
+                    ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(plugin)))
+                }
+                _ => explain_filter_result(
+                    &evaluation.trace,
+                    info,
+                    plugin,
+                    rejection.map(|rejection| &rejection.status),
+                ),
+            };
+            let explanation = match rejection {
+                Some(rejection) if rejection.is_for_nominated => explanation
+                    .with_hint("The pod would fit without the nominated pods of equal or higher priority."),
+                _ => explanation,
+            };
+            PluginVerdict { plugin, explanation }
+        })
+        .collect()
+}
+
+/// Summarizes a single-node evaluation in one sentence.
+pub fn node_headline(evaluation: &PodEvaluation) -> String {
+    let Some(node) = evaluation.nodes.first() else { return String::from("Node not found.") };
+    let plugins: Vec<&str> = node.rejections.iter().map(|rejection| rejection.plugin).collect();
+    match plugins.as_slice() {
+        [] => format!("No plugin rejects {}: the pod fits.", node.node),
+        [only] => format!("Only {only} rejects {}: one change away.", node.node),
+        _ if sole_rejection(evaluation, node).is_some() => {
+            format!("{} is rejected only because it is cordoned: one change away.", node.node)
+        }
+        several => format!(
+            "{} plugins reject {}: {}. All of them must pass.",
+            several.len(),
+            node.node,
+            listed(several, 6)
+        ),
+    }
+}
+
+/// Compares the node's total score with the best other node in one sentence.
+pub fn score_comparison(scores: &PairScores, is_feasible: bool) -> String {
+    let total = scores.outcome.totals.get(scores.at).copied().unwrap_or_default();
+    let others = scores.nodes.iter().zip(&scores.outcome.totals).enumerate().filter(|(i, _)| *i != scores.at);
+    let best =
+        others.map(|(_, (node, total))| (*total, node)).max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(a.1)));
+    let has = if is_feasible { "It has" } else { "If it passed all filters, it would have" };
+    match best {
+        None => format!("{has} {total} points; no other node fits."),
+        Some((best, node)) if best > total => {
+            format!("{has} {total} points, {} fewer than {node} ({best}).", best - total)
+        }
+        Some((best, node)) if best == total => {
+            format!("{has} {total} points, the same as {node}: the tie would be broken at random.")
+        }
+        Some((best, node)) => {
+            format!("{has} {total} points, {} more than the next, {node} ({best}).", total - best)
+        }
+    }
+}

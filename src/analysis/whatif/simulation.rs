@@ -1,0 +1,158 @@
+//! Runs a sandbox until it is idle and collects the outcome.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, NamespacedName, Object, Time, Uid};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::run::{PodResult, RunStep, pod_result, run_with_observer};
+use schedscope_sandbox::scenario::Scenario;
+
+use super::measures::{Totals, Waits, measure};
+use crate::analysis::{Analysis, AnalysisError, scratch_copy};
+
+/// Runs a copy of a sandbox until it is idle or its scenario ends. Progress is the number of scheduling cycles.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Simulation {
+    /// The simulated duration of one scheduling cycle.
+    pub cycle_time: Duration,
+}
+
+impl Analysis for Simulation {
+    type Report = Totals;
+
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<Totals, AnalysisError> {
+        Ok(simulate(&mut scratch_copy(base), &[], self.cycle_time, job)?.totals)
+    }
+}
+
+/// The result of a run.
+pub(super) struct Outcome {
+    /// Pods that exist at the end of the run.
+    pub pods: BTreeMap<NamespacedName, PodResult>,
+    /// Last state of each deleted pod.
+    pub deleted: BTreeMap<NamespacedName, Arc<Pod>>,
+    /// Preemption victims, in order.
+    pub victims: Vec<Arc<Pod>>,
+    /// Maps each replacement pod to the pod that it replaces.
+    pub replacements: BTreeMap<NamespacedName, NamespacedName>,
+    /// Result message of each change.
+    pub messages: Vec<String>,
+    pub totals: Totals,
+}
+
+/// Collects wait times, deletions and preemption victims from the watch events of a run.
+struct Watcher {
+    /// Pending pods and the time at which each started to wait.
+    waiting: BTreeMap<Uid, Time>,
+    waits: Vec<Duration>,
+    deleted: BTreeMap<NamespacedName, Arc<Pod>>,
+    victims: Vec<Arc<Pod>>,
+}
+
+impl Watcher {
+    fn new(sandbox: &Sandbox) -> Self {
+        let now = sandbox.now();
+        let pods = sandbox.api().objects().pods.values();
+        let waiting = pods
+            .filter(|pod| !pod.is_assigned() && !pod.is_terminal())
+            .map(|pod| (pod.metadata.uid.clone(), now));
+        Self { waiting: waiting.collect(), waits: Vec::new(), deleted: BTreeMap::new(), victims: Vec::new() }
+    }
+
+    /// Processes the sandbox's latest watch events.
+    fn observe(&mut self, sandbox: &Sandbox) {
+        let now = sandbox.now();
+        for event in sandbox.last_events() {
+            match event {
+                WatchEvent::Added(Object::Pod(pod)) => {
+                    self.deleted.remove(&pod.key());
+                    if !pod.is_assigned() {
+                        self.waiting.insert(pod.metadata.uid.clone(), now);
+                    }
+                }
+                WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) } => {
+                    if new.is_assigned()
+                        && let Some(since) = self.waiting.remove(&new.metadata.uid)
+                    {
+                        self.waits.push(now - since);
+                    }
+                    if new.is_terminating() && !old.is_terminating() {
+                        self.on_pod_removed(new);
+                    }
+                }
+                WatchEvent::Deleted(Object::Pod(pod)) => {
+                    self.waiting.remove(&pod.metadata.uid);
+                    if !pod.is_terminating() {
+                        self.on_pod_removed(pod);
+                    }
+                    self.deleted.insert(pod.key(), Arc::clone(pod));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn on_pod_removed(&mut self, pod: &Arc<Pod>) {
+        if pod.is_preempted() {
+            self.victims.push(Arc::clone(pod));
+        }
+    }
+}
+
+/// Applies an edit and returns its result message.
+pub(super) fn apply_edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, AnalysisError> {
+    match sandbox.edit(edit) {
+        Ok(outcome) => Ok(outcome.to_string()),
+        Err(error) => Err(AnalysisError::Edit { edit: edit.to_string(), error: error.into() }),
+    }
+}
+
+/// Applies `edits` and runs the sandbox until it is idle or its scenario ends.
+pub(super) fn simulate(
+    sandbox: &mut Sandbox,
+    edits: &[Edit],
+    cycle_time: Duration,
+    job: &JobHandle,
+) -> Result<Outcome, AnalysisError> {
+    let start = sandbox.now();
+    let before = sandbox.scheduler().counts();
+    let mut watcher = Watcher::new(sandbox);
+    let mut messages = Vec::new();
+    for edit in edits {
+        messages.push(sandbox.capture_events(|sandbox| apply_edit(sandbox, edit))?);
+        watcher.observe(sandbox);
+    }
+    let is_complete = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
+        watcher.observe(sandbox);
+        job.report(job.done() + usize::from(step == RunStep::Cycle), 0).is_ok()
+            && !sandbox.scenario().is_some_and(Scenario::is_over)
+    });
+    sandbox.api().quota.check()?;
+    if !is_complete {
+        job.check()?;
+    }
+    let counts = sandbox.scheduler().counts();
+    let pods = &sandbox.api().objects().pods;
+    let placed = pods.values().filter(|pod| pod.is_assigned()).count();
+    Ok(Outcome {
+        totals: Totals {
+            placed,
+            pending: pods.len() - placed,
+            preempted: watcher.victims.len(),
+            attempts: (counts.cycles - before.cycles, counts.failed - before.failed),
+            waits: Waits::new(watcher.waits),
+            measures: measure(&sandbox.scheduler().view().nodes),
+            simulated: sandbox.now() - start,
+        },
+        pods: pods.iter().map(|(key, pod)| (key.clone(), pod_result(sandbox, key, pod.uid()))).collect(),
+        deleted: watcher.deleted,
+        victims: watcher.victims,
+        replacements: sandbox.replacements().clone(),
+        messages,
+    })
+}

@@ -1,0 +1,74 @@
+//! The scheduler's diagnostic log: past cycles, Events and moves between queues. The log is bounded, counts
+//! the entries that it drops, and is not part of the digest.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+
+use super::pod_group_trace::GroupTrace;
+use super::pod_log::PodLogs;
+use super::pod_names::PodNames;
+use super::trace::CycleTrace;
+use super::view::{CycleSummary, ObjectEvent, Pods, QueueMoveRecord};
+
+/// Maximum number of entries of each kind.
+const ENTRIES_MAX: usize = 2_000;
+
+/// The diagnostic log.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DiagnosticLog {
+    pub history: Arc<VecDeque<CycleSummary>>,
+    pub events: Arc<VecDeque<ObjectEvent>>,
+    pub moves: Arc<VecDeque<QueueMoveRecord>>,
+    /// The trace of the most recent finished cycle.
+    pub last_trace: Option<Arc<CycleTrace>>,
+    /// The trace of the most recent finished pod group cycle.
+    pub last_group: Option<Arc<GroupTrace>>,
+    /// The history of each pod.
+    pub pods: PodLogs,
+    /// The names of all pods.
+    pub pod_names: PodNames,
+    /// Unscheduled pods whose `schedulerName` matches no profile.
+    pub foreign_pods: Pods,
+    /// Total number of moves logged.
+    pub n_moves: u64,
+    /// Whether cycles are added to the history even though tracing is disabled.
+    pub is_lean: bool,
+    /// Number of entries dropped.
+    pub n_dropped: u64,
+}
+
+impl DiagnosticLog {
+    pub fn record_foreign_pod(&mut self, pod: Arc<Pod>) {
+        self.foreign_pods.insert(pod.key(), pod);
+    }
+
+    pub fn remove_foreign_pod(&mut self, pod: &Pod) {
+        self.foreign_pods.remove(&pod.key());
+    }
+
+    pub fn add_history(&mut self, entry: CycleSummary) {
+        self.n_dropped += push_bounded(&mut self.history, entry);
+    }
+
+    pub fn add_event(&mut self, event: ObjectEvent) {
+        self.n_dropped += push_bounded(&mut self.events, event);
+    }
+
+    pub fn add_move(&mut self, entry: QueueMoveRecord) {
+        self.n_moves += 1;
+        self.n_dropped += push_bounded(&mut self.moves, entry);
+    }
+}
+
+/// Appends an entry and returns the number of old entries dropped.
+fn push_bounded<T: Clone>(entries: &mut Arc<VecDeque<T>>, entry: T) -> u64 {
+    let entries = Arc::make_mut(entries);
+    entries.push_back(entry);
+    if entries.len() > ENTRIES_MAX {
+        entries.pop_front();
+        return 1;
+    }
+    0
+}
