@@ -298,7 +298,7 @@ fn branch_comparison_covers_the_cycle_of_every_member() {
     for difference in &comparison.differences {
         for decision in &difference.decisions {
             let decision = decision.as_ref().unwrap_or_else(|| panic!("{difference:?}"));
-            assert!(decision.node.is_some() && decision.reason.is_some(), "{difference:?}");
+            assert!(decision.node.is_some() && decision.result.is_some(), "{difference:?}");
         }
     }
 }
