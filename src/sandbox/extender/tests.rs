@@ -226,7 +226,7 @@ fn preemption_candidates_can_be_dropped_and_added() {
 
 #[test]
 fn bind_can_be_delayed_redirected_or_failed() {
-    let response = bound("bind: [{duration: 1m1.5s, node: n2}]");
+    let response = bound("bind: [{takes: 1m1.5s, node: n2}]");
     assert_eq!(response.first_lines(), ["extender alpha bind default/web -> n1 begins"]);
     assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds to n2, ok");
     let bind = response.bind.unwrap();
@@ -269,8 +269,8 @@ fn rules_must_match_the_configured_extenders() {
     for wrong in [
         "extenders: [{name: a, urlPrefix: b, filter: [{rejects: []}]}]",
         "extenders: [{name: a, urlPrefix: b, filter: [{fail: late}]}]",
-        "extenders: [{name: a, urlPrefix: b, bind: [{duration: 5}]}]",
-        "extenders: [{name: a, urlPrefix: b, bind: [{duration: 5 days}]}]",
+        "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5}]}]",
+        "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5 days}]}]",
     ] {
         assert!(matches!(parse(wrong), FakeExtenderError::Parse(_)), "{wrong}");
     }

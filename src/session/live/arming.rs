@@ -31,6 +31,8 @@ pub(super) enum Purpose {
     /// To arm the session if no other scheduler serves the same names, or regardless if `is_forced` is set.
     Arm {
         is_forced: bool,
+        /// The value of `Arming::n_disarms` when the user requested this.
+        n_disarms: u64,
     },
 }
 
@@ -52,6 +54,8 @@ pub(super) struct Arming {
     election: Option<(LeaseName, ElectionOptions)>,
     candidacy: Option<Candidacy>,
     leadership: Leadership,
+    /// Number of disarm commands so far. Each cancels the requests to arm whose check is still running.
+    n_disarms: u64,
     /// Set in a headless session.
     monitor: Option<(watch::Sender<Leadership>, Arc<Watchdog>)>,
     check_sender: UnboundedSender<ArmingEvent>,
@@ -67,7 +71,17 @@ impl Arming {
     ) -> Self {
         let (check_sender, checks) = unbounded_channel();
         let leadership = Leadership::None;
-        Self { client, runtime, election, candidacy: None, leadership, monitor, check_sender, checks }
+        Self {
+            client,
+            runtime,
+            election,
+            candidacy: None,
+            leadership,
+            n_disarms: 0,
+            monitor,
+            check_sender,
+            checks,
+        }
     }
 
     /// Starts the pre-flight check in the background.
@@ -87,11 +101,13 @@ impl Arming {
         if engine.mode() == Mode::Operate || matches!(self.leadership, Leadership::Waiting { .. }) {
             return Err(CommandError::AlreadyArmed);
         }
-        self.start_preflight(engine, Purpose::Arm { is_forced: is_forced || log.settings().serves_anyway });
+        let is_forced = is_forced || log.settings().serves_anyway;
+        self.start_preflight(engine, Purpose::Arm { is_forced, n_disarms: self.n_disarms });
         Ok(Reply::Done)
     }
 
     pub fn disarm(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        self.n_disarms += 1;
         effects.disable_writes(engine, "disarmed by the operator");
         // Keep a held Lease, so that no other instance writes while the user investigates. Stop waiting for
         // one that is not held.
@@ -127,11 +143,9 @@ impl Arming {
                 self.publish(self.leadership.clone());
                 reply
             }
-            ArmingEvent::Preflight(check, Purpose::Display) => {
-                effects.log.record_preflight(check);
-                Reply::Done
-            }
-            ArmingEvent::Preflight(check, Purpose::Arm { is_forced }) => {
+            ArmingEvent::Preflight(check, Purpose::Arm { is_forced, n_disarms })
+                if n_disarms == self.n_disarms =>
+            {
                 if let Some((lease, error)) = check.unreadable.first() {
                     tracing::warn!(
                         target: "live",
@@ -145,6 +159,10 @@ impl Arming {
                 effects.log.record_session_event("arm", "refused", &reason, now());
                 self.publish(Leadership::Refused { reason: reason.clone() });
                 Reply::NotArmed { reason }
+            }
+            ArmingEvent::Preflight(check, _) => {
+                effects.log.record_preflight(check);
+                Reply::Done
             }
         }
     }
