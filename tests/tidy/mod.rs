@@ -38,9 +38,8 @@ const ONLY_IN: &[(&str, &[&str])] = &[
     (
         "std::thread",
         &[
-            "analysis/whatif/job",
             "cluster",
-            "debugger/replay/scan",
+            "debugger/recorded/scan",
             "recording/batch_channel",
             "recording/recorder",
             "session",
@@ -57,7 +56,8 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "cli/conformance/bench",
             "cluster",
             "debugger/history",
-            "debugger/replay/scan",
+            "debugger/live",
+            "debugger/recorded/scan",
             "recording/batch_channel",
             "recording/recorder",
             "sandbox/job",
