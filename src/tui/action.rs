@@ -34,7 +34,7 @@ pub enum Context {
     /// The agreement pane, which shows predictions, decisions and writes.
     Agreement,
     /// The prompt for binds that await confirmation.
-    Ask,
+    BindPrompt,
     /// Overlays.
     Overlay,
     /// A confirmation dialog.
@@ -58,7 +58,7 @@ impl Context {
         Self::Log,
         Self::Timeline,
         Self::Agreement,
-        Self::Ask,
+        Self::BindPrompt,
         Self::Overlay,
         Self::Confirm,
         Self::TextInput,
@@ -79,7 +79,7 @@ impl Context {
             Self::Log => "log",
             Self::Timeline => "timeline",
             Self::Agreement => "agreement",
-            Self::Ask => "ask",
+            Self::BindPrompt => "bind-prompt",
             Self::Overlay => "overlay",
             Self::Confirm => "confirm",
             Self::TextInput => "text-input",
@@ -164,7 +164,7 @@ actions! {
     BreakHere "break-here" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
     Branches "branches" [Stepper] palette true "List the branches with their fork points, changes and results";
     Fork "fork" [Stepper] "Create a branch here; on a live cluster, fork a paused sandbox";
-    Breaks "breaks" [Stepper] "List the breakpoints and watches with their hit counts";
+    Breakpoints "breakpoints" [Stepper] "List the breakpoints and watches with their hit counts";
     GoToEnd "go-to-end" [Stepper] "Go to the end of the history";
     RunToOutcome "run-to-outcome" [Stepper] hint 16 "outcome" "Run until a pod is bound or rejected";
     Run "run" [Stepper] "Run continuously";
@@ -237,7 +237,7 @@ actions! {
     FocusKinds "focus-kinds" [Global] "On a live cluster: go to the watch status of each resource kind";
     Arm "arm-disarm" [Global] "On a live cluster: arm after confirmation, or disarm immediately";
     ToggleConfirming "toggle-confirming" [Global] "On a live cluster: toggle confirmation of each bind";
-    AnswerBinds "answer-binds" [Global] "On a live cluster: confirm or reject the waiting binds";
+    ReviewBinds "review-binds" [Global] "On a live cluster: confirm or reject the waiting binds";
     JumpBack "jump-back" [Global] "Go back to the previous pane and selection";
     JumpForward "jump-forward" [Global] "Go forward again after going back";
     ToggleBookmark "toggle-bookmark" [Global] "Toggle a bookmark on the selected item";
@@ -248,7 +248,7 @@ actions! {
     Narrower "narrower" [Global] "Make the focused pane narrower";
     Taller "taller" [Global] "Make the focused pane taller";
     Shorter "shorter" [Global] "Make the focused pane shorter";
-    EvenOut "even-out" [Global] palette true "Reset all panes to their default size";
+    ResetSizes "reset-sizes" [Global] palette true "Reset all panes to their default size";
     Zoom "zoom" [Global] hint 13 "zoom" "Zoom the focused pane to full screen, or restore it";
     Split "split" [Global] "Split the screen between this pane and the next one focused, or unsplit";
     StartFilter "start-filter" [Global] hint 5 "find" "Find in the focused pane";
@@ -262,7 +262,7 @@ actions! {
     LessonReveal "lesson-reveal" [Global] "In a lesson: reveal the answer";
     LessonNext "lesson-next" [Global] "In a lesson: go to the next lesson";
     LessonPrevious "lesson-previous" [Global] "In a lesson: go to the previous lesson";
-    LessonAgain "lesson-again" [Global] "In a lesson: restart it";
+    LessonRestart "lesson-restart" [Global] "In a lesson: restart it";
     LessonList "lesson-list" [Global] "In a lesson: list the lessons";
     LessonPanel "lesson-panel" [Global] "In a lesson: hide or show its panel";
     ThemeDark "theme-dark" [Global] palette true "Use the dark theme";
@@ -272,18 +272,18 @@ actions! {
     Suspend "suspend" [Global] "Suspend to the shell; resume with `fg`";
     Quit "quit" [Global] "Quit";
 
-    ConfirmBind "confirm-bind" [Ask] hint 1 "bind" "Bind the pod";
-    DeclineBind "decline-bind" [Ask] hint 2 "decline" "Reject the bind: the pod is retried after its backoff";
-    ConfirmAllBinds "confirm-all-binds" [Ask] hint 3 "bind all" "Bind all waiting pods";
-    DeclineAllBinds "decline-all-binds" [Ask] "Reject all waiting binds";
-    LeaveBinds "leave-binds" [Ask] hint 4 "later" "Leave the binds waiting";
+    ConfirmBind "confirm-bind" [BindPrompt] hint 1 "bind" "Bind the pod";
+    DeclineBind "decline-bind" [BindPrompt] hint 2 "decline" "Reject the bind: the pod is retried after its backoff";
+    ConfirmAllBinds "confirm-all-binds" [BindPrompt] hint 3 "bind all" "Bind all waiting pods";
+    DeclineAllBinds "decline-all-binds" [BindPrompt] "Reject all waiting binds";
+    DeferBinds "defer-binds" [BindPrompt] hint 4 "later" "Leave the binds waiting";
     Close "close" [Overlay] hint 2 "close" "Close the overlay";
     CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
     Accept "accept" [Overlay Confirm TextInput] hint 1 "accept" "Confirm the action";
-    Refuse "refuse" [Confirm] hint 2 "no" "Decline the action";
+    Decline "decline" [Confirm] hint 2 "no" "Decline the action";
     Cancel "cancel" [TextInput] hint 2 "cancel" "Cancel and close";
     Complete "complete" [TextInput] hint 3 "complete" "Complete the input";
     HistoryPrevious "history-previous" [TextInput] "Select the previous suggestion or history entry";

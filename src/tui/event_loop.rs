@@ -6,45 +6,45 @@
 
 #![expect(clippy::disallowed_methods, reason = "the loop owns its clock")]
 
-use std::future::Future;
-use std::path::{Path, PathBuf};
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::{Duration, Instant};
 
-use crossterm::event::{Event, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
+use crossterm::event::Event;
 
-use schedscope_recording::files;
-use schedscope_sandbox::edit::Edit;
 use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
 
-use crate::keymap::Key;
+use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
 use crate::prepared::JobPriority;
 use crate::settings::SettingsSource;
-use crate::shell::{Effect, MouseInput, Shell};
+use crate::shell::{Effect, Shell};
 use crate::signals::{Signal, Signals};
 use crate::terminal::Terminal;
-use crate::{ExitReason, TuiError};
 
-pub(super) mod input;
-pub(super) mod pace;
+pub(crate) mod files;
+pub(crate) mod frame_limiter;
+pub(crate) mod input;
 mod paste;
-mod watch;
-pub(super) mod workers;
+mod settings_watch;
+pub(crate) mod wait;
+pub(crate) mod workers;
 
-use input::{Events, events, next_event};
-use pace::Pace;
-use watch::SettingsWatch;
+use frame_limiter::FrameLimiter;
+use input::TerminalInput;
+use settings_watch::SettingsWatch;
+use wait::{ready, until};
 use workers::Workers;
 
+const SESSION_ENDED: &str = "The session has ended. Press q to quit.";
 /// Minimum interval between frames that do not respond to input.
-const FRAME: Duration = Duration::from_millis(16);
+const FRAME_INTERVAL: Duration = Duration::from_millis(16);
 
 /// Takes over the terminal and runs the console until it exits.
+///
+/// # Errors
+/// Returns an error if terminal I/O fails.
 pub async fn run(
-    shell: Shell,
+    mut shell: Shell,
     has_mouse: bool,
     session: SessionHandle,
     log: LogRing,
@@ -55,26 +55,25 @@ pub async fn run(
     // Install the signal handlers first, so that a signal always restores the terminal.
     let signals = Signals::new()?;
     let terminal = Terminal::acquire(has_mouse)?;
-    let mut shell = shell;
     shell.enable_background_jobs();
     if let Some(settings) = &settings {
-        shell.set_history(settings.history());
+        shell.load_history(settings.history());
     }
     let console = Console {
         shell,
         terminal,
         session,
         log,
-        events: Some(events()),
+        input: TerminalInput::start(),
         signals,
         started: Instant::now(),
         settings,
         watch,
         workers: Workers::default(),
-        pace: Pace::new(FRAME, Instant::now()),
+        limiter: FrameLimiter::new(FRAME_INTERVAL, Instant::now()),
         is_session_alive: true,
         is_dirty: true,
-        end: None,
+        exit_reason: None,
     };
     console.run().await
 }
@@ -84,17 +83,16 @@ struct Console {
     terminal: Terminal,
     session: SessionHandle,
     log: LogRing,
-    /// Dropped while the terminal is released, because a reader that is merely not polled keeps reading.
-    events: Option<Events>,
+    input: TerminalInput,
     signals: Signals,
     started: Instant,
     settings: Option<Arc<dyn SettingsSource>>,
     watch: SettingsWatch,
     workers: Workers,
-    pace: Pace,
+    limiter: FrameLimiter,
     is_session_alive: bool,
     is_dirty: bool,
-    end: Option<ExitReason>,
+    exit_reason: Option<ExitReason>,
 }
 
 /// The event that woke the loop.
@@ -102,7 +100,7 @@ enum WakeReason {
     Signal(Signal),
     Terminal(Option<std::io::Result<Event>>),
     View(bool),
-    Prepared(JobPriority),
+    Job(JobPriority),
     Log,
     Settings,
     Deadline,
@@ -112,9 +110,9 @@ impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
-            let next_frame = self.pace.next_frame();
+            let next_frame = self.limiter.next_frame();
             if self.is_dirty && Instant::now() >= next_frame {
-                self.pace.record_frame(Instant::now());
+                self.limiter.record_frame(Instant::now());
                 self.sync_pending_state();
                 self.terminal.draw(|buf| self.shell.draw(buf))?;
                 self.is_dirty = false;
@@ -126,14 +124,14 @@ impl Console {
                 let shell = self.shell.deadline().map(|at| self.started + at);
                 [shell, self.watch.due()].into_iter().flatten().min()
             };
-            let woken = self.wait(deadline).await;
+            let reason = self.wait(deadline).await;
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
-            self.on(woken)?;
+            self.handle(reason)?;
             self.drain().await?;
             if self.watch.take_due(Instant::now()) {
                 self.read_settings();
             }
-            if let Some(reason) = self.end {
+            if let Some(reason) = self.exit_reason {
                 self.save_history();
                 // Sending fails only if the session has already ended, which is the goal here.
                 self.session.send(SessionCommand::Quit);
@@ -150,14 +148,12 @@ impl Console {
     }
 
     async fn wait(&mut self, deadline: Option<Instant>) -> WakeReason {
-        let events = &mut self.events;
-        let session = &mut self.session;
         tokio::select! {
             biased;
             signal = self.signals.next() => WakeReason::Signal(signal),
-            event = next_event(events) => WakeReason::Terminal(event),
-            is_alive = session.changed(), if self.is_session_alive => WakeReason::View(is_alive),
-            urgency = self.workers.changed() => WakeReason::Prepared(urgency),
+            event = self.input.next() => WakeReason::Terminal(event),
+            is_alive = self.session.changed(), if self.is_session_alive => WakeReason::View(is_alive),
+            priority = self.workers.changed() => WakeReason::Job(priority),
             () = self.log.arrived() => WakeReason::Log,
             () = self.watch.changed() => WakeReason::Settings,
             () = until(deadline) => WakeReason::Deadline,
@@ -166,11 +162,11 @@ impl Console {
 
     /// Handles all ready events without blocking.
     async fn drain(&mut self) -> Result<(), TuiError> {
-        while self.end.is_none() {
+        while self.exit_reason.is_none() {
             if let Some(signal) = ready(self.signals.next()).await {
-                self.on(WakeReason::Signal(signal))?;
-            } else if let Some(event) = ready(next_event(&mut self.events)).await {
-                self.on(WakeReason::Terminal(event))?;
+                self.handle(WakeReason::Signal(signal))?;
+            } else if let Some(event) = ready(self.input.next()).await {
+                self.handle(WakeReason::Terminal(event))?;
             } else {
                 break;
             }
@@ -178,46 +174,44 @@ impl Console {
         if self.is_session_alive
             && let Some(is_alive) = ready(self.session.changed()).await
         {
-            self.on(WakeReason::View(is_alive))?;
+            self.handle(WakeReason::View(is_alive))?;
         }
         Ok(())
     }
 
-    fn on(&mut self, woken: WakeReason) -> Result<(), TuiError> {
-        match woken {
-            WakeReason::Signal(Signal::End(number)) => self.end = Some(ExitReason::Signal(number)),
+    fn handle(&mut self, reason: WakeReason) -> Result<(), TuiError> {
+        match reason {
+            WakeReason::Signal(Signal::Terminate(number)) => {
+                self.exit_reason = Some(ExitReason::Signal(number))
+            }
             WakeReason::Signal(Signal::Stop) => self.suspend()?,
             WakeReason::Signal(Signal::Continue) => {
-                if self.terminal.record_sigcont() {
-                    self.events = None;
-                    self.terminal.reacquire()?;
-                    self.events = Some(events());
-                }
+                self.input.resume(&mut self.terminal)?;
                 self.is_dirty = true;
             }
             WakeReason::Signal(Signal::Resized) => self.on_resized(),
             WakeReason::Terminal(Some(Ok(event))) => self.on_terminal(event)?,
             // The terminal is gone, so exit.
-            WakeReason::Terminal(Some(Err(_)) | None) => self.end = Some(ExitReason::TerminalGone),
+            WakeReason::Terminal(Some(Err(_)) | None) => self.exit_reason = Some(ExitReason::TerminalGone),
             WakeReason::View(true) => {
                 let view = self.session.view();
-                if !self.shell.has_view(&view) {
-                    self.pace.record_view(self.shell.view(), &view, Instant::now());
+                if !Arc::ptr_eq(self.shell.view(), &view) {
+                    self.limiter.record_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
                 }
-                self.shell.set_work(self.session.work());
+                self.shell.set_job_progress(self.session.work());
                 self.is_dirty = true;
             }
             WakeReason::View(false) => {
                 self.is_session_alive = false;
                 self.shell.on_view(self.session.view());
-                self.shell.notify(NoticeLevel::Error, "The session has ended. Press q to quit.".to_owned());
+                self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
                 self.is_dirty = true;
             }
             WakeReason::Log => self.is_dirty |= self.log.drain_into(self.shell.log_mut()),
-            WakeReason::Settings => self.watch.note(Instant::now()),
-            WakeReason::Prepared(urgency) => {
-                self.pace.record_job(urgency, Instant::now());
+            WakeReason::Settings => self.watch.record_change(Instant::now()),
+            WakeReason::Job(priority) => {
+                self.limiter.record_job(priority, Instant::now());
                 self.is_dirty = true;
             }
             WakeReason::Deadline => self.is_dirty = true,
@@ -227,17 +221,17 @@ impl Console {
 
     /// Saves the command history. A failure is logged and does not change the exit status.
     fn save_history(&self) {
-        let (Some(settings), Some(lines)) = (&self.settings, self.shell.command_history()) else { return };
-        if let Err(why) = settings.save_history(lines) {
-            tracing::warn!(target: "settings", "cannot save the command history: {why}");
+        let (Some(settings), Some(lines)) = (&self.settings, self.shell.changed_history()) else { return };
+        if let Err(error) = settings.save_history(lines) {
+            tracing::warn!(target: "settings", "cannot save the command history: {error}");
         }
     }
 
     /// Reloads the settings files. If they are invalid, reports the errors and keeps the current settings.
     fn read_settings(&mut self) {
         match self.settings.as_ref().map(|source| source.read()) {
-            Some(Ok(appearance)) => self.shell.set_appearance(appearance),
-            Some(Err(mistakes)) => self.shell.report_parse_errors(&mistakes),
+            Some(Ok(appearance)) => self.shell.reload_appearance(appearance),
+            Some(Err(error)) => self.shell.report_settings_errors(&error.to_string()),
             None => {}
         }
         self.is_dirty = true;
@@ -246,30 +240,18 @@ impl Console {
     /// Forces a full redraw: a terminal that shrank briefly has lost content, even if it is back at its old
     /// size.
     fn on_resized(&mut self) {
-        self.terminal.forget();
+        self.terminal.invalidate();
         self.is_dirty = true;
     }
 
     fn on_terminal(&mut self, event: Event) -> Result<(), TuiError> {
         self.sync_pending_state();
-        let effects = match event {
-            Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
-                Some(key) => self.shell.on_key(key),
-                None => return Ok(()),
-            },
-            Event::Paste(text) => self.shell.on_paste(&text),
-            Event::Mouse(mouse) => match mouse_input(&mouse) {
-                Some(mouse_event) => self.shell.on_mouse(mouse_event, mouse.column, mouse.row),
-                None => return Ok(()),
-            },
-            Event::Resize(..) => {
-                self.on_resized();
-                Vec::new()
-            }
-            Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
-        };
+        if matches!(event, Event::Resize(..)) {
+            self.on_resized();
+        }
+        let Some(effects) = input::dispatch(event, &mut self.shell) else { return Ok(()) };
         self.is_dirty = true;
-        self.pace.record_input();
+        self.limiter.record_input();
         for effect in effects {
             self.apply_effect(effect)?;
         }
@@ -278,105 +260,46 @@ impl Console {
 
     fn apply_effect(&mut self, effect: Effect) -> Result<(), TuiError> {
         match effect {
-            Effect::Session(command) => self.tell(command),
-            Effect::ApplyFile(path) => match read_file(&path) {
-                Ok(text) => self.tell(SessionCommand::Edit(Edit::Apply { source: path, text })),
-                Err(why) => self.shell.notify(NoticeLevel::Error, why),
-            },
-            Effect::ConfigFile(path) => match read_file(&path) {
-                Ok(text) => self.tell(SessionCommand::Edit(Edit::Configure { source: path, text })),
-                Err(why) => self.shell.notify(NoticeLevel::Error, why),
+            Effect::Session(command) => self.send(command),
+            Effect::LoadFile(kind, path) => match files::read_edit(kind, path) {
+                Ok(edit) => self.send(SessionCommand::Edit(edit)),
+                Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
             Effect::Copy(text) => self.terminal.copy(&text)?,
-            Effect::SaveLayout(text) => {
-                let (level, sentence) = save_layout(self.settings.as_deref(), &text);
-                self.watch.ignore_own_write(Instant::now());
-                self.shell.notify(level, sentence);
-            }
+            Effect::SaveLayout(text) => self.save_layout(&text),
             Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
-            Effect::Redraw => self.terminal.forget(),
+            Effect::Redraw => self.terminal.invalidate(),
             Effect::Suspend => self.suspend()?,
-            Effect::Quit => self.end = Some(ExitReason::Quit),
+            Effect::Quit => self.exit_reason = Some(ExitReason::Quit),
         }
         Ok(())
     }
 
-    fn tell(&mut self, command: SessionCommand) {
+    fn send(&mut self, command: SessionCommand) {
         if !self.session.send(command) {
-            self.shell.notify(NoticeLevel::Error, "The session has ended. Press q to quit.".to_owned());
+            self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
         }
+    }
+
+    fn save_layout(&mut self, text: &str) {
+        let (level, notice) = match self.settings.as_ref().map(|settings| settings.save_layout(text)) {
+            Some(Ok(path)) => {
+                let path = path.display();
+                (
+                    NoticeLevel::Info,
+                    format!("Saved as {path}: :layout own, or layout = \"own\" in settings.toml."),
+                )
+            }
+            Some(Err(error)) => (NoticeLevel::Error, error.to_string()),
+            None => (NoticeLevel::Warning, "Applied to this session only: no settings directory.".to_owned()),
+        };
+        self.watch.ignore_own_write(Instant::now());
+        self.shell.notify(level, notice);
     }
 
     fn suspend(&mut self) -> Result<(), TuiError> {
-        self.events = None;
-        self.terminal.suspend()?;
-        self.events = Some(events());
+        self.input.suspend(&mut self.terminal)?;
         self.is_dirty = true;
         Ok(())
-    }
-}
-
-/// Polls a future once and returns its output if it is ready. Unlike `now_or_never`, this uses the task's
-/// own [`std::task::Waker`], because an event stream keeps the first one that it receives until it is woken.
-async fn ready<F: Future>(future: F) -> Option<F::Output> {
-    let mut future = pin!(future);
-    std::future::poll_fn(|cx| {
-        Poll::Ready(match future.as_mut().poll(cx) {
-            Poll::Ready(output) => Some(output),
-            Poll::Pending => None,
-        })
-    })
-    .await
-}
-
-/// Waits until the deadline, or forever if it is `None`.
-async fn until(deadline: Option<Instant>) {
-    match deadline {
-        Some(at) => tokio::time::sleep_until(at.into()).await,
-        None => std::future::pending().await,
-    }
-}
-
-/// Converts a mouse event to a mouse command. Returns `None` for unused events.
-pub(super) const fn mouse_input(event: &MouseEvent) -> Option<MouseInput> {
-    match event.kind {
-        MouseEventKind::Down(MouseButton::Left) => Some(MouseInput::Click),
-        MouseEventKind::ScrollUp => Some(MouseInput::ScrollUp),
-        MouseEventKind::ScrollDown => Some(MouseInput::ScrollDown),
-        MouseEventKind::ScrollLeft => Some(MouseInput::ScrollLeft),
-        MouseEventKind::ScrollRight => Some(MouseInput::ScrollRight),
-        MouseEventKind::Drag(MouseButton::Left) => Some(MouseInput::Drag),
-        MouseEventKind::Up(MouseButton::Left) => Some(MouseInput::Release),
-        MouseEventKind::Down(_) | MouseEventKind::Up(_) | MouseEventKind::Drag(_) | MouseEventKind::Moved => {
-            None
-        }
-    }
-}
-
-/// Saves a layout and returns a notice with the path or the error.
-pub(super) fn save_layout(settings: Option<&dyn SettingsSource>, text: &str) -> (NoticeLevel, String) {
-    match settings.map(|settings| settings.save_layout(text)) {
-        Some(Ok(path)) => {
-            let path = path.display();
-            let sentence = format!("Saved as {path}: :layout own, or layout = \"own\" in settings.toml.");
-            (NoticeLevel::Info, sentence)
-        }
-        Some(Err(why)) => (NoticeLevel::Error, why),
-        None => (NoticeLevel::Warning, "Applied to this session only: no settings directory.".to_owned()),
-    }
-}
-
-/// Reads a text file. Returns an error for anything but a regular file, because reading it might never
-/// finish.
-pub(super) fn read_file(name: &str) -> Result<String, String> {
-    let path = expand_home(name);
-    files::read_regular_text(&path).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-/// Expands a leading `~/` to the home directory, as a shell does.
-pub(super) fn expand_home(name: &str) -> PathBuf {
-    match (name.strip_prefix("~/"), std::env::home_dir()) {
-        (Some(rest), Some(home)) => home.join(rest),
-        _ => Path::new(name).to_owned(),
     }
 }

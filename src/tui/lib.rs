@@ -14,8 +14,6 @@ use std::io;
 use std::io::IsTerminal as _;
 use std::sync::Arc;
 
-use thiserror::Error;
-
 use schedscope_session::SessionHandle;
 
 use crate::lessons::Course;
@@ -25,35 +23,34 @@ pub mod changes;
 pub mod chrome;
 pub mod commands;
 pub mod event_loop;
+mod exit;
 pub mod export;
+pub mod file_error;
 pub mod keymap;
-mod known_commands;
 pub mod layout;
-pub mod lesson;
+pub mod lesson_text;
 pub mod lessons;
 pub mod log_lines;
-pub mod manifest;
-pub mod mistake;
 pub mod overlays;
 pub mod panes;
-pub mod plain;
+mod plain;
 pub mod prepared;
 #[cfg(unix)]
 pub mod remote;
 pub mod settings;
 pub mod shell;
-pub mod signals;
+mod signals;
 pub mod suggest;
 pub mod terminal;
 pub mod theme;
 pub mod widgets;
 mod words;
 
+pub use exit::{ExitReason, TuiError};
 use log_lines::LogRing;
 use settings::{Appearance, SettingsSource};
-use shell::{Look, Shell};
+use shell::Shell;
 use theme::ColorDepth;
-use widgets::glyphs::Glyphs;
 
 /// Console options.
 #[derive(Clone, Debug)]
@@ -62,8 +59,6 @@ pub struct TuiOptions {
     pub appearance: Appearance,
     /// The source from which the appearance is reloaded when files change.
     pub source: Option<Arc<dyn SettingsSource>>,
-    /// The terminal's color depth.
-    pub depth: ColorDepth,
     /// Whether mouse input is enabled.
     pub has_mouse: bool,
     /// Whether to use line-based input and output instead of a full screen.
@@ -78,43 +73,11 @@ impl TuiOptions {
         Self {
             appearance: Appearance::new(depth),
             source: None,
-            depth,
             has_mouse: true,
             is_plain: false,
             log: LogRing::default(),
         }
     }
-}
-
-/// The reason the console exited.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExitReason {
-    /// The user quit.
-    Quit,
-    /// The process received this signal.
-    Signal(i32),
-    /// The terminal was closed.
-    TerminalGone,
-}
-
-/// An error that prevents the console from running. The terminal is always restored.
-#[derive(Debug, Error)]
-pub enum TuiError {
-    /// Standard output is not a terminal. Use a mode that works in a pipe.
-    #[error("standard output is not a terminal")]
-    NotATerminal,
-    /// The terminal has no capabilities (`TERM=dumb`).
-    #[error("the terminal supports only plain text (TERM=dumb)")]
-    DumbTerminal,
-    /// The Windows console does not support escape sequences.
-    #[error("this console is in legacy mode; disable it in the console properties")]
-    LegacyConsole,
-    /// A line of standard input is too long to be a command.
-    #[error("a line of standard input is longer than 1 MiB; --plain reads one command on each line")]
-    LineTooLong,
-    /// Terminal I/O failed. Retrying helps only with a different terminal.
-    #[error("terminal error: {0}")]
-    Io(#[from] io::Error),
 }
 
 /// Checks that a full-screen terminal is available, unless `is_plain` is set.
@@ -126,11 +89,17 @@ pub fn check(is_plain: bool) -> Result<(), TuiError> {
 }
 
 /// Runs the console on a session until it exits. The terminal is always restored.
+///
+/// # Errors
+/// Returns an error if there is no usable terminal or terminal I/O fails.
 pub fn run(session: SessionHandle, options: TuiOptions) -> Result<ExitReason, TuiError> {
     run_with(session, options, None)
 }
 
 /// Like `run`, with an optional course. The session must be at the start of the course's current lesson.
+///
+/// # Errors
+/// See [`run`].
 pub fn run_with(
     session: SessionHandle,
     options: TuiOptions,
@@ -138,54 +107,26 @@ pub fn run_with(
 ) -> Result<ExitReason, TuiError> {
     check(options.is_plain)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let Appearance {
-        theme,
-        themes,
-        keymap,
-        is_ascii,
-        is_motion_reduced,
-        layout,
-        own_layout,
-        warnings,
-        keymap_source,
-    } = options.appearance;
-    for warning in warnings {
+    for warning in &options.appearance.warnings {
         tracing::warn!(target: "settings", "{warning}");
     }
-    let look = Look {
-        settings_theme: Some(theme.name().to_owned()),
-        settings_layout: layout.as_ref().map(|(name, _)| name.clone()),
-        own_layout,
-        theme,
-        themes,
-        glyphs: Glyphs::new(is_ascii),
-        depth: options.depth,
-        is_motion_reduced,
-    };
-    let mut shell = Shell::new(session.view(), look, keymap);
-    shell.set_keymap_source(keymap_source);
-    if let Some((_, layout)) = layout {
-        shell.take_layout(layout);
-    }
+    let mut shell = Shell::new(session.view(), options.appearance);
     if let Some(course) = course {
-        shell.take_course(course);
+        shell.open_course(course);
     }
-    if options.is_plain {
-        let is_prompting = io::stdin().is_terminal() && io::stdout().is_terminal();
-        let reason = runtime.block_on(plain::run(shell, session, options.log, is_prompting));
-        // Do not wait for a blocked read of standard input.
-        runtime.shutdown_background();
-        return match reason {
-            // The reader, such as `head`, closed the pipe.
-            Err(TuiError::Io(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
-                Ok(ExitReason::TerminalGone)
-            }
-            reason => reason,
-        };
-    }
-    let reason =
-        runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source));
-    // Do not wait for running jobs or the rest of a paste.
+    let result = if options.is_plain {
+        let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();
+        runtime.block_on(plain::run(shell, session, options.log, is_interactive))
+    } else {
+        runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source))
+    };
+    // Do not wait for running jobs, the rest of a paste or a blocked read of standard input.
     runtime.shutdown_background();
-    reason
+    match result {
+        // The reader, such as `head`, closed the pipe.
+        Err(TuiError::Io(error)) if options.is_plain && error.kind() == io::ErrorKind::BrokenPipe => {
+            Ok(ExitReason::TerminalGone)
+        }
+        result => result,
+    }
 }

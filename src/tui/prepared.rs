@@ -21,20 +21,20 @@ use schedscope_scheduler::view::View;
 use schedscope_session::SessionView;
 
 /// Maximum node count (and, below, pod count) at which everything can be computed within a frame.
-const FEW_NODES: usize = 300;
-const FEW_PODS: usize = 3_000;
+const MAX_INLINE_NODES: usize = 300;
+const MAX_INLINE_PODS: usize = 3_000;
 
 /// A unit of work that can run on any thread.
 pub struct Job {
     /// Whether the user is waiting for the result.
-    pub urgency: JobPriority,
-    work: Box<dyn FnOnce() -> bool + Send>,
+    pub priority: JobPriority,
+    task: Box<dyn FnOnce() -> bool + Send>,
 }
 
 impl Job {
     /// Runs the job. Returns whether there is something new to draw.
     pub fn run(self) -> bool {
-        (self.work)()
+        (self.task)()
     }
 }
 
@@ -55,17 +55,17 @@ impl Jobs {
     /// Returns whether the cluster is large enough for jobs to be worth the extra frame that they cost.
     pub fn are_needed_for(view: &View) -> bool {
         let n_pending = view.active_q.len() + view.backoff_q.len() + view.unschedulable_pods.len();
-        view.nodes.len() > FEW_NODES || n_pending + view.counts.assigned > FEW_PODS
+        view.nodes.len() > MAX_INLINE_NODES || n_pending + view.counts.assigned > MAX_INLINE_PODS
     }
 
     /// Queues a computation. It is skipped if the receiver is dropped before it starts.
-    pub fn make<T: Send + 'static>(
+    pub fn submit<T: Send + 'static>(
         &self,
-        urgency: JobPriority,
-        make: impl FnOnce() -> T + Send + 'static,
+        priority: JobPriority,
+        compute: impl FnOnce() -> T + Send + 'static,
     ) -> Receiver<T> {
         let (sender, receiver) = oneshot::channel();
-        self.add(urgency, move || !sender.is_canceled() && sender.send(make()).is_ok());
+        self.add(priority, move || !sender.is_canceled() && sender.send(compute()).is_ok());
         receiver
     }
 
@@ -82,8 +82,8 @@ impl Jobs {
         self.0.take()
     }
 
-    fn add(&self, urgency: JobPriority, work: impl FnOnce() -> bool + Send + 'static) {
-        self.0.borrow_mut().push(Job { urgency, work: Box::new(work) });
+    fn add(&self, priority: JobPriority, task: impl FnOnce() -> bool + Send + 'static) {
+        self.0.borrow_mut().push(Job { priority, task: Box::new(task) });
     }
 }
 
@@ -99,7 +99,7 @@ pub struct ViewStamp {
 }
 
 impl ViewStamp {
-    /// Returns the basis of a view.
+    /// Returns the stamp of a view.
     pub fn of(view: &SessionView) -> Self {
         Self {
             scheduler: Arc::downgrade(&view.scheduler),
@@ -127,7 +127,7 @@ pub enum Freshness {
     Any,
     /// A result for this query, possibly from an older view, so that a key acts on the effects of earlier
     /// keys.
-    Answer,
+    SameQuery,
     /// A result for this query and this view.
     Newest,
 }
@@ -135,16 +135,16 @@ pub enum Freshness {
 /// The parameters of a request: required freshness, view and job queue.
 pub struct JobRequest<'a> {
     /// The required freshness.
-    pub need: Freshness,
+    pub freshness: Freshness,
     /// The view to compute the result from.
-    pub basis: ViewStamp,
+    pub stamp: ViewStamp,
     /// The job queue, or `None` to compute inline.
     pub jobs: Option<&'a Jobs>,
 }
 
 /// The last result `T` for a query `Q`, such as the rows for a filter, and the computation in progress.
 pub struct Prepared<Q, T: Send + Sync + 'static> {
-    made: Option<(Q, ViewStamp, Arc<T>)>,
+    result: Option<(Q, ViewStamp, Arc<T>)>,
     in_progress: Option<(Q, ViewStamp, Receiver<T>)>,
     /// The job queue that drops stale results.
     jobs: Option<Jobs>,
@@ -153,95 +153,98 @@ pub struct Prepared<Q, T: Send + Sync + 'static> {
 impl<Q, T: Send + Sync> Prepared<Q, T> {
     /// Returns the last received result.
     pub fn get(&self) -> Option<&Arc<T>> {
-        self.made.as_ref().map(|(_, _, answer)| answer)
+        self.result.as_ref().map(|(_, _, value)| value)
     }
 
     /// Returns the query of the last received result.
-    pub fn question(&self) -> Option<&Q> {
-        self.made.as_ref().map(|(question, ..)| question)
+    pub fn query(&self) -> Option<&Q> {
+        self.result.as_ref().map(|(query, ..)| query)
     }
 
-    /// Collects a finished job, ensures that the result for `question` is available or being computed, and
-    /// returns the last result. `plan` is called only if a computation is needed; it receives the last result
-    /// and captures the inputs.
+    /// Collects a finished job, ensures that the result for `query` is available or being computed, and
+    /// returns the last result. `capture` is called only if a computation is needed; it receives the last result
+    /// and returns the computation.
     ///
     /// A different query replaces the job in progress. A newer view waits for that job, so results keep
     /// arriving however fast views change.
     pub fn update<F>(
         &mut self,
-        question: &Q,
-        wanted: JobRequest<'_>,
-        plan: impl FnOnce(Option<Arc<T>>) -> F,
+        query: &Q,
+        request: JobRequest<'_>,
+        capture: impl FnOnce(Option<Arc<T>>) -> F,
     ) -> Option<Arc<T>>
     where
         Q: Clone + PartialEq,
         F: FnOnce() -> T + Send + 'static,
     {
-        self.advance(question, wanted, false, |before, _| plan(before))
+        self.advance(query, request, false, |before, _| capture(before))
     }
 
     /// Like `update`, for queries that are faster to compute from the last result's view than from a newer
-    /// one. The second argument of `plan` is true when it should use that older view; the result for the
+    /// one. The second argument of `capture` is true when it should use that older view; the result for the
     /// latest view follows.
     pub fn update_quickly<F>(
         &mut self,
-        question: &Q,
-        wanted: JobRequest<'_>,
-        plan: impl FnOnce(Option<Arc<T>>, bool) -> F,
+        query: &Q,
+        request: JobRequest<'_>,
+        capture: impl FnOnce(Option<Arc<T>>, bool) -> F,
     ) -> Option<Arc<T>>
     where
         Q: Clone + PartialEq,
         F: FnOnce() -> T + Send + 'static,
     {
-        self.advance(question, wanted, true, plan)
+        self.advance(query, request, true, capture)
     }
 
     fn advance<F>(
         &mut self,
-        question: &Q,
-        wanted: JobRequest<'_>,
+        query: &Q,
+        request: JobRequest<'_>,
         is_quick: bool,
-        plan: impl FnOnce(Option<Arc<T>>, bool) -> F,
+        capture: impl FnOnce(Option<Arc<T>>, bool) -> F,
     ) -> Option<Arc<T>>
     where
         Q: Clone + PartialEq,
         F: FnOnce() -> T + Send + 'static,
     {
-        let JobRequest { mut need, basis, jobs } = wanted;
+        let JobRequest { mut freshness, stamp, jobs } = request;
         self.jobs = jobs.cloned();
-        if let Some((asked, of, mut receiver)) = self.in_progress.take() {
+        if let Some((requested, its_stamp, mut receiver)) = self.in_progress.take() {
             match receiver.try_recv() {
-                Ok(Some(answer)) => self.replace(Some((asked, of, Arc::new(answer)))),
-                Ok(None) => self.in_progress = (asked == *question).then_some((asked, of, receiver)),
+                Ok(Some(value)) => self.replace(Some((requested, its_stamp, Arc::new(value)))),
+                Ok(None) => {
+                    self.in_progress = (requested == *query).then_some((requested, its_stamp, receiver))
+                }
                 // The job's thread panicked. Recompute inline so that the panic surfaces here.
-                Err(oneshot::Canceled) => need = Freshness::Newest,
+                Err(oneshot::Canceled) => freshness = Freshness::Newest,
             }
         }
-        let answered = self.made.as_ref().filter(|(asked, ..)| asked == question);
-        if answered.is_none_or(|(_, of, _)| *of != basis) {
-            let can_wait = need == Freshness::Any || need == Freshness::Answer && answered.is_some();
+        let current = self.result.as_ref().filter(|(requested, ..)| requested == query);
+        if current.is_none_or(|(_, its_stamp, _)| *its_stamp != stamp) {
+            let can_wait =
+                freshness == Freshness::Any || freshness == Freshness::SameQuery && current.is_some();
             match jobs.filter(|_| can_wait) {
                 Some(_) if self.in_progress.is_some() => {}
                 Some(jobs) => {
-                    let older = self.made.as_ref().filter(|_| is_quick && answered.is_none());
-                    let urgency =
-                        if answered.is_some() { JobPriority::Background } else { JobPriority::Interactive };
-                    let receiver = jobs.make(urgency, plan(self.get().cloned(), older.is_some()));
-                    let basis = older.map_or(basis, |(_, of, _)| of.clone());
-                    self.in_progress = Some((question.clone(), basis, receiver));
+                    let older = self.result.as_ref().filter(|_| is_quick && current.is_none());
+                    let priority =
+                        if current.is_some() { JobPriority::Background } else { JobPriority::Interactive };
+                    let receiver = jobs.submit(priority, capture(self.get().cloned(), older.is_some()));
+                    let stamp = older.map_or(stamp, |(_, its_stamp, _)| its_stamp.clone());
+                    self.in_progress = Some((query.clone(), stamp, receiver));
                 }
                 None => {
                     self.in_progress = None;
-                    let answer = plan(self.get().cloned(), false)();
-                    self.replace(Some((question.clone(), basis, Arc::new(answer))));
+                    let value = capture(self.get().cloned(), false)();
+                    self.replace(Some((query.clone(), stamp, Arc::new(value))));
                 }
             }
         }
         self.get().cloned()
     }
 
-    fn replace(&mut self, made: Option<(Q, ViewStamp, Arc<T>)>) {
-        if let (Some((_, _, old)), Some(jobs)) = (std::mem::replace(&mut self.made, made), &self.jobs) {
+    fn replace(&mut self, result: Option<(Q, ViewStamp, Arc<T>)>) {
+        if let (Some((_, _, old)), Some(jobs)) = (std::mem::replace(&mut self.result, result), &self.jobs) {
             jobs.discard(old);
         }
     }
@@ -249,7 +252,7 @@ impl<Q, T: Send + Sync> Prepared<Q, T> {
 
 impl<Q, T: Send + Sync> Default for Prepared<Q, T> {
     fn default() -> Self {
-        Self { made: None, in_progress: None, jobs: None }
+        Self { result: None, in_progress: None, jobs: None }
     }
 }
 
@@ -261,7 +264,7 @@ impl<Q, T: Send + Sync> Drop for Prepared<Q, T> {
 
 impl<Q: fmt::Debug, T: Send + Sync> fmt::Debug for Prepared<Q, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Prepared").field("question", &self.question()).finish_non_exhaustive()
+        f.debug_struct("Prepared").field("query", &self.query()).finish_non_exhaustive()
     }
 }
 
@@ -277,14 +280,14 @@ mod tests {
     }
 
     impl Echo {
-        fn ask(&mut self, question: char, view: u64, need: Freshness) -> Option<(char, u64)> {
-            let basis = ViewStamp { n_processed: view, ..ViewStamp::default() };
-            let wanted = JobRequest { need, basis, jobs: Some(&self.jobs) };
-            self.prepared.update(&question, wanted, |_| move || (question, view)).map(|answer| *answer)
+        fn request(&mut self, query: char, view: u64, freshness: Freshness) -> Option<(char, u64)> {
+            let stamp = ViewStamp { n_processed: view, ..ViewStamp::default() };
+            let request = JobRequest { freshness, stamp, jobs: Some(&self.jobs) };
+            self.prepared.update(&query, request, |_| move || (query, view)).map(|value| *value)
         }
 
         /// Runs the pending jobs and returns how many produced a result.
-        fn work(&self) -> usize {
+        fn run_jobs(&self) -> usize {
             self.jobs.take().into_iter().map(|job| usize::from(job.run())).sum()
         }
     }
@@ -292,38 +295,38 @@ mod tests {
     #[test]
     fn results_keep_arriving_while_views_change() {
         let mut echo = Echo::default();
-        assert_eq!([1, 2, 3].map(|view| echo.ask('a', view, Freshness::Any)), [None; 3]);
-        assert_eq!(echo.work(), 1);
-        assert_eq!(echo.ask('a', 4, Freshness::Any), Some(('a', 1)));
-        assert_eq!(echo.work(), 1);
-        assert_eq!(echo.ask('a', 4, Freshness::Any), Some(('a', 4)));
-        assert_eq!(echo.work(), 0);
+        assert_eq!([1, 2, 3].map(|view| echo.request('a', view, Freshness::Any)), [None; 3]);
+        assert_eq!(echo.run_jobs(), 1);
+        assert_eq!(echo.request('a', 4, Freshness::Any), Some(('a', 1)));
+        assert_eq!(echo.run_jobs(), 1);
+        assert_eq!(echo.request('a', 4, Freshness::Any), Some(('a', 4)));
+        assert_eq!(echo.run_jobs(), 0);
     }
 
     #[test]
     fn new_query_cancels_the_pending_one() {
         let mut echo = Echo::default();
-        echo.ask('a', 1, Freshness::Any);
-        echo.ask('b', 1, Freshness::Any);
-        assert_eq!(echo.work(), 1);
-        assert_eq!(echo.ask('b', 1, Freshness::Any), Some(('b', 1)));
+        echo.request('a', 1, Freshness::Any);
+        echo.request('b', 1, Freshness::Any);
+        assert_eq!(echo.run_jobs(), 1);
+        assert_eq!(echo.request('b', 1, Freshness::Any), Some(('b', 1)));
     }
 
     #[test]
     fn inline_result_is_not_overwritten_by_a_late_job() {
         let mut echo = Echo::default();
-        assert_eq!(echo.ask('a', 1, Freshness::Answer), Some(('a', 1)));
-        assert_eq!(echo.ask('a', 2, Freshness::Answer), Some(('a', 1)));
-        assert_eq!(echo.ask('a', 3, Freshness::Newest), Some(('a', 3)));
-        assert_eq!(echo.work(), 0);
-        assert_eq!(echo.ask('a', 3, Freshness::Any), Some(('a', 3)));
+        assert_eq!(echo.request('a', 1, Freshness::SameQuery), Some(('a', 1)));
+        assert_eq!(echo.request('a', 2, Freshness::SameQuery), Some(('a', 1)));
+        assert_eq!(echo.request('a', 3, Freshness::Newest), Some(('a', 3)));
+        assert_eq!(echo.run_jobs(), 0);
+        assert_eq!(echo.request('a', 3, Freshness::Any), Some(('a', 3)));
     }
 
     #[test]
     fn dropped_job_is_computed_inline() {
         let mut echo = Echo::default();
-        echo.ask('a', 1, Freshness::Any);
+        echo.request('a', 1, Freshness::Any);
         drop(echo.jobs.take());
-        assert_eq!(echo.ask('a', 1, Freshness::Any), Some(('a', 1)));
+        assert_eq!(echo.request('a', 1, Freshness::Any), Some(('a', 1)));
     }
 }

@@ -6,11 +6,12 @@ use std::fmt;
 use std::path::PathBuf;
 
 use serde::Deserialize;
+use thiserror::Error;
 
+use crate::file_error::{FileError, position};
 use crate::keymap::Keymap;
 use crate::keymap::load::{KeymapSource, Preset, built_in};
 use crate::layout::{Preset as LayoutPreset, SavedLayout};
-use crate::mistake::{FileError, position};
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
 use crate::theme::{ColorDepth, Theme};
@@ -37,6 +38,24 @@ pub struct Settings {
     pub history: Option<bool>,
 }
 
+/// An invalid value in `settings.toml`.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum SettingError {
+    /// `keys` names no preset.
+    #[error("unknown keymap preset {0:?}{hint}", hint = nearest_or_all(.0, Preset::ALL.map(Preset::as_str)))]
+    UnknownPreset(String),
+    /// `layout` names no layout.
+    #[error("unknown layout {0:?}{hint}", hint = nearest_or_all(.0, layout_names()))]
+    UnknownLayout(String),
+    /// `layout` is `own`, but no layout was saved.
+    #[error("no saved layout: remove this line, then run :layout save to create one")]
+    NoSavedLayout,
+}
+
+fn layout_names() -> impl Iterator<Item = &'static str> {
+    LayoutPreset::ALL.map(LayoutPreset::as_str).into_iter().chain(["own"])
+}
+
 impl Settings {
     /// Parses a settings file. `file` is used in the error message.
     ///
@@ -59,32 +78,21 @@ impl Settings {
     ///
     /// # Errors
     /// Returns an error if the name is unknown.
-    pub fn preset(&self) -> Result<Preset, String> {
+    pub fn preset(&self) -> Result<Preset, SettingError> {
         let Some(name) = &self.keys else { return Ok(Preset::Default) };
-        let known = Preset::ALL.map(Preset::as_str);
-        Preset::parse(name)
-            .ok_or_else(|| format!("unknown keymap preset {name:?}{}", nearest_or_all(name, known)))
+        Preset::parse(name).ok_or_else(|| SettingError::UnknownPreset(name.clone()))
     }
 
-    /// Returns the configured layout with its name. `own` is the user's saved layout.
+    /// Returns the configured layout with its name. `saved` is the user's saved layout.
     ///
     /// # Errors
     /// Returns an error if the name is unknown, or if it is `own` and no layout was saved.
-    pub fn layout(&self, own: Option<SavedLayout>) -> Result<Option<(String, SavedLayout)>, String> {
+    pub fn layout(&self, saved: Option<SavedLayout>) -> Result<Option<(String, SavedLayout)>, SettingError> {
         let Some(name) = &self.layout else { return Ok(None) };
-        let known = LayoutPreset::ALL.map(LayoutPreset::as_str).into_iter().chain(["own"]);
-        let layout = match (name.as_str(), own) {
-            ("own", Some(own)) => own,
-            ("own", None) => {
-                return Err(
-                    "no saved layout: remove this line, then run :layout save to create one".to_owned()
-                );
-            }
-            (name, _) => {
-                let preset = LayoutPreset::parse(name)
-                    .ok_or_else(|| format!("unknown layout {name:?}{}", nearest_or_all(name, known)))?;
-                SavedLayout { preset, ..SavedLayout::default() }
-            }
+        let layout = match LayoutPreset::parse(name) {
+            Some(preset) => SavedLayout { preset, ..SavedLayout::default() },
+            None if name == "own" => saved.ok_or(SettingError::NoSavedLayout)?,
+            None => return Err(SettingError::UnknownLayout(name.clone())),
         };
         Ok(Some((name.clone(), layout)))
     }
@@ -95,6 +103,8 @@ impl Settings {
 pub struct Appearance {
     /// The configured theme.
     pub theme: Theme,
+    /// The terminal's color depth, to which themes selected later are converted.
+    pub depth: ColorDepth,
     /// The available themes.
     pub themes: Themes,
     /// The keymap.
@@ -108,7 +118,7 @@ pub struct Appearance {
     /// The configured layout and its name, if any.
     pub layout: Option<(String, SavedLayout)>,
     /// The user's saved layout, if any.
-    pub own_layout: Option<SavedLayout>,
+    pub saved_layout: Option<SavedLayout>,
     /// Warnings about ignored theme entries, one line each.
     pub warnings: Vec<String>,
 }
@@ -116,19 +126,28 @@ pub struct Appearance {
 impl Appearance {
     /// Returns the defaults: dark theme, Unicode and the built-in keymap.
     pub fn new(depth: ColorDepth) -> Self {
+        Self { depth, is_motion_reduced: false, ..Self::with_theme(Theme::dark(depth), false) }
+    }
+
+    /// Returns an appearance with this theme, the built-in keymap and no transient highlights.
+    pub fn with_theme(theme: Theme, is_ascii: bool) -> Self {
         Self {
-            theme: Theme::dark(depth),
+            depth: theme.depth(),
+            theme,
             themes: Themes::default(),
             keymap: built_in(),
             keymap_source: KeymapSource::default(),
-            is_ascii: false,
-            is_motion_reduced: false,
+            is_ascii,
+            is_motion_reduced: true,
             layout: None,
-            own_layout: None,
+            saved_layout: None,
             warnings: Vec::new(),
         }
     }
 }
+
+/// An error of a [`SettingsSource`]. The console shows its `Display` text, without its sources.
+pub type SourceError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Loads and stores user settings.
 pub trait SettingsSource: fmt::Debug + Send + Sync {
@@ -139,13 +158,13 @@ pub trait SettingsSource: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns the parse errors, one per line, each with its file and line number.
-    fn read(&self) -> Result<Appearance, String>;
+    fn read(&self) -> Result<Appearance, SourceError>;
 
     /// Saves the user's layout and returns the file's path.
     ///
     /// # Errors
     /// Returns an error if the file cannot be written.
-    fn save_layout(&self, text: &str) -> Result<PathBuf, String>;
+    fn save_layout(&self, text: &str) -> Result<PathBuf, SourceError>;
 
     /// Returns the saved command history, oldest first. Empty if there is none or it cannot be read.
     fn history(&self) -> Vec<String>;
@@ -154,11 +173,11 @@ pub trait SettingsSource: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the history cannot be written.
-    fn save_history(&self, lines: &[String]) -> Result<(), String>;
+    fn save_history(&self, lines: &[String]) -> Result<(), SourceError>;
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a file that cannot be read is a failure of the test")]
+#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
     use super::*;
 
@@ -174,21 +193,18 @@ mod tests {
 
     #[test]
     fn errors_include_file_line_and_column() {
-        let mistake = |text| Settings::parse("settings.toml", text).unwrap_err().to_string();
+        let error = |text| Settings::parse("settings.toml", text).unwrap_err().to_string();
         assert!(
-            mistake("theme = \"dark\"\nmuose = true\n")
-                .starts_with("settings.toml:2:1: unknown field `muose`")
+            error("theme = \"dark\"\nmuose = true\n").starts_with("settings.toml:2:1: unknown field `muose`")
         );
-        assert!(
-            mistake("\nmouse = \"yes\"\n").starts_with("settings.toml:2:9: invalid type: string \"yes\"")
-        );
-        assert!(mistake("theme = \n").starts_with("settings.toml:1:"));
+        assert!(error("\nmouse = \"yes\"\n").starts_with("settings.toml:2:9: invalid type: string \"yes\""));
+        assert!(error("theme = \n").starts_with("settings.toml:1:"));
     }
 
     #[test]
     fn unknown_preset_error_suggests_the_nearest_name() {
         let settings = Settings { keys: Some("arrow".to_owned()), ..Settings::default() };
-        let error = settings.preset().unwrap_err();
+        let error = settings.preset().unwrap_err().to_string();
         assert_eq!(error, "unknown keymap preset \"arrow\"; did you mean \"arrows\"?");
     }
 }

@@ -1,72 +1,92 @@
-//! The console's top-level state: focus, overlays and input routing.
+//! The console's top-level state and input routing.
 //!
 //! The shell has no clock, terminal or file access. Time, keys, views and log lines are passed in, side
 //! effects are returned as [`Effect`]s, and drawing goes to a buffer. Everything that the user can see or do
 //! is therefore testable without a terminal.
+//!
+//! A key resolves to an action, which goes to the top overlay, else to the focused pane, else to the shell.
+//! Each feature is a component with its own state; this file only routes between them.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::channel::oneshot::Receiver;
+use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
+use schedscope_analysis::explain::glossary;
+use schedscope_debugger::inspect::Inspect;
+use schedscope_debugger::search::{SeekTo, Wanted};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobProgress;
+use schedscope_session::live::LiveCommand;
 use schedscope_session::{NoticeLevel, RunState, SessionCommand, SessionView};
 
 use crate::action::{Action, Context};
-use crate::changes::Changes;
 use crate::chrome::SessionRole;
-use crate::commands::{CommandCx, ParsedCommand};
-use crate::keymap::load::KeymapSource;
-use crate::keymap::{Key, Keymap, Lookup};
-use crate::layout::{Arrangement, Place, SavedLayout};
+use crate::commands::{CommandCx, FileKind, LayoutCommand, LessonCommand, ParsedCommand, Setting};
+use crate::keymap::{Key, Keymap};
+use crate::layout::{Axis, SavedLayout, Splits};
+use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
-use crate::overlays::compare::CompareOverlay;
+use crate::overlays::arm::Arm;
+use crate::overlays::ask_bind::BindPrompt;
+use crate::overlays::branches::BranchesOverlay;
+use crate::overlays::breaks::BreaksOverlay;
 use crate::overlays::confirm::Confirm;
-use crate::overlays::message::Message;
-use crate::overlays::what_if::WhatIfOverlay;
+use crate::overlays::filter::Filter;
+use crate::overlays::finder::Finder;
+use crate::overlays::help::Help;
+use crate::overlays::palette::Palette;
 use crate::overlays::workloads::WorkloadsOverlay;
-use crate::overlays::{Overlay, OverlayCx, OverlayOutcome, which_key};
-use crate::panes::{Cx, Outcome, Pane, PaneId, Request, Subject};
-use crate::prepared::Jobs;
-use crate::theme::library::Themes;
-use crate::theme::{ColorDepth, Theme};
-use crate::widgets::glyphs::Glyphs;
-use crate::{commands, panes};
+use crate::overlays::{Overlay, OverlayCx, OverlayOutcome};
+use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
+use crate::prepared::{Job, Jobs};
+use crate::settings::Appearance;
+use crate::suggest::nearest;
+use crate::widgets::text::clean;
+use crate::{commands, file_error, panes, words};
 
-mod advice;
+mod actions;
 mod appearance;
+mod buffer_text;
+mod chord;
 mod draw;
-mod jobs;
-mod known;
+mod history;
 mod lesson;
 mod live;
-mod moving;
-mod perform;
-pub mod plain;
+mod model;
+mod mouse;
+mod overlay_stack;
 mod watches;
+mod workspace;
 
-use moving::{Dragged, Jumps};
+use chord::KeyInput;
+use history::Direction;
+use lesson::{LessonOutcome, LessonPanel};
+use model::Model;
+pub use mouse::MouseInput;
+use mouse::{BorderDrag, ScreenMap};
+pub(crate) use overlay_stack::ExpectedInput;
+use overlay_stack::OverlayStack;
+use workspace::Workspace;
 
-/// How long a notice is shown.
-const NOTICE_TIME: Duration = Duration::from_secs(8);
-/// How long a notice is shown before a key press dismisses it.
-const NOTICE_MIN_TIME: Duration = Duration::from_secs(2);
-/// Maximum number of command lines in the history.
-const HISTORY: usize = 100;
 /// Rows scrolled per mouse wheel step.
 const WHEEL_ROWS: usize = 3;
+/// Percentage points by which a key press moves a border.
+const RESIZE_STEP: i8 = 4;
+/// The area in which the details page is rendered for copying.
+const COPY_AREA: Rect = Rect::new(0, 0, 110, 400);
+/// The title of the dialog that reports settings errors.
+const SETTINGS_ERRORS_TITLE: &str = "settings";
 
 /// A side effect requested by the shell.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Send a command to the session.
     Session(SessionCommand),
-    /// Read a manifest file and apply it to the session.
-    ApplyFile(String),
-    /// Read a scheduler configuration file and pass it to the session.
-    ConfigFile(String),
+    /// Read the file at this path and apply it to the session.
+    LoadFile(FileKind, String),
     /// Copy text to the clipboard.
     Copy(String),
     /// Save this text as the user's layout.
@@ -81,388 +101,190 @@ pub enum Effect {
     Quit,
 }
 
-/// A mouse event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MouseInput {
-    /// The left button was pressed.
-    Click,
-    /// The mouse moved with the left button down.
-    Drag,
-    /// The button was released.
-    Release,
-    /// The wheel scrolled up.
-    ScrollUp,
-    /// The wheel scrolled down.
-    ScrollDown,
-    /// The wheel scrolled left.
-    ScrollLeft,
-    /// The wheel scrolled right.
-    ScrollRight,
-}
-
-/// The console's current appearance.
-#[derive(Clone, Debug)]
-pub struct Look {
-    /// The active theme.
-    pub theme: Theme,
-    /// The available themes.
-    pub themes: Themes,
-    /// The theme name last read from the settings.
-    pub settings_theme: Option<String>,
-    /// The glyph set.
-    pub glyphs: Glyphs,
-    /// The layout name last read from the settings.
-    pub settings_layout: Option<String>,
-    /// The user's saved layout, if any.
-    pub own_layout: Option<SavedLayout>,
-    /// The terminal's color depth, to which themes selected later are converted.
-    pub depth: ColorDepth,
-    /// Whether transient highlights are disabled.
-    pub is_motion_reduced: bool,
-}
-
-impl Look {
-    /// Creates a look with this theme, the built-in themes to choose from, and highlights disabled.
-    pub fn new(theme: Theme, is_ascii: bool) -> Self {
-        Self {
-            depth: theme.depth(),
-            theme,
-            themes: Themes::default(),
-            settings_theme: None,
-            settings_layout: None,
-            own_layout: None,
-            glyphs: Glyphs::new(is_ascii),
-            is_motion_reduced: true,
-        }
-    }
-}
-
-/// The external state passed to the shell.
-struct ExternalState {
-    view: Arc<SessionView>,
-    changes: Changes,
-    /// The pending computation of the last step's changes.
-    pending_changes: Option<Receiver<Changes>>,
-    log: LogLines,
-    now: Duration,
-    /// The visible panes.
-    shown: Vec<PaneId>,
-    /// The job queue, or `None` if there is no job runner.
-    jobs: Option<Jobs>,
-    /// Whether a pending result will change the screen.
-    is_redraw_pending: bool,
-    /// Whether a command is awaiting its reply.
-    is_awaiting_reply: bool,
-    /// The requested run state, while the request may still be unacknowledged.
-    requested_state: Option<RunState>,
-}
-
-impl ExternalState {
-    /// Returns the job queue if the cluster is large enough to need it.
-    fn jobs(&self) -> Option<&Jobs> {
-        self.jobs.as_ref().filter(|_| Jobs::are_needed_for(&self.view.scheduler))
-    }
-}
-
-/// The focus and its related navigation state.
-struct Focus {
-    arrangement: Arrangement,
-    jumps: Jumps,
-    /// Bookmarks, in the order they were added.
-    marks: Vec<Subject>,
-    filters: [Option<String>; PaneId::COUNT],
-}
-
-struct Keys {
-    keymap: Keymap,
-    source: KeymapSource,
-    pending: Vec<Key>,
-    since: Duration,
-}
-
-struct ShownNotice {
-    level: NoticeLevel,
-    text: String,
-    until: Duration,
-}
-
-/// The screen areas of the last frame.
-#[derive(Default)]
-struct Drawn {
-    screen: Rect,
-    /// Whether input since that frame may have changed the layout.
-    is_outdated: bool,
-    places: Vec<Place>,
-    frames: Vec<(PaneId, Rect)>,
-    inner_areas: Vec<(PaneId, Rect)>,
-    tabs: Vec<(PaneId, Rect)>,
-}
-
 /// The console, independent of any terminal.
 pub struct Shell {
-    panes: [Box<dyn Pane>; PaneId::COUNT],
-    focus: Focus,
-    overlays: Vec<Box<dyn Overlay>>,
-    keys: Keys,
-    selected: Option<Subject>,
-    world: ExternalState,
-    look: Look,
-    /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
-    settings: Vec<commands::Setting>,
-    notice: Option<ShownNotice>,
-    work: Option<JobProgress>,
+    model: Model,
+    workspace: Workspace,
+    overlays: OverlayStack,
+    lesson: Option<LessonPanel>,
+    screen: ScreenMap,
+    drag: Option<BorderDrag>,
     /// The number of the last canceled job, or 0 if there is none.
-    canceled: u64,
-    /// The number of times a details page was opened.
-    n_opened: u64,
-    history: Vec<String>,
-    /// The number of history entries typed in this run.
-    n_typed: usize,
-    drawn: Drawn,
-    session_role: Option<SessionRole>,
-    dragged: Option<Dragged>,
-    course: Option<lesson::OpenCourse>,
+    canceled_job: u64,
+    /// The effects of the input that is being handled.
+    effects: Vec<Effect>,
 }
 
 impl Shell {
     /// Creates a console with one instance of each pane.
-    pub fn new(view: Arc<SessionView>, look: Look, keymap: Keymap) -> Self {
-        Self::with_panes(panes::set::all(), view, look, keymap)
+    pub fn new(view: Arc<SessionView>, appearance: Appearance) -> Self {
+        Self::with_panes(panes::set::all(), view, appearance)
     }
 
     /// Creates a console with these panes, in the order of [`PaneId::ALL`].
     pub fn with_panes(
         panes: [Box<dyn Pane>; PaneId::COUNT],
         view: Arc<SessionView>,
-        look: Look,
-        keymap: Keymap,
+        appearance: Appearance,
     ) -> Self {
-        let arrangement = Arrangement::START;
-        let log = LogLines { now: view.scheduler.now, ..LogLines::default() };
-        let world = ExternalState {
-            view,
-            changes: Changes::default(),
-            log,
-            now: Duration::ZERO,
-            shown: Vec::new(),
-            pending_changes: None,
-            jobs: None,
-            is_redraw_pending: false,
-            is_awaiting_reply: false,
-            requested_state: None,
-        };
-        let mut shell = Self {
-            panes,
-            focus: Focus {
-                arrangement,
-                jumps: Jumps::default(),
-                marks: Vec::new(),
-                filters: Default::default(),
-            },
-            overlays: Vec::new(),
-            keys: Keys {
-                keymap,
-                source: KeymapSource::default(),
-                pending: Vec::new(),
-                since: Duration::ZERO,
-            },
-            selected: None,
-            world,
-            look,
-            settings: Vec::new(),
-            notice: None,
-            work: None,
-            canceled: 0,
-            n_opened: 0,
-            history: Vec::new(),
-            n_typed: 0,
-            drawn: Drawn::default(),
-            session_role: None,
-            dragged: None,
-            course: None,
-        };
-        shell.follow_selection();
-        shell
+        let model = Model::new(view, appearance);
+        let mut workspace = Workspace::new(panes, &model);
+        if let Some(layout) = model.appearance.configured_layout() {
+            workspace.apply_layout(layout, &model);
+        }
+        Self {
+            model,
+            workspace,
+            overlays: OverlayStack::default(),
+            lesson: None,
+            screen: ScreenMap::default(),
+            drag: None,
+            canceled_job: 0,
+            effects: Vec::new(),
+        }
+    }
+
+    /// Opens a course. The session must be at the start of the course's current lesson.
+    pub fn open_course(&mut self, course: Course) {
+        self.focus_lesson_target(&course.step());
+        self.lesson = Some(LessonPanel::new(course));
+    }
+
+    /// Draws a frame. `buf` is the whole screen.
+    pub fn draw(&mut self, buf: &mut Buffer) {
+        self.model.poll_changes();
+        self.screen =
+            draw::draw(buf, &self.model, &mut self.workspace, &mut self.overlays, self.lesson.as_mut());
     }
 
     /// Advances the console's clock, which never goes backward. Returns true if a [`Shell::deadline`] has
     /// passed, so that a frame is due.
     pub fn set_now(&mut self, now: Duration) -> bool {
         let is_due = self.deadline().is_some_and(|at| at <= now);
-        self.world.now = self.world.now.max(now);
-        self.notice.take_if(|notice| notice.until <= self.world.now);
+        self.model.advance_to(now);
         is_due
     }
 
     /// Returns when the screen next changes without input: a highlight or notice expires, or the chord popup
     /// appears.
     pub fn deadline(&self) -> Option<Duration> {
-        let now = self.world.now;
-        let light = self.world.changes.highlighted_until();
-        let notice = self.notice.as_ref().map(|notice| notice.until);
-        let chord = (!self.keys.pending.is_empty()).then(|| self.keys.since + which_key::POPUP_DELAY);
-        [light, notice, chord].into_iter().flatten().filter(|at| *at > now).min()
+        self.model.deadline()
+    }
+
+    /// Returns the latest view.
+    pub fn view(&self) -> &Arc<SessionView> {
+        &self.model.view
     }
 
     /// Applies a newer view.
     pub fn on_view(&mut self, view: Arc<SessionView>) {
-        let old = std::mem::replace(&mut self.world.view, view);
-        let new = Arc::clone(&self.world.view);
-        self.world.log.now = new.scheduler.now;
-        if !self.look.is_motion_reduced && !Arc::ptr_eq(&old.scheduler, &new.scheduler) {
-            self.find_changes(&old);
+        let old = self.model.replace_view(view);
+        self.overlays.on_view(&old, &self.model.view);
+        self.workspace.follow_selection(&self.model);
+        if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
+            self.workspace.show_breakpoint_hit(&self.model);
         }
-        let compared = |view: &SessionView| view.comparison.as_ref().map(|(number, _)| *number);
-        if compared(&new) > compared(&old) {
-            self.overlays.push(Box::new(CompareOverlay::default()));
-        }
-        self.show_analysis(&old, &new);
-        let asked = |view: &SessionView| view.known.what_if.as_ref().map(|asked| asked.number);
-        if asked(&new) > asked(&old) {
-            self.overlays.push(Box::new(WhatIfOverlay::default()));
-        }
-        let seen = old.notice.as_ref().map_or(0, |notice| notice.number);
-        if let Some(notice) = new.notice.as_ref().filter(|notice| notice.number > seen) {
-            if notice.level == NoticeLevel::Error && notice.text.trim_end().contains('\n') {
-                self.overlays.push(Box::new(Message::new("command failed".to_owned(), notice.text.clone())));
-            }
-            self.notify(notice.level, notice.text.clone());
-        }
-        self.overlays.retain(|overlay| !overlay.is_obsolete(&new));
-        if let (None, Some(failure)) = (&old.failure, &new.failure) {
-            let body = format!("{failure}\n\nThe session cannot continue. The screen shows its last state.");
-            self.overlays.push(Box::new(Message::new("the session has ended".to_owned(), body)));
-        }
-        self.follow_selection();
-        if new.debug.stopped != old.debug.stopped {
-            self.show_hit();
-        }
-        if let Some(jobs) = self.world.jobs() {
+        if let Some(jobs) = self.model.jobs() {
             jobs.discard(old);
         }
     }
 
-    /// Returns whether `view` is the current view.
-    pub fn has_view(&self, view: &Arc<SessionView>) -> bool {
-        Arc::ptr_eq(&self.world.view, view)
-    }
-
-    /// Sets the long-running job in progress, if any.
-    pub fn set_work(&mut self, work: Option<JobProgress>) {
-        self.work = work;
+    /// Sets the session's long-running job, if any.
+    pub fn set_job_progress(&mut self, progress: Option<JobProgress>) {
+        self.model.job_progress = progress;
     }
 
     /// Sets whether this console controls or only observes a shared session.
-    pub const fn set_session_role(&mut self, session_role: SessionRole) {
-        self.session_role = Some(session_role);
+    pub const fn set_session_role(&mut self, role: SessionRole) {
+        self.model.session_role = Some(role);
+    }
+
+    /// Sets whether a command is awaiting its reply. Call this before each key and frame: while it is true,
+    /// the run/pause toggle uses the requested state instead of the view's.
+    pub fn set_awaiting_reply(&mut self, is_awaiting_reply: bool) {
+        self.model.run_request.set_awaiting_reply(is_awaiting_reply);
+    }
+
+    /// Sets whether a job is late or a command is awaiting its reply. This is shown only for large clusters;
+    /// in small ones it would flicker.
+    pub fn set_redraw_pending(&mut self, is_pending: bool) {
+        self.model.is_redraw_pending =
+            is_pending && self.model.jobs().is_some() && self.model.view.failure.is_none();
+    }
+
+    /// Enables background jobs. The caller must call [`Shell::take_jobs`] after each frame, run the jobs and
+    /// redraw.
+    pub fn enable_background_jobs(&mut self) {
+        self.model.job_queue = Some(Jobs::default());
+    }
+
+    /// Takes the jobs queued since the last call.
+    pub fn take_jobs(&mut self) -> Vec<Job> {
+        self.model.job_queue.as_ref().map(Jobs::take).unwrap_or_default()
     }
 
     /// Returns the log pane's lines for appending.
     pub fn log_mut(&mut self) -> &mut LogLines {
-        &mut self.world.log
+        &mut self.model.log
     }
 
     /// Shows a temporary notice in the footer.
-    pub fn notify(&mut self, level: NoticeLevel, text: String) {
-        self.notice = Some(ShownNotice { level, text, until: self.world.now.saturating_add(NOTICE_TIME) });
+    pub fn notify(&mut self, level: NoticeLevel, text: impl Into<String>) {
+        self.model.notify(level, text.into());
     }
 
-    /// Handles a key press.
-    pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
-        // Once there was time to read the notice, a key press replaces it with the key hints.
-        self.notice.take_if(|notice| notice.until + NOTICE_MIN_TIME <= self.world.now + NOTICE_TIME);
-        self.keys.pending.push(key);
-        self.keys.since = self.world.now;
-        let contexts = self.contexts();
-        match self.look_up(&contexts, key) {
-            Found::Action(action) => {
-                self.keys.pending.clear();
-                self.dispatch(action)
-            }
-            Found::Typed(c) => {
-                self.keys.pending.clear();
-                self.type_text(c.encode_utf8(&mut [0; 4]))
-            }
-            Found::Prefix => Vec::new(),
-            Found::Nothing => {
-                self.keys.pending.clear();
-                Vec::new()
-            }
+    /// Loads the command history of earlier runs, oldest first.
+    pub fn load_history(&mut self, lines: Vec<String>) {
+        self.model.history.load(lines);
+    }
+
+    /// Returns the command history, oldest first, if it has changed since it was loaded.
+    pub fn changed_history(&self) -> Option<&[String]> {
+        self.model.history.is_changed().then(|| self.model.history.lines())
+    }
+
+    /// Applies reloaded settings. Choices made in the console are kept; a theme or layout only if the
+    /// configured name is unchanged.
+    pub fn reload_appearance(&mut self, mut appearance: Appearance) {
+        self.overlays.close_message(SETTINGS_ERRORS_TITLE);
+        let warnings = mem::take(&mut appearance.warnings);
+        if let Some(layout) = self.model.appearance.reload(appearance) {
+            self.workspace.apply_layout(layout, &self.model);
+        }
+        if let Err(errors) = self.model.appearance.apply_overrides() {
+            self.report_settings_errors(&file_error::lines(&errors));
+        }
+        self.model.chord.clear();
+        match warnings.first() {
+            None => self.notify(NoticeLevel::Info, "Reloaded settings, keys and themes."),
+            Some(first) => self.notify(NoticeLevel::Warning, first),
+        }
+        for warning in warnings {
+            tracing::warn!(target: "settings", "{warning}");
         }
     }
 
-    /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
-    pub fn on_paste(&mut self, pasted: &str) -> Vec<Effect> {
-        self.keys.pending.clear();
-        if self.is_typing() {
-            return self.type_text(pasted);
-        }
-        if self.overlays.is_empty() && pasted.contains("kind") && pasted.contains("apiVersion") {
-            let n_lines = pasted.lines().count();
-            let edit = Edit::Apply { source: "pasted text".to_owned(), text: pasted.to_owned() };
-            self.overlays.push(Box::new(Confirm::new(
-                "Apply the pasted manifest?".to_owned(),
-                format!("It has {n_lines} lines. Its objects will be created in the sandbox, or updated if they exist."),
-                SessionCommand::Edit(edit),
-            )));
-        }
-        Vec::new()
-    }
-
-    /// Handles a mouse event at a screen position.
-    pub fn on_mouse(&mut self, parsed: MouseInput, x: u16, y: u16) -> Vec<Effect> {
-        let position = Position::new(x, y);
-        let at = |places: &[(PaneId, Rect)]| places.iter().find(|(_, area)| area.contains(position)).copied();
-        if !self.overlays.is_empty() {
-            return match parsed {
-                MouseInput::Click
-                | MouseInput::Drag
-                | MouseInput::Release
-                | MouseInput::ScrollLeft
-                | MouseInput::ScrollRight => Vec::new(),
-                MouseInput::ScrollUp => self.dispatch_any(&[Action::HistoryPrevious, Action::SelectPrevious]),
-                MouseInput::ScrollDown => self.dispatch_any(&[Action::HistoryNext, Action::SelectNext]),
-            };
-        }
-        let action = match parsed {
-            MouseInput::Click => {
-                let tab = at(&self.drawn.tabs);
-                if tab.is_none() && self.take_border(x, y) {
-                    return Vec::new();
-                }
-                if let Some((id, _)) = tab.or_else(|| at(&self.drawn.frames)) {
-                    self.go_to_pane(id);
-                }
-                let Some((id, _)) = at(&self.drawn.inner_areas) else { return Vec::new() };
-                let outcome = self.with_pane(id, |pane, cx| pane.hit(position, cx));
-                return self.after(outcome).unwrap_or_default();
-            }
-            MouseInput::Drag | MouseInput::Release => {
-                self.drag_border(x, y, parsed == MouseInput::Release);
-                return Vec::new();
-            }
-            MouseInput::ScrollUp => Action::SelectPrevious,
-            MouseInput::ScrollDown => Action::SelectNext,
-            MouseInput::ScrollLeft => Action::ScrollLeft,
-            MouseInput::ScrollRight => Action::ScrollRight,
-        };
-        let Some((id, _)) = at(&self.drawn.frames) else { return Vec::new() };
-        let mut effects = Vec::new();
-        for _ in 0..WHEEL_ROWS {
-            let outcome = self.with_pane(id, |pane, cx| pane.handle(action, cx));
-            effects.extend(self.after(outcome).unwrap_or_default());
-        }
-        effects
+    /// Reports errors in changed settings files. The current settings stay in effect.
+    pub fn report_settings_errors(&mut self, errors: &str) {
+        self.notify(NoticeLevel::Error, "The changed settings cannot be loaded.");
+        let body = format!("{errors}\n\nThe previous settings apply until the errors are fixed.");
+        self.overlays.close_message(SETTINGS_ERRORS_TITLE);
+        self.overlays.open_message(SETTINGS_ERRORS_TITLE, body);
     }
 
     /// Returns the focused pane.
     pub const fn focused(&self) -> PaneId {
-        self.focus.arrangement.focus
+        self.workspace.focused()
     }
 
     /// Returns the current selection.
     pub const fn selected(&self) -> Option<&Subject> {
-        self.selected.as_ref()
+        self.workspace.selected.as_ref()
+    }
+
+    /// Sets the current selection.
+    pub fn select(&mut self, subject: Subject) {
+        self.workspace.selected = Some(subject);
     }
 
     /// Returns whether an overlay is open.
@@ -470,295 +292,652 @@ impl Shell {
         !self.overlays.is_empty()
     }
 
-    fn is_typing(&self) -> bool {
-        self.overlays.last().is_some_and(|overlay| overlay.contexts().first() == Some(&Context::TextInput))
+    /// Handles a key press.
+    pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
+        self.model.dismiss_notice();
+        let contexts = self.overlays.contexts().map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
+        let model = &mut self.model;
+        match model.chord.press(key, model.now, &model.appearance.keymap, &contexts) {
+            Some(KeyInput::Action(action)) => self.dispatch(action),
+            Some(KeyInput::Text(c)) => self.insert_text(c.encode_utf8(&mut [0; 4])),
+            None => {}
+        }
+        mem::take(&mut self.effects)
     }
 
-    /// Returns the active key contexts.
-    fn contexts(&self) -> Vec<Context> {
-        match self.overlays.last() {
-            Some(overlay) => overlay.contexts().to_vec(),
-            None => self.pane_contexts(),
+    /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
+    pub fn on_paste(&mut self, text: &str) -> Vec<Effect> {
+        self.model.chord.clear();
+        if self.overlays.expected_input() == Some(ExpectedInput::Text) {
+            self.insert_text(text);
+        } else if self.overlays.is_empty() && text.contains("kind") && text.contains("apiVersion") {
+            let n_lines = text.lines().count();
+            let edit = Edit::Apply { source: "pasted text".to_owned(), text: text.to_owned() };
+            self.overlays.open(Confirm::new(
+                "Apply the pasted manifest?".to_owned(),
+                format!("It has {n_lines} lines. Its objects will be created in the sandbox, or updated if they exist."),
+                SessionCommand::Edit(edit),
+            ));
+        }
+        mem::take(&mut self.effects)
+    }
+
+    /// Handles a mouse event at a screen position.
+    pub fn on_mouse(&mut self, input: MouseInput, x: u16, y: u16) -> Vec<Effect> {
+        let position = Position::new(x, y);
+        match (input, self.has_overlay()) {
+            (MouseInput::ScrollUp, true) => {
+                self.scroll_overlay([Action::HistoryPrevious, Action::SelectPrevious])
+            }
+            (MouseInput::ScrollDown, true) => self.scroll_overlay([Action::HistoryNext, Action::SelectNext]),
+            (_, true) => {}
+            (MouseInput::Click, _) => self.click(position),
+            (MouseInput::Drag | MouseInput::Release, _) => {
+                if let Some(drag) = &mut self.drag {
+                    drag.move_to(position, &self.screen.places, &mut self.workspace.arrangement.splits);
+                }
+                self.drag.take_if(|_| input == MouseInput::Release);
+            }
+            (MouseInput::ScrollUp, _) => self.scroll_pane(position, Action::SelectPrevious),
+            (MouseInput::ScrollDown, _) => self.scroll_pane(position, Action::SelectNext),
+            (MouseInput::ScrollLeft, _) => self.scroll_pane(position, Action::ScrollLeft),
+            (MouseInput::ScrollRight, _) => self.scroll_pane(position, Action::ScrollRight),
+        }
+        mem::take(&mut self.effects)
+    }
+
+    fn click(&mut self, position: Position) {
+        let tab = self.screen.tab_at(position);
+        if tab.is_none() {
+            self.drag = BorderDrag::start(position, &self.screen.places);
+            if self.drag.is_some() {
+                return;
+            }
+        }
+        if let Some(id) = tab.or_else(|| self.screen.frame_at(position)) {
+            self.go_to_pane(id);
+        }
+        if let Some(id) = self.screen.contents_at(position) {
+            let outcome = self.workspace.with_pane(id, &self.model, |pane, cx| pane.hit(position, cx));
+            self.apply_pane_outcome(outcome);
         }
     }
 
-    fn pane_contexts(&self) -> Vec<Context> {
-        let mut contexts = self.panes[self.focused().index()].contexts().to_vec();
-        contexts.extend([Context::Stepper, Context::Global]);
-        contexts
+    fn scroll_pane(&mut self, position: Position, action: Action) {
+        let Some(id) = self.screen.frame_at(position) else { return };
+        for _ in 0..WHEEL_ROWS {
+            self.send_to_pane(id, action);
+        }
     }
 
-    fn look_up(&self, contexts: &[Context], key: Key) -> Found {
-        let (typing, rest) = if self.is_typing() { contexts.split_at(1) } else { contexts.split_at(0) };
-        let keymap = &self.keys.keymap;
-        match keymap.lookup(typing, &self.keys.pending) {
-            Lookup::Action(action) => return Found::Action(action),
-            Lookup::Prefix => return Found::Prefix,
-            Lookup::Nothing => {}
+    /// Dispatches the first of these actions that the top overlay handles.
+    fn scroll_overlay(&mut self, actions: [Action; 2]) {
+        for action in actions {
+            match self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
+                Some(OverlayOutcome::Ignored | OverlayOutcome::PassThrough(_)) | None => {}
+                Some(outcome) => return self.apply_overlay_outcome(outcome),
+            }
         }
-        if let (false, Some(c)) = (typing.is_empty(), key.typed()) {
-            return Found::Typed(c);
-        }
-        match keymap.lookup(rest, &self.keys.pending) {
-            Lookup::Action(action) => Found::Action(action),
-            Lookup::Prefix => Found::Prefix,
-            Lookup::Nothing => Found::Nothing,
-        }
+    }
+
+    fn send(&mut self, command: SessionCommand) {
+        self.effects.push(Effect::Session(command));
+    }
+
+    fn inspect(&mut self, query: Option<Inspect>) {
+        self.effects.extend(query.map(|query| Effect::Session(SessionCommand::Inspect(query))));
+    }
+
+    fn copy(&mut self, text: String, notice: String) {
+        self.notify(NoticeLevel::Info, notice);
+        self.effects.push(Effect::Copy(text));
+    }
+
+    fn go_to_pane(&mut self, id: PaneId) {
+        self.workspace.go_to_pane(id, &self.model);
+    }
+
+    fn open_details(&mut self, subject: Subject) {
+        self.inspect(subject.inspect());
+        self.workspace.open_details(subject, &self.model);
+    }
+
+    /// Selects a subject in the panes that have a row for it and opens its details.
+    fn go_to(&mut self, subject: Subject) {
+        self.workspace.reveal_in_lists(&subject, &self.model);
+        self.open_details(subject);
     }
 
     /// Dispatches an action to the top overlay, else to the focused pane, else performs it in the shell.
-    fn dispatch(&mut self, action: Action) -> Vec<Effect> {
-        if let Some(number) = self.canceled_by(action) {
-            self.canceled = number;
-            return vec![Effect::Session(SessionCommand::CancelJob(number))];
+    fn dispatch(&mut self, action: Action) {
+        if let Some(number) = self.job_canceled_by(action) {
+            self.canceled_job = number;
+            return self.send(SessionCommand::CancelJob(number));
         }
         self.lay_out_for(action);
         if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
-            return self.after_overlay(outcome);
-        }
-        let outcome = self.with_pane(self.focused(), |pane, cx| pane.handle(action, cx));
-        self.after(outcome).unwrap_or_else(|| {
+            self.apply_overlay_outcome(outcome);
+        } else if !self.send_to_pane(self.focused(), action) {
             // A filter typed since the last frame has only now moved the selection.
-            self.follow_selection();
-            self.perform(action)
-        })
+            self.workspace.follow_selection(&self.model);
+            self.perform(action);
+        }
     }
 
     /// Returns the number of the job that an action cancels. Canceling takes precedence over closing an
     /// overlay; a second press closes the overlay even if the job is still running.
-    fn canceled_by(&self, action: Action) -> Option<u64> {
-        let number = self.work.as_ref()?.number;
-        let is_meant = match action {
+    fn job_canceled_by(&self, action: Action) -> Option<u64> {
+        let number = self.model.job_progress.as_ref()?.number;
+        let cancels = match action {
             Action::Back => true,
-            Action::Close | Action::Cancel => self.canceled != number,
+            Action::Close | Action::Cancel => self.canceled_job != number,
             _ => false,
         };
-        is_meant.then_some(number)
+        cancels.then_some(number)
     }
 
-    /// Dispatches the first of these actions that the top overlay handles.
-    fn dispatch_any(&mut self, actions: &[Action]) -> Vec<Effect> {
-        for action in actions {
-            match self.with_overlay(|overlay, cx| overlay.handle(*action, cx)) {
-                Some(OverlayOutcome::Ignored | OverlayOutcome::PassThrough(_)) => {}
-                Some(outcome) => return self.after_overlay(outcome),
-                None => return Vec::new(),
-            }
+    /// Lays out the panes off-screen before a pane action, because page and line sizes are known only after
+    /// drawing. A move typed ahead of its frame must go as far as it would after the frame: the next key may
+    /// delete the selection.
+    fn lay_out_for(&mut self, action: Action) {
+        let is_move = action != Action::Open && action.info().contexts.contains(&Context::List);
+        let needs_layout = action != Action::Open && action.is_pane_action();
+        if needs_layout && self.screen.is_outdated && !self.screen.area.is_empty() {
+            // Any action makes a pane build its missing rows, and `Redraw` has no other effect on it.
+            self.workspace.with_pane(self.focused(), &self.model, |pane, cx| pane.handle(Action::Redraw, cx));
+            self.draw(&mut Buffer::empty(self.screen.area));
         }
-        Vec::new()
+        self.screen.is_outdated |= !is_move;
     }
 
-    fn type_text(&mut self, typed: &str) -> Vec<Effect> {
-        match self.with_overlay(|overlay, cx| overlay.insert(typed, cx)) {
-            Some(outcome) => self.after_overlay(outcome),
-            None => Vec::new(),
+    /// Sends an action to a pane. Returns whether the pane handled it.
+    fn send_to_pane(&mut self, id: PaneId, action: Action) -> bool {
+        let outcome = self.workspace.with_pane(id, &self.model, |pane, cx| pane.handle(action, cx));
+        let is_handled = outcome != Outcome::Ignored;
+        self.apply_pane_outcome(outcome);
+        is_handled
+    }
+
+    fn apply_pane_outcome(&mut self, outcome: Outcome) {
+        if outcome != Outcome::Ignored {
+            self.workspace.follow_selection(&self.model);
         }
-    }
-
-    fn with_pane(&mut self, id: PaneId, ask: impl FnOnce(&mut dyn Pane, &Cx<'_>) -> Outcome) -> Outcome {
-        let cx =
-            pane_cx(&self.world, &self.look, &self.keys.keymap, self.selected.as_ref(), id == self.focused());
-        ask(self.panes[id.index()].as_mut(), &cx)
-    }
-
-    fn with_overlay(
-        &mut self,
-        ask: impl FnOnce(&mut dyn Overlay, &OverlayCx<'_>) -> OverlayOutcome,
-    ) -> Option<OverlayOutcome> {
-        let mut overlay = self.overlays.pop()?;
-        let pane_contexts = self.pane_contexts();
-        let outcome = ask(overlay.as_mut(), &self.overlay_cx(&pane_contexts));
-        self.overlays.push(overlay);
-        Some(outcome)
-    }
-
-    fn overlay_cx<'a>(&'a self, pane_contexts: &'a [Context]) -> OverlayCx<'a> {
-        OverlayCx {
-            view: &self.world.view,
-            theme: &self.look.theme,
-            themes: &self.look.themes,
-            glyphs: &self.look.glyphs,
-            keymap: &self.keys.keymap,
-            selected: self.selected.as_ref(),
-            pane: self.focused(),
-            pane_contexts,
-            history: &self.history,
-            marks: &self.focus.marks,
-            jobs: self.world.jobs(),
-        }
-    }
-
-    /// Applies a pane's outcome. Returns `None` if the pane ignored the action.
-    fn after(&mut self, outcome: Outcome) -> Option<Vec<Effect>> {
-        match outcome {
-            Outcome::Ignored => None,
-            Outcome::Changed => {
-                self.follow_selection();
-                Some(Vec::new())
-            }
-            Outcome::Request(request) => {
-                self.follow_selection();
-                Some(self.request(request))
-            }
-        }
-    }
-
-    fn request(&mut self, request: Request) -> Vec<Effect> {
+        let Outcome::Request(request) = outcome else { return };
         match request {
-            Request::Session(command) => return vec![Effect::Session(command)],
+            Request::Session(command) => self.send(command),
             Request::Focus(id) => self.go_to_pane(id),
-            Request::Select(subject) => self.selected = Some(subject),
-            Request::OpenDetails(subject) => return self.open_details(subject),
-            Request::Notice(level, sentence) => self.notify(level, sentence),
-            Request::Copy(copied) => return self.copy(copied),
-            Request::Command(line) => return self.execute_line(&line),
-            Request::Action(action) => return self.perform(action),
+            Request::Select(subject) => self.select(subject),
+            Request::OpenDetails(subject) => self.open_details(subject),
+            Request::Notice(level, text) => self.notify(level, text),
+            Request::Copy(text) => self.copy(text.clone(), format!("copied {text}")),
+            Request::Command(line) => self.execute(&line),
+            Request::Action(action) => self.perform(action),
         }
-        Vec::new()
     }
 
-    fn after_overlay(&mut self, outcome: OverlayOutcome) -> Vec<Effect> {
+    /// Calls `f` on the top overlay. Returns `None` if no overlay is open.
+    fn with_overlay<T>(&mut self, f: impl FnOnce(&mut dyn Overlay, &OverlayCx<'_>) -> T) -> Option<T> {
+        let overlay = self.overlays.top_mut()?;
+        Some(self.workspace.with_overlay_cx(&self.model, |cx| f(overlay, cx)))
+    }
+
+    fn insert_text(&mut self, text: &str) {
+        if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.insert(text, cx)) {
+            self.apply_overlay_outcome(outcome);
+        }
+    }
+
+    fn apply_overlay_outcome(&mut self, outcome: OverlayOutcome) {
         match outcome {
             OverlayOutcome::Ignored | OverlayOutcome::Changed => {}
-            OverlayOutcome::Close => drop(self.overlays.pop()),
+            OverlayOutcome::Close => self.overlays.close(),
             OverlayOutcome::Command(line) => {
-                self.overlays.pop();
-                return self.command(&line);
+                self.overlays.close();
+                self.submit(&line);
             }
             OverlayOutcome::Session(command) => {
-                self.overlays.pop();
-                return vec![Effect::Session(command)];
+                self.overlays.close();
+                self.send(command);
             }
             OverlayOutcome::Type(line) => {
-                self.overlays.pop();
-                self.open_palette(&line);
+                self.overlays.close();
+                self.overlays.open(Palette::new(&line));
             }
             OverlayOutcome::GoTo(subject) => {
-                self.overlays.pop();
-                return self.go_to(subject);
-            }
-            OverlayOutcome::SendCommand(command) => return vec![Effect::Session(command)],
-            OverlayOutcome::Copy(text, said) => {
-                self.notify(NoticeLevel::Info, said);
-                return vec![Effect::Copy(text)];
+                self.overlays.close();
+                self.go_to(subject);
             }
             OverlayOutcome::PassThrough(action) => {
-                self.overlays.pop();
-                return self.dispatch(action);
+                self.overlays.close();
+                self.dispatch(action);
             }
+            OverlayOutcome::SendCommand(command) => self.send(command),
+            OverlayOutcome::Copy(text, notice) => self.copy(text, notice),
             OverlayOutcome::Filter(filter) => self.set_filter(filter),
-            OverlayOutcome::Pane(action) => {
-                let outcome = self.with_pane(self.focused(), |pane, cx| pane.handle(action, cx));
-                return self.after(outcome).unwrap_or_default();
-            }
+            OverlayOutcome::Pane(action) => _ = self.send_to_pane(self.focused(), action),
         }
-        Vec::new()
     }
 
     /// Adds a command line to the history and executes it.
-    fn command(&mut self, line: &str) -> Vec<Effect> {
-        let line = line.trim();
-        if self.history.last().is_none_or(|last| last != line) {
-            self.history.push(line.to_owned());
-            self.n_typed += 1;
-            if self.history.len() > HISTORY {
-                self.history.remove(0);
-            }
-        }
-        self.execute_line(line)
+    fn submit(&mut self, line: &str) {
+        self.model.history.push(line.trim());
+        self.execute(line);
     }
 
-    fn execute_line(&mut self, line: &str) -> Vec<Effect> {
-        let cx =
-            CommandCx { view: &self.world.view, selected: self.selected.as_ref(), themes: &self.look.themes };
-        match commands::parse(line, &cx) {
-            Ok(ParsedCommand::Action(action)) => return self.dispatch(action),
-            Ok(ParsedCommand::Session(command)) => return vec![Effect::Session(command)],
-            Ok(ParsedCommand::Confirm { question, detail, command }) => {
-                self.overlays.push(Box::new(Confirm::new(question, detail, command)));
+    fn execute(&mut self, line: &str) {
+        let themes = &self.model.appearance.themes;
+        let cx = CommandCx { view: &self.model.view, selected: self.selected(), themes };
+        let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
+            Ok(command) => command,
+            Err(text) if text.contains('\n') => return self.overlays.open_message("command failed", text),
+            Err(text) => return self.notify(NoticeLevel::Error, text),
+        };
+        match command {
+            ParsedCommand::Action(action) => self.dispatch(action),
+            ParsedCommand::Session(command) => self.send(command),
+            ParsedCommand::Confirm { prompt, detail, command } => {
+                self.overlays.open(Confirm::new(prompt, detail, command));
             }
-            Ok(ParsedCommand::Arm { anyway }) => return self.open_arm_dialog(anyway),
-            Ok(ParsedCommand::ApplyFile(path)) => return vec![Effect::ApplyFile(path)],
-            Ok(ParsedCommand::ConfigFile(path)) => return vec![Effect::ConfigFile(path)],
-            Ok(ParsedCommand::Open(subject)) => return self.open_details(subject),
-            Ok(ParsedCommand::Theme(name)) => self.use_theme(&name),
-            Ok(ParsedCommand::Set(setting)) => return self.set(setting),
-            Ok(ParsedCommand::Layout(parsed)) => return self.use_layout(parsed),
-            Ok(ParsedCommand::Lesson(parsed)) => return self.lesson(parsed),
-            Ok(ParsedCommand::Explain(word)) => self.explain(word),
-            Ok(ParsedCommand::Workloads) => self.overlays.push(Box::new(WorkloadsOverlay::default())),
-            Err(text) if text.contains('\n') => {
-                self.overlays.push(Box::new(Message::new("command failed".to_owned(), text)));
+            ParsedCommand::Arm { .. } if live::is_armed(&self.model.view) => {
+                self.notify(NoticeLevel::Info, "Already armed.");
             }
-            Err(sentence) => self.notify(NoticeLevel::Error, sentence),
-        }
-        Vec::new()
-    }
-
-    fn focus_by(&mut self, steps: usize) {
-        let all = PaneId::of(self.world.view.live.is_some());
-        let next = (self.focused().index() + steps) % all.len();
-        self.go_to_pane(all[next]);
-    }
-
-    fn focus_on(&mut self, id: PaneId) {
-        if id != self.focused() {
-            self.focus.arrangement.focus_on(id);
-            self.follow_selection();
+            ParsedCommand::Arm { is_forced } => {
+                self.overlays.open(Arm::new(is_forced));
+                self.send(SessionCommand::Live(LiveCommand::PreflightCheck));
+            }
+            ParsedCommand::LoadFile(kind, path) => self.effects.push(Effect::LoadFile(kind, path)),
+            ParsedCommand::Open(subject) => self.open_details(subject),
+            ParsedCommand::Theme(name) => self.use_theme(&name),
+            ParsedCommand::Set(setting) => self.change_setting(setting),
+            ParsedCommand::Layout(command) => self.change_layout(command),
+            ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
+            ParsedCommand::Explain(Some(term)) => self.explain_term(&term),
+            ParsedCommand::Explain(None) => self.explain_selection(),
+            ParsedCommand::Workloads => self.overlays.open(WorkloadsOverlay::default()),
         }
     }
 
-    /// Returns the focused pane's filter.
-    pub fn filter(&self) -> Option<&str> {
-        self.focus.filters[self.focused().index()].as_deref()
+    /// Performs an action that no pane handled.
+    fn perform(&mut self, action: Action) {
+        if actions::requires_live_cluster(action) && self.model.view.live.is_none() {
+            return self.notify(NoticeLevel::Info, "This requires a live cluster: run schedscope live.");
+        }
+        if let Some(command) = actions::session_command(action) {
+            return self.send(command);
+        }
+        if let Some(id) = actions::focus_target(action) {
+            return self.go_to_pane(id);
+        }
+        if let Some(prompt) = actions::prompt(action, &self.model.view) {
+            return self.overlays.open(prompt);
+        }
+        if let Some(command) = actions::lesson_command(action) {
+            return self.execute_lesson_command(command);
+        }
+        match action {
+            Action::Run | Action::Pause | Action::ToggleRun => {
+                let command = self.model.run_request.request(action, self.model.view.run_state);
+                self.send(command);
+            }
+            Action::Delete | Action::ToggleCordon
+                if self.workspace.is_selection_filtered_out(&self.model) =>
+            {
+                self.notify(
+                    NoticeLevel::Warning,
+                    "Nothing is selected here: select a row, or clear the filter.",
+                );
+            }
+            Action::NextCycleOfPod => self.seek_selected_pod(SeekTo::Next),
+            Action::PreviousCycleOfPod => self.seek_selected_pod(SeekTo::Previous),
+            Action::ToggleCordon => self.toggle_cordon(),
+            Action::Delete => self.execute("delete"),
+            Action::BackToChange => self.execute("changed"),
+            Action::BreakHere => self.execute("break"),
+            Action::FindFix => self.execute("fix"),
+            Action::ToggleRecording if self.model.view.known.recorder.is_some() => {
+                self.execute("record stop")
+            }
+            Action::ToggleRecording => self.execute("record"),
+            Action::Arm if live::may_write(&self.model.view) => self.execute("disarm"),
+            Action::Arm => self.execute("arm"),
+            Action::ToggleConfirming => self.execute("confirm"),
+            Action::ReviewBinds => self.review_binds(),
+            Action::CopyName => self.copy_name(),
+            Action::CopyText => self.copy_details(),
+
+            Action::FocusNext => self.workspace.cycle_focus(Direction::Forward, &self.model),
+            Action::FocusPrevious => self.workspace.cycle_focus(Direction::Back, &self.model),
+            // If the pane does not handle `Open`, show the selection in the details pane.
+            Action::Open if self.selected().is_some() => self.go_to_pane(PaneId::Details),
+            Action::Back => self.back(),
+            Action::JumpBack => self.jump_or_notify(Direction::Back, "There is nothing to go back to."),
+            Action::JumpForward => {
+                self.jump_or_notify(Direction::Forward, "There is nothing to go forward to.")
+            }
+            Action::ToggleBookmark => self.toggle_bookmark(),
+            Action::NextBookmark => self.go_to_next_bookmark(),
+
+            Action::Zoom => self.workspace.arrangement.is_zoomed ^= true,
+            Action::Split => self.workspace.toggle_split(),
+            Action::NextLayout => {
+                self.change_layout(LayoutCommand::Preset(self.workspace.arrangement.preset.next()));
+            }
+            Action::Wider => self.resize(Axis::Width, RESIZE_STEP),
+            Action::Narrower => self.resize(Axis::Width, -RESIZE_STEP),
+            Action::Taller => self.resize(Axis::Height, RESIZE_STEP),
+            Action::Shorter => self.resize(Axis::Height, -RESIZE_STEP),
+            Action::ResetSizes => self.workspace.arrangement.splits = Splits::NONE,
+            Action::ThemeDark => self.use_theme("dark"),
+            Action::ThemeLight => self.use_theme("light"),
+            Action::NextTheme => {
+                if let Some(name) = self.model.appearance.next_theme_name() {
+                    self.use_theme(&name);
+                    self.notify(NoticeLevel::Info, format!("theme {name}"));
+                }
+            }
+
+            Action::Branches => self.overlays.open(BranchesOverlay::default()),
+            Action::Breakpoints => self.overlays.open(BreaksOverlay::default()),
+            Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
+            Action::OpenPalette => self.overlays.open(Palette::new("")),
+            Action::OpenFinder => {
+                self.overlays.open(self.workspace.with_overlay_cx(&self.model, Finder::new))
+            }
+            Action::OpenHelp => self.overlays.open(Help::default()),
+            Action::Redraw => self.effects.push(Effect::Redraw),
+            Action::Suspend => self.effects.push(Effect::Suspend),
+            Action::Quit => self.effects.push(Effect::Quit),
+            // The remaining actions belong to a pane or an overlay that does not have the focus.
+            _ => {}
+        }
+    }
+
+    /// Handles the back action (Esc).
+    fn back(&mut self) {
+        if self.workspace.filter(self.focused()).is_some() {
+            self.set_filter(None);
+        } else if self.workspace.arrangement.is_zoomed {
+            self.workspace.arrangement.is_zoomed = false;
+        } else if self.model.view.run_state == RunState::RunningToOutcome {
+            // A run to the next outcome can take long, so Esc pauses it.
+            self.send(SessionCommand::Pause);
+        } else if self.focused() == PaneId::Details {
+            self.jump(Direction::Back);
+        } else {
+            self.workspace.arrangement.halves = None;
+        }
+    }
+
+    /// Moves through the jump history and repeats the query of a details page. Returns false at its end.
+    fn jump(&mut self, direction: Direction) -> bool {
+        let Some(target) = self.workspace.jump(direction, &self.model) else { return false };
+        if target.pane == PaneId::Details {
+            self.inspect(target.selected.and_then(|subject| subject.inspect()));
+        }
+        true
+    }
+
+    fn jump_or_notify(&mut self, direction: Direction, notice: &str) {
+        if !self.jump(direction) {
+            self.notify(NoticeLevel::Info, notice);
+        }
+    }
+
+    /// Returns the key bound to an action, or its command if it is unbound.
+    fn key_hint(&self, action: Action) -> String {
+        let key = self.model.appearance.keymap.key_for(action, &self.workspace.contexts());
+        key.unwrap_or_else(|| format!(":{action}"))
+    }
+
+    fn toggle_bookmark(&mut self) {
+        let Some(subject) = self.selected().cloned() else {
+            return self.notify(NoticeLevel::Warning, "Nothing is selected: select an item to mark.");
+        };
+        let title = subject.title(&self.model.appearance.glyphs);
+        let notice = if self.model.bookmarks.toggle(subject) {
+            format!("marked {title}: {} returns to it", self.key_hint(Action::NextBookmark))
+        } else {
+            format!("unmarked {title}")
+        };
+        self.notify(NoticeLevel::Info, notice);
+    }
+
+    fn go_to_next_bookmark(&mut self) {
+        if let Some(subject) = self.model.bookmarks.after(self.selected()).cloned() {
+            return self.go_to(subject);
+        }
+        let key = self.key_hint(Action::ToggleBookmark);
+        self.notify(NoticeLevel::Info, format!("Nothing is marked: {key} marks the selected item."));
+    }
+
+    fn seek_selected_pod(&mut self, seek: fn(Wanted) -> SeekTo) {
+        match self.selected().and_then(Subject::pod).cloned() {
+            Some(pod) => self.send(SessionCommand::Seek(seek(Wanted::CycleOf(pod)))),
+            None => self.notify(NoticeLevel::Warning, "No pod is selected."),
+        }
+    }
+
+    fn toggle_cordon(&mut self) {
+        let Some(name) = self.selected().and_then(Subject::node).cloned() else {
+            return self
+                .notify(NoticeLevel::Warning, "No node is selected: select one, or use :cordon NAME.");
+        };
+        let node = self.model.view.scheduler.nodes.iter().find(|node| *node.name() == name);
+        let is_cordoned = node.and_then(|node| node.node()).is_some_and(|node| node.spec.unschedulable);
+        self.send(SessionCommand::Edit(if is_cordoned { Edit::Uncordon(name) } else { Edit::Cordon(name) }));
+    }
+
+    fn review_binds(&mut self) {
+        if self.model.view.live.as_ref().is_none_or(|live| live.to_confirm.is_empty()) {
+            return self.notify(NoticeLevel::Info, "No bind is awaiting confirmation.");
+        }
+        self.go_to_pane(PaneId::Matrix);
+        self.overlays.open(BindPrompt::default());
+    }
+
+    fn copy_name(&mut self) {
+        let name = self.selected().and_then(|subject| match subject {
+            Subject::Plugin { plugin: name, .. } | Subject::Profile(name) => Some(name.to_string()),
+            Subject::Object(_, key) => Some(key.to_string()),
+            _ => subject.pod().map(ToString::to_string).or_else(|| subject.node().map(ToString::to_string)),
+        });
+        // Sanitize the name, because it will be pasted into a terminal.
+        match name.as_deref().map(clean) {
+            Some(name) => self.copy(name.to_string(), format!("copied {name}")),
+            None => self.notify(NoticeLevel::Warning, "The selection has no name."),
+        }
+    }
+
+    fn copy_details(&mut self) {
+        if self.selected().is_none() {
+            return self.notify(NoticeLevel::Warning, "Nothing is selected.");
+        }
+        let (mut lines, _) = self.workspace.pane_text(PaneId::Details, None, COPY_AREA, &self.model);
+        lines.remove(0);
+        self.copy(lines.join("\n"), format!("copied {} lines of the details", lines.len()));
+    }
+
+    fn explain_term(&mut self, term: &str) {
+        let view = &self.model.view.scheduler;
+        if let Some((title, body)) = words::meaning(view, term) {
+            return self.overlays.open_message(title, body);
+        }
+        let hint = nearest(term, glossary::entries_of(view).map(|entry| entry.word));
+        self.notify(NoticeLevel::Warning, format!("{term:?} is not in the glossary{hint}"));
+    }
+
+    fn explain_selection(&mut self) {
+        let terms = words::of_subject(&self.model.view.scheduler, self.selected());
+        if terms.is_empty() {
+            return self.notify(NoticeLevel::Info, "No glossary entry for the selection: use :explain WORD.");
+        }
+        let entries: Vec<String> = terms.iter().map(|(term, body)| format!("{term}\n{body}")).collect();
+        self.overlays.open_message("glossary", entries.join("\n\n"));
+    }
+
+    fn use_theme(&mut self, name: &str) {
+        if let Some((level, text)) = self.model.appearance.use_theme(name) {
+            self.notify(level, text);
+        }
+    }
+
+    fn change_setting(&mut self, setting: Setting) {
+        self.notify(NoticeLevel::Info, format!("{setting} (to persist it, edit settings.toml)"));
+        if let Err(errors) = self.model.appearance.add_override(setting) {
+            self.report_settings_errors(&file_error::lines(&errors));
+        }
+        if let Setting::Mouse(is_on) = setting {
+            self.effects.push(Effect::Mouse(is_on));
+        }
+    }
+
+    fn change_layout(&mut self, command: LayoutCommand) {
+        let arrangement = &mut self.workspace.arrangement;
+        match (command, self.model.appearance.saved_layout) {
+            (LayoutCommand::Preset(preset), _) => {
+                arrangement.is_zoomed = false;
+                self.workspace.apply_layout(SavedLayout { preset, splits: Splits::NONE }, &self.model);
+                self.notify(NoticeLevel::Info, format!("layout {}", preset.as_str()));
+            }
+            (LayoutCommand::Restore, Some(layout)) => {
+                self.workspace.apply_layout(layout, &self.model);
+                self.notify(NoticeLevel::Info, "layout own");
+            }
+            (LayoutCommand::Restore, None) => {
+                self.notify(
+                    NoticeLevel::Warning,
+                    "No saved layout: run :layout save to save the current one.",
+                );
+            }
+            (LayoutCommand::Save, _) => {
+                let layout = SavedLayout { preset: arrangement.preset, splits: arrangement.splits };
+                self.model.appearance.saved_layout = Some(layout);
+                self.effects.push(Effect::SaveLayout(layout.to_text()));
+            }
+        }
+    }
+
+    /// Grows or shrinks the focused pane.
+    fn resize(&mut self, axis: Axis, by: i8) {
+        let focused = self.focused();
+        if !self.workspace.arrangement.splits.grow(&self.screen.places, focused, axis, by) {
+            self.notify(NoticeLevel::Info, "The pane has no neighbour in that direction.");
+        }
+    }
+
+    fn execute_lesson_command(&mut self, command: LessonCommand) {
+        let Some(lesson) = &mut self.lesson else {
+            return self.notify(NoticeLevel::Info, "no lesson is open here: `schedscope learn` opens one");
+        };
+        match lesson.execute(command, self.model.appearance.glyphs) {
+            LessonOutcome::Changed => {}
+            LessonOutcome::Open(overlay) => self.overlays.push(overlay),
+            LessonOutcome::Warning(text) => self.notify(NoticeLevel::Warning, text),
+            LessonOutcome::Step(step) => {
+                self.overlays = OverlayStack::default();
+                self.focus_lesson_target(&step);
+                // Clear the notice about the previous answer.
+                self.model.take_notice();
+                if let Some(notice) = step.notice {
+                    self.notify(NoticeLevel::Warning, notice);
+                }
+                if let Some(stage) = step.stage {
+                    self.send(SessionCommand::Stage(stage));
+                }
+            }
+        }
+    }
+
+    /// Focuses the pane and selects the pod that a lesson step names.
+    fn focus_lesson_target(&mut self, step: &CourseStep) {
+        if let Some(id) = step.look.as_deref().and_then(pane_named) {
+            self.focus_pane(id);
+        }
+        if let Some(pod) = &step.pod {
+            self.select(Subject::Pod(pod.clone()));
+        }
+    }
+}
+
+/// The line-based interface that plain mode uses in place of keys and frames.
+impl Shell {
+    /// Clears the keymap, so that hints name commands instead of keys.
+    pub(crate) fn clear_keymap(&mut self) {
+        self.model.appearance.keymap = Keymap::default();
+    }
+
+    /// Executes a command line as if it had been typed after `:`.
+    pub(crate) fn run_line(&mut self, line: &str) -> Vec<Effect> {
+        self.submit(line);
+        mem::take(&mut self.effects)
+    }
+
+    /// Returns the input that the top overlay expects, or `None` if no overlay is open.
+    pub(crate) fn expected_input(&self) -> Option<ExpectedInput> {
+        self.overlays.expected_input()
+    }
+
+    /// Confirms or declines the top overlay.
+    pub(crate) fn confirm(&mut self, is_confirmed: bool) -> Vec<Effect> {
+        self.dispatch(if is_confirmed { Action::Accept } else { Action::Decline });
+        mem::take(&mut self.effects)
+    }
+
+    /// Replaces the top overlay's input with `text` and submits it.
+    pub(crate) fn submit_text(&mut self, text: &str) -> Vec<Effect> {
+        self.dispatch(Action::CursorEnd);
+        self.dispatch(Action::DeleteToStart);
+        self.insert_text(text);
+        self.confirm(true)
+    }
+
+    pub(crate) fn close_overlay(&mut self) {
+        self.overlays.close();
+    }
+
+    /// Focuses a pane without changing an existing selection.
+    pub(crate) fn focus_pane(&mut self, id: PaneId) {
+        self.workspace.focus_keeping_selection(id, &self.model);
     }
 
     /// Sets or clears the focused pane's filter.
-    pub fn set_filter(&mut self, filter: Option<String>) {
-        let index = self.focused().index();
-        self.panes[index].set_filter(filter.as_deref());
-        self.focus.filters[index] = filter;
-        self.follow_selection();
+    pub(crate) fn set_filter(&mut self, filter: Option<String>) {
+        self.workspace.set_filter(filter, &self.model);
     }
 
-    /// Adopts the focused pane's selection as the console's selection.
-    fn follow_selection(&mut self) {
-        let cx = pane_cx(&self.world, &self.look, &self.keys.keymap, self.selected.as_ref(), true);
-        if let Some(subject) = self.panes[self.focused().index()].selected(&cx) {
-            self.selected = Some(subject);
-        }
+    /// Returns the number of times a details page was opened.
+    pub(crate) const fn n_details_opened(&self) -> u64 {
+        self.workspace.n_details_opened
+    }
+
+    pub(crate) fn take_notice(&mut self) -> Option<String> {
+        self.model.take_notice()
+    }
+
+    /// Takes the lesson text if it has changed. Empty otherwise.
+    pub(crate) fn take_unread_lesson_text(&mut self) -> Vec<String> {
+        let glyphs = &self.model.appearance.glyphs;
+        self.lesson.as_mut().map(|lesson| lesson.take_unread_text(glyphs)).unwrap_or_default()
+    }
+
+    /// Renders the focused pane's title and filtered contents as text. Also returns whether the contents were
+    /// truncated.
+    pub(crate) fn focused_pane_text(&mut self, area: Rect) -> (Vec<String>, bool) {
+        let filter = self.workspace.filter(self.focused()).map(str::to_owned);
+        self.workspace.pane_text(self.focused(), filter.as_deref(), area, &self.model)
+    }
+
+    /// Renders the top overlay as text, without its frame.
+    pub(crate) fn overlay_text(&mut self, area: Rect) -> Vec<String> {
+        let mut buf = Buffer::empty(area);
+        self.with_overlay(|overlay, cx| overlay.render(area, &mut buf, cx));
+        buffer_text::without_frame(&buffer_text::lines(&buf))
     }
 }
 
-/// The result of a key lookup.
-enum Found {
-    Action(Action),
-    Typed(char),
-    Prefix,
-    Nothing,
-}
-
-/// Builds a pane context. Not a method, so that a pane can be borrowed mutably at the same time.
-fn pane_cx<'a>(
-    world: &'a ExternalState,
-    look: &'a Look,
-    keymap: &'a Keymap,
-    selected: Option<&'a Subject>,
-    focused: bool,
-) -> Cx<'a> {
-    Cx {
-        view: &world.view,
-        theme: &look.theme,
-        glyphs: &look.glyphs,
-        focused,
-        changed: &world.changes,
-        now: world.now,
-        selected,
-        log: &world.log,
-        shown: &world.shown,
-        jobs: world.jobs(),
-        keymap,
-    }
+/// Returns the pane with this name.
+pub(crate) fn pane_named(name: &str) -> Option<PaneId> {
+    PaneId::ALL.into_iter().find(|id| id.as_str() == name)
 }
 
 #[cfg(test)]

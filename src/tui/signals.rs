@@ -3,13 +3,22 @@
 //! The event loop handles signals. If it is stuck, in a write to a stalled terminal or in a crossterm read
 //! from a closed one, a watchdog thread exits the process after a short delay.
 
-use std::io;
+#[cfg(unix)]
+mod unix;
+#[cfg(windows)]
+mod windows;
+
+#[cfg(unix)]
+pub use unix::*;
+#[cfg(windows)]
+pub use windows::Signals;
 
 /// The action that a signal requests.
+#[cfg_attr(windows, expect(dead_code, reason = "Windows has no job control or resize signal"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
     /// Exit because of this signal number.
-    End(i32),
+    Terminate(i32),
     /// Restore the terminal and suspend.
     Stop,
     /// The process was resumed after a stop.
@@ -17,178 +26,3 @@ pub enum Signal {
     /// The terminal was resized, possibly only temporarily.
     Resized,
 }
-
-#[cfg(unix)]
-mod imp {
-    use std::io::Read as _;
-    use std::os::unix::net::UnixStream;
-    use std::sync::atomic::{AtomicUsize, Ordering};
-    use std::sync::mpsc;
-    use std::sync::{Arc, LazyLock};
-    use std::thread;
-    use std::time::Duration;
-
-    use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-    use signal_hook::flag;
-    use signal_hook::low_level::pipe;
-    use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
-
-    use super::{Signal, io};
-    use crate::terminal;
-
-    /// Timeout for the event loop to handle a termination signal, and then again for restoring the terminal.
-    const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
-
-    /// The number of the last termination signal, or 0 if none was received.
-    static TERMINATION_SIGNAL: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
-
-    /// Keeps the process stopped while it is in the background, as after `bg`. Returns false if it was
-    /// resumed only to terminate, as by `kill %1`: touching the terminal from the background would make the
-    /// kernel stop it again indefinitely.
-    ///
-    /// # Errors
-    /// Returns an error if the process cannot be stopped.
-    #[expect(clippy::disallowed_methods, reason = "the signal may be on its way to another thread")]
-    pub fn wait_for_foreground() -> io::Result<bool> {
-        let is_redraw_pending = || {
-            rustix::termios::tcgetpgrp(io::stdout()).is_ok_and(|group| group != rustix::process::getpgrp())
-        };
-        let goes_on = || TERMINATION_SIGNAL.load(Ordering::SeqCst) == 0;
-        while is_redraw_pending() && goes_on() {
-            thread::sleep(SHUTDOWN_TIMEOUT / 10);
-            if is_redraw_pending() && goes_on() {
-                signal_hook::low_level::raise(signal_hook::consts::SIGSTOP)?;
-            }
-        }
-        Ok(goes_on())
-    }
-
-    /// The signals that the console handles.
-    pub struct Signals {
-        terminate: Stream,
-        hangup: Stream,
-        interrupt: Stream,
-        quit: Stream,
-        stop: Stream,
-        cont: Stream,
-        resized: Stream,
-    }
-
-    impl Signals {
-        /// Installs the signal handlers. Requires a tokio runtime.
-        pub fn new() -> io::Result<Self> {
-            use signal_hook::consts::{SIGCONT, SIGTSTP};
-            spawn_exit_watchdog()?;
-            Ok(Self {
-                terminate: signal(SignalKind::terminate())?,
-                hangup: signal(SignalKind::hangup())?,
-                interrupt: signal(SignalKind::interrupt())?,
-                quit: signal(SignalKind::quit())?,
-                stop: signal(SignalKind::from_raw(SIGTSTP))?,
-                cont: signal(SignalKind::from_raw(SIGCONT))?,
-                resized: signal(SignalKind::window_change())?,
-            })
-        }
-
-        /// Waits for the next signal.
-        pub async fn next(&mut self) -> Signal {
-            tokio::select! {
-                _ = self.terminate.recv() => Signal::End(SignalKind::terminate().as_raw_value()),
-                _ = self.hangup.recv() => Signal::End(SignalKind::hangup().as_raw_value()),
-                _ = self.interrupt.recv() => Signal::End(SignalKind::interrupt().as_raw_value()),
-                _ = self.quit.recv() => Signal::End(SIGQUIT),
-                _ = self.stop.recv() => Signal::Stop,
-                _ = self.cont.recv() => Signal::Continue,
-                _ = self.resized.recv() => Signal::Resized,
-            }
-        }
-    }
-
-    /// Starts a watchdog thread that exits the process if it is still running shortly after a termination
-    /// signal.
-    fn spawn_exit_watchdog() -> io::Result<()> {
-        let (mut receiver, sender) = UnixStream::pair()?;
-        for (number, value) in [(SIGHUP, 1), (SIGINT, 2), (SIGQUIT, 3), (SIGTERM, 15)] {
-            flag::register_usize(number, Arc::clone(&TERMINATION_SIGNAL), value)?;
-            pipe::register(number, sender.try_clone()?)?;
-        }
-        thread::Builder::new().name("signals".to_owned()).spawn(move || {
-            if receiver.read_exact(&mut [0]).is_err() {
-                return;
-            }
-            // Nothing is sent on this channel; it only serves as a timer.
-            let (_sender, never) = mpsc::channel::<()>();
-            let _ = never.recv_timeout(SHUTDOWN_TIMEOUT);
-            let (sender, given_back) = mpsc::channel();
-            let restorer = thread::Builder::new().spawn(move || {
-                terminal::restore();
-                let _ = sender.send(());
-            });
-            if restorer.is_ok() {
-                let _ = given_back.recv_timeout(SHUTDOWN_TIMEOUT);
-            }
-            let signal = i32::try_from(TERMINATION_SIGNAL.load(Ordering::SeqCst)).unwrap_or_default();
-            std::process::exit(128 + signal);
-        })?;
-        Ok(())
-    }
-}
-
-#[cfg(windows)]
-mod imp {
-    use signal_hook::consts::{SIGINT, SIGTERM};
-    use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
-
-    use super::{Signal, io};
-
-    /// The signals that the console handles.
-    pub struct Signals {
-        interrupt: CtrlC,
-        terminate: CtrlBreak,
-        close: CtrlClose,
-    }
-
-    impl Signals {
-        /// Installs the signal handlers. Requires a tokio runtime.
-        pub fn new() -> io::Result<Self> {
-            Ok(Self { interrupt: ctrl_c()?, terminate: ctrl_break()?, close: ctrl_close()? })
-        }
-
-        /// Waits for the next signal.
-        pub async fn next(&mut self) -> Signal {
-            tokio::select! {
-                _ = self.interrupt.recv() => Signal::End(SIGINT),
-                _ = self.terminate.recv() => Signal::End(SIGTERM),
-                _ = self.close.recv() => Signal::End(SIGTERM),
-            }
-        }
-    }
-}
-
-/// Raises SIGHUP when the parent process exits or the terminal closes. The kernel sends it only when the
-/// session leader exits, so a console orphaned by a script would keep the terminal from the resumed shell.
-///
-/// # Errors
-/// Returns an error if the watcher thread cannot be spawned.
-#[cfg(target_os = "linux")]
-pub fn raise_sighup_when_orphaned() -> io::Result<()> {
-    use rustix::event::{PollFd, PollFlags, poll};
-    use rustix::process::{PidfdFlags, getppid, pidfd_open};
-
-    // The parent cannot be watched if it is outside the container, or before Linux 5.3.
-    let parent = getppid().and_then(|parent| pidfd_open(parent, PidfdFlags::empty()).ok());
-    let watch = move || {
-        let terminal = io::stdout();
-        let mut watched = vec![PollFd::new(&terminal, PollFlags::HUP)];
-        watched.extend(parent.iter().map(|parent| PollFd::new(parent, PollFlags::IN)));
-        let left = rustix::io::retry_on_intr(|| poll(&mut watched, None)).map_err(io::Error::from);
-        if let Err(error) = left.and_then(|_| signal_hook::low_level::raise(signal_hook::consts::SIGHUP)) {
-            tracing::warn!("cannot watch the parent process: {error}");
-        }
-    };
-    std::thread::Builder::new().name("parent".to_owned()).spawn(watch).map(drop)
-}
-
-pub use imp::Signals;
-#[cfg(unix)]
-pub use imp::wait_for_foreground;

@@ -1,9 +1,9 @@
 //! "Did you mean" suggestions for unknown names.
 
-/// Returns `"; did you mean \"x\"?"` with the closest of `known`, or an empty string if none is close.
-pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+/// Returns `"; did you mean \"x\"?"` with the closest of `valid`, or an empty string if none is close.
+pub fn nearest<'a>(name: &str, valid: impl IntoIterator<Item = &'a str>) -> String {
     let limit = 1 + name.chars().count() / 3;
-    known
+    valid
         .into_iter()
         .map(|candidate| (strsim::osa_distance(name, candidate), candidate))
         .filter(|(distance, _)| *distance <= limit)
@@ -12,11 +12,11 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Stri
         .unwrap_or_default()
 }
 
-/// Like `nearest`, but lists all known names if none is close. Intended for short lists.
-pub fn nearest_or_all<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    let known: Vec<&str> = known.into_iter().collect();
-    let hint = nearest(name, known.iter().copied());
-    if hint.is_empty() { format!("; valid values: {}", known.join(", ")) } else { hint }
+/// Like `nearest`, but lists all valid names if none is close. Intended for short lists.
+pub fn nearest_or_all<'a>(name: &str, valid: impl IntoIterator<Item = &'a str>) -> String {
+    let valid: Vec<&str> = valid.into_iter().collect();
+    let hint = nearest(name, valid.iter().copied());
+    if hint.is_empty() { format!("; valid values: {}", valid.join(", ")) } else { hint }
 }
 
 #[cfg(test)]
@@ -25,9 +25,9 @@ mod tests {
 
     #[test]
     fn typo_suggests_the_intended_name() {
-        let known = ["select-next", "select-first", "quit"];
-        assert_eq!(nearest("select-nxet", known), "; did you mean \"select-next\"?");
-        assert_eq!(nearest("qiut", known), "; did you mean \"quit\"?");
+        let valid = ["select-next", "select-first", "quit"];
+        assert_eq!(nearest("select-nxet", valid), "; did you mean \"select-next\"?");
+        assert_eq!(nearest("qiut", valid), "; did you mean \"quit\"?");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Terminal setup and restoration.
 //!
 //! One guard manages raw mode, the alternate screen, mouse capture, bracketed paste and the cursor.
-//! [`restore`] is idempotent and may be called at any time: on exit, from the panic hook or before
+//! `restore` is idempotent and may be called at any time: on exit, from the panic hook or before
 //! suspending.
 
 use std::io::{BufWriter, IsTerminal, Stdout, Write};
@@ -22,7 +22,7 @@ use ratatui::backend::CrosstermBackend;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::TuiError;
+use crate::exit::TuiError;
 use crate::widgets::glyphs;
 
 #[cfg(windows)]
@@ -58,6 +58,9 @@ fn has_small_font() -> bool {
 }
 
 /// Checks that there is a usable terminal, before any of its state is changed.
+///
+/// # Errors
+/// Returns an error if standard output is not a terminal that supports escape sequences.
 pub fn check() -> Result<(), TuiError> {
     if !io::stdout().is_terminal() {
         return Err(TuiError::NotATerminal);
@@ -73,7 +76,7 @@ pub fn check() -> Result<(), TuiError> {
 }
 
 /// A guard for the terminal in full-screen mode. Dropping it restores the terminal.
-pub struct Terminal {
+pub(crate) struct Terminal {
     /// Never dropped: with a closed terminal, its destructor would print an error to that terminal and panic.
     inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
     has_mouse: bool,
@@ -87,7 +90,7 @@ pub struct Terminal {
 
 impl Terminal {
     /// Takes over the terminal. On failure, its previous state is restored.
-    pub fn acquire(has_mouse: bool) -> Result<Self, TuiError> {
+    pub(crate) fn acquire(has_mouse: bool) -> Result<Self, TuiError> {
         install_panic_hook();
         #[cfg(target_os = "linux")]
         crate::signals::raise_sighup_when_orphaned()?;
@@ -110,7 +113,7 @@ impl Terminal {
     }
 
     /// Draws one frame as a synchronized update.
-    pub fn draw(&mut self, draw: impl FnOnce(&mut Buffer)) -> Result<(), TuiError> {
+    pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Buffer)) -> Result<(), TuiError> {
         if !IS_ACQUIRED.load(Ordering::SeqCst) {
             return Ok(());
         }
@@ -132,7 +135,7 @@ impl Terminal {
     }
 
     /// Writes a frame that was rendered remotely for this terminal.
-    pub fn show(&mut self, bytes: &[u8]) -> Result<(), TuiError> {
+    pub(crate) fn write_frame(&mut self, bytes: &[u8]) -> Result<(), TuiError> {
         if !IS_ACQUIRED.load(Ordering::SeqCst) {
             return Ok(());
         }
@@ -146,7 +149,7 @@ impl Terminal {
     }
 
     /// Enables or disables mouse capture. When it is off, the terminal uses the mouse for text selection.
-    pub fn set_mouse(&mut self, is_on: bool) -> Result<(), TuiError> {
+    pub(crate) fn set_mouse(&mut self, is_on: bool) -> Result<(), TuiError> {
         if std::mem::replace(&mut self.has_mouse, is_on) != is_on {
             report_mouse(is_on)?;
         }
@@ -154,37 +157,37 @@ impl Terminal {
     }
 
     /// Invalidates the screen, so that the next frame is fully redrawn.
-    pub fn forget(&mut self) {
+    pub(crate) fn invalidate(&mut self) {
         self.needs_full_redraw = true;
     }
 
     /// Copies text to the terminal's clipboard with OSC 52, which also works over SSH.
-    pub fn copy(&mut self, text: &str) -> Result<(), TuiError> {
+    pub(crate) fn copy(&mut self, text: &str) -> Result<(), TuiError> {
         execute!(self.inner.backend_mut(), CopyToClipboard::to_clipboard_from(text))?;
         Ok(())
     }
 
-    /// Records a SIGCONT and returns whether the terminal must be taken over again. After [`Terminal::suspend`] that has
-    /// already happened, and restarting the input stream would lose the keys that were read since.
-    pub fn record_sigcont(&mut self) -> bool {
+    /// Records a SIGCONT and returns whether the terminal must be taken over again. After
+    /// [`Terminal::suspend`] that has already happened, and restarting the input stream would lose keys.
+    pub(crate) fn record_sigcont(&mut self) -> bool {
         !(std::mem::take(&mut self.is_reacquired) && IS_ACQUIRED.load(Ordering::SeqCst))
     }
 
     /// Takes over the terminal again after it was restored or used by another program.
-    pub fn reacquire(&mut self) -> Result<(), TuiError> {
+    pub(crate) fn reacquire(&mut self) -> Result<(), TuiError> {
         #[cfg(unix)]
         if !crate::signals::wait_for_foreground()? {
             return Ok(());
         }
         restore();
         enter(self.has_mouse)?;
-        self.forget();
+        self.invalidate();
         Ok(())
     }
 
     /// Restores the terminal and suspends the process until it is resumed.
     #[cfg(unix)]
-    pub fn suspend(&mut self) -> Result<(), TuiError> {
+    pub(crate) fn suspend(&mut self) -> Result<(), TuiError> {
         restore();
         signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGTSTP)?;
         self.reacquire()?;
@@ -194,7 +197,7 @@ impl Terminal {
 
     /// Does nothing: this platform has no job control.
     #[cfg(not(unix))]
-    pub fn suspend(&mut self) -> Result<(), TuiError> {
+    pub(crate) fn suspend(&mut self) -> Result<(), TuiError> {
         Ok(())
     }
 }
@@ -239,7 +242,7 @@ fn enter(has_mouse: bool) -> io::Result<()> {
 
 /// Restores the terminal if it is taken over. Every step is attempted and errors are ignored, since they
 /// cannot be reported.
-pub fn restore() {
+pub(crate) fn restore() {
     if !IS_ACQUIRED.swap(false, Ordering::SeqCst) {
         return;
     }
@@ -260,11 +263,11 @@ fn install_panic_hook() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
         let own_thread = thread::current().id();
-        let before = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
             if thread::current().id() == own_thread || !IS_ACQUIRED.load(Ordering::SeqCst) {
                 restore();
-                before(info);
+                previous_hook(info);
             } else {
                 tracing::error!("{info}");
             }

@@ -13,9 +13,9 @@ use schedscope_sandbox::edit::parse::FORMS;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
-use super::{ALIASES, COMMANDS, CommandCx, CommandInfo, Setting, Word, why, world};
+use super::{Arg, COMMANDS, CommandCx, CommandInfo, Setting, analysis, controllers, resolve_alias};
 use crate::action::{Action, Context};
-use crate::event_loop::expand_home;
+use crate::event_loop::files::expand_home;
 
 /// Maximum number of candidates. The best matches are kept.
 pub const MAX_COMPLETIONS: usize = 200;
@@ -26,7 +26,7 @@ pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
     match line.split_once(char::is_whitespace) {
         None => complete_name(line),
         Some((name, rest)) => {
-            let Some(info) = COMMANDS.iter().find(|info| info.name == name) else { return Vec::new() };
+            let Some(info) = CommandInfo::find(name) else { return Vec::new() };
             complete_argument(info, rest.trim_start(), cx)
         }
     }
@@ -40,7 +40,7 @@ pub struct Candidate {
     /// The synopsis of the remaining required and optional arguments.
     pub arguments: &'static str,
     /// The description.
-    pub description: String,
+    pub description: &'static str,
     /// The equivalent action, whose key is shown next to the candidate.
     pub action: Option<Action>,
     /// Whether the line can run without further input.
@@ -51,18 +51,18 @@ pub(super) fn complete_name(typed: &str) -> Vec<Candidate> {
     let commands = COMMANDS.iter().map(|info| Candidate {
         line: info.name.to_owned(),
         arguments: info.arguments,
-        description: info.description.to_owned(),
-        action: same_action(info.name),
-        is_complete: !info.needs_arguments(),
+        description: info.description,
+        action: equivalent_action(info.name),
+        is_complete: info.arguments.is_empty() || info.arguments.starts_with('['),
     });
     let actions = Action::TABLE.iter().filter(|info| is_command(info.action)).map(|info| Candidate {
         line: info.name.to_owned(),
         arguments: "",
-        description: info.description.to_owned(),
+        description: info.description,
         action: Some(info.action),
         is_complete: true,
     });
-    let alias = ALIASES.iter().find(|(alias, _)| *alias == typed).map(|(_, full)| *full);
+    let alias = resolve_alias(typed);
     let mut ranked: Vec<(u32, Candidate)> = commands
         .chain(actions)
         .filter_map(|candidate| {
@@ -76,7 +76,7 @@ pub(super) fn complete_name(typed: &str) -> Vec<Candidate> {
 }
 
 /// Returns the action that is equivalent to a command without arguments.
-fn same_action(command: &str) -> Option<Action> {
+fn equivalent_action(command: &str) -> Option<Action> {
     match command {
         "step" => Some(Action::StepPhase),
         "cycle" => Some(Action::StepCycle),
@@ -90,92 +90,99 @@ fn same_action(command: &str) -> Option<Action> {
 /// Returns whether an action is offered as a command: it works outside overlays and text input, and no
 /// command has its name.
 pub fn is_command(action: Action) -> bool {
-    let inside = [Context::Overlay, Context::Confirm, Context::TextInput];
+    let modal = [Context::Overlay, Context::Confirm, Context::TextInput];
     !matches!(action, Action::OpenPalette | Action::OpenFinder)
-        && COMMANDS.iter().all(|command| command.name != action.info().name)
-        && action.info().contexts.iter().any(|context| !inside.contains(context))
+        && CommandInfo::find(action.name()).is_none()
+        && action.info().contexts.iter().any(|context| !modal.contains(context))
 }
 
 fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
-    let (done, typed) =
-        rest.rsplit_once(char::is_whitespace).map_or(("", rest), |(done, typed)| (done.trim_end(), typed));
-    let given: Vec<&str> = done.split_whitespace().collect();
-    let n_done = given.len();
-    let kind = match (info.name, n_done, done) {
-        ("delete" | "changed" | "open", 1, "pod") => Some(Word::Pod),
-        ("delete" | "changed" | "open", 1, "node") => Some(Word::Node),
+    let (previous, typed) = rest
+        .rsplit_once(char::is_whitespace)
+        .map_or(("", rest), |(previous, typed)| (previous.trim_end(), typed));
+    let given: Vec<&str> = previous.split_whitespace().collect();
+    let n_previous = given.len();
+    let kind = match (info.name, n_previous, previous) {
+        ("delete" | "changed" | "open", 1, "pod") => Some(Arg::Pod),
+        ("delete" | "changed" | "open", 1, "node") => Some(Arg::Node),
         ("delete" | "changed", 1.., _) => None,
-        ("break" | "watch" | "run-to" | "run-back-to", ..) => Some(Word::Condition),
+        ("break" | "watch" | "run-to" | "run-back-to", ..) => Some(Arg::Condition),
         ("whatif", 1, "drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up") => {
-            Some(Word::Node)
+            Some(Arg::Node)
         }
-        ("whatif", 1, "add" | "apply" | "config") => Some(Word::File),
-        ("add-pod", 1.., _) => Some(Word::PodSetting),
-        ("add-node", 1.., _) => Some(Word::NodeSetting),
-        _ => info.words.get(n_done).copied(),
+        ("whatif", 1, "add" | "apply" | "config") => Some(Arg::File),
+        ("add-pod", 1.., _) => Some(Arg::PodSetting),
+        ("add-node", 1.., _) => Some(Arg::NodeSetting),
+        _ => info.completions.get(n_previous).copied(),
     };
     let Some(kind) = kind else { return Vec::new() };
-    let prefix = if done.is_empty() { info.name.to_owned() } else { format!("{} {done}", info.name) };
-    let wanted = Typed::new(typed);
+    let prefix = if previous.is_empty() { info.name.to_owned() } else { format!("{} {previous}", info.name) };
+    let matcher = Matcher::new(typed);
     let mut ranked: Vec<(u32, String)> = words(info.name, kind, &given, typed, cx)
         .into_iter()
         // Do not offer a setting that is already present.
         .filter(|word| {
-            kind == Word::Condition
+            kind == Arg::Condition
                 || !word.ends_with('=')
                 || !given.iter().any(|given| given.starts_with(word))
         })
-        .filter_map(|word| Some((wanted.rank(&word)?, word)))
+        .filter_map(|word| Some((matcher.rank(&word)?, word)))
         .collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_COMPLETIONS);
-    let is_last = n_done + 1
-        >= info.words.len().max(if matches!(info.name, "delete" | "changed" | "open") { 2 } else { 1 });
+    let is_last = n_previous + 1
+        >= info.completions.len().max(if matches!(info.name, "delete" | "changed" | "open") { 2 } else { 1 });
     ranked
         .into_iter()
         .map(|(_, word)| Candidate {
             line: format!("{prefix} {word}"),
             arguments: "",
-            description: String::new(),
+            description: "",
             action: None,
-            is_complete: is_last && !kind.is_template() && !word.ends_with('/'),
+            is_complete: is_last && !is_template(kind) && !word.ends_with('/'),
         })
         .collect()
 }
 
-fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
-    let plain = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+/// Returns whether the completions of an argument are templates for the user to fill in.
+const fn is_template(kind: Arg) -> bool {
+    use Arg::{Change, Condition, Label, NodeSetting, PodSetting, Taint, Workload};
+    matches!(kind, Taint | Label | PodSetting | NodeSetting | Workload | Condition | Change)
+}
+
+fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
+    let owned = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
     match kind {
-        Word::Kind => {
+        Arg::Kind => {
             let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
             let others = others
                 .filter(|_| matches!(command, "delete" | "open"))
                 .map(|kind| kind.as_str().to_lowercase());
             ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
         }
-        Word::Duration => plain(&["1s", "10s", "1m", "5m", "1h"]),
-        Word::Branch => (0..cx.view.moment.n_branches).map(|branch| branch.to_string()).collect(),
-        Word::Label => plain(&["key=value", "key-"]),
-        Word::PodSetting => {
-            plain(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
+        Arg::Duration => owned(&["1s", "10s", "1m", "5m", "1h"]),
+        Arg::Branch => (0..cx.view.moment.n_branches).map(|branch| branch.to_string()).collect(),
+        Arg::Label => owned(&["key=value", "key-"]),
+        Arg::PodSetting => {
+            owned(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
         }
-        Word::NodeSetting => plain(&["cpu=", "memory=", "zone=", "pods="]),
-        Word::Wanted => plain(&["marker", "failure", "preemption", "pod"]),
-        Word::Layout => plain(&["operate", "teach", "debug", "own", "save"]),
-        Word::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.word.to_owned()).collect(),
-        Word::Back => plain(&["phase", "cycle", "start"]),
-        Word::Theme => cx.themes.names().map(str::to_owned).collect(),
-        Word::Speed => plain(&["1", "2", "10", "60", "600", "max"]),
-        Word::Taint => plain(&["key=value:NoSchedule", "key=value:PreferNoSchedule", "key=value:NoExecute"]),
-        Word::Node => cx.view.scheduler.nodes.iter().map(|node| node.name().to_string()).collect(),
-        Word::Plugin => why::plugins(cx),
-        Word::Workload => world::names(cx),
-        Word::Waiting => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
-        Word::Pod => best_pods(&cx.view.scheduler, typed),
-        Word::Condition => condition_words(done, typed, cx),
-        Word::File => paths(typed),
-        Word::Weight => plain(&["1", "2", "5", "10"]),
-        Word::Marker => cx
+        Arg::NodeSetting => owned(&["cpu=", "memory=", "zone=", "pods="]),
+        Arg::Occurrence => owned(&["marker", "failure", "preemption", "pod"]),
+        Arg::Layout => owned(&["operate", "teach", "debug", "own", "save"]),
+        Arg::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.word.to_owned()).collect(),
+        Arg::Back => owned(&["phase", "cycle", "start"]),
+        Arg::Theme => cx.themes.names().map(str::to_owned).collect(),
+        Arg::Speed => owned(&["1", "2", "10", "60", "600", "max"]),
+        Arg::Taint => owned(&["key=value:NoSchedule", "key=value:PreferNoSchedule", "key=value:NoExecute"]),
+        Arg::Node => cx.view.scheduler.nodes.iter().map(|node| node.name().to_string()).collect(),
+        Arg::Plugin => analysis::plugin_names(&cx.view.scheduler),
+        Arg::Workload => controllers::workload_names(cx.view),
+        Arg::WaitingPod => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
+        Arg::Pod => best_pods(&cx.view.scheduler, typed),
+        Arg::Condition => condition_words(previous, typed, cx),
+        Arg::File => paths(typed),
+        Arg::Weight => owned(&["1", "2", "5", "10"]),
+        Arg::Marker => cx
             .view
             .known
             .timeline
@@ -184,20 +191,20 @@ fn words(command: &str, kind: Word, done: &[&str], typed: &str, cx: &CommandCx<'
             .filter(|mark| !mark.is_note)
             .map(|mark| mark.text.to_string())
             .collect(),
-        Word::Change => next_words(FORMS.iter().map(|(form, _)| (*form).to_owned()), done),
-        Word::Setting => next_words(Setting::all().map(|setting| setting.to_string()), done),
+        Arg::Change => next_words(FORMS.iter().map(|(form, _)| (*form).to_owned()), previous),
+        Arg::Setting => next_words(Setting::all().map(|setting| setting.to_string()), previous),
     }
 }
 
 /// Returns the best matching pods as `NAMESPACE/NAME`. Among equal matches, unassigned pods come first.
 fn best_pods(view: &View, typed: &str) -> Vec<String> {
-    let typed = Typed::new(typed);
-    let mut best: [[Vec<&str>; 2]; LETTERS_IN_ORDER as usize + 1] = Default::default();
+    let matcher = Matcher::new(typed);
+    let mut best: [[Vec<&str>; 2]; SUBSEQUENCE as usize + 1] = Default::default();
     // The worst rank that can still be offered, for unassigned and for assigned pods.
-    let mut worst = [LETTERS_IN_ORDER; 2];
-    for pod in view.pod_names.with_letters(&typed.lower) {
+    let mut worst = [SUBSEQUENCE; 2];
+    for pod in view.pod_names.with_letters(&matcher.lower) {
         let assigned = usize::from(pod.is_assigned);
-        let Some(rank) = typed.rank_up_to(pod.full, worst[assigned]) else { continue };
+        let Some(rank) = matcher.rank_up_to(pod.full, worst[assigned]) else { continue };
         let equal = &mut best[rank as usize][assigned];
         equal.push(pod.full);
         if equal.len() == MAX_COMPLETIONS {
@@ -208,10 +215,11 @@ fn best_pods(view: &View, typed: &str) -> Vec<String> {
     best.into_iter().flatten().flatten().take(MAX_COMPLETIONS).map(str::to_owned).collect()
 }
 
-/// Returns the next word of each line that starts with the words `done`.
-fn next_words(lines: impl Iterator<Item = String>, done: &[&str]) -> Vec<String> {
-    let next =
-        |line: String| Some((*line.split(' ').collect::<Vec<_>>().strip_prefix(done)?.first()?).to_owned());
+/// Returns the next word of each line that starts with the words `previous`.
+fn next_words(lines: impl Iterator<Item = String>, previous: &[&str]) -> Vec<String> {
+    let next = |line: String| {
+        Some((*line.split(' ').collect::<Vec<_>>().strip_prefix(previous)?.first()?).to_owned())
+    };
     let mut words: Vec<String> = lines.filter_map(next).collect();
     words.dedup();
     words
@@ -219,14 +227,14 @@ fn next_words(lines: impl Iterator<Item = String>, done: &[&str]) -> Vec<String>
 
 /// Returns the words that can continue a condition: a field, a comparison, a value of the field or a logical
 /// operator.
-fn condition_words(done: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
+fn condition_words(previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
     const COMPARISONS: [&str; 8] = ["==", "!=", "~", "!~", "<", "<=", ">", ">="];
     let fields = || Field::ALL.iter().map(|field| field.name());
-    let words: Vec<&str> = match done {
-        [.., field, sign] if COMPARISONS.contains(sign) => match *field {
-            "plugin" => return why::plugins(cx),
-            "pod" | "victim" => return words("", Word::Pod, done, typed, cx),
-            "node" | "chosen" | "last" | "nominated" => return words("", Word::Node, done, typed, cx),
+    let words: Vec<&str> = match previous {
+        [.., field, operator] if COMPARISONS.contains(operator) => match *field {
+            "plugin" => return analysis::plugin_names(&cx.view.scheduler),
+            "pod" | "victim" => return words("", Arg::Pod, previous, typed, cx),
+            "node" | "chosen" | "last" | "nominated" => return words("", Arg::Node, previous, typed, cx),
             "point" => Phase::ALL.map(Phase::as_str).into(),
             "code" => glossary::ENTRIES
                 .iter()
@@ -236,7 +244,7 @@ fn condition_words(done: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String
             _ => Vec::new(),
         },
         ["after"] => Vec::new(),
-        [.., sign, _] if COMPARISONS.contains(sign) => vec!["&&", "||"],
+        [.., operator, _] if COMPARISONS.contains(operator) => vec!["&&", "||"],
         [.., last] if fields().any(|field| field == *last) || last.ends_with(')') => COMPARISONS.into(),
         _ => fields().collect(),
     };
@@ -263,45 +271,45 @@ fn paths(typed: &str) -> Vec<String> {
 }
 
 /// The rank of a prefix match.
-const BEGINNING: u32 = 1;
+const PREFIX: u32 = 1;
 /// The rank of a substring match.
-const PART: u32 = 2;
+const SUBSTRING: u32 = 2;
 /// The rank of a subsequence match.
-const LETTERS_IN_ORDER: u32 = 3;
+const SUBSEQUENCE: u32 = 3;
 
 /// Ranks how well `typed` matches a name, lower being better: exact, prefix, substring, subsequence. Returns
 /// `None` if it does not match.
-pub fn rank(name: &str, typed: &str) -> Option<u32> {
-    Typed::new(typed).rank(name)
+fn rank(name: &str, typed: &str) -> Option<u32> {
+    Matcher::new(typed).rank(name)
 }
 
 /// The typed text, prepared for matching against many names.
-struct Typed {
+struct Matcher {
     lower: String,
     finder: Finder<'static>,
 }
 
-impl Typed {
+impl Matcher {
     fn new(typed: &str) -> Self {
         let lower = typed.to_lowercase();
         Self { finder: Finder::new(&lower).into_owned(), lower }
     }
 
     fn rank(&self, name: &str) -> Option<u32> {
-        self.rank_up_to(name, LETTERS_IN_ORDER)
+        self.rank_up_to(name, SUBSEQUENCE)
     }
 
     /// Returns the rank, or `None` if it is worse than `worst`. Worse ranks are more expensive to check.
     fn rank_up_to(&self, name: &str, worst: u32) -> Option<u32> {
         if self.lower.is_empty() {
-            return (worst >= BEGINNING).then_some(BEGINNING);
+            return (worst >= PREFIX).then_some(PREFIX);
         }
         let name = lower_case(name);
         let rank = match name.strip_prefix(&self.lower) {
             Some("") => 0,
-            Some(_) => BEGINNING,
-            None if worst >= PART && self.finder.find(name.as_bytes()).is_some() => PART,
-            None if worst >= LETTERS_IN_ORDER && contains_subsequence(&name, &self.lower) => LETTERS_IN_ORDER,
+            Some(_) => PREFIX,
+            None if worst >= SUBSTRING && self.finder.find(name.as_bytes()).is_some() => SUBSTRING,
+            None if worst >= SUBSEQUENCE && contains_subsequence(&name, &self.lower) => SUBSEQUENCE,
             None => return None,
         };
         (rank <= worst).then_some(rank)
@@ -313,11 +321,11 @@ impl Typed {
 pub fn contains_subsequence(name: &str, word: &str) -> bool {
     if !word.is_ascii() {
         let mut letters = name.chars();
-        return word.chars().all(|wanted| letters.any(|letter| letter.to_ascii_lowercase() == wanted));
+        return word.chars().all(|expected| letters.any(|letter| letter.to_ascii_lowercase() == expected));
     }
-    let rest = word.bytes().try_fold(name.as_bytes(), |rest, wanted| match rest {
-        [next, rest @ ..] if *next == wanted => Some(rest),
-        _ => rest.get(memchr2(wanted, wanted.to_ascii_uppercase(), rest)? + 1..),
+    let rest = word.bytes().try_fold(name.as_bytes(), |rest, expected| match rest {
+        [next, rest @ ..] if *next == expected => Some(rest),
+        _ => rest.get(memchr2(expected, expected.to_ascii_uppercase(), rest)? + 1..),
     });
     rest.is_some()
 }
@@ -325,8 +333,8 @@ pub fn contains_subsequence(name: &str, word: &str) -> bool {
 /// Returns whether submitting the partial name `typed` may run a candidate that the user did not select. A
 /// subsequence match is not enough, because it could run an unintended command.
 pub fn can_auto_accept(candidate: &Candidate, typed: &str) -> bool {
-    let is_alias = ALIASES.iter().any(|(alias, full)| *alias == typed && *full == candidate.line);
-    is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < LETTERS_IN_ORDER)
+    let is_alias = resolve_alias(typed) == Some(candidate.line.as_str());
+    is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)
 }
 
 /// Lowercases a string, without allocating if it is already lowercase, as object names are.

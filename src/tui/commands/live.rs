@@ -1,39 +1,36 @@
-//! The commands for a live cluster.
+//! Commands for a live cluster.
 
 use schedscope_cluster::view::LiveView;
 use schedscope_session::SessionCommand;
 use schedscope_session::live::LiveCommand;
 
-use super::{CommandCx, ParsedCommand, session, usage};
+use super::error::CommandLineError;
+use super::invocation::{Invocation, ParseResult, session};
+use super::parsed::ParsedCommand;
 
-fn live<'a>(cx: &CommandCx<'a>) -> Result<&'a LiveView, String> {
-    cx.view.live.as_deref().ok_or_else(|| "this command requires a live cluster: schedscope live".to_owned())
+fn require_live<'a>(call: &Invocation<'a>) -> ParseResult<&'a LiveView> {
+    call.view.live.as_deref().ok_or(CommandLineError::NotLive)
 }
 
-/// Parses `:arm`.
-pub(super) fn arm(arguments: &[&str], cx: &CommandCx<'_>) -> Result<ParsedCommand, String> {
-    live(cx)?;
-    match arguments {
-        [] => Ok(ParsedCommand::Arm { anyway: false }),
-        ["anyway"] => Ok(ParsedCommand::Arm { anyway: true }),
-        _ => Err(usage("arm")),
+pub(super) fn arm(call: &Invocation<'_>) -> ParseResult {
+    require_live(call)?;
+    match call.args {
+        [] | ["anyway"] => Ok(ParsedCommand::Arm { is_forced: !call.args.is_empty() }),
+        _ => Err(call.usage()),
     }
 }
 
-/// Parses `:disarm`.
-pub(super) fn disarm(_: &[&str], cx: &CommandCx<'_>) -> Result<ParsedCommand, String> {
-    live(cx)?;
+pub(super) fn disarm(call: &Invocation<'_>) -> ParseResult {
+    require_live(call)?;
     session(SessionCommand::Live(LiveCommand::Disarm))
 }
 
-/// Parses `:confirm`.
-pub(super) fn confirm(arguments: &[&str], cx: &CommandCx<'_>) -> Result<ParsedCommand, String> {
-    let is_confirming = live(cx)?.is_confirming;
-    let wanted = match arguments {
-        [] => !is_confirming,
+pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
+    let live = require_live(call)?;
+    session(SessionCommand::Live(LiveCommand::SetConfirming(match call.args {
+        [] => !live.is_confirming,
         ["on"] => true,
         ["off"] => false,
-        _ => return Err(usage("confirm")),
-    };
-    session(SessionCommand::Live(LiveCommand::SetConfirming(wanted)))
+        _ => return Err(call.usage()),
+    })))
 }

@@ -1,13 +1,16 @@
 //! Tests of command line parsing and completion.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use schedscope_api::objects::{Node, ObjectMeta, Pod};
+use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::View;
-use schedscope_session::RunState;
+use schedscope_session::{RunState, SessionView, Speed};
 
 use super::*;
+use crate::theme::library::Themes;
 
 fn view() -> SessionView {
     let nodes = ["a-1", "a-2", "b-1"].map(|name| {
@@ -36,13 +39,14 @@ fn view() -> SessionView {
     }
 }
 
-fn read(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, String> {
+fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, String> {
     parse(line, &CommandCx { view: &view(), selected, themes: &Themes::default() })
+        .map_err(|error| error.to_string())
 }
 
 fn edit(line: &str) -> Edit {
     let node = Subject::Node(Str::from("a-1"));
-    match read(line, Some(&node)).unwrap() {
+    match parse_line(line, Some(&node)).unwrap() {
         ParsedCommand::Session(SessionCommand::Edit(edit))
         | ParsedCommand::Confirm { command: SessionCommand::Edit(edit), .. } => edit,
         other => unreachable!("{other:?}"),
@@ -57,8 +61,8 @@ fn durations_are_parsed_like_kubectl() {
     assert_eq!(millis("500ms"), Ok(500));
     assert_eq!(millis("2h"), Ok(7_200_000));
     assert_eq!(millis("7"), Ok(7_000));
-    for wrong in ["", "s", "10x", "1m30", "-1s", "1.5s"] {
-        assert!(parse_duration(wrong).is_err(), "{wrong}");
+    for invalid in ["", "s", "10x", "1m30", "-1s", "1.5s"] {
+        assert!(parse_duration(invalid).is_err(), "{invalid}");
     }
 }
 
@@ -73,26 +77,29 @@ fn omitted_arguments_default_to_the_selection() {
     assert_eq!(edit("label b-1 disk-"), Edit::Label { node: Str::from("b-1"), label: "disk-".to_owned() });
     assert_eq!(edit("delete"), Edit::DeleteNode(a()));
     assert_eq!(edit("delete pod shop/web"), Edit::DeletePod(NamespacedName::new("shop", "web")));
-    assert_eq!(read("cordon", None), Err("no node is selected: specify one".to_owned()));
+    assert_eq!(parse_line("cordon", None), Err("no node is selected: specify one".to_owned()));
 }
 
 #[test]
 fn deletions_require_confirmation() {
-    let parsed = read("delete node a-1", None).unwrap();
-    assert!(matches!(parsed, ParsedCommand::Confirm { question, .. } if question == "Delete node a-1?"));
+    let parsed = parse_line("delete node a-1", None).unwrap();
+    assert!(matches!(parsed, ParsedCommand::Confirm { prompt, .. } if prompt == "Delete node a-1?"));
     let key = NamespacedName::new("shop", "data");
     assert_eq!(edit("delete pvc shop/data"), Edit::Delete { kind: Kind::PersistentVolumeClaim, key });
     let key = NamespacedName::cluster("fast");
     assert_eq!(edit("delete storageclass fast"), Edit::Delete { kind: Kind::StorageClass, key });
-    assert!(read("delete thing x", None).is_err());
-    assert_eq!(read("delete pod shop/nope", None), Err("pod shop/nope not found".to_owned()));
-    assert_eq!(read("delete node z-1", None), Err("there is no node z-1".to_owned()));
+    assert!(parse_line("delete thing x", None).is_err());
+    assert_eq!(parse_line("delete pod shop/nope", None), Err("pod shop/nope not found".to_owned()));
+    assert_eq!(parse_line("delete node z-1", None), Err("there is no node z-1".to_owned()));
 }
 
 #[test]
 fn add_pod_distinguishes_a_file_from_a_name() {
-    assert_eq!(read("add-pod web.yaml", None), Ok(ParsedCommand::ApplyFile("web.yaml".to_owned())));
-    assert_eq!(read("add-pod", None), Ok(ParsedCommand::Action(Action::AddPod)));
+    assert_eq!(
+        parse_line("add-pod web.yaml", None),
+        Ok(ParsedCommand::LoadFile(FileKind::Manifest, "web.yaml".to_owned()))
+    );
+    assert_eq!(parse_line("add-pod", None), Ok(ParsedCommand::Action(Action::AddPod)));
     let Edit::Apply { source, text } = edit("add-pod shop/web cpu=1") else { unreachable!() };
     assert_eq!(source, "add-pod shop/web");
     assert!(text.contains("\"namespace\":\"shop\""), "{text}");
@@ -100,7 +107,7 @@ fn add_pod_distinguishes_a_file_from_a_name() {
 
 #[test]
 fn every_action_that_works_in_a_pane_is_a_command() {
-    assert_eq!(read("select-last", None), Ok(ParsedCommand::Action(Action::SelectLast)));
+    assert_eq!(parse_line("select-last", None), Ok(ParsedCommand::Action(Action::SelectLast)));
     assert!(complete::complete_name("").iter().all(|candidate| candidate.line != "delete-backward"));
     for info in Action::TABLE.iter().filter(|info| is_command(info.action)) {
         assert!(

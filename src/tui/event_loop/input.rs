@@ -4,11 +4,15 @@ use std::io;
 use std::time::Duration;
 
 use crossterm::event;
-use crossterm::event::{Event, EventStream};
+use crossterm::event::{Event, EventStream, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
 use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
 
 use super::paste;
+use crate::exit::TuiError;
+use crate::keymap::Key;
+use crate::shell::{Effect, MouseInput, Shell};
+use crate::terminal::Terminal;
 
 /// The timeout for polling for another event. With a zero timeout, as [`EventStream`] uses, crossterm on Unix
 /// does not even return events that it has already read.
@@ -16,13 +20,41 @@ const POLL_TIMEOUT: Duration = Duration::from_micros(50);
 /// Maximum number of events per burst, so that frames are still drawn during continuous input.
 const N_BURST_MAX: usize = 256;
 
-/// The stream of key, paste, mouse and resize events. The terminal is read until the stream is dropped.
-pub(crate) type Events = BoxStream<'static, io::Result<Event>>;
+/// The stream of key, paste, mouse and resize events. It is dropped while the terminal is released, because a
+/// stream that is merely not polled keeps reading.
+pub(crate) struct TerminalInput(Option<BoxStream<'static, io::Result<Event>>>);
 
-/// Starts reading terminal events. Requires a Tokio runtime.
-pub(crate) fn events() -> Events {
+impl TerminalInput {
+    /// Starts reading. Requires a Tokio runtime.
+    pub(crate) fn start() -> Self {
+        Self(Some(events()))
+    }
+
+    pub(crate) async fn next(&mut self) -> Option<io::Result<Event>> {
+        self.0.as_mut()?.next().await
+    }
+
+    /// Releases the terminal and suspends the process until it is resumed.
+    pub(crate) fn suspend(&mut self, terminal: &mut Terminal) -> Result<(), TuiError> {
+        self.restart_around(|| terminal.suspend())
+    }
+
+    /// Takes over the terminal again after a SIGCONT, if that is needed.
+    pub(crate) fn resume(&mut self, terminal: &mut Terminal) -> Result<(), TuiError> {
+        if terminal.record_sigcont() { self.restart_around(|| terminal.reacquire()) } else { Ok(()) }
+    }
+
+    fn restart_around(&mut self, f: impl FnOnce() -> Result<(), TuiError>) -> Result<(), TuiError> {
+        self.0 = None;
+        f()?;
+        self.0 = Some(events());
+        Ok(())
+    }
+}
+
+fn events() -> BoxStream<'static, io::Result<Event>> {
     if cfg!(windows) {
-        return paste::recognized(EventStream::new()).boxed();
+        return paste::detect_pastes(EventStream::new()).boxed();
     }
     // Poll off the thread that handles signals: on a partial escape sequence, the poll blocks until the rest
     // arrives.
@@ -30,17 +62,35 @@ pub(crate) fn events() -> Events {
     bursts.flat_map(|burst| stream::iter(burst.unwrap_or_else(|panic| vec![Err(panic.into())]))).boxed()
 }
 
-/// Waits for the next event. Never completes while the terminal is released.
-pub(crate) async fn next_event(events: &mut Option<Events>) -> Option<io::Result<Event>> {
-    match events {
-        Some(events) => events.next().await,
-        None => std::future::pending().await,
-    }
-}
-
 /// Returns `first` and the events that arrived with it.
 fn burst(first: io::Result<Event>) -> Vec<io::Result<Event>> {
     let further =
-        || event::poll(POLL_TIMEOUT).and_then(|is_there| is_there.then(event::read).transpose()).transpose();
+        || event::poll(POLL_TIMEOUT).and_then(|is_ready| is_ready.then(event::read).transpose()).transpose();
     std::iter::once(first).chain(std::iter::from_fn(further)).take(N_BURST_MAX).collect()
+}
+
+/// Passes an event to the shell. Returns `None` if the event cannot change the screen.
+pub(crate) fn dispatch(event: Event, shell: &mut Shell) -> Option<Vec<Effect>> {
+    match event {
+        Event::Key(key) if key.kind != KeyEventKind::Release => Some(shell.on_key(Key::from_event(&key)?)),
+        Event::Paste(text) => Some(shell.on_paste(&text)),
+        Event::Mouse(mouse) => Some(shell.on_mouse(mouse_input(&mouse)?, mouse.column, mouse.row)),
+        Event::Resize(..) => Some(Vec::new()),
+        Event::Key(_) | Event::FocusGained | Event::FocusLost => None,
+    }
+}
+
+const fn mouse_input(event: &MouseEvent) -> Option<MouseInput> {
+    match event.kind {
+        MouseEventKind::Down(MouseButton::Left) => Some(MouseInput::Click),
+        MouseEventKind::ScrollUp => Some(MouseInput::ScrollUp),
+        MouseEventKind::ScrollDown => Some(MouseInput::ScrollDown),
+        MouseEventKind::ScrollLeft => Some(MouseInput::ScrollLeft),
+        MouseEventKind::ScrollRight => Some(MouseInput::ScrollRight),
+        MouseEventKind::Drag(MouseButton::Left) => Some(MouseInput::Drag),
+        MouseEventKind::Up(MouseButton::Left) => Some(MouseInput::Release),
+        MouseEventKind::Down(_) | MouseEventKind::Up(_) | MouseEventKind::Drag(_) | MouseEventKind::Moved => {
+            None
+        }
+    }
 }

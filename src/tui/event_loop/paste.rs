@@ -8,7 +8,7 @@ use crossterm::event::{Event, KeyCode, KeyModifiers};
 use futures::{Stream, StreamExt, stream};
 use tokio::time::{Instant, timeout_at};
 
-use super::ready;
+use super::wait::ready;
 
 /// Minimum number of characters in one burst that counts as a paste.
 const N_PASTED_MIN: usize = 8;
@@ -16,7 +16,7 @@ const N_PASTED_MIN: usize = 8;
 const GAP: Duration = Duration::from_millis(40);
 
 /// Replaces each burst of characters in the stream with one [`Event::Paste`]. Typed keys are not delayed.
-pub(super) fn recognized(
+pub(super) fn detect_pastes(
     events: impl Stream<Item = io::Result<Event>> + Unpin,
 ) -> impl Stream<Item = io::Result<Event>> {
     let bursts = stream::unfold(events.fuse(), |mut events| async move {
@@ -73,14 +73,15 @@ mod tests {
     #[tokio::test]
     async fn burst_becomes_a_paste_and_other_events_are_kept() {
         let events = keys("kind: Pod\n").chain([Event::Resize(80, 24)]).chain(keys("xy"));
-        let seen: Vec<Event> = recognized(stream::iter(events.map(Ok))).map(Result::unwrap).collect().await;
+        let seen: Vec<Event> =
+            detect_pastes(stream::iter(events.map(Ok))).map(Result::unwrap).collect().await;
         assert_eq!(seen, [Event::Paste("kind: Pod\nxy".into()), Event::Resize(80, 24)]);
     }
 
     #[tokio::test]
     async fn typed_keys_pass_through_without_delay() {
         let (sender, events) = unbounded();
-        let mut seen = recognized(events).boxed();
+        let mut seen = detect_pastes(events).boxed();
         for few in [":op", "en ", "pod", "\n"] {
             keys(few).for_each(|key| sender.unbounded_send(Ok(key)).unwrap());
             for key in keys(few) {

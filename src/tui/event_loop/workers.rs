@@ -5,16 +5,17 @@ use std::time::{Duration, Instant};
 
 use tokio::task::{Id, JoinSet};
 
+use super::wait::until;
 use crate::prepared::{Job, JobPriority};
 
 /// The time after which a job is late, leaving its pane noticeably stale.
 const LATE_AFTER: Duration = Duration::from_millis(200);
 
-/// The running and queued jobs. Awaited jobs start immediately. Background jobs run one at a time, to leave a
+/// The running and queued jobs. Interactive jobs start immediately. Background jobs run one at a time, to leave a
 /// CPU free for responding to keys.
 #[derive(Default)]
 pub(crate) struct Workers {
-    /// The running jobs. Each returns its urgency if it produced a result.
+    /// The running jobs. Each returns its priority if it produced a result.
     running: JoinSet<Option<JobPriority>>,
     background: VecDeque<Job>,
     /// The time at which each running job becomes late, oldest first.
@@ -25,7 +26,7 @@ impl Workers {
     /// Starts or queues jobs. Requires a Tokio runtime.
     pub(crate) fn start(&mut self, jobs: Vec<Job>) {
         for job in jobs {
-            match job.urgency {
+            match job.priority {
                 JobPriority::Interactive => self.spawn(job),
                 JobPriority::Background => self.background.push_back(job),
             }
@@ -44,8 +45,8 @@ impl Workers {
     }
 
     fn spawn(&mut self, job: Job) {
-        let urgency = job.urgency;
-        let task = self.running.spawn_blocking(move || job.run().then_some(urgency));
+        let priority = job.priority;
+        let task = self.running.spawn_blocking(move || job.run().then_some(priority));
         self.due.push((task.id(), Instant::now() + LATE_AFTER));
     }
 
@@ -55,21 +56,21 @@ impl Workers {
     }
 
     /// Waits until a redraw is needed: a job produced a result, became late or is no longer late. Returns the
-    /// urgency of the redraw.
+    /// priority of the redraw.
     pub(crate) async fn changed(&mut self) -> JobPriority {
         loop {
             let were_late = self.has_late_job();
             let due = self.due.first().map(|(_, due)| *due).filter(|_| !were_late);
-            let (id, made) = tokio::select! {
+            let (id, result) = tokio::select! {
                 Some(done) = self.running.join_next_with_id() => {
                     done.unwrap_or_else(|panic| (panic.id(), Some(JobPriority::Interactive)))
                 }
-                () = super::until(due) => return JobPriority::Background,
+                () = until(due) => return JobPriority::Background,
             };
             self.due.retain(|(other, _)| *other != id);
             self.start_background_job();
-            if made.is_some() || were_late {
-                return made.unwrap_or(JobPriority::Background);
+            if result.is_some() || were_late {
+                return result.unwrap_or(JobPriority::Background);
             }
         }
     }
@@ -81,21 +82,21 @@ mod tests {
     use crate::prepared::Jobs;
 
     #[tokio::test]
-    async fn awaited_job_runs_first_and_background_job_runs_even_if_it_hangs() {
+    async fn interactive_job_runs_first_and_background_job_runs_even_if_it_hangs() {
         let (jobs, mut workers) = (Jobs::default(), Workers::default());
         let (_hold, held) = std::sync::mpsc::channel::<()>();
         jobs.discard(());
         // Real time: the delay is only checked against a lower bound, which a slow machine cannot fail.
-        let mut rows = jobs.make(JobPriority::Background, Instant::now);
-        let _page = jobs.make(JobPriority::Interactive, move || held.recv());
-        let asked = Instant::now();
-        let made = loop {
+        let mut rows = jobs.submit(JobPriority::Background, Instant::now);
+        let _page = jobs.submit(JobPriority::Interactive, move || held.recv());
+        let submitted = Instant::now();
+        let result = loop {
             workers.start(jobs.take());
             assert!(tokio::time::timeout(Duration::from_secs(60), workers.changed()).await.is_ok());
-            if let Ok(Some(made)) = rows.try_recv() {
-                break made;
+            if let Ok(Some(result)) = rows.try_recv() {
+                break result;
             }
         };
-        assert!(made >= asked + LATE_AFTER);
+        assert!(result >= submitted + LATE_AFTER);
     }
 }

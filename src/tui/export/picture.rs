@@ -9,9 +9,9 @@ use ratatui::style::Color;
 
 use schedscope_session::SessionView;
 
-use crate::keymap;
 use crate::keymap::Key;
-use crate::shell::{Look, Shell};
+use crate::settings::Appearance;
+use crate::shell::Shell;
 use crate::theme::{Role, Theme, Variant};
 
 /// Options for off-screen rendering.
@@ -54,8 +54,11 @@ pub(super) struct OffscreenConsole {
 
 impl OffscreenConsole {
     pub(super) fn new(view: SessionView, options: &RenderOptions, is_motion_reduced: bool) -> Self {
-        let look = Look { is_motion_reduced, ..Look::new(options.theme.clone(), options.is_ascii) };
-        let shell = Shell::new(Arc::new(view), look, keymap::load::built_in());
+        let appearance = Appearance {
+            is_motion_reduced,
+            ..Appearance::with_theme(options.theme.clone(), options.is_ascii)
+        };
+        let shell = Shell::new(Arc::new(view), appearance);
         let buffer = Buffer::empty(Rect::new(0, 0, options.columns, options.rows));
         Self { shell, buffer, keys: options.keys.clone() }
     }

@@ -13,7 +13,7 @@ use toml::de::{DeTable, DeValue};
 use super::key::{chord_to_string, parse_chord};
 use super::{Binding, Keymap};
 use crate::action::{Action, Context};
-use crate::mistake::{FileError, position};
+use crate::file_error::{FileError, position};
 use crate::suggest::nearest;
 
 const DEFAULT: &str = include_str!("default.toml");

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Preset, Splits};
-use crate::mistake::FileError;
+use crate::file_error::FileError;
 use crate::panes::PaneId;
 use crate::suggest::nearest;
 

@@ -19,7 +19,7 @@ use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::{frame, text};
 
-const CONTEXTS: &[Context] = &[Context::Ask, Context::Matrix, Context::List];
+const CONTEXTS: &[Context] = &[Context::BindPrompt, Context::Matrix, Context::List];
 /// Height in rows, including the frame.
 const HEIGHT: u16 = 6;
 /// Maximum number of other pending binds that are listed.
@@ -61,7 +61,7 @@ impl Overlay for BindPrompt {
             (Action::DeclineBind, Some(id)) => tell(LiveCommand::Confirm { id, is_wanted: false }),
             (Action::ConfirmAllBinds, _) => tell(LiveCommand::ConfirmAll { is_wanted: true }),
             (Action::DeclineAllBinds, _) => tell(LiveCommand::ConfirmAll { is_wanted: false }),
-            (Action::LeaveBinds, _) => OverlayOutcome::Close,
+            (Action::DeferBinds, _) => OverlayOutcome::Close,
             (action, _) => OverlayOutcome::Pane(action),
         }
     }
@@ -100,7 +100,7 @@ impl Overlay for BindPrompt {
             (Action::DeclineBind, "decline"),
             (Action::ConfirmAllBinds, "bind all"),
             (Action::DeclineAllBinds, "decline all"),
-            (Action::LeaveBinds, "later"),
+            (Action::DeferBinds, "later"),
         ];
         if inner.height > 3 {
             let line =

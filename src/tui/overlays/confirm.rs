@@ -36,7 +36,7 @@ impl Overlay for Confirm {
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         match action {
             Action::Accept => OverlayOutcome::Session(self.command.clone()),
-            Action::Refuse => OverlayOutcome::Close,
+            Action::Decline => OverlayOutcome::Close,
             _ => OverlayOutcome::Ignored,
         }
     }
@@ -52,7 +52,7 @@ impl Overlay for Confirm {
         area = below(area, n + 1);
         let n = put_wrapped(area, buf, &self.detail, 0, Role::Text, cx);
         area = below(area, n + 1);
-        put_hints(area, buf, &[(Action::Accept, "yes"), (Action::Refuse, "no")], CONTEXTS, cx);
+        put_hints(area, buf, &[(Action::Accept, "yes"), (Action::Decline, "no")], CONTEXTS, cx);
     }
 }
 

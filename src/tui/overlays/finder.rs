@@ -48,7 +48,7 @@ enum Target {
     /// Runs a complete command line.
     Command(String),
     /// Prefills a command line that requires arguments.
-    Unfinished(String),
+    Incomplete(String),
     /// Opens a subject's details page.
     Page(Box<Subject>),
 }
@@ -67,50 +67,50 @@ struct Item {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum MatchQuality {
     /// The name equals the query.
-    Whole,
+    Exact,
     /// The name starts with the query.
-    Beginning,
+    Prefix,
     /// The name contains every word of the query.
-    Part,
+    Substring,
     /// The name contains the letters of each word in order.
-    Letters,
+    Subsequence,
 }
 
 /// A search candidate. Only the best nodes and pods are converted to items.
 #[derive(Clone, Copy)]
-enum Named<'a> {
-    Own(&'a Item),
+enum Entry<'a> {
+    Fixed(&'a Item),
     Node(&'a Str),
     Pod(PodName<'a>),
 }
 
-impl<'a> Named<'a> {
+impl<'a> Entry<'a> {
     fn name(self) -> &'a str {
         match self {
-            Self::Own(item) => &item.name,
+            Self::Fixed(item) => &item.name,
             Self::Node(name) => name,
             Self::Pod(pod) => pod.full,
         }
     }
 
-    fn is_word(self) -> bool {
-        matches!(self, Self::Own(item) if item.kind == WORD)
+    fn is_term(self) -> bool {
+        matches!(self, Self::Fixed(item) if item.kind == WORD)
     }
 
     /// Returns the name without the namespace.
     fn bare(self) -> &'a str {
         match self {
             Self::Pod(pod) => pod.bare(),
-            Self::Own(_) | Self::Node(_) => {
+            Self::Fixed(_) | Self::Node(_) => {
                 self.name().rsplit_once('/').map_or(self.name(), |(_, bare)| bare)
             }
         }
     }
 
-    fn item(self) -> Item {
+    fn to_item(self) -> Item {
         let page = |kind, subject| item(kind, self.name().to_owned(), "", Target::Page(Box::new(subject)));
         match self {
-            Self::Own(item) => item.clone(),
+            Self::Fixed(item) => item.clone(),
             Self::Node(name) => page("node", Subject::Node(name.clone())),
             Self::Pod(pod) => page("pod", Subject::Pod(pod.key())),
         }
@@ -119,7 +119,7 @@ impl<'a> Named<'a> {
 
 /// All searchable items.
 struct Items {
-    own: Vec<Item>,
+    fixed: Vec<Item>,
     nodes: Vec<Str>,
     pods: PodNames,
     n_pods: usize,
@@ -127,13 +127,13 @@ struct Items {
 
 impl Items {
     fn len(&self) -> usize {
-        self.own.len() + self.nodes.len() + self.n_pods
+        self.fixed.len() + self.nodes.len() + self.n_pods
     }
 
     /// Returns all candidates except pods whose name lacks one of `letters`.
-    fn with_letters(&self, letters: &str) -> impl Iterator<Item = Named<'_>> + use<'_> {
-        let few = self.own.iter().map(Named::Own).chain(self.nodes.iter().map(Named::Node));
-        few.chain(self.pods.with_letters(letters).map(Named::Pod))
+    fn with_letters(&self, letters: &str) -> impl Iterator<Item = Entry<'_>> + use<'_> {
+        let others = self.fixed.iter().map(Entry::Fixed).chain(self.nodes.iter().map(Entry::Node));
+        others.chain(self.pods.with_letters(letters).map(Entry::Pod))
     }
 }
 
@@ -166,42 +166,42 @@ impl<'a> Prefilter<'a> {
         }
     }
 
-    fn begins(&self, name: &str) -> bool {
+    fn is_prefix_of(&self, name: &str) -> bool {
         let typed = self.typed.as_bytes();
         name.as_bytes().get(..typed.len()).is_some_and(|head| head.eq_ignore_ascii_case(typed))
     }
 
     fn lacks_prefix_or_suffix(&self, name: &str) -> bool {
         let [head, tail] = &self.ends;
-        let differ = |(wanted, letter): (u8, u8)| wanted != letter.to_ascii_lowercase();
+        let differ = |(expected, letter): (u8, u8)| expected != letter.to_ascii_lowercase();
         (head.bytes().zip(name.bytes()).any(differ) || tail.bytes().rev().zip(name.bytes().rev()).any(differ))
             && name.is_ascii()
     }
 
-    /// Returns the nearness of a possible match if it is closer than `enough`. Weaker matches cost more to
+    /// Returns the quality of a possible match if it is closer than `cutoff`. Weaker matches cost more to
     /// check.
-    fn match_quality(&self, named: Named<'_>, enough: Option<MatchQuality>) -> Option<MatchQuality> {
-        let name = named.name();
-        let is_wanted = |match_quality| enough.is_none_or(|enough| match_quality < enough);
+    fn quality(&self, entry: Entry<'_>, cutoff: Option<MatchQuality>) -> Option<MatchQuality> {
+        let name = entry.name();
+        let beats_cutoff = |quality| cutoff.is_none_or(|cutoff| quality < cutoff);
         let has = |part: &memmem::Finder<'_>| part.find(name.as_bytes()).is_some();
         // Leave non-ASCII names to the matcher, which normalizes them.
         let has_letters =
             || self.words.iter().all(|word| commands::contains_subsequence(name, word)) || !name.is_ascii();
-        let match_quality =
-            match [named.bare(), name].into_iter().find(|name| self.begins(name) && !named.is_word()) {
-                Some(name) if name.len() == self.typed.len() => MatchQuality::Whole,
-                Some(_) => MatchQuality::Beginning,
-                None if !is_wanted(MatchQuality::Part)
+        let quality =
+            match [entry.bare(), name].into_iter().find(|name| self.is_prefix_of(name) && !entry.is_term()) {
+                Some(name) if name.len() == self.typed.len() => MatchQuality::Exact,
+                Some(_) => MatchQuality::Prefix,
+                None if !beats_cutoff(MatchQuality::Substring)
                     || self.lacks_prefix_or_suffix(name)
                     || self.excluded.iter().any(has) =>
                 {
                     return None;
                 }
-                None if self.parts.iter().all(has) => MatchQuality::Part,
-                None if is_wanted(MatchQuality::Letters) && has_letters() => MatchQuality::Letters,
+                None if self.parts.iter().all(has) => MatchQuality::Substring,
+                None if beats_cutoff(MatchQuality::Subsequence) && has_letters() => MatchQuality::Subsequence,
                 None => return None,
             };
-        is_wanted(match_quality).then_some(match_quality)
+        beats_cutoff(quality).then_some(quality)
     }
 }
 
@@ -210,31 +210,31 @@ struct Search {
     /// The number of ranked matches.
     n_found: usize,
     /// Whether there may be more matches.
-    is_cut: bool,
+    is_truncated: bool,
     /// The best matches, best first.
     best: Vec<Item>,
 }
 
 impl Search {
-    /// Searches for names that match more closely than `enough`, or for all matches if it is `None`.
-    fn new(items: &Items, typed: &str, mut enough: Option<MatchQuality>) -> Self {
+    /// Searches for names that match more closely than `cutoff`, or for all matches if it is `None`.
+    fn new(items: &Items, typed: &str, mut cutoff: Option<MatchQuality>) -> Self {
         if typed.is_empty() {
-            let best = items.with_letters("").take(MAX_RESULTS).map(Named::item).collect();
-            return Self { n_found: items.len(), is_cut: false, best };
+            let best = items.with_letters("").take(MAX_RESULTS).map(Entry::to_item).collect();
+            return Self { n_found: items.len(), is_truncated: false, best };
         }
         let mut pattern = Pattern::parse(typed, CaseMatching::Ignore, Normalization::Smart);
         // Atoms that can still reject a name after the prefilter go first.
         pattern.atoms.sort_by_key(|atom| atom.kind == AtomKind::Fuzzy);
-        let sieve = Prefilter::new(typed, &pattern.atoms);
+        let prefilter = Prefilter::new(typed, &pattern.atoms);
         let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
-        let (mut ranked, mut n_near) = (Vec::new(), [0; MatchQuality::Letters as usize + 1]);
-        for named in items.with_letters(&sieve.words.concat()) {
-            let Some(match_quality) = sieve.match_quality(named, enough) else { continue };
-            let name = named.name();
-            let score = match match_quality {
+        let (mut ranked, mut n_by_quality) = (Vec::new(), [0; MatchQuality::Subsequence as usize + 1]);
+        for entry in items.with_letters(&prefilter.words.concat()) {
+            let Some(quality) = prefilter.quality(entry, cutoff) else { continue };
+            let name = entry.name();
+            let score = match quality {
                 // The matcher's score would only reflect whether a namespace precedes the match.
-                MatchQuality::Whole | MatchQuality::Beginning => Some(u32::from(sieve.begins(name))),
-                MatchQuality::Part | MatchQuality::Letters => {
+                MatchQuality::Exact | MatchQuality::Prefix => Some(u32::from(prefilter.is_prefix_of(name))),
+                MatchQuality::Substring | MatchQuality::Subsequence => {
                     pattern.score(Utf32Str::new(name, &mut chars), &mut matcher)
                 }
             };
@@ -242,22 +242,22 @@ impl Search {
             // Exact and prefix matches rank first. Ties prefer navigable items over glossary terms, then the
             // shorter name, then the earlier item.
             let rank = (
-                match_quality.min(MatchQuality::Part),
+                quality.min(MatchQuality::Substring),
                 Reverse(score),
-                named.is_word(),
+                entry.is_term(),
                 name.len(),
                 ranked.len(),
             );
-            ranked.push((rank, named));
-            n_near[match_quality as usize] += 1;
+            ranked.push((rank, entry));
+            n_by_quality[quality as usize] += 1;
             // With this many matches at one level, the user will refine the query.
-            if n_near[match_quality as usize] == N_SCORED {
-                enough = Some(match_quality);
+            if n_by_quality[quality as usize] == N_SCORED {
+                cutoff = Some(quality);
             }
         }
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
-        let best = ranked.iter().take(MAX_RESULTS).map(|(_, named)| named.item()).collect();
-        Self { n_found: ranked.len(), is_cut: enough.is_some(), best }
+        let best = ranked.iter().take(MAX_RESULTS).map(|(_, entry)| entry.to_item()).collect();
+        Self { n_found: ranked.len(), is_truncated: cutoff.is_some(), best }
     }
 }
 
@@ -266,7 +266,7 @@ pub struct Finder {
     editor: LineEditor,
     items: Arc<Items>,
     search: Prepared<String, Search>,
-    chosen: usize,
+    selected_row: usize,
     offset: usize,
 }
 
@@ -276,59 +276,64 @@ impl Finder {
         let view = &cx.view.scheduler;
         let nodes = view.nodes.iter().map(|node| node.name().clone()).collect();
         let items =
-            Items { own: static_items(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
+            Items { fixed: fixed_items(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
         Self {
             editor: LineEditor::default(),
             items: Arc::new(items),
             search: Prepared::default(),
-            chosen: 0,
+            selected_row: 0,
             offset: 0,
         }
     }
 
-    fn search(&mut self, need: Freshness, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
+    fn search(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
         let typed = self.editor.text().trim().to_owned();
-        self.search.update(&typed, cx.wanted(need), |_| {
+        self.search.update(&typed, cx.wanted(freshness), |_| {
             let (items, typed) = (Arc::clone(&self.items), typed.clone());
             move || Search::new(&items, &typed, None)
         })
     }
 
     fn move_by(&mut self, rows: isize, cx: &OverlayCx<'_>) {
-        let last = self.search(Freshness::Answer, cx).map_or(0, |search| search.best.len().saturating_sub(1));
-        self.chosen = self.chosen.saturating_add_signed(rows).min(last);
+        let last =
+            self.search(Freshness::SameQuery, cx).map_or(0, |search| search.best.len().saturating_sub(1));
+        self.selected_row = self.selected_row.saturating_add_signed(rows).min(last);
     }
 
     fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let (typed, chosen) = (self.editor.text().trim(), self.chosen);
-        let target = |search: &Search| Some(search.best.get(chosen)?.target.clone());
+        let (typed, selected_row) = (self.editor.text().trim(), self.selected_row);
+        let target = |search: &Search| Some(search.best.get(selected_row)?.target.clone());
         // If Enter arrives before the search finishes, do not wait: prefix matches rank first anyway.
-        let is_ahead = self.search.question().is_none_or(|asked| asked != typed);
-        let near = is_ahead.then(|| Search::new(&self.items, typed, Some(MatchQuality::Part)));
-        match near.as_ref().and_then(target).or_else(|| target(&*self.search(Freshness::Answer, cx)?)) {
+        let is_stale = self.search.query().is_none_or(|query| query != typed);
+        let prefix_matches = is_stale.then(|| Search::new(&self.items, typed, Some(MatchQuality::Substring)));
+        match prefix_matches
+            .as_ref()
+            .and_then(target)
+            .or_else(|| target(&*self.search(Freshness::SameQuery, cx)?))
+        {
             None => OverlayOutcome::Changed,
             Some(Target::Command(line)) => OverlayOutcome::Command(line),
-            Some(Target::Unfinished(line)) => OverlayOutcome::Type(format!("{line} ")),
+            Some(Target::Incomplete(line)) => OverlayOutcome::Type(format!("{line} ")),
             Some(Target::Page(subject)) => OverlayOutcome::GoTo(*subject),
         }
     }
 
-    fn render_row(&self, row: Rect, buf: &mut Buffer, item: &Item, is_chosen: bool, cx: &OverlayCx<'_>) {
+    fn render_row(&self, row: Rect, buf: &mut Buffer, item: &Item, is_selected: bool, cx: &OverlayCx<'_>) {
         let style = |role| cx.theme.style(role);
         let keys = item.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
         let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
         let kind_width = KIND_WIDTH.min(row.width / 4);
         text::put(buf, row.x + 1, row.y, kind_width, item.kind, style(Role::Label), cx.glyphs);
         let x = row.x + 1 + kind_width + 1;
-        let room = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
-        let name_width = if item.description.is_empty() || room < 50 { room } else { 36 };
+        let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
+        let name_width = if item.description.is_empty() || available < 50 { available } else { 36 };
         let end = text::put(buf, x, row.y, name_width, &item.name, style(Role::Name), cx.glyphs);
         let at = end.max(x + name_width.min(36)) + 1;
         let rest = row.right().saturating_sub(at).saturating_sub(keys_width + 2);
         text::put(buf, at, row.y, rest, item.description, style(Role::Muted), cx.glyphs);
         let at = row.right().saturating_sub(keys_width + 1);
         text::put(buf, at, row.y, keys_width, &keys, style(Role::Key), cx.glyphs);
-        if is_chosen {
+        if is_selected {
             buf.set_style(row, style(Role::Selection));
         }
     }
@@ -339,18 +344,18 @@ fn item(kind: &'static str, name: String, description: &'static str, target: Tar
 }
 
 /// Returns the items other than nodes and pods, with the user's marks first.
-fn static_items(cx: &OverlayCx<'_>) -> Vec<Item> {
+fn fixed_items(cx: &OverlayCx<'_>) -> Vec<Item> {
     let command_cx = CommandCx { view: cx.view, selected: cx.selected, themes: cx.themes };
     let mut items: Vec<Item> = commands::complete("", &command_cx)
         .into_iter()
         .map(|candidate| Item {
             kind: if candidate.action.is_some() { "action" } else { "command" },
-            description: commands::description_of(&candidate.line),
+            description: candidate.description,
             action: candidate.action,
             target: if candidate.is_complete {
                 Target::Command(candidate.line.clone())
             } else {
-                Target::Unfinished(candidate.line.clone())
+                Target::Incomplete(candidate.line.clone())
             },
             name: candidate.line,
         })
@@ -400,7 +405,7 @@ impl Overlay for Finder {
             Action::HistoryNext | Action::Complete => self.move_by(1, cx),
             Action::PageDown => self.move_by(N_VISIBLE as isize, cx),
             Action::PageUp => self.move_by(-(N_VISIBLE as isize), cx),
-            action if self.editor.handle(action) => self.chosen = 0,
+            action if self.editor.handle(action) => self.selected_row = 0,
             _ => return OverlayOutcome::Ignored,
         }
         OverlayOutcome::Changed
@@ -408,7 +413,7 @@ impl Overlay for Finder {
 
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
-        self.chosen = 0;
+        self.selected_row = 0;
         OverlayOutcome::Changed
     }
 
@@ -423,9 +428,9 @@ impl Overlay for Finder {
         let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
         let search = self.search(Freshness::Any, cx);
         let count = search.as_ref().map_or_else(
-            || String::from("looking"),
+            || String::from("searching"),
             |search| match (search.n_found, self.items.len()) {
-                (n, all) if search.is_cut => format!("at least {n} of {all} (partial)"),
+                (n, all) if search.is_truncated => format!("at least {n} of {all} (partial)"),
                 (n, all) => format!("{n} of {all}"),
             },
         );
@@ -438,15 +443,15 @@ impl Overlay for Finder {
         }
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height);
-        self.offset = self.offset.min(self.chosen).max((self.chosen + 1).saturating_sub(height));
+        self.offset = self.offset.min(self.selected_row).max((self.selected_row + 1).saturating_sub(height));
         let Some(search) = search else { return };
         for ((index, item), y) in search.best.iter().enumerate().skip(self.offset).zip(list.y..list.bottom())
         {
-            self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.chosen, cx);
+            self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.selected_row, cx);
         }
         if search.best.is_empty() {
-            let why = "No matches. Try a shorter query.";
-            text::put(buf, line.x, list.y, line.width, why, cx.theme.style(Role::Muted), cx.glyphs);
+            let message = "No matches. Try a shorter query.";
+            text::put(buf, line.x, list.y, line.width, message, cx.theme.style(Role::Muted), cx.glyphs);
         }
     }
 }

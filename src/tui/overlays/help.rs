@@ -106,7 +106,7 @@ impl Help {
             .collect();
         section("commands".to_owned(), commands);
         section("conditions for breakpoints, watches and run-to".to_owned(), conditions());
-        for context in [Context::TextInput, Context::Overlay, Context::Confirm, Context::Ask] {
+        for context in [Context::TextInput, Context::Overlay, Context::Confirm, Context::BindPrompt] {
             section(context_title(context, cx.pane), entries(&cx.keymap.active(&[context])));
         }
         lines
@@ -201,7 +201,7 @@ fn context_title(context: Context, pane: PaneId) -> String {
         Context::TextInput => "text input".to_owned(),
         Context::Overlay => "overlays".to_owned(),
         Context::Confirm => "confirmations".to_owned(),
-        Context::Ask => "binds awaiting confirmation".to_owned(),
+        Context::BindPrompt => "binds awaiting confirmation".to_owned(),
         Context::Queues
         | Context::Cycle
         | Context::Matrix

@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_hints};
 use crate::action::{Action, Context};
-use crate::lesson::{LessonLine, put_lines};
+use crate::lesson_text::{LessonLine, put_lines};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::text;

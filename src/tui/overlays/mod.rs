@@ -66,7 +66,7 @@ pub struct OverlayCx<'a> {
 impl OverlayCx<'_> {
     /// Requests a result that is not recomputed for newer views, so it stays stable while the user navigates.
     fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { need, basis: ViewStamp::default(), jobs: self.jobs }
+        JobRequest { freshness: need, stamp: ViewStamp::default(), jobs: self.jobs }
     }
 }
 

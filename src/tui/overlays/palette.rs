@@ -6,7 +6,7 @@ use ratatui::text::{Line, Span};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, key};
 use crate::action::{Action, Context};
-use crate::commands::{Candidate, CommandCx, MAX_COMPLETIONS, can_auto_accept, complete};
+use crate::commands::{Candidate, CommandCx, CommandInfo, MAX_COMPLETIONS, can_auto_accept, complete};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -19,10 +19,10 @@ const N_VISIBLE: u16 = 12;
 pub struct Palette {
     editor: LineEditor,
     candidates: Prepared<String, Vec<Candidate>>,
-    chosen: usize,
+    selected_row: usize,
     offset: usize,
     /// The offset into the history, newest first; 0 is the typed line.
-    back: usize,
+    history_offset: usize,
 }
 
 impl Palette {
@@ -31,15 +31,15 @@ impl Palette {
         Self {
             editor: LineEditor::new(typed),
             candidates: Prepared::default(),
-            chosen: 0,
+            selected_row: 0,
             offset: 0,
-            back: 0,
+            history_offset: 0,
         }
     }
 
-    fn sync(&mut self, need: Freshness, cx: &OverlayCx<'_>) {
+    fn sync(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) {
         let typed = self.editor.text().to_owned();
-        self.candidates.update(&typed, cx.wanted(need), |_| {
+        self.candidates.update(&typed, cx.wanted(freshness), |_| {
             let (typed, view, selected, themes) =
                 (typed.clone(), cx.view.clone(), cx.selected.cloned(), cx.themes.clone());
             move || complete(&typed, &CommandCx { view: &view, selected: selected.as_ref(), themes: &themes })
@@ -51,30 +51,31 @@ impl Palette {
     }
 
     fn candidate(&self) -> Option<&Candidate> {
-        self.candidates().get(self.chosen)
+        self.candidates().get(self.selected_row)
     }
 
     /// Copies the selected candidate into the input line.
     fn insert_candidate(&mut self) {
         let Some(candidate) = self.candidate() else { return };
         // No space after a directory or a setting such as `cpu=`, because the word continues.
-        let goes_on = candidate.line.ends_with('/')
+        let continues = candidate.line.ends_with('/')
             || candidate.line.strip_suffix('=').is_some_and(|rest| rest.ends_with(char::is_alphabetic));
-        let blank = if goes_on || candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
-        self.editor.set(format!("{}{blank}", candidate.line));
-        self.chosen = 0;
+        let separator =
+            if continues || candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
+        self.editor.set(format!("{}{separator}", candidate.line));
+        self.selected_row = 0;
     }
 
     fn accept(&mut self) -> OverlayOutcome {
         let typed = self.editor.text().trim();
-        if typed.is_empty() && self.chosen == 0 {
+        if typed.is_empty() && self.selected_row == 0 {
             return OverlayOutcome::Close;
         }
         // A partial command name resolves to the candidate. Arguments are taken literally unless the user
         // selected another candidate.
         let is_name = !self.editor.text().trim_start().contains(char::is_whitespace);
         match self.candidate() {
-            Some(candidate) if self.chosen > 0 || (is_name && can_auto_accept(candidate, typed)) => {
+            Some(candidate) if self.selected_row > 0 || (is_name && can_auto_accept(candidate, typed)) => {
                 if candidate.is_complete {
                     OverlayOutcome::Command(candidate.line.clone())
                 } else {
@@ -86,15 +87,73 @@ impl Palette {
         }
     }
 
-    fn recall(&mut self, back: usize, cx: &OverlayCx<'_>) {
-        let line = back.checked_sub(1).and_then(|n| cx.history.iter().rev().nth(n));
-        match (back, line) {
+    fn recall(&mut self, history_offset: usize, cx: &OverlayCx<'_>) {
+        let line = history_offset.checked_sub(1).and_then(|n| cx.history.iter().rev().nth(n));
+        match (history_offset, line) {
             (0, _) => self.editor.set(""),
             (_, Some(line)) => self.editor.set(line.clone()),
             (_, None) => return,
         }
-        self.back = back;
-        self.chosen = 0;
+        self.history_offset = history_offset;
+        self.selected_row = 0;
+    }
+
+    /// Returns the text shown when there are no candidates, usually the command's usage.
+    fn empty_message(&self) -> String {
+        let typed = self.editor.text().trim_start();
+        let Some((name, _)) = typed.split_once(char::is_whitespace) else {
+            return String::from("no matching command");
+        };
+        match CommandInfo::find(name) {
+            Some(info) if info.arguments.is_empty() => format!(":{name} takes no arguments"),
+            Some(info) => format!(":{name} {}", info.arguments),
+            None => format!("there is no command {name:?}"),
+        }
+    }
+
+    /// Draws the argument syntax after a complete command name.
+    fn render_synopsis(&self, field: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        let typed = self.editor.text();
+        let name = typed.split_whitespace().next().unwrap_or_default();
+        let exact = CommandInfo::find(name);
+        let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
+        let x = field.x.saturating_add(u16::try_from(text::width(typed) + 1).unwrap_or(u16::MAX));
+        let available = field.right().saturating_sub(x);
+        text::put(buf, x, field.y, available, info.arguments, cx.theme.style(Role::Muted), cx.glyphs);
+    }
+
+    fn render_row(
+        &self,
+        row: Rect,
+        buf: &mut Buffer,
+        candidate: &Candidate,
+        is_selected: bool,
+        cx: &OverlayCx<'_>,
+    ) {
+        let style = |role| cx.theme.style(role);
+        let keys = candidate.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
+        let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
+        let name_width = if row.width < 60 || candidate.description.is_empty() {
+            row.width.saturating_sub(keys_width + 3)
+        } else {
+            38
+        };
+        let name = Line::from(vec![
+            text::span(&candidate.line, style(Role::Name)),
+            Span::raw(" "),
+            Span::styled(candidate.arguments, style(Role::Muted)),
+        ]);
+        let x = row.x + 1;
+        let end =
+            text::put_line(buf, x, row.y, name_width.min(row.width.saturating_sub(1)), &name, cx.glyphs);
+        let x = end.max(x + name_width) + 1;
+        let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
+        text::put(buf, x, row.y, available, candidate.description, style(Role::Muted), cx.glyphs);
+        let at = row.right().saturating_sub(keys_width + 1);
+        text::put(buf, at, row.y, keys_width, &keys, style(Role::Key), cx.glyphs);
+        if is_selected {
+            buf.set_style(row, style(Role::Selection));
+        }
     }
 }
 
@@ -108,7 +167,7 @@ impl Overlay for Palette {
         let accepts_name =
             action == Action::Accept && !self.editor.text().trim_start().contains(char::is_whitespace);
         if accepts_name || matches!(action, Action::Complete | Action::HistoryNext | Action::PageDown) {
-            self.sync(Freshness::Answer, cx);
+            self.sync(Freshness::SameQuery, cx);
         }
         let last = self.candidates().len().saturating_sub(1);
         match action {
@@ -116,15 +175,17 @@ impl Overlay for Palette {
             Action::Cancel => return OverlayOutcome::Close,
             Action::DeleteBackward if self.editor.is_empty() => return OverlayOutcome::Close,
             Action::Complete => self.insert_candidate(),
-            Action::HistoryPrevious if self.chosen > 0 && self.back == 0 => self.chosen -= 1,
-            Action::HistoryPrevious => self.recall(self.back + 1, cx),
-            Action::HistoryNext if self.back > 0 => self.recall(self.back - 1, cx),
-            Action::HistoryNext => self.chosen = (self.chosen + 1).min(last),
-            Action::PageDown => self.chosen = (self.chosen + usize::from(N_VISIBLE)).min(last),
-            Action::PageUp => self.chosen = self.chosen.saturating_sub(usize::from(N_VISIBLE)),
+            Action::HistoryPrevious if self.selected_row > 0 && self.history_offset == 0 => {
+                self.selected_row -= 1
+            }
+            Action::HistoryPrevious => self.recall(self.history_offset + 1, cx),
+            Action::HistoryNext if self.history_offset > 0 => self.recall(self.history_offset - 1, cx),
+            Action::HistoryNext => self.selected_row = (self.selected_row + 1).min(last),
+            Action::PageDown => self.selected_row = (self.selected_row + usize::from(N_VISIBLE)).min(last),
+            Action::PageUp => self.selected_row = self.selected_row.saturating_sub(usize::from(N_VISIBLE)),
             action if self.editor.handle(action) => {
-                self.back = 0;
-                self.chosen = 0;
+                self.history_offset = 0;
+                self.selected_row = 0;
             }
             _ => return OverlayOutcome::Ignored,
         }
@@ -133,8 +194,8 @@ impl Overlay for Palette {
 
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
-        self.back = 0;
-        self.chosen = 0;
+        self.history_offset = 0;
+        self.selected_row = 0;
         OverlayOutcome::Changed
     }
 
@@ -157,77 +218,17 @@ impl Overlay for Palette {
         let x = text::put(buf, line.x, line.y, line.width, ":", cx.theme.style(Role::Accent), cx.glyphs);
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
-        self.render_ghost(field, buf, cx);
+        self.render_synopsis(field, buf, cx);
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height.min(n_rows)).max(1);
-        self.offset = self.offset.clamp((self.chosen + 1).saturating_sub(height), self.chosen);
+        self.offset = self.offset.clamp((self.selected_row + 1).saturating_sub(height), self.selected_row);
         let rows = self.candidates().iter().enumerate().skip(self.offset);
         for ((index, candidate), y) in rows.zip(list.y..list.bottom()) {
-            self.render_row(Rect { y, height: 1, ..list }, buf, candidate, index == self.chosen, cx);
+            self.render_row(Rect { y, height: 1, ..list }, buf, candidate, index == self.selected_row, cx);
         }
         if self.candidates.get().is_some_and(|candidates| candidates.is_empty()) {
-            let why = self.empty_message();
-            text::put(buf, line.x, list.y, line.width, &why, cx.theme.style(Role::Muted), cx.glyphs);
-        }
-    }
-}
-
-impl Palette {
-    /// Returns the text shown when there are no candidates, usually the command's usage.
-    fn empty_message(&self) -> String {
-        let typed = self.editor.text().trim_start();
-        let Some((name, _)) = typed.split_once(char::is_whitespace) else {
-            return String::from("no matching command");
-        };
-        match crate::commands::COMMANDS.iter().find(|info| info.name == name) {
-            Some(info) if info.arguments.is_empty() => format!(":{name} takes no arguments"),
-            Some(info) => format!(":{name} {}", info.arguments),
-            None => format!("there is no command {name:?}"),
-        }
-    }
-
-    /// Draws the argument syntax after a complete command name.
-    fn render_ghost(&self, field: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let typed = self.editor.text();
-        let name = typed.split_whitespace().next().unwrap_or_default();
-        let exact = crate::commands::COMMANDS.iter().find(|info| info.name == name);
-        let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
-        let x = field.x.saturating_add(u16::try_from(text::width(typed) + 1).unwrap_or(u16::MAX));
-        let room = field.right().saturating_sub(x);
-        text::put(buf, x, field.y, room, info.arguments, cx.theme.style(Role::Muted), cx.glyphs);
-    }
-
-    fn render_row(
-        &self,
-        row: Rect,
-        buf: &mut Buffer,
-        candidate: &Candidate,
-        is_chosen: bool,
-        cx: &OverlayCx<'_>,
-    ) {
-        let style = |role| cx.theme.style(role);
-        let keys = candidate.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
-        let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
-        let name_width = if row.width < 60 || candidate.description.is_empty() {
-            row.width.saturating_sub(keys_width + 3)
-        } else {
-            38
-        };
-        let name = Line::from(vec![
-            text::span(&candidate.line, style(Role::Name)),
-            Span::raw(" "),
-            Span::styled(candidate.arguments, style(Role::Muted)),
-        ]);
-        let x = row.x + 1;
-        let end =
-            text::put_line(buf, x, row.y, name_width.min(row.width.saturating_sub(1)), &name, cx.glyphs);
-        let x = end.max(x + name_width) + 1;
-        let room = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
-        text::put(buf, x, row.y, room, &candidate.description, style(Role::Muted), cx.glyphs);
-        let at = row.right().saturating_sub(keys_width + 1);
-        text::put(buf, at, row.y, keys_width, &keys, style(Role::Key), cx.glyphs);
-        if is_chosen {
-            buf.set_style(row, style(Role::Selection));
+            let message = self.empty_message();
+            text::put(buf, line.x, list.y, line.width, &message, cx.theme.style(Role::Muted), cx.glyphs);
         }
     }
 }

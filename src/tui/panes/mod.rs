@@ -333,7 +333,7 @@ pub struct Cx<'a> {
 impl Cx<'_> {
     /// Requests a result based on the latest view.
     pub fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { need, basis: ViewStamp::of(self.view), jobs: self.jobs }
+        JobRequest { freshness: need, stamp: ViewStamp::of(self.view), jobs: self.jobs }
     }
 
     /// Wraps `work` to run on another thread with a snapshot of the view, theme and keymap. Its context has

@@ -349,7 +349,7 @@ impl Pane for NodesPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        self.sync(Freshness::Answer, cx);
+        self.sync(Freshness::SameQuery, cx);
         match action {
             Action::NextMode => self.next_mode(),
             Action::PreviousMode => {
@@ -454,7 +454,7 @@ impl Pane for NodesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
-        [Freshness::Answer, Freshness::Newest].into_iter().any(|need| {
+        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|need| {
             self.sync(need, cx);
             let Some(model) = self.model.get() else { return false };
             let row = model.row_of(&RowKey::Node(node.clone()));

@@ -311,7 +311,7 @@ impl Pane for QueuesPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let Some(rows) = self.sync(Freshness::Answer, cx) else { return Outcome::Ignored };
+        let Some(rows) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
         match action {
             Action::NextSection => self.go_to_section(&rows, true),
             Action::PreviousSection => self.go_to_section(&rows, false),
@@ -396,7 +396,7 @@ impl Pane for QueuesPane {
             return false;
         }
         // The selection follows its pod, so the cached rows suffice if they contain it.
-        [Freshness::Answer, Freshness::Newest].into_iter().any(|need| {
+        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|need| {
             let Some(rows) = self.sync(need, cx) else { return false };
             let Some(index) = rows.find(pod) else { return false };
             self.cursor.select(index, |index| rows.key_at(index));

@@ -1,12 +1,12 @@
 //! Remote consoles: a running scheduler renders them and `schedscope attach` displays them.
 //!
-//! The transport is a Unix socket. The client (guest) sends one JSON line that describes its terminal, then
-//! one per input event. The host sends frames: a kind byte, a four-byte length and the payload. All console
-//! state lives on the host, which renders the latest view once the client has read the previous frame. A slow
+//! The transport is a Unix socket. The client sends one JSON line that describes its terminal, then
+//! one per input event. The server sends frames: a kind byte, a four-byte length and the payload. All console
+//! state lives on the server, which renders the latest view once the client has read the previous frame. A slow
 //! client therefore sees fewer frames and blocks nothing.
 
-pub mod guest;
-pub mod host;
+pub mod client;
+pub mod server;
 
 use serde::{Deserialize, Serialize};
 
@@ -38,10 +38,11 @@ pub struct Hello {
     /// The keymap sources.
     pub keymap: KeymapSource,
     /// Whether the client requests control of the session.
-    pub wants_controls: bool,
+    #[serde(rename = "wants_controls")]
+    pub requests_control: bool,
 }
 
-/// The type of a frame sent by the host.
+/// The type of a frame sent by the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameKind {
     /// Bytes for the terminal.
@@ -63,7 +64,7 @@ impl FrameKind {
     }
 
     /// Decodes a kind byte.
-    pub const fn of(byte: u8) -> Option<Self> {
+    pub const fn from_byte(byte: u8) -> Option<Self> {
         match byte {
             b'D' => Some(Self::Draw),
             b'S' => Some(Self::Suspend),

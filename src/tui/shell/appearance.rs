@@ -1,135 +1,114 @@
-//! Changes themes, keymaps and settings while the console is running.
+//! The theme, glyphs and keymap in effect: the configured [`Appearance`] with the user's changes applied.
 
 use schedscope_session::NoticeLevel;
 
-use super::{Effect, Shell};
 use crate::commands::Setting;
+use crate::file_error::FileError;
+use crate::keymap::Keymap;
 use crate::keymap::load::KeymapSource;
-use crate::mistake;
-use crate::overlays::message::Message;
+use crate::layout::SavedLayout;
 use crate::settings::Appearance;
 use crate::suggest::nearest_or_all;
-use crate::theme::ColorDepth;
+use crate::theme::library::Themes;
+use crate::theme::{ColorDepth, Theme};
 use crate::widgets::glyphs::Glyphs;
 
-/// The title of the dialog that reports settings errors.
-const SETTINGS_ERRORS_TITLE: &str = "settings";
+pub(super) struct ActiveAppearance {
+    pub(super) theme: Theme,
+    pub(super) themes: Themes,
+    pub(super) glyphs: Glyphs,
+    pub(super) keymap: Keymap,
+    pub(super) is_motion_reduced: bool,
+    pub(super) saved_layout: Option<SavedLayout>,
+    depth: ColorDepth,
+    /// Kept so that the user's key bindings survive a preset change.
+    keymap_source: KeymapSource,
+    configured_theme: String,
+    configured_layout: Option<(String, SavedLayout)>,
+    /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
+    overrides: Vec<Setting>,
+}
 
-impl Shell {
-    /// Stores the keymap's sources, so that the user's overrides survive a preset change.
-    pub fn set_keymap_source(&mut self, source: KeymapSource) {
-        self.keys.source = source;
+impl ActiveAppearance {
+    pub(super) fn new(appearance: Appearance) -> Self {
+        Self {
+            configured_theme: appearance.theme.name().to_owned(),
+            configured_layout: appearance.layout,
+            theme: appearance.theme,
+            themes: appearance.themes,
+            glyphs: Glyphs::new(appearance.is_ascii),
+            keymap: appearance.keymap,
+            is_motion_reduced: appearance.is_motion_reduced,
+            saved_layout: appearance.saved_layout,
+            depth: appearance.depth,
+            keymap_source: appearance.keymap_source,
+            overrides: Vec::new(),
+        }
     }
 
-    /// Changes a setting until the console exits.
-    pub(super) fn set(&mut self, setting: Setting) -> Vec<Effect> {
-        self.notify(NoticeLevel::Info, format!("{setting} (to persist it, edit settings.toml)"));
-        self.settings.push(setting);
-        self.apply(setting);
-        if let Setting::Mouse(is_on) = setting { vec![Effect::Mouse(is_on)] } else { Vec::new() }
+    pub(super) fn configured_layout(&self) -> Option<SavedLayout> {
+        self.configured_layout.as_ref().map(|(_, layout)| *layout)
     }
 
-    fn apply(&mut self, setting: Setting) {
+    /// Replaces the configuration, keeping the current theme unless the configured name has changed. Returns
+    /// the configured layout if its name has changed. Call [`Self::apply_overrides`] afterward.
+    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<SavedLayout> {
+        let old = std::mem::replace(self, Self::new(appearance));
+        self.overrides = old.overrides;
+        if self.configured_theme == old.configured_theme
+            && let Some((theme, _)) = self.themes.load(old.theme.name(), self.depth)
+        {
+            self.theme = theme;
+        }
+        let (name, layout) = self.configured_layout.as_ref()?;
+        old.configured_layout.is_none_or(|(old_name, _)| old_name != *name).then_some(*layout)
+    }
+
+    /// Changes a setting until the console exits. Fails if the user's keymap conflicts with a new preset.
+    pub(super) fn add_override(&mut self, setting: Setting) -> Result<(), Vec<FileError>> {
+        self.overrides.push(setting);
+        self.apply(setting)
+    }
+
+    /// Applies all overrides again, and returns the errors of the last one that failed.
+    pub(super) fn apply_overrides(&mut self) -> Result<(), Vec<FileError>> {
+        let mut result = Ok(());
+        for setting in self.overrides.clone() {
+            result = self.apply(setting).and(result);
+        }
+        result
+    }
+
+    fn apply(&mut self, setting: Setting) -> Result<(), Vec<FileError>> {
         match setting {
-            Setting::Ascii(is_on) => self.look.glyphs = Glyphs::new(is_on),
+            Setting::Ascii(is_on) => self.glyphs = Glyphs::new(is_on),
             // Mouse capture is terminal state and is set through an effect.
             Setting::Mouse(_) => {}
-            Setting::ReducedMotion(is_on) => self.look.is_motion_reduced = is_on,
+            Setting::ReducedMotion(is_on) => self.is_motion_reduced = is_on,
             Setting::Keys(preset) => {
-                preset.as_str().clone_into(&mut self.keys.source.preset);
-                match self.keys.source.read() {
-                    Ok(keymap) => self.keys.keymap = keymap,
-                    Err(mistakes) => self.report_parse_errors(&mistake::lines(&mistakes)),
-                }
+                preset.as_str().clone_into(&mut self.keymap_source.preset);
+                self.keymap = self.keymap_source.read()?;
             }
         }
+        Ok(())
     }
 
-    /// Applies reloaded settings. A theme selected in the console is kept unless the configured theme name
-    /// has changed.
-    pub fn set_appearance(&mut self, appearance: Appearance) {
-        let Appearance {
-            theme,
-            themes,
-            keymap,
-            is_ascii,
-            is_motion_reduced,
-            layout,
-            own_layout,
-            warnings,
-            keymap_source,
-        } = appearance;
-        self.overlays.retain(|overlay| !overlay.is_message(SETTINGS_ERRORS_TITLE));
-        self.keys.source = keymap_source;
-        self.look.own_layout = own_layout;
-        let layout_name = layout.as_ref().map(|(name, _)| name.clone());
-        if layout_name != self.look.settings_layout {
-            self.look.settings_layout = layout_name;
-            if let Some((_, layout)) = layout {
-                self.take_layout(layout);
-            }
-        }
-        let has_new_name = self.look.settings_theme.as_deref() != Some(theme.name());
-        let chosen = self.look.theme.name().to_owned();
-        self.look.settings_theme = Some(theme.name().to_owned());
-        self.look.theme = match themes.load(&chosen, self.look.depth) {
-            Some((chosen, _)) if !has_new_name => chosen,
-            _ => theme,
+    /// Switches to the named theme. Returns the notice to show, if any.
+    pub(super) fn use_theme(&mut self, name: &str) -> Option<(NoticeLevel, String)> {
+        let Some((theme, warnings)) = self.themes.load(name, self.depth) else {
+            let hint = nearest_or_all(name, self.themes.names());
+            return Some((NoticeLevel::Error, format!("unknown theme {name:?}{hint}")));
         };
-        self.look.themes = themes;
-        self.look.glyphs = Glyphs::new(is_ascii);
-        self.look.is_motion_reduced = is_motion_reduced;
-        self.keys.keymap = keymap;
-        for setting in self.settings.clone() {
-            self.apply(setting);
+        if self.depth == ColorDepth::None {
+            return Some((NoticeLevel::Info, "Themes have no effect without colours.".to_owned()));
         }
-        self.keys.pending.clear();
-        match warnings.first() {
-            None => self.notify(NoticeLevel::Info, "Reloaded settings, keys and themes.".to_owned()),
-            Some(first) => {
-                self.notify(NoticeLevel::Warning, first.clone());
-                for warning in warnings {
-                    tracing::warn!(target: "settings", "{warning}");
-                }
-            }
-        }
+        self.theme = theme;
+        warnings.first().map(|warning| (NoticeLevel::Warning, warning.to_string()))
     }
 
-    /// Reports errors in changed settings files. The current settings stay in effect.
-    pub fn report_parse_errors(&mut self, mistakes: &str) {
-        self.notify(NoticeLevel::Error, "The changed settings cannot be loaded.".to_owned());
-        let body = format!("{mistakes}\n\nThe previous settings apply until the errors are fixed.");
-        self.overlays.retain(|overlay| !overlay.is_message(SETTINGS_ERRORS_TITLE));
-        self.overlays.push(Box::new(Message::new(SETTINGS_ERRORS_TITLE.to_owned(), body)));
-    }
-
-    /// Switches to the named theme.
-    pub(super) fn use_theme(&mut self, name: &str) {
-        match self.look.themes.load(name, self.look.depth) {
-            Some(_) if self.look.depth == ColorDepth::None => {
-                self.notify(NoticeLevel::Info, "Themes have no effect without colours.".to_owned());
-            }
-            Some((theme, warnings)) => {
-                self.look.theme = theme;
-                if let Some(warning) = warnings.first() {
-                    self.notify(NoticeLevel::Warning, warning.to_string());
-                }
-            }
-            None => {
-                let hint = nearest_or_all(name, self.look.themes.names());
-                self.notify(NoticeLevel::Error, format!("unknown theme {name:?}{hint}"));
-            }
-        }
-    }
-
-    /// Switches to the next theme.
-    pub(super) fn use_next_theme(&mut self) {
-        let names: Vec<String> = self.look.themes.names().map(str::to_owned).collect();
-        let at = names.iter().position(|name| name == self.look.theme.name());
-        let next = at.map_or(0, |at| (at + 1) % names.len().max(1));
-        if let Some(name) = names.get(next) {
-            self.use_theme(name);
-            self.notify(NoticeLevel::Info, format!("theme {name}"));
-        }
+    /// Returns the name of the theme after the current one, wrapping around.
+    pub(super) fn next_theme_name(&self) -> Option<String> {
+        let next = self.themes.names().skip_while(|name| *name != self.theme.name()).nth(1);
+        next.or_else(|| self.themes.names().next()).map(str::to_owned)
     }
 }

@@ -1,13 +1,18 @@
-//! Renders the shell: pane frames, tabs, footer and overlays.
+//! Draws a frame: the status bar, the panes, the footer, the lesson panel and the overlays.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::{Drawn, Shell, pane_cx};
-use crate::action::{Action, Context};
-use crate::chrome::{ChromeCx, Footer};
-use crate::layout::{Layout, Place, SHARED};
+use super::appearance::ActiveAppearance;
+use super::lesson::LessonPanel;
+use super::model::Model;
+use super::mouse::ScreenMap;
+use super::overlay_stack::OverlayStack;
+use super::workspace::Workspace;
+use super::{live, watches};
+use crate::chrome::Footer;
+use crate::layout::{Arrangement, Layout, MIN_HEIGHT, MIN_WIDTH, Place, SHARED};
 use crate::overlays::which_key;
 use crate::panes::PaneId;
 use crate::theme::Role;
@@ -15,207 +20,175 @@ use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 use crate::{chrome, layout};
 
-impl Shell {
-    /// Draws everything. `buf` is the whole screen.
-    pub fn draw(&mut self, buf: &mut Buffer) {
-        self.take_changes();
-        let screen = buf.area;
-        let mut blank = Cell::EMPTY;
-        blank.set_style(self.look.theme.style(Role::Screen));
-        buf.content.fill(blank);
-        self.drawn = Drawn { screen, ..Drawn::default() };
-        self.world.shown.clear();
-        // A replay shows the timeline strip whenever it fits.
-        let has_strip = self.world.view.known.replay.is_some();
-        let is_live = self.world.view.live.is_some();
-        let arrangement = layout::Arrangement { has_strip, is_live, ..self.focus.arrangement };
-        let (panel, room) = self.lesson_area(screen);
-        let n_watch_lines = self.n_watch_lines(room);
-        let n_live_lines = self.n_live_lines(room, n_watch_lines);
-        let room = Rect { height: room.height - n_watch_lines - n_live_lines, ..room };
-        match layout::layout(room, &arrangement) {
-            Layout::TooSmall => self.draw_too_small(screen, buf),
-            Layout::Panes { status, tabs, panes, footer } => {
-                self.draw_watches(Rect { height: n_watch_lines, ..footer }, buf);
-                let footer = Rect { y: footer.y + n_watch_lines, ..footer };
-                self.draw_live_lines(Rect { height: n_live_lines, ..footer }, buf);
-                let footer = Rect { y: footer.y + n_live_lines, ..footer };
-                let places = panes;
-                let panes: Vec<(PaneId, Rect)> =
-                    places.iter().map(|Place { pane, area, .. }| (*pane, *area)).collect();
-                self.world.shown.extend(panes.iter().map(|(id, _)| *id));
-                chrome::status_bar(status, buf, self.world.log.n_dropped, &self.chrome_cx());
-                // The timeline strip has its own slot.
-                let shares = |id: &PaneId| SHARED.contains(id) && !(has_strip && *id == PaneId::Timeline);
-                let is_one_of = panes.iter().filter(|(id, _)| shares(id)).count() == 1;
-                // Draw the focused pane first: drawing may move its selection, which the others then follow
-                // in the same frame.
-                let (focused, others): (Vec<&_>, Vec<_>) =
-                    panes.iter().partition(|(id, _)| *id == self.focused());
-                for (id, area) in focused.into_iter().chain(others) {
-                    self.draw_pane(*id, *area, tabs.is_none(), buf);
-                    self.follow_selection();
-                    if tabs.is_none() && is_one_of && shares(id) {
-                        self.draw_shared(*id, *area, buf);
-                    }
-                }
-                if let Some(tabs) = tabs {
-                    self.draw_tabs(tabs, &panes, buf);
-                }
-                self.draw_footer(footer, buf);
-                self.draw_lesson(panel, buf);
-                self.drawn.frames = panes;
-                self.drawn.places = places;
-                self.draw_overlays(screen, buf);
-            }
-        }
-        if self.world.jobs().is_some() {
-            for pane in self.panes.iter_mut().filter(|pane| !self.world.shown.contains(&pane.id())) {
-                pane.on_hide();
-            }
-        }
-    }
+/// Draws the model on the whole of `buf` and returns where the panes are. The components are mutable because
+/// their scroll positions depend on their sizes.
+pub(super) fn draw(
+    buf: &mut Buffer,
+    model: &Model,
+    workspace: &mut Workspace,
+    overlays: &mut OverlayStack,
+    lesson: Option<&mut LessonPanel>,
+) -> ScreenMap {
+    let Model { view, appearance, .. } = model;
+    let screen = buf.area;
+    let mut blank = Cell::EMPTY;
+    blank.set_style(appearance.theme.style(Role::Screen));
+    buf.content.fill(blank);
+    let mut map = ScreenMap { area: screen, ..ScreenMap::default() };
+    workspace.visible.clear();
 
-    /// Lays out the panes off-screen before a pane action, because page and line sizes are known only after
-    /// drawing. A move typed ahead of its frame must go as far as it would after the frame: the next key may
-    /// delete the selection.
-    pub(super) fn lay_out_for(&mut self, action: Action) {
-        let is_move = action != Action::Open && action.info().contexts.contains(&Context::List);
-        if action.is_pane_action()
-            && action != Action::Open
-            && self.drawn.is_outdated
-            && !self.drawn.screen.is_empty()
+    let (lesson_area, main) =
+        lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, &appearance.glyphs));
+    let n_watches = watches::height(main, view);
+    let banners = live::banners(view, &appearance.keymap);
+    let n_banners =
+        u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
+    let main = Rect { height: main.height - n_watches - n_banners, ..main };
+    // A replay shows the timeline strip whenever it fits.
+    let has_strip = view.known.replay.is_some();
+    let arrangement = Arrangement { has_strip, is_live: view.live.is_some(), ..workspace.arrangement };
+
+    if let Layout::Panes { status, tabs, panes, footer } = layout::layout(main, &arrangement) {
+        watches::draw(Rect { height: n_watches, ..footer }, buf, view, appearance);
+        let banner_area = Rect { y: footer.y + n_watches, height: n_banners, ..footer };
+        live::draw_banners(banner_area, buf, &banners, appearance);
+        chrome::status_bar(status, buf, model.log.n_dropped, &model.chrome_cx());
+        PaneRenderer { model, workspace, buf, map: &mut map }.draw_all(&panes, tabs, has_strip);
+        map.places = panes;
+
+        let contexts = overlays.contexts().map_or_else(|| workspace.contexts(), <[_]>::to_vec);
+        let contents = Footer {
+            keymap: &appearance.keymap,
+            contexts: &contexts,
+            pending: model.chord.keys(),
+            notice: model.notice(),
+            work: model.job_progress.as_ref(),
+        };
+        let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };
+        chrome::footer(footer, buf, &contents, &model.chrome_cx());
+
+        if let Some(card) = lesson.and_then(|lesson| lesson.draw(lesson_area, buf, appearance))
+            && overlays.is_empty()
         {
-            // Any action makes a pane build its missing rows, and `Redraw` has no other effect on it.
-            self.with_pane(self.focused(), |pane, cx| pane.handle(Action::Redraw, cx));
-            self.draw(&mut Buffer::empty(self.drawn.screen));
+            overlays.open(card);
         }
-        self.drawn.is_outdated |= !is_move;
+        workspace.with_overlay_cx(model, |cx| {
+            overlays.render(buf, cx);
+            if overlays.is_empty() && model.chord.popup_time().is_some_and(|at| at <= model.now) {
+                which_key::render(screen, buf, model.chord.keys(), cx);
+            }
+        });
+    } else {
+        draw_too_small(buf, appearance);
+    }
+    if model.jobs().is_some() {
+        workspace.release_hidden_panes();
+    }
+    map
+}
+
+fn draw_too_small(buf: &mut Buffer, appearance: &ActiveAppearance) {
+    let Rect { x, y, width, height } = buf.area;
+    let times = appearance.glyphs.times;
+    let line = format!("too small: {MIN_WIDTH}{times}{MIN_HEIGHT} is needed, this is {width}{times}{height}");
+    text::put(
+        buf,
+        x,
+        y + height / 2,
+        width,
+        &line,
+        appearance.theme.style(Role::Warning),
+        &appearance.glyphs,
+    );
+}
+
+/// Draws the panes with their frames and tabs, and records their clickable areas.
+struct PaneRenderer<'a> {
+    model: &'a Model,
+    workspace: &'a mut Workspace,
+    buf: &'a mut Buffer,
+    map: &'a mut ScreenMap,
+}
+
+impl PaneRenderer<'_> {
+    fn draw_all(&mut self, places: &[Place], tabs: Option<Rect>, has_strip: bool) {
+        self.workspace.visible.extend(places.iter().map(|place| place.pane));
+        // The timeline strip has its own slot.
+        let is_shared = |id: PaneId| SHARED.contains(&id) && !(has_strip && id == PaneId::Timeline);
+        let has_shared_slot = places.iter().filter(|place| is_shared(place.pane)).count() == 1;
+        // Draw the focused pane first: drawing may move its selection, which the others then follow in the
+        // same frame.
+        let (focused, others): (Vec<&Place>, Vec<&Place>) =
+            places.iter().partition(|place| place.pane == self.workspace.focused());
+        for place in focused.into_iter().chain(others) {
+            self.draw_pane(place.pane, place.area, tabs.is_none());
+            self.workspace.follow_selection(self.model);
+            if tabs.is_none() && has_shared_slot && is_shared(place.pane) {
+                self.draw_shared_labels(place.pane, place.area);
+            }
+        }
+        if let Some(area) = tabs {
+            let counts = PaneId::ALL
+                .map(|id| self.workspace.with_pane(id, self.model, |pane, cx| pane.tab_counts(cx)));
+            let (visible, focused) = (&self.workspace.visible, self.workspace.focused());
+            self.map.tabs.extend(chrome::tabs(
+                area,
+                self.buf,
+                visible,
+                focused,
+                &counts,
+                &self.model.chrome_cx(),
+            ));
+        }
     }
 
-    fn draw_too_small(&self, screen: Rect, buf: &mut Buffer) {
-        let line = format!(
-            "too small: {}{times}{} is needed, this is {}{times}{}",
-            layout::MIN_WIDTH,
-            layout::MIN_HEIGHT,
-            screen.width,
-            screen.height,
-            times = self.look.glyphs.times,
-        );
-        let style = self.look.theme.style(Role::Warning);
-        text::put(buf, screen.x, screen.y + screen.height / 2, screen.width, &line, style, &self.look.glyphs);
-    }
-
-    fn draw_pane(&mut self, id: PaneId, area: Rect, is_numbered: bool, buf: &mut Buffer) {
-        let theme = &self.look.theme;
-        let is_focused = id == self.focused();
-        let is_armed = self.is_armed();
-        let (border, title) = frame_roles(is_focused);
-        let border = if is_armed { Role::ArmedBorder } else { border };
-        let cx = pane_cx(&self.world, &self.look, &self.keys.keymap, self.selected.as_ref(), is_focused);
-        let pane = &mut self.panes[id.index()];
-        let glyphs = &self.look.glyphs;
-        let inside = frame::frame(area, buf, &Line::default(), theme.style(border), glyphs);
-        pane.render(inside, buf, &cx);
-        // Get the title after rendering, so that its counts match.
-        let mut line = pane.title(&cx).style(theme.style(title));
-        if let Some(filter) = &self.focus.filters[id.index()] {
-            line.push_span(Span::raw(" "));
-            line.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
+    fn draw_pane(&mut self, id: PaneId, area: Rect, is_numbered: bool) {
+        let appearance = &self.model.appearance;
+        let ActiveAppearance { theme, glyphs, .. } = appearance;
+        let is_armed = live::is_armed(&self.model.view);
+        let (border_role, title_role) = frame_roles(id == self.workspace.focused());
+        let border = theme.style(if is_armed { Role::ArmedBorder } else { border_role });
+        let inner = frame::frame(area, self.buf, &Line::default(), border, glyphs);
+        let mut title = self.workspace.with_pane(id, self.model, |pane, cx| {
+            pane.render(inner, self.buf, cx);
+            // Get the title after rendering, so that its counts match.
+            pane.title(cx).style(theme.style(title_role))
+        });
+        if let Some(filter) = self.workspace.filter(id) {
+            title.push_span(Span::raw(" "));
+            title.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
         }
         let reserved = if is_numbered { 8 } else { 4 };
-        let line = shorten(line, usize::from(area.width).saturating_sub(reserved), glyphs);
-        frame::put_title(area.intersection(buf.area), buf, &line, glyphs);
+        let title = truncate(title, usize::from(area.width).saturating_sub(reserved), glyphs);
+        frame::put_title(area.intersection(self.buf.area), self.buf, &title, glyphs);
         if is_armed {
-            self.draw_armed(area, buf);
+            live::draw_armed_label(area, self.buf, appearance);
         }
-        self.drawn.inner_areas.push((id, inside));
+        self.map.contents.push((id, inner));
         if is_numbered {
-            let labels = [(id, id.label().to_owned())];
-            self.draw_labels(&labels, id, Rect { height: 1, ..area }, buf);
+            self.draw_labels(&[(id, id.label().to_owned())], id, Rect { height: 1, ..area });
         }
     }
 
-    /// Draws the names of the panes that share this slot in the bottom border.
-    fn draw_shared(&mut self, id: PaneId, area: Rect, buf: &mut Buffer) {
-        let all = PaneId::of(self.world.view.live.is_some());
-        let labels: Vec<(PaneId, String)> = SHARED
-            .into_iter()
-            .filter(|other| all.contains(other))
-            .map(|other| (other, format!("{} {}", other.label(), other.as_str())))
-            .collect();
-        self.draw_labels(&labels, id, Rect { y: area.bottom() - 1, height: 1, ..area }, buf);
+    /// Draws the names of the panes that share a slot in its bottom border.
+    fn draw_shared_labels(&mut self, current: PaneId, area: Rect) {
+        let available = SHARED.into_iter().filter(|id| self.model.available_panes().contains(id));
+        let labels: Vec<_> = available.map(|id| (id, format!("{} {}", id.label(), id.as_str()))).collect();
+        self.draw_labels(&labels, current, Rect { y: area.bottom() - 1, height: 1, ..area });
     }
 
     /// Draws clickable labels at the right end of a border, if all of them fit.
-    fn draw_labels(&mut self, labels: &[(PaneId, String)], current: PaneId, side: Rect, buf: &mut Buffer) {
+    fn draw_labels(&mut self, labels: &[(PaneId, String)], current: PaneId, border: Rect) {
+        let ActiveAppearance { theme, glyphs, .. } = &self.model.appearance;
         let width = labels.iter().map(|(_, label)| text::width(label) + 2).sum::<usize>();
-        let Some(room) = usize::from(side.width).checked_sub(width + 2) else { return };
-        let (_, title) = frame_roles(current == self.focused());
-        let glyphs = &self.look.glyphs;
-        let mut x = side.x + 1 + u16::try_from(room).unwrap_or(0);
+        let Some(offset) = usize::from(border.width).checked_sub(width + 2) else { return };
+        let (_, title_role) = frame_roles(current == self.workspace.focused());
+        let mut x = border.x + 1 + u16::try_from(offset).unwrap_or(0);
         for (id, label) in labels {
-            let role = if *id == current { title } else { Role::Muted };
-            let label = format!(" {label} ");
-            let end = text::put(buf, x, side.y, side.width, &label, self.look.theme.style(role), glyphs);
-            self.drawn.tabs.push((*id, Rect { x, width: end - x, ..side }));
+            let style = theme.style(if *id == current { title_role } else { Role::Muted });
+            let end = text::put(self.buf, x, border.y, border.width, &format!(" {label} "), style, glyphs);
+            self.map.tabs.push((*id, Rect { x, width: end - x, ..border }));
             x = end;
-        }
-    }
-
-    fn draw_tabs(&mut self, area: Rect, panes: &[(PaneId, Rect)], buf: &mut Buffer) {
-        let counts: Vec<String> = PaneId::ALL
-            .iter()
-            .map(|id| {
-                let cx = pane_cx(
-                    &self.world,
-                    &self.look,
-                    &self.keys.keymap,
-                    self.selected.as_ref(),
-                    *id == self.focused(),
-                );
-                self.panes[id.index()].tab_counts(&cx)
-            })
-            .collect();
-        let visible: Vec<PaneId> = panes.iter().map(|(id, _)| *id).collect();
-        let places = chrome::tabs(area, buf, &visible, self.focused(), &counts, &self.chrome_cx());
-        self.drawn.tabs.extend(places);
-    }
-
-    fn draw_footer(&self, area: Rect, buf: &mut Buffer) {
-        let contexts = self.contexts();
-        let footer = Footer {
-            keymap: &self.keys.keymap,
-            contexts: &contexts,
-            pending: &self.keys.pending,
-            notice: self.notice.as_ref().map(|notice| (notice.level, notice.text.as_str())),
-            work: self.work.as_ref(),
-        };
-        chrome::footer(area, buf, &footer, &self.chrome_cx());
-    }
-
-    fn draw_overlays(&mut self, screen: Rect, buf: &mut Buffer) {
-        let mut overlays = std::mem::take(&mut self.overlays);
-        let pane_contexts = self.pane_contexts();
-        let cx = self.overlay_cx(&pane_contexts);
-        for overlay in &mut overlays {
-            overlay.render(screen, buf, &cx);
-        }
-        let waited = self.world.now.saturating_sub(self.keys.since);
-        if overlays.is_empty() && !self.keys.pending.is_empty() && waited >= which_key::POPUP_DELAY {
-            which_key::render(screen, buf, &self.keys.pending, &cx);
-        }
-        self.overlays = overlays;
-    }
-
-    fn chrome_cx(&self) -> ChromeCx<'_> {
-        ChromeCx {
-            view: &self.world.view,
-            theme: &self.look.theme,
-            glyphs: &self.look.glyphs,
-            session_role: self.session_role,
-            is_redraw_pending: self.world.is_redraw_pending,
-            requested_state: self.world.requested_state.filter(|_| self.world.is_redraw_pending),
         }
     }
 }
@@ -226,18 +199,18 @@ const fn frame_roles(is_focused: bool) -> (Role, Role) {
 }
 
 /// Truncates a title to `columns` columns.
-fn shorten(line: Line<'static>, columns: usize, glyphs: &Glyphs) -> Line<'static> {
+fn truncate(line: Line<'static>, columns: usize, glyphs: &Glyphs) -> Line<'static> {
     if line.width() <= columns {
         return line;
     }
-    let mut room = columns.saturating_sub(text::width(glyphs.ellipsis));
+    let mut remaining = columns.saturating_sub(text::width(glyphs.ellipsis));
     let mut spans = Vec::new();
     for span in line.spans {
-        let head = text::prefix(&span.content, room).to_owned();
-        room -= text::width(&head);
-        let is_cut = head.len() < span.content.len();
+        let head = text::prefix(&span.content, remaining).to_owned();
+        remaining -= text::width(&head);
+        let is_truncated = head.len() < span.content.len();
         spans.push(Span::styled(head, span.style));
-        if is_cut {
+        if is_truncated {
             spans.push(Span::styled(glyphs.ellipsis, span.style));
             break;
         }

@@ -3,21 +3,24 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use ratatui::buffer::Buffer;
-
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::view::View;
-use schedscope_session::{Notice, RunState, Speed};
+use schedscope_session::{Notice, Speed};
 
 use super::*;
-use crate::keymap::{key, load};
+use crate::keymap::key;
+use crate::overlays::which_key;
+use crate::panes::Cx;
+use crate::theme::{ColorDepth, Theme};
+
+mod live;
 
 type ActionLog = Rc<RefCell<Vec<(PaneId, Action)>>>;
 
 /// A pane that records every action and handles a fixed set of them.
 struct FakePane {
     id: PaneId,
-    asked: ActionLog,
+    actions: ActionLog,
     selected: Option<Subject>,
 }
 
@@ -38,7 +41,7 @@ impl Pane for FakePane {
     }
 
     fn handle(&mut self, action: Action, _cx: &Cx<'_>) -> Outcome {
-        self.asked.borrow_mut().push((self.id, action));
+        self.actions.borrow_mut().push((self.id, action));
         match action {
             Action::SelectNext | Action::SelectPrevious | Action::SelectFirst | Action::Fold => {
                 Outcome::Changed
@@ -53,7 +56,7 @@ impl Pane for FakePane {
     fn render(&mut self, _area: Rect, _buf: &mut Buffer, _cx: &Cx<'_>) {}
 
     fn hit(&mut self, _position: Position, _cx: &Cx<'_>) -> Outcome {
-        self.asked.borrow_mut().push((self.id, Action::Open));
+        self.actions.borrow_mut().push((self.id, Action::Open));
         Outcome::Changed
     }
 
@@ -69,7 +72,7 @@ impl Pane for FakePane {
 
 struct Console {
     shell: Shell,
-    asked: ActionLog,
+    actions: ActionLog,
     effects: Vec<Effect>,
 }
 
@@ -95,16 +98,25 @@ fn session_view() -> SessionView {
 
 impl Console {
     fn new() -> Self {
-        let asked = ActionLog::default();
+        let actions = ActionLog::default();
         let panes = PaneId::ALL.map(|id| -> Box<dyn Pane> {
             let node = Subject::Node(Str::from("node-1"));
             let selected = (id == PaneId::Nodes).then_some(node);
-            Box::new(FakePane { id, asked: Rc::clone(&asked), selected })
+            Box::new(FakePane { id, actions: Rc::clone(&actions), selected })
         });
-        let depth = ColorDepth::TrueColor;
-        let look = Look { is_motion_reduced: false, ..Look::new(Theme::dark(depth), false) };
-        let shell = Shell::with_panes(panes, Arc::new(session_view()), look, load::built_in());
-        Self { shell, asked, effects: Vec::new() }
+        let shell =
+            Shell::with_panes(panes, Arc::new(session_view()), Appearance::new(ColorDepth::TrueColor));
+        Self { shell, actions, effects: Vec::new() }
+    }
+
+    /// Creates a console with the real panes.
+    fn with_view(view: SessionView) -> Self {
+        let shell = Shell::new(Arc::new(view), Appearance::with_theme(Theme::mono(), true));
+        Self { shell, actions: ActionLog::default(), effects: Vec::new() }
+    }
+
+    fn take_effects(&mut self) -> Vec<Effect> {
+        mem::take(&mut self.effects)
     }
 
     /// Presses keys given in keymap syntax.
@@ -123,8 +135,8 @@ impl Console {
         self
     }
 
-    fn asked(&self) -> Vec<(PaneId, Action)> {
-        self.asked.borrow().clone()
+    fn actions(&self) -> Vec<(PaneId, Action)> {
+        self.actions.borrow().clone()
     }
 
     fn screen(&mut self, width: u16, height: u16) -> String {
@@ -139,7 +151,10 @@ impl Console {
 fn key_goes_to_the_focused_pane_before_the_shell() {
     let mut console = Console::new();
     console.press("j n");
-    assert_eq!(console.asked(), [(PaneId::Queues, Action::SelectNext), (PaneId::Queues, Action::StepCycle)]);
+    assert_eq!(
+        console.actions(),
+        [(PaneId::Queues, Action::SelectNext), (PaneId::Queues, Action::StepCycle)]
+    );
     assert_eq!(console.effects, [Effect::Session(SessionCommand::StepCycle)]);
 }
 
@@ -147,22 +162,22 @@ fn key_goes_to_the_focused_pane_before_the_shell() {
 fn key_meaning_depends_on_the_focused_pane() {
     let mut console = Console::new();
     console.press("h 2 h");
-    let asked = console.asked();
-    assert!(asked.contains(&(PaneId::Queues, Action::ScrollLeft)));
-    assert!(asked.contains(&(PaneId::Cycle, Action::Fold)));
+    let actions = console.actions();
+    assert!(actions.contains(&(PaneId::Queues, Action::ScrollLeft)));
+    assert!(actions.contains(&(PaneId::Cycle, Action::Fold)));
 }
 
 #[test]
 fn pending_chord_shows_a_popup_after_a_delay() {
     let mut console = Console::new();
     console.press("g");
-    assert_eq!(console.asked(), []);
+    assert_eq!(console.actions(), []);
     assert_eq!(console.shell.deadline(), Some(which_key::POPUP_DELAY));
     assert!(!console.screen(80, 24).contains("Select the last row"));
     console.shell.set_now(which_key::POPUP_DELAY);
     assert!(console.screen(80, 24).contains("Select the last row"));
     console.press("g");
-    assert_eq!(console.asked(), [(PaneId::Queues, Action::SelectFirst)]);
+    assert_eq!(console.actions(), [(PaneId::Queues, Action::SelectFirst)]);
     assert_eq!(console.shell.deadline(), None);
 }
 
@@ -195,7 +210,7 @@ fn filter_applies_while_typing_and_captures_keys() {
     assert_eq!(console.effects, []);
     assert_eq!(console.shell.selected(), Some(&Subject::Pod(NamespacedName::new("filtered", "nq"))));
     console.press("down");
-    assert_eq!(console.asked().last(), Some(&(PaneId::Queues, Action::SelectNext)));
+    assert_eq!(console.actions().last(), Some(&(PaneId::Queues, Action::SelectNext)));
     console.press("enter");
     assert!(!console.shell.has_overlay());
     assert!(console.screen(80, 24).contains("queues /nq"));
@@ -283,7 +298,7 @@ fn paste_inserts_text_and_never_triggers_key_bindings() {
     assert_eq!(console.effects, []);
     console.press(":");
     console.effects.extend(console.shell.on_paste("speed 2\n"));
-    assert_eq!(console.effects, [], "a line feed that was pasted accepts nothing");
+    assert_eq!(console.effects, [], "a pasted line feed does not submit the line");
     console.press("enter");
     assert_eq!(console.effects, [Effect::Session(SessionCommand::SetSpeed(Speed::Times(2)))]);
 }
@@ -330,11 +345,11 @@ fn notice_is_shown_once_and_expires() {
     assert!(console.screen(80, 24).contains("b-1 wins by 14"));
     let until = console.shell.deadline().unwrap();
     assert!(!console.shell.set_now(until / 2));
-    assert!(console.shell.set_now(until), "a frame is due, whatever has woken the loop");
+    assert!(console.shell.set_now(until), "an expired notice makes a frame due");
     assert!(!console.shell.set_now(until * 2));
     console.shell.on_view(Arc::new(SessionView { notice: notice(1), ..session_view() }));
     assert!(!console.screen(80, 24).contains("b-1 wins by 14"));
-    assert_eq!(console.shell.deadline(), None, "nothing is waited for");
+    assert_eq!(console.shell.deadline(), None, "no deadline remains");
 }
 
 #[test]
@@ -357,7 +372,7 @@ fn click_focuses_a_pane_or_tab_and_selects() {
     console.screen(120, 36);
     console.shell.on_mouse(MouseInput::Click, 100, 5);
     assert_eq!(console.shell.focused(), PaneId::Cycle);
-    assert_eq!(console.asked(), [(PaneId::Cycle, Action::Open)]);
+    assert_eq!(console.actions(), [(PaneId::Cycle, Action::Open)]);
     let screen = console.screen(80, 24);
     let x = screen.lines().nth(1).unwrap().find("5 nodes").unwrap();
     console.shell.on_mouse(MouseInput::Click, u16::try_from(x).unwrap(), 1);
@@ -369,7 +384,7 @@ fn wheel_scrolls_the_pane_under_the_pointer_without_focusing_it() {
     let mut console = Console::new();
     console.screen(120, 36);
     console.shell.on_mouse(MouseInput::ScrollDown, 100, 5);
-    assert_eq!(console.asked(), [(PaneId::Cycle, Action::SelectNext); 3]);
+    assert_eq!(console.actions(), [(PaneId::Cycle, Action::SelectNext); 3]);
     assert_eq!(console.shell.focused(), PaneId::Queues);
 }
 
@@ -408,11 +423,10 @@ fn footer_shows_the_help_key_at_every_width() {
 
 #[test]
 fn long_job_is_shown_with_its_cancel_key() {
-    use schedscope_sandbox::job::JobProgress;
     let mut console = Console::new();
-    console.shell.notify(NoticeLevel::Info, "an older sentence".to_owned());
-    let work = JobProgress { number: 7, what: "going to 62 %".into(), done: 3, total: 10 };
-    console.shell.set_work(Some(work.clone()));
+    console.shell.notify(NoticeLevel::Info, "an older notice");
+    let job = JobProgress { number: 7, what: "going to 62 %".into(), done: 3, total: 10 };
+    console.shell.set_job_progress(Some(job.clone()));
     for width in [80, 120] {
         let screen = console.screen(width, 24);
         let footer = screen.lines().last().unwrap();
@@ -425,8 +439,15 @@ fn long_job_is_shown_with_its_cancel_key() {
     console.press("5 esc");
     assert_eq!(console.effects, [Effect::Session(SessionCommand::CancelJob(7))]);
     // The total is not always known.
-    console.shell.set_work(Some(JobProgress { total: 0, done: 1200, ..work }));
+    console.shell.set_job_progress(Some(JobProgress { total: 0, done: 1200, ..job }));
     assert!(console.screen(80, 24).contains("1200 steps  esc to cancel"));
-    console.shell.set_work(None);
-    assert!(console.screen(80, 24).contains("an older sentence"));
+    console.shell.set_job_progress(None);
+    assert!(console.screen(80, 24).contains("an older notice"));
+}
+
+#[test]
+fn every_pane_name_allowed_in_lessons_exists() {
+    for name in crate::lessons::file::PANES {
+        assert!(pane_named(name).is_some(), "{name}");
+    }
 }

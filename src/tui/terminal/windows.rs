@@ -22,17 +22,17 @@ fn console() -> io::Result<(ConsoleMode, ConsoleMode)> {
 /// Saves the modes and sets the ones that the TUI needs. Fails on a console without escape sequence support.
 pub(super) fn set_modes() -> io::Result<()> {
     let (input, output) = console()?;
-    let found = (input.mode()?, output.mode()?);
-    output.set_mode(found.1 | SEQUENCES_OUT)?;
-    ORIGINAL_MODES.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(found);
-    input.set_mode(found.0 & !SEQUENCES_IN)
+    let original = (input.mode()?, output.mode()?);
+    output.set_mode(original.1 | SEQUENCES_OUT)?;
+    ORIGINAL_MODES.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(original);
+    input.set_mode(original.0 & !SEQUENCES_IN)
 }
 
 /// Restores the saved modes.
 pub(super) fn restore_modes() -> io::Result<()> {
-    let Some(found) = ORIGINAL_MODES.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+    let Some(original) = ORIGINAL_MODES.lock().unwrap_or_else(PoisonError::into_inner).take() else {
         return Ok(());
     };
     let (input, output) = console()?;
-    input.set_mode(found.0).and(output.set_mode(found.1))
+    input.set_mode(original.0).and(output.set_mode(original.1))
 }

@@ -218,7 +218,7 @@ impl Pane for DetailsPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("details")];
-        if let Some(PageKey { subject, .. }) = self.sheet.question() {
+        if let Some(PageKey { subject, .. }) = self.sheet.query() {
             spans.push(Span::styled(format!(" {dot} "), muted));
             spans.push(text::span(subject.title(cx.glyphs), muted));
         }
@@ -239,7 +239,7 @@ impl Pane for DetailsPane {
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
         // Scrolling and links apply to the requested page, even if it has not been drawn yet.
-        self.sync(if action.is_pane_action() { Freshness::Answer } else { Freshness::Any }, cx);
+        self.sync(if action.is_pane_action() { Freshness::SameQuery } else { Freshness::Any }, cx);
         let page = usize::from(self.area.height).saturating_sub(1).max(1);
         let last = self.last_offset();
         self.offset = match action {

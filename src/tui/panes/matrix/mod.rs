@@ -227,7 +227,7 @@ impl MatrixPane {
         let is_on_top = self.cursor.index() == Some(0);
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
-        if self.cache.question() == Some(&self.choices) && self.seek(&cache) {
+        if self.cache.query() == Some(&self.choices) && self.seek(&cache) {
             return self.sync(need, cx);
         }
         Some(Arc::clone(&cache.trace))
@@ -415,7 +415,7 @@ impl Pane for MatrixPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let Some(trace) = self.sync(Freshness::Answer, cx) else { return Outcome::Ignored };
+        let Some(trace) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
         match action {
             Action::ScrollLeft => self.move_column(&trace, false),
             Action::ScrollRight => self.move_column(&trace, true),

@@ -1,4 +1,4 @@
-//! The client side of `schedscope attach`: displays the host's frames and forwards input.
+//! The client side of `schedscope attach`: displays the server's frames and forwards input.
 
 use std::path::Path;
 
@@ -8,21 +8,22 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 
 use super::{FrameKind, Hello};
-use crate::event_loop::input;
+use crate::event_loop::input::TerminalInput;
+use crate::exit::{ExitReason, TuiError};
 use crate::signals::{Signal, Signals};
+use crate::terminal;
 use crate::terminal::Terminal;
-use crate::{ExitReason, TuiError, terminal};
 
 /// Maximum accepted frame size in bytes.
-const FRAME: usize = 64 << 20;
+const MAX_FRAME_BYTES: usize = 64 << 20;
 
 /// How a remote console ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Detached {
     /// The client ended it.
-    Here(ExitReason),
-    /// The host ended it, for this reason.
-    There(String),
+    ByClient(ExitReason),
+    /// The server ended it, for this reason.
+    ByServer(String),
 }
 
 /// Runs a remote console until it ends. `hello` is sent with the terminal's size filled in.
@@ -38,21 +39,21 @@ pub fn attach(socket: &Path, mut hello: Hello, has_mouse: bool) -> Result<Detach
         // Install signal handlers before changing the terminal, so that a signal restores it.
         let signals = Signals::new()?;
         let terminal = Terminal::acquire(has_mouse)?;
-        show(stream, &hello, terminal, signals).await
+        run(stream, &hello, terminal, signals).await
     });
     // Do not wait for the rest of an incomplete paste.
     runtime.shutdown_background();
     detached
 }
 
-async fn show(
+async fn run(
     stream: UnixStream,
     hello: &Hello,
     mut terminal: Terminal,
     mut signals: Signals,
 ) -> Result<Detached, TuiError> {
     let (mut reader, mut writer) = stream.into_split();
-    writer.write_all(&line(hello)?).await?;
+    writer.write_all(&json_line(hello)?).await?;
     let (sender, mut frames) = mpsc::channel(4);
     let reading = tokio::spawn(async move {
         loop {
@@ -63,49 +64,41 @@ async fn show(
             }
         }
     });
-    let mut events = Some(input::events());
+    let mut input = TerminalInput::start();
     let detached = loop {
         tokio::select! {
             biased;
             signal = signals.next() => match signal {
-                Signal::End(number) => break Detached::Here(ExitReason::Signal(number)),
+                Signal::Terminate(number) => break Detached::ByClient(ExitReason::Signal(number)),
                 Signal::Stop => {
-                    drop(events.take());
-                    terminal.suspend()?;
-                    events = Some(input::events());
-                    resized(&mut writer).await?;
+                    input.suspend(&mut terminal)?;
+                    send_size(&mut writer).await?;
                 }
                 Signal::Continue => {
-                    if terminal.record_sigcont() {
-                        drop(events.take());
-                        terminal.reacquire()?;
-                        events = Some(input::events());
-                    }
-                    resized(&mut writer).await?;
+                    input.resume(&mut terminal)?;
+                    send_size(&mut writer).await?;
                 }
-                Signal::Resized => resized(&mut writer).await?,
+                Signal::Resized => send_size(&mut writer).await?,
             },
-            event = input::next_event(&mut events) => match event {
+            event = input.next() => match event {
                 Some(Ok(event)) => {
-                    if writer.write_all(&line(&event)?).await.is_err() {
-                        break Detached::There("the connection was closed".to_owned());
+                    if writer.write_all(&json_line(&event)?).await.is_err() {
+                        break Detached::ByServer("the connection was closed".to_owned());
                     }
                 }
-                Some(Err(_)) | None => break Detached::Here(ExitReason::TerminalGone),
+                Some(Err(_)) | None => break Detached::ByClient(ExitReason::TerminalGone),
             },
             frame = frames.recv() => match frame.flatten() {
-                Some((FrameKind::Draw, bytes)) => terminal.show(&bytes)?,
+                Some((FrameKind::Draw, bytes)) => terminal.write_frame(&bytes)?,
                 Some((FrameKind::Suspend, _)) => {
-                    drop(events.take());
-                    terminal.suspend()?;
-                    events = Some(input::events());
-                    resized(&mut writer).await?;
+                    input.suspend(&mut terminal)?;
+                    send_size(&mut writer).await?;
                 }
-                Some((FrameKind::End, bytes)) if bytes.is_empty() => break Detached::Here(ExitReason::Quit),
+                Some((FrameKind::End, bytes)) if bytes.is_empty() => break Detached::ByClient(ExitReason::Quit),
                 Some((FrameKind::End, bytes)) => {
-                    break Detached::There(String::from_utf8_lossy(&bytes).into_owned());
+                    break Detached::ByServer(String::from_utf8_lossy(&bytes).into_owned());
                 }
-                None => break Detached::There("lost the connection to the instance".to_owned()),
+                None => break Detached::ByServer("lost the connection to the instance".to_owned()),
             },
         }
     };
@@ -113,21 +106,22 @@ async fn show(
     Ok(detached)
 }
 
-fn line(value: &impl serde::Serialize) -> std::io::Result<Vec<u8>> {
+fn json_line(value: &impl serde::Serialize) -> std::io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
     Ok(line)
 }
 
 /// Sends the current terminal size, which triggers a full redraw.
-async fn resized(writer: &mut tokio::net::unix::OwnedWriteHalf) -> std::io::Result<()> {
+async fn send_size(writer: &mut tokio::net::unix::OwnedWriteHalf) -> std::io::Result<()> {
     let (columns, rows) = crossterm::terminal::size()?;
-    writer.write_all(&line(&Event::Resize(columns, rows))?).await
+    writer.write_all(&json_line(&Event::Resize(columns, rows))?).await
 }
 
 async fn read_frame(reader: &mut tokio::net::unix::OwnedReadHalf) -> Option<(FrameKind, Vec<u8>)> {
-    let kind = FrameKind::of(reader.read_u8().await.ok()?)?;
-    let length = usize::try_from(reader.read_u32().await.ok()?).ok().filter(|length| *length <= FRAME)?;
+    let kind = FrameKind::from_byte(reader.read_u8().await.ok()?)?;
+    let length =
+        usize::try_from(reader.read_u32().await.ok()?).ok().filter(|length| *length <= MAX_FRAME_BYTES)?;
     let mut bytes = vec![0; length];
     reader.read_exact(&mut bytes).await.ok()?;
     Some((kind, bytes))

@@ -27,20 +27,17 @@ impl SettingsWatch {
     /// Watches the directories, including those that are created later. Logs watch errors.
     pub(super) fn new(directories: &[PathBuf]) -> Self {
         let (sender, changes) = unbounded_channel();
-        let wanted: Vec<PathBuf> = directories.iter().flat_map(|directory| places(directory)).collect();
+        let paths: Vec<PathBuf> = directories.iter().flat_map(|directory| watched_paths(directory)).collect();
         // For a path that is not a directory or does not exist yet, watch its nearest ancestor directory.
         let is_directory = |path: &&Path| path.is_dir() && !path.is_symlink();
-        let watched: BTreeSet<PathBuf> = wanted
-            .iter()
-            .filter_map(|path| path.ancestors().find(is_directory))
-            .map(Path::to_owned)
-            .collect();
+        let watched: BTreeSet<PathBuf> =
+            paths.iter().filter_map(|path| path.ancestors().find(is_directory)).map(Path::to_owned).collect();
         let on_event = move |event: Result<notify::Event, notify::Error>| {
-            let matters = |path: &PathBuf| {
-                wanted.iter().any(|directory| path.starts_with(directory) || directory.starts_with(path))
+            let is_relevant = |path: &PathBuf| {
+                paths.iter().any(|directory| path.starts_with(directory) || directory.starts_with(path))
             };
             if event.is_ok_and(|event| {
-                event.need_rescan() || !event.kind.is_access() && event.paths.iter().any(matters)
+                event.need_rescan() || !event.kind.is_access() && event.paths.iter().any(is_relevant)
             }) {
                 // The receiver is dropped when the console exits.
                 let _ = sender.send(());
@@ -71,7 +68,7 @@ impl SettingsWatch {
     }
 
     /// Records a change at `now` and schedules a reload.
-    pub(super) fn note(&mut self, now: Instant) {
+    pub(super) fn record_change(&mut self, now: Instant) {
         while self.changes.try_recv().is_ok() {}
         if self.ignore_until.is_none_or(|until| until < now) {
             self.due = Some(now + DEBOUNCE);
@@ -106,18 +103,19 @@ fn log_watch_error(error: &notify::Error) {
 
 /// Returns the paths to watch for a directory: its target, the directory entry itself, which may be a
 /// symlink, and the targets of the symlinks in it. Dotfile managers create both kinds of symlinks.
-fn places(directory: &Path) -> impl Iterator<Item = PathBuf> {
-    let itself = directory
+fn watched_paths(directory: &Path) -> impl Iterator<Item = PathBuf> {
+    let entry = directory
         .parent()
         .zip(directory.file_name())
-        .and_then(|(above, name)| Some(resolved(above)?.join(name)));
+        .and_then(|(parent, name)| Some(resolved(parent)?.join(name)));
     let files = directory.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
     let links = files.filter(|file| file.extension().is_some_and(|it| it == "toml") && file.is_symlink());
-    links.filter_map(|link| resolved(&link)).chain(resolved(directory)).chain(itself)
+    links.filter_map(|link| resolved(&link)).chain(resolved(directory)).chain(entry)
 }
 
 /// Returns a path as it appears in events: absolute, with symlinks resolved in the part that exists.
 fn resolved(path: &Path) -> Option<PathBuf> {
     let path = std::path::absolute(path).ok()?;
-    path.ancestors().find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)))
+    path.ancestors()
+        .find_map(|parent| Some(parent.canonicalize().ok()?.join(path.strip_prefix(parent).ok()?)))
 }

@@ -5,23 +5,24 @@
 use std::io::{Cursor, Write};
 use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use crossterm::clipboard::CopyToClipboard;
-use crossterm::event::{Event, KeyEventKind, MouseEvent};
+use crossterm::event::Event;
 use crossterm::execute;
 use crossterm::style::force_color_output;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 use ratatui::{TerminalOptions, Viewport};
+use thiserror::Error;
 use tokio::io::{
     AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader,
 };
 use tokio::net::unix::OwnedWriteHalf;
 use tokio::net::{UnixListener, UnixStream};
-use tokio::time::{sleep_until, timeout};
+use tokio::time::timeout;
 
 use schedscope_apiserver::listener::{ConnectionTable, Peer};
 use schedscope_session::live::LiveCommand;
@@ -29,44 +30,75 @@ use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
 
 use super::{FrameKind, Hello, PROTOCOL};
 use crate::chrome::SessionRole;
-use crate::event_loop::mouse_input;
-use crate::event_loop::pace::Pace;
+use crate::event_loop::frame_limiter::FrameLimiter;
+use crate::event_loop::input;
+use crate::event_loop::wait::until;
 use crate::event_loop::workers::Workers;
-use crate::keymap::Key;
-use crate::mistake;
-use crate::shell::{Effect, Look, Shell};
+use crate::file_error::{self, FileError};
+use crate::settings::Appearance;
+use crate::shell::{Effect, Shell};
 use crate::theme::ColorDepth;
 
 /// Minimum interval between frames that the user is not waiting for.
-const FRAME: Duration = Duration::from_millis(33);
+const FRAME_INTERVAL: Duration = Duration::from_millis(33);
 /// Time for a client to read a frame.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a client to send its [`Hello`].
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of connections that have not sent their [`Hello`] yet. They do not count as consoles.
-const HANDSHAKES: usize = 32;
+const MAX_HANDSHAKES: usize = 32;
 /// Maximum number of attached consoles.
-const MAX_GUESTS: usize = 32;
+const MAX_CONSOLES: usize = 32;
 /// Maximum length in bytes of a client's line, which may hold a keymap or a paste.
-const LINE: u64 = 4 << 20;
+const MAX_LINE_BYTES: u64 = 4 << 20;
 /// Maximum number of columns and of rows.
-const SIZE: u16 = 1_000;
+const MAX_SIZE: u16 = 1_000;
 
-/// The console that has control, and the number of attached consoles.
+/// The attached consoles.
 #[derive(Debug, Default)]
-struct Control {
+struct Consoles {
+    /// The ID and name of the console that has control.
     operator: Option<(u64, String)>,
-    n_guests: usize,
-    next: u64,
+    n_attached: usize,
+    last_id: u64,
+}
+
+impl Consoles {
+    /// Returns the ID for a new console, or `None` if too many are attached.
+    fn attach(&mut self) -> Option<u64> {
+        (self.n_attached < MAX_CONSOLES).then(|| {
+            self.n_attached += 1;
+            self.last_id += 1;
+            self.last_id
+        })
+    }
+
+    fn detach(&mut self, id: u64) {
+        self.n_attached -= 1;
+        self.release_control(id);
+    }
+
+    fn has_control(&self, id: u64) -> bool {
+        self.operator.as_ref().is_some_and(|(operator, _)| *operator == id)
+    }
+
+    /// Returns whether the console had control.
+    fn release_control(&mut self, id: u64) -> bool {
+        self.operator.take_if(|(operator, _)| *operator == id).is_some()
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The console server of a session. Dropping it removes the socket.
 #[derive(Debug)]
-pub struct Host {
+pub struct Server {
     path: PathBuf,
 }
 
-impl Drop for Host {
+impl Drop for Server {
     fn drop(&mut self) {
         // Ignore errors: the socket may already be gone.
         let _ = fs::remove_file(&self.path);
@@ -80,7 +112,7 @@ type Session = Arc<Mutex<SessionHandle>>;
 ///
 /// # Errors
 /// Returns an error if the socket cannot be bound or another instance is using it.
-pub fn open(path: &Path, session: Session) -> io::Result<Host> {
+pub fn open(path: &Path, session: Session) -> io::Result<Server> {
     // Colors are for the clients' terminals, so ignore this process's own color settings.
     force_color_output(true);
     if let Some(directory) = path.parent().filter(|directory| !directory.exists()) {
@@ -91,7 +123,7 @@ pub fn open(path: &Path, session: Session) -> io::Result<Host> {
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
     let own_uid = fs::metadata(path)?.uid();
     tokio::spawn(accept(listener, own_uid, session));
-    Ok(Host { path: path.to_owned() })
+    Ok(Server { path: path.to_owned() })
 }
 
 /// Removes a stale socket at `path`. Fails if the path is a live socket or another kind of file.
@@ -109,8 +141,8 @@ fn remove_stale_socket(path: &Path) -> io::Result<()> {
 }
 
 async fn accept(listener: UnixListener, own_uid: u32, session: Session) {
-    let control = Arc::new(Mutex::new(Control::default()));
-    let mut handshakes = ConnectionTable::new(HANDSHAKES);
+    let consoles = Arc::new(Mutex::new(Consoles::default()));
+    let mut handshakes = ConnectionTable::new(MAX_HANDSHAKES);
     loop {
         let (stream, _) = handshakes.accept(|| listener.accept()).await;
         let peer = stream.peer_cred();
@@ -121,11 +153,11 @@ async fn accept(listener: UnixListener, own_uid: u32, session: Session) {
         }
         let pid = peer.pid().unwrap_or_default();
         let slot = handshakes.admit(Peer::Process(pid)).await;
-        let (session, control) = (Arc::clone(&session), Arc::clone(&control));
+        let (session, consoles) = (Arc::clone(&session), Arc::clone(&consoles));
         tokio::spawn(async move {
             match slot.run(read_hello(stream, HANDSHAKE_TIMEOUT)).await {
                 Some(Ok(client)) => {
-                    if let Err(error) = start_console(client, pid, session, &control).await {
+                    if let Err(error) = start_console(client, pid, session, &consoles).await {
                         tracing::warn!(pid, err = %error, "Unable to open a console");
                     }
                 }
@@ -156,39 +188,27 @@ async fn start_console(
     client: Client,
     pid: i32,
     session: Session,
-    control: &Arc<Mutex<Control>>,
+    consoles: &Arc<Mutex<Consoles>>,
 ) -> io::Result<()> {
     let Client { hello, mut stream } = client;
-    let id = {
-        let mut control = control.lock().unwrap_or_else(PoisonError::into_inner);
-        (control.n_guests < MAX_GUESTS).then(|| {
-            control.n_guests += 1;
-            control.next += 1;
-            control.next
-        })
-    };
-    let Some(id) = id else {
-        let message = format!("too many consoles are attached (the limit is {MAX_GUESTS})");
+    let Some(id) = lock(consoles).attach() else {
+        let message = format!("too many consoles are attached (the limit is {MAX_CONSOLES})");
         send(&mut stream, FrameKind::End, message.as_bytes()).await?;
         return Err(io::Error::other(message));
     };
     let buffered = stream.buffer().to_vec();
     let stream = stream.into_inner().into_std();
-    let own_control = Arc::clone(control);
+    let shared = Arc::clone(consoles);
     let started = std::thread::Builder::new().name("console".to_owned()).spawn(move || {
-        let result = stream.and_then(|stream| console(stream, &hello, buffered, id, &session, &own_control));
-        let mut control = own_control.lock().unwrap_or_else(PoisonError::into_inner);
-        control.n_guests -= 1;
-        if control.operator.as_ref().is_some_and(|(operator, _)| *operator == id) {
-            control.operator = None;
-        }
+        let result = stream.and_then(|stream| console(stream, &hello, buffered, id, &session, &shared));
+        lock(&shared).detach(id);
         match result {
             Ok(()) => tracing::info!(pid, "Console detached"),
             Err(error) => tracing::info!(pid, err = %error, "Console dropped"),
         }
     });
     if started.is_err() {
-        control.lock().unwrap_or_else(PoisonError::into_inner).n_guests -= 1;
+        lock(consoles).detach(id);
     }
     started.map(drop)
 }
@@ -200,25 +220,26 @@ fn console(
     buffered: Vec<u8>,
     id: u64,
     session: &Session,
-    control: &Mutex<Control>,
+    consoles: &Mutex<Consoles>,
 ) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let (reader, mut writer) = UnixStream::from_std(stream)?.into_split();
         let lines = BufReader::new(Cursor::new(buffered).chain(reader));
-        let shell = match Hello::parse(hello).and_then(|hello| Ok((shell(&hello, session)?, hello))) {
-            Ok(shell) => shell,
-            Err(why) => return send(&mut writer, FrameKind::End, why.as_bytes()).await,
+        let (hello, appearance) = match parse_hello(hello) {
+            Ok(parsed) => parsed,
+            Err(error) => return send(&mut writer, FrameKind::End, error.to_string().as_bytes()).await,
         };
-        let (shell, hello) = shell;
+        let view = lock(session).view();
+        let shell = Shell::new(view, appearance);
         tracing::info!(name = hello.name, "Console attached");
-        Console::new(shell, &hello, id, session, control)?.run(lines, writer).await
+        Console::new(shell, &hello, id, session, consoles)?.run(lines, writer).await
     })
 }
 
 async fn next_line(lines: &mut (impl AsyncBufRead + Unpin)) -> io::Result<Option<String>> {
     let mut line = Vec::new();
-    let n = lines.take(LINE).read_until(b'\n', &mut line).await?;
+    let n = lines.take(MAX_LINE_BYTES).read_until(b'\n', &mut line).await?;
     if n == 0 {
         return Ok(None);
     }
@@ -238,51 +259,55 @@ async fn send(writer: &mut (impl AsyncWrite + Unpin), kind: FrameKind, bytes: &[
     }
 }
 
-impl Hello {
-    fn parse(line: &str) -> Result<Self, String> {
-        let hello: Self = serde_json::from_str(line).map_err(|error| format!("invalid message: {error}"))?;
-        if hello.protocol == PROTOCOL {
-            Ok(hello)
-        } else {
-            Err(format!("this instance uses protocol version {PROTOCOL}, not {}", hello.protocol))
-        }
-    }
+/// The reason a client's [`Hello`] is rejected.
+#[derive(Debug, Error)]
+enum HandshakeError {
+    #[error("invalid message: {0}")]
+    Malformed(#[from] serde_json::Error),
+    #[error("this instance uses protocol version {PROTOCOL}, not {0}")]
+    Protocol(u32),
+    #[error("unknown theme {0:?}")]
+    UnknownTheme(String),
+    #[error("{}", file_error::lines(.0))]
+    Keymap(Vec<FileError>),
 }
 
-fn shell(hello: &Hello, session: &Session) -> Result<Shell, String> {
+fn parse_hello(line: &str) -> Result<(Hello, Appearance), HandshakeError> {
+    let hello: Hello = serde_json::from_str(line)?;
+    if hello.protocol != PROTOCOL {
+        return Err(HandshakeError::Protocol(hello.protocol));
+    }
     let depth = match hello.depth.as_str() {
         "truecolor" => ColorDepth::TrueColor,
         "256" => ColorDepth::Ansi256,
         "16" => ColorDepth::Ansi16,
         _ => ColorDepth::None,
     };
-    let (theme, _) =
-        hello.themes.load(&hello.theme, depth).ok_or_else(|| format!("unknown theme {:?}", hello.theme))?;
-    let keymap = hello.keymap.read().map_err(|mistakes| mistake::lines(&mistakes))?;
-    let look = Look {
+    let theme = hello.themes.load(&hello.theme, depth);
+    let (theme, _) = theme.ok_or_else(|| HandshakeError::UnknownTheme(hello.theme.clone()))?;
+    let appearance = Appearance {
         is_motion_reduced: hello.is_motion_reduced,
         themes: hello.themes.clone(),
-        ..Look::new(theme, hello.is_ascii)
+        keymap: hello.keymap.read().map_err(HandshakeError::Keymap)?,
+        keymap_source: hello.keymap.clone(),
+        ..Appearance::with_theme(theme, hello.is_ascii)
     };
-    let view = session.lock().unwrap_or_else(PoisonError::into_inner).view();
-    let mut shell = Shell::new(view, look, keymap);
-    shell.set_keymap_source(hello.keymap.clone());
-    Ok(shell)
+    Ok((hello, appearance))
 }
 
 /// Rendered output that has not been sent yet.
 #[derive(Clone, Debug, Default)]
-struct Drawn(Arc<Mutex<Vec<u8>>>);
+struct Output(Arc<Mutex<Vec<u8>>>);
 
-impl Drawn {
+impl Output {
     fn take(&self) -> Vec<u8> {
-        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *lock(&self.0))
     }
 }
 
-impl Write for Drawn {
+impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
+        lock(&self.0).extend_from_slice(bytes);
         Ok(bytes.len())
     }
 
@@ -293,21 +318,21 @@ impl Write for Drawn {
 
 struct Console<'a> {
     shell: Shell,
-    terminal: ratatui::Terminal<CrosstermBackend<Drawn>>,
-    drawn: Drawn,
+    terminal: ratatui::Terminal<CrosstermBackend<Output>>,
+    output: Output,
     id: u64,
     name: String,
     session: &'a Session,
-    control: &'a Mutex<Control>,
+    consoles: &'a Mutex<Consoles>,
     started: Instant,
-    pace: Pace,
+    limiter: FrameLimiter,
     is_dirty: bool,
     is_suspending: bool,
     is_closed: bool,
 }
 
 fn area(size: (u16, u16)) -> Rect {
-    Rect::new(0, 0, size.0.clamp(1, SIZE), size.1.clamp(1, SIZE))
+    Rect::new(0, 0, size.0.clamp(1, MAX_SIZE), size.1.clamp(1, MAX_SIZE))
 }
 
 impl<'a> Console<'a> {
@@ -316,26 +341,26 @@ impl<'a> Console<'a> {
         hello: &Hello,
         id: u64,
         session: &'a Session,
-        control: &'a Mutex<Control>,
+        consoles: &'a Mutex<Consoles>,
     ) -> io::Result<Self> {
-        let drawn = Drawn::default();
+        let output = Output::default();
         let options = TerminalOptions { viewport: Viewport::Fixed(area(hello.size)) };
-        let backend = CrosstermBackend::new(drawn.clone());
+        let backend = CrosstermBackend::new(output.clone());
         let mut console = Self {
             shell,
             terminal: ratatui::Terminal::with_options(backend, options)?,
-            drawn,
+            output,
             id,
             name: hello.name.clone(),
             session,
-            control,
+            consoles,
             started: Instant::now(),
-            pace: Pace::new(FRAME, Instant::now()),
+            limiter: FrameLimiter::new(FRAME_INTERVAL, Instant::now()),
             is_dirty: true,
             is_suspending: false,
             is_closed: false,
         };
-        if hello.wants_controls {
+        if hello.requests_control {
             console.take_control();
         }
         Ok(console)
@@ -346,13 +371,12 @@ impl<'a> Console<'a> {
         mut lines: impl AsyncBufRead + Send + Unpin + 'static,
         mut writer: OwnedWriteHalf,
     ) -> io::Result<()> {
-        let (mut views, mut works) = {
-            let session = self.session.lock().unwrap_or_else(PoisonError::into_inner);
+        let (mut views, mut jobs) = {
+            let session = lock(self.session);
             (session.watch(), session.watch_work())
         };
         // The session builds views only while a console is attached.
-        let look = SessionCommand::Live(LiveCommand::Look);
-        self.session.lock().unwrap_or_else(PoisonError::into_inner).send(look);
+        lock(self.session).send(SessionCommand::Live(LiveCommand::Look));
         self.shell.enable_background_jobs();
         let mut workers = Workers::default();
         // Read lines in a separate task, so that `select!` cannot discard a partially read line.
@@ -366,8 +390,8 @@ impl<'a> Console<'a> {
         });
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
-            if self.is_dirty && Instant::now() >= self.pace.next_frame() {
-                self.pace.record_frame(Instant::now());
+            if self.is_dirty && Instant::now() >= self.limiter.next_frame() {
+                self.limiter.record_frame(Instant::now());
                 self.is_dirty = false;
                 self.shell.set_session_role(self.session_role());
                 self.sync_pending_reply();
@@ -375,7 +399,7 @@ impl<'a> Console<'a> {
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
             }
             workers.start(self.shell.take_jobs());
-            let bytes = self.drawn.take();
+            let bytes = self.output.take();
             if !bytes.is_empty() {
                 send(&mut writer, FrameKind::Draw, &bytes).await?;
             }
@@ -387,7 +411,7 @@ impl<'a> Console<'a> {
                 return send(&mut writer, FrameKind::End, &[]).await;
             }
             let deadline = match self.is_dirty {
-                true => Some(self.pace.next_frame()),
+                true => Some(self.limiter.next_frame()),
                 false => self.shell.deadline().map(|at| self.started + at),
             };
             tokio::select! {
@@ -395,8 +419,8 @@ impl<'a> Console<'a> {
                     Some(line) => self.on_line(&line)?,
                     None => return Ok(()),
                 },
-                urgency = workers.changed() => {
-                    self.pace.record_job(urgency, Instant::now());
+                priority = workers.changed() => {
+                    self.limiter.record_job(priority, Instant::now());
                     self.is_dirty = true;
                 }
                 changed = views.changed() => {
@@ -404,12 +428,12 @@ impl<'a> Console<'a> {
                         return send(&mut writer, FrameKind::End, b"the instance has ended").await;
                     }
                     let view = Arc::clone(&views.borrow_and_update());
-                    self.pace.record_view(self.shell.view(), &view, Instant::now());
+                    self.limiter.record_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
                     self.is_dirty = true;
                 }
-                Ok(()) = works.changed() => {
-                    self.shell.set_work(works.borrow_and_update().clone());
+                Ok(()) = jobs.changed() => {
+                    self.shell.set_job_progress(jobs.borrow_and_update().clone());
                     self.is_dirty = true;
                 }
                 () = until(deadline) => self.is_dirty = true,
@@ -423,7 +447,7 @@ impl<'a> Console<'a> {
     }
 
     fn sync_pending_reply(&mut self) {
-        let n_sent = self.session.lock().unwrap_or_else(PoisonError::into_inner).n_sent();
+        let n_sent = lock(self.session).n_sent();
         self.shell.set_awaiting_reply(self.shell.view().known.n_processed < n_sent);
     }
 
@@ -431,52 +455,36 @@ impl<'a> Console<'a> {
         let event: Event = serde_json::from_str(line)?;
         self.is_dirty |= self.shell.set_now(self.started.elapsed());
         self.sync_pending_reply();
-        let effects = match event {
-            Event::Key(key) if key.kind != KeyEventKind::Release => match Key::from_event(&key) {
-                Some(key) => self.shell.on_key(key),
-                None => return Ok(()),
-            },
-            Event::Paste(text) => self.shell.on_paste(&text),
-            Event::Mouse(mouse) => self.on_mouse(&mouse),
-            Event::Resize(columns, rows) => {
-                self.terminal.resize(area((columns, rows)))?;
-                Vec::new()
-            }
-            Event::Key(_) | Event::FocusGained | Event::FocusLost => return Ok(()),
-        };
+        if let Event::Resize(columns, rows) = event {
+            self.terminal.resize(area((columns, rows)))?;
+        }
+        let Some(effects) = input::dispatch(event, &mut self.shell) else { return Ok(()) };
         self.is_dirty = true;
-        self.pace.record_input();
+        self.limiter.record_input();
         for effect in effects {
             self.apply_effect(effect)?;
         }
         Ok(())
     }
 
-    fn on_mouse(&mut self, mouse: &MouseEvent) -> Vec<Effect> {
-        match mouse_input(mouse) {
-            Some(input) => self.shell.on_mouse(input, mouse.column, mouse.row),
-            None => Vec::new(),
-        }
-    }
-
     fn apply_effect(&mut self, effect: Effect) -> io::Result<()> {
         match effect {
-            Effect::Session(command) => self.tell(command),
-            // The client's files are not available here, and the client must not read the host's files.
-            Effect::ApplyFile(_) | Effect::ConfigFile(_) => {
-                self.say(NoticeLevel::Error, "files cannot be read over the socket".to_owned());
+            Effect::Session(command) => self.send_command(command),
+            // The client's files are not available here, and the client must not read the server's files.
+            Effect::LoadFile(..) => {
+                self.shell.notify(NoticeLevel::Error, "files cannot be read over the socket");
             }
-            Effect::Copy(text) => execute!(self.drawn, CopyToClipboard::to_clipboard_from(text))?,
+            Effect::Copy(text) => execute!(self.output, CopyToClipboard::to_clipboard_from(text))?,
             Effect::Redraw => {
                 let area = self.terminal.get_frame().area();
                 self.terminal.resize(area)?;
             }
             Effect::SaveLayout(_) => {
                 let text = "layouts cannot be saved from an attached console";
-                self.say(NoticeLevel::Warning, text.to_owned());
+                self.shell.notify(NoticeLevel::Warning, text);
             }
             Effect::Mouse(_) => {
-                self.say(NoticeLevel::Warning, "attach again, with or without --no-mouse".to_owned())
+                self.shell.notify(NoticeLevel::Warning, "attach again, with or without --no-mouse")
             }
             Effect::Suspend => self.is_suspending = true,
             Effect::Quit => self.is_closed = true,
@@ -484,39 +492,30 @@ impl<'a> Console<'a> {
         Ok(())
     }
 
-    fn say(&mut self, level: NoticeLevel, text: String) {
-        self.shell.notify(level, text);
-    }
-
     /// Handles a session command. Only the console that has control may send commands to the session.
-    fn tell(&mut self, command: SessionCommand) {
+    fn send_command(&mut self, command: SessionCommand) {
         match command {
             SessionCommand::Quit => self.is_closed = true,
             SessionCommand::Live(LiveCommand::TakeControl) => self.take_control(),
             SessionCommand::Live(LiveCommand::ReleaseControl) => {
-                let mut control = self.control.lock().unwrap_or_else(PoisonError::into_inner);
-                let is_own = control.operator.as_ref().is_some_and(|(id, _)| *id == self.id);
-                if is_own {
-                    control.operator = None;
-                }
-                drop(control);
-                let text = if is_own { "control released" } else { "you do not have control" };
-                self.say(NoticeLevel::Info, text.to_owned());
+                let had_control = lock(self.consoles).release_control(self.id);
+                let text = if had_control { "control released" } else { "you do not have control" };
+                self.shell.notify(NoticeLevel::Info, text);
             }
             command => {
-                let operator = self.control.lock().unwrap_or_else(PoisonError::into_inner).operator.clone();
+                let operator = lock(self.consoles).operator.clone();
                 match operator {
                     Some((id, _)) if id == self.id => {
-                        if !self.session.lock().unwrap_or_else(PoisonError::into_inner).send(command) {
-                            self.say(NoticeLevel::Error, "the instance has ended".to_owned());
+                        if !lock(self.session).send(command) {
+                            self.shell.notify(NoticeLevel::Error, "the instance has ended");
                         }
                     }
                     Some((_, name)) => {
-                        self.say(NoticeLevel::Error, format!("read-only: {name} has control"));
+                        self.shell.notify(NoticeLevel::Error, format!("read-only: {name} has control"));
                     }
                     None => {
                         let text = "this console is read-only: no console has control; run :take to take it";
-                        self.say(NoticeLevel::Error, text.to_owned());
+                        self.shell.notify(NoticeLevel::Error, text);
                     }
                 }
             }
@@ -524,31 +523,22 @@ impl<'a> Console<'a> {
     }
 
     fn session_role(&self) -> SessionRole {
-        let control = self.control.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_own = control.operator.as_ref().is_some_and(|(id, _)| *id == self.id);
-        if is_own { SessionRole::Operator } else { SessionRole::Observer }
+        if lock(self.consoles).has_control(self.id) { SessionRole::Operator } else { SessionRole::Observer }
     }
 
     fn take_control(&mut self) {
-        let mut control = self.control.lock().unwrap_or_else(PoisonError::into_inner);
-        let (level, text) = match &control.operator {
+        let mut consoles = lock(self.consoles);
+        let (level, text) = match &consoles.operator {
             Some((id, name)) if *id != self.id => {
                 (NoticeLevel::Error, format!("read-only: {name} has control"))
             }
             _ => {
-                control.operator = Some((self.id, self.name.clone()));
+                consoles.operator = Some((self.id, self.name.clone()));
                 (NoticeLevel::Warning, "you have control; run :release to release it".to_owned())
             }
         };
-        drop(control);
-        self.say(level, text);
-    }
-}
-
-async fn until(deadline: Option<Instant>) {
-    match deadline {
-        Some(at) => sleep_until(at.into()).await,
-        None => std::future::pending().await,
+        drop(consoles);
+        self.shell.notify(level, text);
     }
 }
 

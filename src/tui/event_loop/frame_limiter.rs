@@ -13,38 +13,38 @@ const QUICK_FRAME_WINDOW: Duration = Duration::from_millis(30);
 
 /// Limits the frame rate without delaying responses to keys. Other frames keep the normal rate while the user
 /// types, so that they do not compete with the responses for CPU.
-pub(crate) struct Pace {
-    frame: Duration,
+pub(crate) struct FrameLimiter {
+    interval: Duration,
     last_frame: Instant,
-    is_awaited: bool,
+    is_urgent: bool,
     quick_until: Instant,
 }
 
-impl Pace {
-    /// Creates a limiter. `frame` is the minimum interval between frames that do not respond to input.
-    pub(crate) const fn new(frame: Duration, now: Instant) -> Self {
-        Self { frame, last_frame: now, is_awaited: false, quick_until: now }
+impl FrameLimiter {
+    /// Creates a limiter. `interval` is the minimum interval between frames that do not respond to input.
+    pub(crate) const fn new(interval: Duration, now: Instant) -> Self {
+        Self { interval, last_frame: now, is_urgent: false, quick_until: now }
     }
 
     /// Returns the earliest time for the next frame.
     pub(crate) fn next_frame(&self) -> Instant {
-        self.last_frame + if self.is_awaited { QUICK_FRAME } else { self.frame }
+        self.last_frame + if self.is_urgent { QUICK_FRAME } else { self.interval }
     }
 
     /// Records the start of a frame.
     pub(crate) const fn record_frame(&mut self, now: Instant) {
         self.last_frame = now;
-        self.is_awaited = false;
+        self.is_urgent = false;
     }
 
     /// Records user input.
     pub(crate) const fn record_input(&mut self) {
-        self.is_awaited = true;
+        self.is_urgent = true;
     }
 
     /// Records that a job produced a result.
-    pub(crate) fn record_job(&mut self, urgency: JobPriority, now: Instant) {
-        self.is_awaited |= urgency == JobPriority::Interactive || now < self.quick_until;
+    pub(crate) fn record_job(&mut self, priority: JobPriority, now: Instant) {
+        self.is_urgent |= priority == JobPriority::Interactive || now < self.quick_until;
     }
 
     /// Records that the view `new` replaces `old`.
@@ -55,7 +55,7 @@ impl Pace {
     }
 
     fn record_reply(&mut self, now: Instant) {
-        self.is_awaited = true;
+        self.is_urgent = true;
         self.quick_until = now + QUICK_FRAME_WINDOW;
     }
 }
@@ -64,34 +64,36 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn pace() -> (Pace, impl Fn(u64) -> Instant) {
+    fn limiter() -> (FrameLimiter, impl Fn(u64) -> Instant) {
         // Real time: only an origin, because an `Instant` cannot be constructed otherwise.
         let start = Instant::now();
-        (Pace::new(Duration::from_millis(33), start), move |millis| start + Duration::from_millis(millis))
+        (FrameLimiter::new(Duration::from_millis(33), start), move |millis| {
+            start + Duration::from_millis(millis)
+        })
     }
 
     #[test]
     fn input_and_awaited_jobs_expedite_a_frame_but_background_jobs_do_not() {
-        let (mut pace, at) = pace();
-        assert_eq!(pace.next_frame(), at(33));
-        pace.record_input();
-        assert_eq!(pace.next_frame(), at(1));
-        pace.record_frame(at(2));
-        pace.record_job(JobPriority::Background, at(3));
-        assert_eq!(pace.next_frame(), at(35));
-        pace.record_job(JobPriority::Interactive, at(4));
-        assert_eq!(pace.next_frame(), at(3));
+        let (mut limiter, at) = limiter();
+        assert_eq!(limiter.next_frame(), at(33));
+        limiter.record_input();
+        assert_eq!(limiter.next_frame(), at(1));
+        limiter.record_frame(at(2));
+        limiter.record_job(JobPriority::Background, at(3));
+        assert_eq!(limiter.next_frame(), at(35));
+        limiter.record_job(JobPriority::Interactive, at(4));
+        assert_eq!(limiter.next_frame(), at(3));
     }
 
     #[test]
     fn job_results_shortly_after_a_session_reply_are_not_delayed() {
-        let (mut pace, at) = pace();
-        pace.record_reply(at(100));
-        pace.record_frame(at(100));
-        pace.record_job(JobPriority::Background, at(105));
-        assert_eq!(pace.next_frame(), at(101));
-        pace.record_frame(at(140));
-        pace.record_job(JobPriority::Background, at(145));
-        assert_eq!(pace.next_frame(), at(173));
+        let (mut limiter, at) = limiter();
+        limiter.record_reply(at(100));
+        limiter.record_frame(at(100));
+        limiter.record_job(JobPriority::Background, at(105));
+        assert_eq!(limiter.next_frame(), at(101));
+        limiter.record_frame(at(140));
+        limiter.record_job(JobPriority::Background, at(145));
+        assert_eq!(limiter.next_frame(), at(173));
     }
 }

@@ -3,6 +3,7 @@
 //! Quantities and names are not validated here; the session does that when it parses the manifest.
 
 use serde_json::{Map, Value, json};
+use thiserror::Error;
 
 use schedscope_api::NamespacedName;
 
@@ -11,9 +12,27 @@ use crate::suggest::nearest;
 /// Maximum number of pods that one command adds.
 const MAX_COUNT: u32 = 1_000;
 
+const POD_SETTINGS: &[&str] =
+    &["cpu", "memory", "ephemeral-storage", "priority", "image", "count", "label:", "select:"];
+const NODE_SETTINGS: &[&str] = &["cpu", "memory", "ephemeral-storage", "pods", "zone", "label:"];
+
+/// An invalid `NAME=VALUE` argument of `:add-pod` or `:add-node`.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum ManifestError {
+    #[error("{0:?} is not of the form NAME=VALUE")]
+    Malformed(String),
+    #[error("unknown setting {name:?}{}", nearest(name, valid.iter().copied()))]
+    UnknownSetting { name: String, valid: &'static [&'static str] },
+    #[error("{name} must be an integer, not {value:?}")]
+    NotAnInteger { name: String, value: String },
+    #[error("count must be between 1 and {MAX_COUNT}")]
+    CountOutOfRange,
+}
+
 /// Builds pod manifests from settings such as `cpu=500m`, `memory=1Gi`, `priority=100`, `count=3`,
 /// `image=nginx`, `example.com/gpu=1`, `label:app=web` and `select:disk=ssd`.
-pub fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, String> {
+pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, ManifestError> {
     let mut requests = Map::new();
     let mut labels = Map::new();
     let mut selector = Map::new();
@@ -34,23 +53,13 @@ pub fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, String> {
                 "count" => count = number::<u32>(name, value)?,
                 name if name.contains('/') => drop(requests.insert(name.to_owned(), value.into())),
                 name => {
-                    let known = [
-                        "cpu",
-                        "memory",
-                        "ephemeral-storage",
-                        "priority",
-                        "image",
-                        "count",
-                        "label:",
-                        "select:",
-                    ];
-                    return Err(format!("unknown setting {name:?}{}", nearest(name, known)));
+                    return Err(ManifestError::UnknownSetting { name: name.to_owned(), valid: POD_SETTINGS });
                 }
             },
         }
     }
     if !(1..=MAX_COUNT).contains(&count) {
-        return Err(format!("count must be between 1 and {MAX_COUNT}"));
+        return Err(ManifestError::CountOutOfRange);
     }
     let pod = |name: String| {
         let mut pod = json!({
@@ -76,10 +85,10 @@ pub fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, String> {
 
 /// Builds a node manifest from settings such as `cpu=8`, `memory=32Gi`, `pods=110`, `zone=a`,
 /// `example.com/gpu=4` and `label:disk=ssd`.
-pub fn node(name: &str, settings: &[&str]) -> Result<String, String> {
-    let mut amounts = Map::new();
+pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestError> {
+    let mut resources = Map::new();
     for (resource, amount) in [("cpu", "4"), ("memory", "16Gi"), ("pods", "110")] {
-        amounts.insert(resource.to_owned(), amount.into());
+        resources.insert(resource.to_owned(), amount.into());
     }
     let mut labels = Map::new();
     labels.insert("kubernetes.io/hostname".to_owned(), name.into());
@@ -89,13 +98,15 @@ pub fn node(name: &str, settings: &[&str]) -> Result<String, String> {
             Some(("label", label)) => drop(labels.insert(label.to_owned(), value.into())),
             _ => match name {
                 "cpu" | "memory" | "ephemeral-storage" | "pods" => {
-                    drop(amounts.insert(name.to_owned(), value.into()))
+                    drop(resources.insert(name.to_owned(), value.into()))
                 }
                 "zone" => drop(labels.insert("topology.kubernetes.io/zone".to_owned(), value.into())),
-                name if name.contains('/') => drop(amounts.insert(name.to_owned(), value.into())),
+                name if name.contains('/') => drop(resources.insert(name.to_owned(), value.into())),
                 name => {
-                    let known = ["cpu", "memory", "ephemeral-storage", "pods", "zone", "label:"];
-                    return Err(format!("unknown setting {name:?}{}", nearest(name, known)));
+                    return Err(ManifestError::UnknownSetting {
+                        name: name.to_owned(),
+                        valid: NODE_SETTINGS,
+                    });
                 }
             },
         }
@@ -104,7 +115,7 @@ pub fn node(name: &str, settings: &[&str]) -> Result<String, String> {
         "apiVersion": "v1",
         "kind": "Node",
         "metadata": { "name": name, "labels": labels },
-        "status": { "capacity": amounts, "allocatable": amounts },
+        "status": { "capacity": resources, "allocatable": resources },
     });
     Ok(list(&[node]))
 }
@@ -113,19 +124,19 @@ fn list(items: &[Value]) -> String {
     json!({ "apiVersion": "v1", "kind": "List", "items": items }).to_string()
 }
 
-fn split(setting: &str) -> Result<(&str, &str), String> {
+fn split(setting: &str) -> Result<(&str, &str), ManifestError> {
     match setting.split_once('=') {
         Some((name, value)) if !name.is_empty() && !value.is_empty() => Ok((name, value)),
-        _ => Err(format!("{setting:?} is not of the form NAME=VALUE")),
+        _ => Err(ManifestError::Malformed(setting.to_owned())),
     }
 }
 
-fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, String> {
-    value.parse().map_err(|_| format!("{name} must be an integer, not {value:?}"))
+fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, ManifestError> {
+    value.parse().map_err(|_| ManifestError::NotAnInteger { name: name.to_owned(), value: value.to_owned() })
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a manifest that is not JSON is a failure of the test")]
+#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
     use super::*;
 
@@ -165,11 +176,14 @@ mod tests {
     fn invalid_settings_are_reported() {
         let key = NamespacedName::new("default", "web");
         assert_eq!(
-            pods(&key, &["memmory=1Gi"]).unwrap_err(),
+            pods(&key, &["memmory=1Gi"]).unwrap_err().to_string(),
             "unknown setting \"memmory\"; did you mean \"memory\"?"
         );
-        assert_eq!(pods(&key, &["cpu"]).unwrap_err(), "\"cpu\" is not of the form NAME=VALUE");
-        assert_eq!(pods(&key, &["priority=high"]).unwrap_err(), "priority must be an integer, not \"high\"");
+        assert_eq!(pods(&key, &["cpu"]).unwrap_err().to_string(), "\"cpu\" is not of the form NAME=VALUE");
+        assert_eq!(
+            pods(&key, &["priority=high"]).unwrap_err().to_string(),
+            "priority must be an integer, not \"high\""
+        );
         assert!(pods(&key, &["count=0"]).is_err());
     }
 }

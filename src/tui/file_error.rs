@@ -1,4 +1,4 @@
-//! Parse errors in the user's keymap and settings files.
+//! Parse errors in the user's keymap, layout and settings files.
 
 use std::ops::Range;
 
@@ -34,6 +34,6 @@ pub(super) fn position(text: &str, span: &Range<usize>) -> (usize, usize) {
 }
 
 /// Formats the errors, one per line.
-pub fn lines(mistakes: &[FileError]) -> String {
-    mistakes.iter().map(FileError::to_string).collect::<Vec<_>>().join("\n")
+pub fn lines(errors: &[FileError]) -> String {
+    errors.iter().map(FileError::to_string).collect::<Vec<_>>().join("\n")
 }

@@ -39,12 +39,13 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Appends a paragraph with a hanging indent after `lead`. Returns the index of its first line.
-    fn paragraph(&mut self, lead: (Role, &str), body: &str, role: Role) -> usize {
+    /// Appends a paragraph with a hanging indent after `prefix`. Returns the index of its first line.
+    fn paragraph(&mut self, prefix: (Role, &str), body: &str, role: Role) -> usize {
         let first = self.lines.len();
-        let indent = text::width(lead.1);
+        let indent = text::width(prefix.1);
         for (i, line) in text::wrap(body, self.width.saturating_sub(indent).max(1)).into_iter().enumerate() {
-            let head = if i == 0 { (lead.0, lead.1.to_owned()) } else { (Role::Text, " ".repeat(indent)) };
+            let head =
+                if i == 0 { (prefix.0, prefix.1.to_owned()) } else { (Role::Text, " ".repeat(indent)) };
             self.lines.push(LessonLine { parts: vec![head, (role, line)], ..LessonLine::default() });
         }
         first
@@ -56,47 +57,47 @@ impl Writer<'_> {
         }
     }
 
-    fn anchor(&mut self, at: usize) {
-        if let Some(line) = self.lines.get_mut(at) {
+    fn anchor(&mut self, index: usize) {
+        if let Some(line) = self.lines.get_mut(index) {
             line.is_anchor = true;
         }
     }
 
     fn evidence(&mut self, lines: &[String]) {
         for line in lines {
-            let lead = format!("  {} ", self.glyphs.dot);
-            self.paragraph((Role::Muted, &lead), line, Role::Text);
+            let prefix = format!("  {} ", self.glyphs.dot);
+            self.paragraph((Role::Muted, &prefix), line, Role::Text);
         }
     }
 
     fn block(&mut self, block: &Block) {
         match block {
             Block::Title(number, n, title) => {
-                let lead = format!("{number}/{n}  ");
-                self.paragraph((Role::Number, &lead), title, Role::Strong);
+                let prefix = format!("{number}/{n}  ");
+                self.paragraph((Role::Number, &prefix), title, Role::Strong);
             }
-            Block::Text(body) => {
+            Block::Text(body) | Block::Because(body) => {
                 self.gap();
                 self.paragraph((Role::Text, ""), body, Role::Text);
             }
-            Block::Question(number, n, ask) => {
+            Block::Question(number, n, question) => {
                 self.gap();
-                let lead = if *n > 1 { format!("{number}/{n} ") } else { format!("{} ", self.glyphs.next) };
-                let at = self.paragraph((Role::Accent, &lead), ask, Role::Strong);
-                self.anchor(at);
+                let prefix = if *n > 1 { format!("{number}/{n} ") } else { format!("{} ", self.glyphs.next) };
+                let index = self.paragraph((Role::Accent, &prefix), question, Role::Strong);
+                self.anchor(index);
             }
             Block::Choice(letter, body, mark) => {
-                let (sign, role) = match mark {
+                let (glyph, role) = match mark {
                     Some(true) => (self.glyphs.success, Role::StatusSuccess),
                     Some(false) => (self.glyphs.failure, Role::StatusUnschedulable),
                     None => (" ", Role::Text),
                 };
-                let lead = format!("  {sign} {letter}  ");
-                let lead_role = if mark.is_some() { role } else { Role::Key };
-                let first = self.paragraph((lead_role, &lead), body, role);
-                let place = (*letter as usize).checked_sub('a' as usize);
+                let prefix = format!("  {glyph} {letter}  ");
+                let prefix_role = if mark.is_some() { role } else { Role::Key };
+                let first = self.paragraph((prefix_role, &prefix), body, role);
+                let index = (*letter as usize).checked_sub('a' as usize);
                 for line in self.lines.iter_mut().skip(first) {
-                    line.choice = place;
+                    line.choice = index;
                 }
             }
             Block::Kind(kind) => {
@@ -104,41 +105,38 @@ impl Writer<'_> {
             }
             Block::Hint(hint) => {
                 self.gap();
-                let at = self.paragraph((Role::Info, "Hint  "), hint, Role::Text);
-                self.anchor(at);
+                let index = self.paragraph((Role::Info, "Hint  "), hint, Role::Text);
+                self.anchor(index);
             }
-            Block::Wrong(typed, against) => {
+            Block::Wrong(answer, evidence) => {
                 self.gap();
-                let lead = format!("{} ", self.glyphs.failure);
-                let at = self.paragraph(
-                    (Role::StatusUnschedulable, &lead),
-                    &format!("Not {typed}."),
+                let prefix = format!("{} ", self.glyphs.failure);
+                let index = self.paragraph(
+                    (Role::StatusUnschedulable, &prefix),
+                    &format!("Not {answer}."),
                     Role::Strong,
                 );
-                self.anchor(at);
-                self.evidence(against);
+                self.anchor(index);
+                self.evidence(evidence);
             }
-            Block::Right(answer, is_found, lines) => {
+            Block::Right(answer, is_correct, lines) => {
                 self.gap();
-                let (sign, role) = if *is_found {
+                let (glyph, role) = if *is_correct {
                     (self.glyphs.success, Role::StatusSuccess)
                 } else {
                     (self.glyphs.arrow, Role::Info)
                 };
-                let said =
-                    if *is_found { format!("Right: {answer}.") } else { format!("The answer: {answer}.") };
-                let at = self.paragraph((role, &format!("{sign} ")), &said, Role::Strong);
-                self.anchor(at);
+                let verdict =
+                    if *is_correct { format!("Right: {answer}.") } else { format!("The answer: {answer}.") };
+                let index = self.paragraph((role, &format!("{glyph} ")), &verdict, Role::Strong);
+                self.anchor(index);
                 self.evidence(lines);
             }
-            Block::Because(body) => {
+            Block::Done(n_correct, n_questions) => {
                 self.gap();
-                self.paragraph((Role::Text, ""), body, Role::Text);
-            }
-            Block::Done(right, of) => {
-                self.gap();
-                let said = format!("Lesson complete: {right} of {of} correct on the first try.");
-                self.paragraph((Role::StatusSuccess, ""), &said, Role::StatusSuccess);
+                let summary =
+                    format!("Lesson complete: {n_correct} of {n_questions} correct on the first try.");
+                self.paragraph((Role::StatusSuccess, ""), &summary, Role::StatusSuccess);
             }
         }
     }
@@ -162,15 +160,6 @@ pub fn lines(blocks: &[Block], part: Part, width: usize, glyphs: &Glyphs) -> Vec
     writer.lines
 }
 
-/// Returns the scroll offset that shows the last anchor, without scrolling past the end.
-pub fn offset(lines: &[LessonLine], height: usize) -> usize {
-    if lines.len() <= height {
-        return 0;
-    }
-    let anchor = lines.iter().rposition(|line| line.is_anchor).unwrap_or(0);
-    anchor.min(lines.len() - height)
-}
-
 /// Draws lines into an area, starting at `offset`.
 pub fn put_lines(
     area: Rect,
@@ -186,7 +175,7 @@ pub fn put_lines(
         }
         let mut x = area.x;
         for (role, part) in &line.parts {
-            let room = area.right().saturating_sub(x);
+            let room = area.n_correct().saturating_sub(x);
             let style = if line.is_chosen { theme.style(Role::Selection) } else { theme.style(*role) };
             x = text::put(buf, x, y, room, part, style, glyphs);
         }

@@ -1,0 +1,113 @@
+//! Commands that inspect or analyze the cluster without changing it.
+
+use std::collections::BTreeSet;
+
+use schedscope_analysis::explain::glossary::{entries_of, first_phase};
+use schedscope_analysis::fix::FixQuery;
+use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_scheduler::trace::Phase;
+use schedscope_scheduler::view::View;
+use schedscope_session::SessionCommand;
+use schedscope_session::analysis::AnalysisRequest;
+
+use super::error::CommandLineError;
+use super::invocation::{Invocation, ParseResult, object_key, parse_kind, session};
+use super::parsed::ParsedCommand;
+use crate::action::Action;
+use crate::panes::Subject;
+use crate::suggest::nearest;
+
+/// Returns the selected pod, or else the pod of the current cycle.
+fn current_pod(call: &Invocation<'_>) -> ParseResult<NamespacedName> {
+    let in_cycle = || call.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
+    call.selected.and_then(Subject::pod).cloned().or_else(in_cycle).ok_or(CommandLineError::NoCurrentPod)
+}
+
+/// Parses `[POD [NODE]]`.
+fn pod_and_node(call: &Invocation<'_>) -> ParseResult<(NamespacedName, Option<Str>)> {
+    match call.args {
+        [] => Ok((current_pod(call)?, None)),
+        [pod] => Ok((call.pod(pod), None)),
+        [pod, node] => Ok((call.pod(pod), Some(Str::from(*node)))),
+        _ => Err(call.usage()),
+    }
+}
+
+pub(super) fn fix(call: &Invocation<'_>) -> ParseResult {
+    let (pod, onto) = pod_and_node(call)?;
+    session(SessionCommand::Analyze(AnalysisRequest::Fix(FixQuery { onto, ..FixQuery::any(pod) })))
+}
+
+pub(super) fn try_fix(call: &Invocation<'_>) -> ParseResult {
+    let index = call.single()?.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
+    session(SessionCommand::TryFix(index.ok_or(CommandLineError::InvalidFixNumber)?))
+}
+
+pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
+    let before_flag = call.args.strip_suffix(&["preempt"]);
+    let pod = match before_flag.unwrap_or(call.args) {
+        [] => current_pod(call)?,
+        [pod] => call.pod(pod),
+        _ => return Err(call.usage()),
+    };
+    session(SessionCommand::Analyze(AnalysisRequest::Capacity { pod, may_preempt: before_flag.is_some() }))
+}
+
+/// The node of a change defaults to the selection.
+pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
+    session(SessionCommand::WhatIf(match (call.args, call.selected.and_then(Subject::node)) {
+        ([verb @ ("drain" | "remove" | "cordon" | "down")], Some(node)) => format!("{verb} {node}"),
+        _ => call.optional_text().ok_or(CommandLineError::MissingChange)?,
+    }))
+}
+
+pub(super) fn why(call: &Invocation<'_>) -> ParseResult {
+    let (pod, node) = pod_and_node(call)?;
+    let node = if call.args.is_empty() { call.selected.and_then(Subject::node).cloned() } else { node };
+    Ok(ParsedCommand::Open(Subject::Reading(pod, node)))
+}
+
+pub(super) fn plugin(call: &Invocation<'_>) -> ParseResult {
+    let name = call.single()?;
+    let plugins = plugin_names(&call.view.scheduler);
+    let Some(plugin) = plugins.iter().find(|plugin| plugin.eq_ignore_ascii_case(name)) else {
+        let hint = nearest(name, plugins.iter().map(String::as_str));
+        return Err(CommandLineError::UnknownPlugin { name: name.to_owned(), hint });
+    };
+    let phase = first_phase(&call.view.scheduler, plugin);
+    Ok(ParsedCommand::Open(Subject::Plugin { plugin: plugin.as_str().into(), phase }))
+}
+
+/// Returns the sorted names of the plugins that register events, score nodes or ran in the current cycle.
+pub(super) fn plugin_names(view: &View) -> Vec<String> {
+    let with_events = view.listeners.values().flat_map(|plugins| plugins.keys()).map(ToString::to_string);
+    let filter = view.cycle.iter().filter_map(|cycle| cycle.filter.as_ref());
+    let filters = filter.flat_map(|filter| &filter.plugins).map(|plugin| (*plugin).to_owned());
+    let score = view.cycle.iter().filter_map(|cycle| cycle.score.as_ref());
+    let scores = score.flat_map(|score| &score.scores.plugins).map(|scores| scores.plugin.to_owned());
+    // Score-only plugins register no events, but must be listed even before the first cycle.
+    let score_only = entries_of(view)
+        .filter(|entry| first_phase(view, entry.word) == Phase::Score)
+        .map(|entry| entry.word.to_owned());
+    let names: BTreeSet<String> = with_events.chain(score_only).chain(filters).chain(scores).collect();
+    names.into_iter().collect()
+}
+
+pub(super) fn open(call: &Invocation<'_>) -> ParseResult {
+    Ok(ParsedCommand::Open(match call.args {
+        [] => return Ok(ParsedCommand::Action(Action::Open)),
+        ["profile", name] => Subject::Profile(Str::from(*name)),
+        [kind, name] => match parse_kind(kind) {
+            Some(Kind::Pod) => Subject::Pod(call.pod(name)),
+            Some(Kind::Node) => Subject::Node(Str::from(*name)),
+            Some(kind) => Subject::Object(kind, object_key(kind, name)),
+            None => {
+                return Err(CommandLineError::UnknownKind {
+                    kind: (*kind).to_owned(),
+                    synopsis: call.synopsis,
+                });
+            }
+        },
+        _ => return Err(call.usage()),
+    }))
+}

@@ -1,0 +1,116 @@
+//! Commands that require the sandbox's simulated controllers: managing workloads, and draining or
+//! disconnecting nodes.
+
+use schedscope_api::NamespacedName;
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_sandbox::controllers::manager::{ControllerCommand, ControllerKind, ControllersView};
+use schedscope_sandbox::edit::Edit;
+use schedscope_session::{SessionCommand, SessionView};
+
+use super::error::CommandLineError;
+use super::invocation::{Invocation, ParseResult, invalid, session, unique_or_default};
+use super::parsed::ParsedCommand;
+
+fn require_controllers<'a>(call: &Invocation<'a>) -> ParseResult<&'a ControllersView> {
+    call.view.known.world.as_deref().ok_or(CommandLineError::NoControllers)
+}
+
+/// Returns the command for an edit, or an error if no controllers are running.
+fn with_controllers(call: &Invocation<'_>, edit: Edit) -> ParseResult {
+    require_controllers(call)?;
+    session(SessionCommand::Edit(edit))
+}
+
+pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
+    match call.args {
+        [] => require_controllers(call).map(|_| ParsedCommand::Workloads),
+        ["on"] => session(SessionCommand::Edit(Edit::World(ControllerCommand::Start("all".to_owned())))),
+        ["off"] => with_controllers(call, Edit::World(ControllerCommand::Start("none".to_owned()))),
+        [name, state] => {
+            let controller =
+                ControllerKind::from_name(name).ok_or_else(|| CommandLineError::InvalidChoice {
+                    argument: (*name).to_owned(),
+                    valid: ControllerKind::ALL.iter().map(|kind| kind.as_str().to_owned()).collect(),
+                })?;
+            match *state {
+                "on" => session(SessionCommand::Edit(Edit::World(ControllerCommand::Switch {
+                    part: controller,
+                    is_on: true,
+                }))),
+                "off" => with_controllers(
+                    call,
+                    Edit::World(ControllerCommand::Switch { part: controller, is_on: false }),
+                ),
+                _ => Err(call.usage()),
+            }
+        }
+        _ => Err(call.usage()),
+    }
+}
+
+pub(super) fn scale(call: &Invocation<'_>) -> ParseResult {
+    let [reference @ .., count] = call.args else { return Err(call.usage()) };
+    let replicas = count.parse::<i32>().ok().filter(|replicas| *replicas >= 0);
+    let replicas =
+        replicas.ok_or_else(|| invalid(count, "a replica count: expected a non-negative integer"))?;
+    let (kind, key) = workload(call, reference)?;
+    session(SessionCommand::Edit(Edit::World(ControllerCommand::Scale { kind, key, replicas })))
+}
+
+pub(super) fn rollout(call: &Invocation<'_>) -> ParseResult {
+    let ["restart", reference @ ..] = call.args else { return Err(call.usage()) };
+    let (kind, key) = workload(call, reference)?;
+    session(SessionCommand::Edit(Edit::World(ControllerCommand::Restart { kind, key })))
+}
+
+pub(super) fn drain(call: &Invocation<'_>) -> ParseResult {
+    let is_forced = call.args.contains(&"--force");
+    let names: Vec<&str> = call.args.iter().copied().filter(|argument| *argument != "--force").collect();
+    with_controllers(call, Edit::World(ControllerCommand::Drain { node: call.node(&names)?, is_forced }))
+}
+
+pub(super) fn node_down(call: &Invocation<'_>) -> ParseResult {
+    with_controllers(call, Edit::World(ControllerCommand::NodeDown(call.node(call.args)?)))
+}
+
+pub(super) fn node_up(call: &Invocation<'_>) -> ParseResult {
+    with_controllers(call, Edit::World(ControllerCommand::NodeUp(call.node(call.args)?)))
+}
+
+/// Returns the command that deletes a workload, or `None` if `kind` is not a workload kind or no controllers
+/// are running.
+pub(super) fn delete_workload(view: &SessionView, kind: &str, name: &str) -> Option<ParsedCommand> {
+    let kind = WorkloadKind::from_name(kind)?;
+    let key = resolve(view.known.world.as_deref()?, kind, name);
+    Some(ParsedCommand::Confirm {
+        prompt: format!("Delete {} {key}?", kind.as_str().to_lowercase()),
+        detail: "Its pods are also deleted.".to_owned(),
+        command: SessionCommand::Edit(Edit::World(ControllerCommand::Delete { kind, key })),
+    })
+}
+
+/// Parses a workload reference, either `KIND NAME` or `KIND/NAME`.
+fn workload(call: &Invocation<'_>, reference: &[&str]) -> ParseResult<(WorkloadKind, NamespacedName)> {
+    let (kind, name) = match reference {
+        [kind, name] => (*kind, *name),
+        [both] => both.split_once('/').ok_or(call.usage())?,
+        _ => return Err(call.usage()),
+    };
+    let kind = WorkloadKind::from_name(kind).ok_or_else(|| CommandLineError::InvalidChoice {
+        argument: kind.to_owned(),
+        valid: WorkloadKind::ALL.iter().map(|kind| kind.as_str().to_lowercase()).collect(),
+    })?;
+    Ok((kind, resolve(require_controllers(call)?, kind, name)))
+}
+
+/// Resolves a workload name, which may lack its namespace.
+fn resolve(controllers: &ControllersView, kind: WorkloadKind, name: &str) -> NamespacedName {
+    let rows = controllers.workloads.iter().filter(|row| row.kind == kind && *row.key.name == *name);
+    unique_or_default(name, rows.map(|row| row.key.clone()))
+}
+
+/// Returns the workload references for completion.
+pub(super) fn workload_names(view: &SessionView) -> Vec<String> {
+    let rows = view.known.world.iter().flat_map(|controllers| &controllers.workloads);
+    rows.map(|row| format!("{} {}", row.kind.as_str().to_lowercase(), row.key)).collect()
+}

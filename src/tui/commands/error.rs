@@ -1,0 +1,83 @@
+//! Errors in a command line.
+
+use thiserror::Error;
+
+use schedscope_api::NamespacedName;
+use schedscope_debugger::breakpoints::ParseError;
+use schedscope_debugger::breakpoints::expr::Field;
+use schedscope_sandbox::edit::parse::FORMS;
+
+use super::manifest::ManifestError;
+
+/// Text that is not a duration.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("{0:?} is not a duration like 10s, 1m30s or 500ms")]
+pub struct DurationError(pub(super) String);
+
+/// The reason a command line cannot be executed. A `hint` is a suggestion from [`crate::suggest`], or empty.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum CommandLineError {
+    #[error("no command entered")]
+    Empty,
+    #[error("unknown command {name:?}{hint}")]
+    UnknownCommand { name: String, hint: String },
+    #[error(":{command} takes no arguments")]
+    UnexpectedArguments { command: String },
+    #[error("usage: :{command} {synopsis}")]
+    Usage { command: &'static str, synopsis: &'static str },
+    #[error("usage: :watch VALUE|CONDITION: a condition, or one of {}", join(Field::ALL.iter().map(|field| field.name())))]
+    MissingWatch,
+    #[error("usage: :whatif CHANGE, one of: {}", join(FORMS.iter().map(|(form, _)| *form)))]
+    MissingChange,
+    #[error("specify the node, then {form}")]
+    MissingNodeArgument { form: &'static str },
+    #[error("specify only one node")]
+    TooManyNodes,
+    #[error("a file cannot be combined with other arguments")]
+    ArgumentsAfterFile,
+    #[error("{argument:?} is not {expected}")]
+    InvalidArgument { argument: String, expected: &'static str },
+    #[error("{argument:?} is not one of {}", valid.join(", "))]
+    InvalidChoice { argument: String, valid: Vec<String> },
+    #[error("specify a fix number, starting at 1")]
+    InvalidFixNumber,
+    #[error("{kind:?} is not a kind that the scheduler reads; usage: :open {synopsis}")]
+    UnknownKind { kind: String, synopsis: &'static str },
+    #[error("there is no layout {name:?}{hint}")]
+    UnknownLayout { name: String, hint: String },
+    #[error("no plugin {name:?} filters or registers events here{hint}")]
+    UnknownPlugin { name: String, hint: String },
+    #[error("no {kind} is selected: specify one")]
+    NotSelected { kind: &'static str },
+    #[error("no pod is selected or has been attempted: specify one")]
+    NoCurrentPod,
+    #[error("nothing is selected")]
+    EmptySelection,
+    #[error("no pod or node is selected")]
+    SelectionNotDeletable,
+    #[error("pod {0} not found")]
+    PodNotFound(NamespacedName),
+    #[error("there is no node {0}")]
+    NodeNotFound(String),
+    #[error("pod {pod} is not waiting at Permit: nothing to {command}")]
+    PodNotWaiting { pod: NamespacedName, command: &'static str },
+    #[error("pod {pod} is not waiting at Permit, nor is any other pod: nothing to {command}")]
+    NoWaitingPods { pod: NamespacedName, command: &'static str },
+    #[error("there is only one branch: go back and make a change to create another")]
+    SingleBranch,
+    #[error("no simulated controllers are running; start them with `:controllers on`")]
+    NoControllers,
+    #[error("this command requires a live cluster: schedscope live")]
+    NotLive,
+    #[error(transparent)]
+    Duration(#[from] DurationError),
+    #[error(transparent)]
+    Condition(#[from] ParseError),
+    #[error(transparent)]
+    Manifest(#[from] ManifestError),
+}
+
+fn join<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    names.collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,130 @@
+//! Commands that move through the session's history and time, and that record it.
+
+use std::time::Duration;
+
+use schedscope_api::time::parse_human_duration;
+use schedscope_api::{Kind, NamespacedName};
+use schedscope_debugger::search::{SeekTo, Wanted};
+use schedscope_session::{Advance, BackTo, RecordTo, SessionCommand, Speed};
+
+use super::error::{CommandLineError, DurationError};
+use super::invocation::{Invocation, ParseResult, invalid, namespaced_name, number, session};
+use crate::panes::Subject;
+
+const BRANCH_NUMBER: &str = "a branch number";
+
+/// Parses a duration such as `10s`, `1m30s`, `500ms` or `2h`. A bare number is in seconds.
+///
+/// # Errors
+/// Returns an error for any other text, including fractions.
+pub fn parse_duration(text: &str) -> Result<Duration, DurationError> {
+    let is_whole = !text.contains('.');
+    is_whole.then(|| parse_human_duration(text)).flatten().ok_or_else(|| DurationError(text.to_owned()))
+}
+
+pub(super) fn speed(call: &Invocation<'_>) -> ParseResult {
+    let argument = call.single()?;
+    let speed = match argument.trim_start_matches(['x', '×']) {
+        "max" => Speed::Max,
+        factor => match factor.parse() {
+            Ok(times) if times > 0 => Speed::Times(times),
+            _ => return Err(invalid(argument, "a speed: expected a number of at least 1, or max")),
+        },
+    };
+    session(SessionCommand::SetSpeed(speed))
+}
+
+pub(super) fn advance(call: &Invocation<'_>) -> ParseResult {
+    session(SessionCommand::Advance(match call.args {
+        [] => Advance::ToNextTimeout,
+        _ => Advance::By(parse_duration(call.single()?)?),
+    }))
+}
+
+pub(super) fn back(call: &Invocation<'_>) -> ParseResult {
+    session(match call.args {
+        [] | ["phase"] => SessionCommand::Back(BackTo::Phase),
+        ["cycle"] => SessionCommand::Back(BackTo::Cycle),
+        ["start"] => SessionCommand::Back(BackTo::Start),
+        _ => SessionCommand::ToElapsed(parse_duration(call.single()?)?),
+    })
+}
+
+pub(super) fn changed(call: &Invocation<'_>) -> ParseResult {
+    let (kind, key) = match call.args {
+        [] => match (call.selected.and_then(Subject::pod), call.selected.and_then(Subject::node)) {
+            (Some(pod), _) => (Kind::Pod, pod.clone()),
+            (None, Some(node)) => (Kind::Node, NamespacedName::cluster(node.clone())),
+            (None, None) => return Err(CommandLineError::NotSelected { kind: "pod or node" }),
+        },
+        ["pod" | "po" | "pods", name] => (Kind::Pod, call.pod(name)),
+        ["node" | "no" | "nodes", name] => (Kind::Node, NamespacedName::cluster(*name)),
+        _ => return Err(call.usage()),
+    };
+    session(SessionCommand::Back(BackTo::Change(kind, key)))
+}
+
+pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
+    session(match call.args {
+        [] => SessionCommand::Fork,
+        _ => SessionCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?),
+    })
+}
+
+/// Without arguments, compares the current branch with its parent.
+pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
+    let (branches, current) = (&call.view.branches, call.view.moment.branch);
+    let (a, b) = match (call.args, branches.get(current).and_then(|branch| branch.parent)) {
+        ([], Some(parent)) => (parent, current),
+        ([], None) if branches.len() <= 1 => return Err(CommandLineError::SingleBranch),
+        ([], None) => (current, 1),
+        ([a, b], _) => (number(a, BRANCH_NUMBER)?, number(b, BRANCH_NUMBER)?),
+        _ => return Err(call.usage()),
+    };
+    session(SessionCommand::Compare(a, b))
+}
+
+pub(super) fn goto(call: &Invocation<'_>) -> ParseResult {
+    let target = call.optional_text().ok_or(call.usage_with("DURATION, N% or the name of a marker"))?;
+    let percent = target.strip_suffix('%').and_then(|number| number.parse().ok());
+    session(match (percent, parse_duration(&target)) {
+        (Some(percent), _) => SessionCommand::Seek(SeekTo::Percent(percent)),
+        (None, Ok(elapsed)) => SessionCommand::ToElapsed(elapsed),
+        (None, Err(_)) => SessionCommand::Seek(SeekTo::Marker(target)),
+    })
+}
+
+/// Parses `:next` or `:previous`.
+pub(super) fn seek(call: &Invocation<'_>, direction: fn(Wanted) -> SeekTo) -> ParseResult {
+    session(SessionCommand::Seek(direction(match call.args {
+        ["marker" | "mark"] => Wanted::Mark,
+        ["failure" | "failed"] => Wanted::Failure,
+        ["preemption" | "preempted"] => Wanted::Preemption,
+        ["pod"] => Wanted::CycleOf(call.selected_pod()?),
+        ["pod", name] => Wanted::CycleOf(namespaced_name(name)),
+        _ => return Err(call.usage_with("marker, failure, preemption, or pod [NS/NAME]")),
+    })))
+}
+
+pub(super) fn search(call: &Invocation<'_>) -> ParseResult {
+    session(match call.optional_text() {
+        Some(text) => SessionCommand::Seek(SeekTo::Next(Wanted::Text(text))),
+        None => SessionCommand::SeekAgain { is_back: false },
+    })
+}
+
+pub(super) fn record(call: &Invocation<'_>) -> ParseResult {
+    session(if call.args == ["stop"] {
+        SessionCommand::StopRecording
+    } else {
+        SessionCommand::Record(destination(call))
+    })
+}
+
+pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {
+    session(SessionCommand::SaveLast(destination(call)))
+}
+
+fn destination(call: &Invocation<'_>) -> RecordTo {
+    call.optional_text().map_or(RecordTo::AnyFile, |path| RecordTo::File(path.into()))
+}

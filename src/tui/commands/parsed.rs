@@ -1,0 +1,141 @@
+//! The results of parsing a command line.
+
+use std::fmt;
+
+use schedscope_session::SessionCommand;
+
+use crate::action::Action;
+use crate::keymap::load::Preset;
+use crate::layout;
+use crate::panes::Subject;
+
+/// A parsed command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ParsedCommand {
+    /// Shows an object in the details pane.
+    Open(Subject),
+    /// Runs an action.
+    Action(Action),
+    /// Sends a command to the session.
+    Session(SessionCommand),
+    /// Sends a destructive command to the session after confirmation.
+    Confirm {
+        /// The prompt, which names the affected object.
+        prompt: String,
+        /// Additional information, such as how to undo the command.
+        detail: String,
+        /// The command to send if the user confirms.
+        command: SessionCommand,
+    },
+    /// Prompts the user to enable writes to the cluster.
+    Arm {
+        /// Whether to arm even if another scheduler serves the same scheduler names.
+        is_forced: bool,
+    },
+    /// Reads the file at this path and applies it to the session.
+    LoadFile(FileKind, String),
+    /// Changes the theme.
+    Theme(String),
+    /// Changes a setting until the console exits.
+    Set(Setting),
+    /// Changes or saves the layout.
+    Layout(LayoutCommand),
+    /// Runs a lesson command.
+    Lesson(LessonCommand),
+    /// Explains a term, or the selection if no term is given.
+    Explain(Option<String>),
+    /// Shows the workloads of a cluster with simulated controllers.
+    Workloads,
+}
+
+/// The contents of a file that a command loads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileKind {
+    /// Kubernetes objects.
+    Manifest,
+    /// A `KubeSchedulerConfiguration`.
+    Config,
+}
+
+/// A layout command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LayoutCommand {
+    /// Switches to a preset.
+    Preset(layout::Preset),
+    /// Switches to the saved layout.
+    Restore,
+    /// Saves the current layout.
+    Save,
+}
+
+/// A lesson command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LessonCommand {
+    /// Prompts for the answer, or continues if the question has been answered.
+    AnswerOrContinue,
+    /// Submits an answer.
+    Answer(String),
+    /// Shows the whole text.
+    Text,
+    /// Shows more of the text in the panel.
+    More,
+    /// Shows a hint.
+    Hint,
+    /// Reveals the answer.
+    Reveal,
+    /// Opens the next lesson.
+    Next,
+    /// Opens the previous lesson.
+    Previous,
+    /// Restarts the lesson.
+    Restart,
+    /// Lists the lessons.
+    List,
+    /// Hides or shows the panel.
+    TogglePanel,
+    /// Opens the lesson with the given number or name.
+    GoTo(String),
+}
+
+/// A setting with its value. The names are those of `settings.toml`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setting {
+    /// Whether only ASCII is drawn.
+    Ascii(bool),
+    /// Whether mouse input is enabled.
+    Mouse(bool),
+    /// Whether change highlights are disabled.
+    ReducedMotion(bool),
+    /// The keymap preset that the user's own bindings override.
+    Keys(Preset),
+}
+
+impl Setting {
+    /// Returns every setting with every value.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let switches = [Self::Ascii, Self::Mouse, Self::ReducedMotion].into_iter();
+        switches.flat_map(|switch| [true, false].map(switch)).chain(Preset::ALL.map(Self::Keys))
+    }
+
+    /// Returns the description of the setting.
+    pub const fn description(self) -> &'static str {
+        match self {
+            Self::Ascii(_) => "Draw only ASCII characters",
+            Self::Mouse(_) => "Capture the mouse; when off, the terminal selects text",
+            Self::ReducedMotion(_) => "Do not highlight changes",
+            Self::Keys(_) => "Select the key binding preset",
+        }
+    }
+}
+
+impl fmt::Display for Setting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, is_on) = match *self {
+            Self::Ascii(is_on) => ("ascii", is_on),
+            Self::Mouse(is_on) => ("mouse", is_on),
+            Self::ReducedMotion(is_on) => ("reduced-motion", is_on),
+            Self::Keys(preset) => return write!(f, "keys {}", preset.as_str()),
+        };
+        write!(f, "{name} {}", if is_on { "on" } else { "off" })
+    }
+}

@@ -1,0 +1,44 @@
+//! Converts a rendered buffer to plain text.
+
+use ratatui::buffer::Buffer;
+
+/// Returns a buffer's rows without trailing spaces and trailing empty rows.
+pub(super) fn lines(buffer: &Buffer) -> Vec<String> {
+    let area = buffer.area;
+    let mut lines: Vec<String> = (area.top()..area.bottom())
+        .map(|y| {
+            let mut line = String::new();
+            let mut skip = 0;
+            for x in area.left()..area.right() {
+                let symbol = buffer.cell((x, y)).map_or(" ", |cell| cell.symbol());
+                if skip > 0 {
+                    skip -= 1;
+                    continue;
+                }
+                // A wide character also occupies the next cell.
+                skip = unicode_width::UnicodeWidthStr::width(symbol).saturating_sub(1);
+                // Drop box-drawing characters: they add nothing to the numbers, and screen readers read them
+                // one by one.
+                let is_box_drawing = symbol.chars().all(|c| ('\u{2500}'..='\u{257f}').contains(&c));
+                line.push_str(if is_box_drawing { " " } else { symbol });
+            }
+            line.trim_end().to_owned()
+        })
+        .collect();
+    while lines.last().is_some_and(String::is_empty) {
+        lines.pop();
+    }
+    lines
+}
+
+/// Extracts the contents of a box drawn on an otherwise empty screen. The title becomes the first line.
+pub(super) fn without_frame(lines: &[String]) -> Vec<String> {
+    // These are the ASCII frame characters; Unicode frames were already blanked.
+    let is_frame = |c: char| c.is_whitespace() || "+-|".contains(c);
+    let mut framed = lines.iter().filter(|line| !line.chars().all(is_frame));
+    let Some(first) = framed.next() else { return Vec::new() };
+    let mut contents = vec![first.trim_matches(is_frame).to_owned()];
+    contents.extend(framed.map(|line| line.trim().trim_matches('|').trim().to_owned()));
+    contents.retain(|line| !line.is_empty());
+    contents
+}

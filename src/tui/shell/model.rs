@@ -1,0 +1,201 @@
+//! The state that panes, overlays and the renderer read but do not change.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::channel::oneshot::Receiver;
+
+use schedscope_sandbox::job::JobProgress;
+use schedscope_session::{Notice, NoticeLevel, RunState, SessionCommand, SessionView};
+
+use super::appearance::ActiveAppearance;
+use super::chord::Chord;
+use super::history::{Bookmarks, CommandHistory};
+use crate::action::Action;
+use crate::changes::Changes;
+use crate::chrome::{ChromeCx, SessionRole};
+use crate::log_lines::LogLines;
+use crate::panes::{Cx, PaneId, Subject};
+use crate::prepared::{JobPriority, Jobs};
+use crate::settings::Appearance;
+
+/// How long a notice is shown.
+const NOTICE_TIME: Duration = Duration::from_secs(8);
+/// How long a notice is shown before a key press dismisses it.
+const NOTICE_MIN_TIME: Duration = Duration::from_secs(2);
+
+pub(super) struct Model {
+    pub(super) view: Arc<SessionView>,
+    /// The time since the console started.
+    pub(super) now: Duration,
+    pub(super) log: LogLines,
+    pub(super) appearance: ActiveAppearance,
+    pub(super) chord: Chord,
+    pub(super) history: CommandHistory,
+    pub(super) bookmarks: Bookmarks,
+    pub(super) run_request: RunRequest,
+    pub(super) session_role: Option<SessionRole>,
+    /// The session's long-running job.
+    pub(super) job_progress: Option<JobProgress>,
+    /// The console's own jobs, or `None` if there is no job runner.
+    pub(super) job_queue: Option<Jobs>,
+    /// Whether a pending result will change the screen.
+    pub(super) is_redraw_pending: bool,
+    /// The changes of the last step, which are highlighted.
+    changes: Changes,
+    pending_changes: Option<Receiver<Changes>>,
+    notice: Option<FooterNotice>,
+}
+
+struct FooterNotice {
+    level: NoticeLevel,
+    text: String,
+    since: Duration,
+}
+
+impl Model {
+    pub(super) fn new(view: Arc<SessionView>, appearance: Appearance) -> Self {
+        Self {
+            log: LogLines { now: view.scheduler.now, ..LogLines::default() },
+            view,
+            now: Duration::ZERO,
+            appearance: ActiveAppearance::new(appearance),
+            chord: Chord::default(),
+            history: CommandHistory::default(),
+            bookmarks: Bookmarks::default(),
+            run_request: RunRequest::default(),
+            session_role: None,
+            job_progress: None,
+            job_queue: None,
+            is_redraw_pending: false,
+            changes: Changes::default(),
+            pending_changes: None,
+            notice: None,
+        }
+    }
+
+    /// Returns the job queue if the cluster is large enough to need it.
+    pub(super) fn jobs(&self) -> Option<&Jobs> {
+        self.job_queue.as_ref().filter(|_| Jobs::are_needed_for(&self.view.scheduler))
+    }
+
+    /// Returns the panes that this kind of session has.
+    pub(super) fn available_panes(&self) -> &'static [PaneId] {
+        PaneId::of(self.view.live.is_some())
+    }
+
+    pub(super) fn advance_to(&mut self, now: Duration) {
+        self.now = self.now.max(now);
+        self.notice.take_if(|notice| self.now - notice.since >= NOTICE_TIME);
+    }
+
+    /// Returns when the screen next changes without input.
+    pub(super) fn deadline(&self) -> Option<Duration> {
+        let notice = self.notice.as_ref().map(|notice| notice.since.saturating_add(NOTICE_TIME));
+        let deadlines = [self.changes.highlighted_until(), notice, self.chord.popup_time()];
+        deadlines.into_iter().flatten().filter(|at| *at > self.now).min()
+    }
+
+    /// Installs a newer view, with its highlights and its notice. Returns the previous view.
+    pub(super) fn replace_view(&mut self, view: Arc<SessionView>) -> Arc<SessionView> {
+        let old = std::mem::replace(&mut self.view, view);
+        self.log.now = self.view.scheduler.now;
+        if !self.appearance.is_motion_reduced && !Arc::ptr_eq(&old.scheduler, &self.view.scheduler) {
+            let (old, new, now) = (Arc::clone(&old), Arc::clone(&self.view), self.now);
+            let jobs = self.jobs().filter(|_| new.run_state != RunState::Running);
+            let diff = move || Changes::between(&old, &new, now);
+            (self.changes, self.pending_changes) = match jobs {
+                Some(jobs) => (Changes::default(), Some(jobs.submit(JobPriority::Interactive, diff))),
+                None => (diff(), None),
+            };
+        }
+        if let Some(notice) = new_notice(&old, &self.view) {
+            self.notify(notice.level, notice.text.clone());
+        }
+        old
+    }
+
+    /// Applies the highlights once their job has finished.
+    pub(super) fn poll_changes(&mut self) {
+        if let Some(Ok(Some(changes))) = self.pending_changes.as_mut().map(Receiver::try_recv) {
+            self.changes = changes;
+        }
+    }
+
+    pub(super) fn notify(&mut self, level: NoticeLevel, text: String) {
+        self.notice = Some(FooterNotice { level, text, since: self.now });
+    }
+
+    pub(super) fn notice(&self) -> Option<(NoticeLevel, &str)> {
+        self.notice.as_ref().map(|notice| (notice.level, notice.text.as_str()))
+    }
+
+    pub(super) fn take_notice(&mut self) -> Option<String> {
+        self.notice.take().map(|notice| notice.text)
+    }
+
+    /// Removes the notice if the user has had time to read it.
+    pub(super) fn dismiss_notice(&mut self) {
+        self.notice.take_if(|notice| self.now - notice.since >= NOTICE_MIN_TIME);
+    }
+
+    pub(super) fn pane_cx<'a>(
+        &'a self,
+        selected: Option<&'a Subject>,
+        visible: &'a [PaneId],
+        is_focused: bool,
+    ) -> Cx<'a> {
+        Cx {
+            view: &self.view,
+            theme: &self.appearance.theme,
+            glyphs: &self.appearance.glyphs,
+            focused: is_focused,
+            changed: &self.changes,
+            now: self.now,
+            selected,
+            log: &self.log,
+            shown: visible,
+            jobs: self.jobs(),
+            keymap: &self.appearance.keymap,
+        }
+    }
+
+    pub(super) fn chrome_cx(&self) -> ChromeCx<'_> {
+        ChromeCx {
+            view: &self.view,
+            theme: &self.appearance.theme,
+            glyphs: &self.appearance.glyphs,
+            session_role: self.session_role,
+            is_redraw_pending: self.is_redraw_pending,
+            requested_state: self.run_request.state.filter(|_| self.is_redraw_pending),
+        }
+    }
+}
+
+/// Returns the notice of `new` unless `old` already had it.
+pub(super) fn new_notice<'v>(old: &SessionView, new: &'v SessionView) -> Option<&'v Notice> {
+    let seen = old.notice.as_ref().map_or(0, |notice| notice.number);
+    new.notice.as_ref().filter(|notice| notice.number > seen)
+}
+
+/// The last request to run or pause, which the session may not have applied yet.
+#[derive(Default)]
+pub(super) struct RunRequest {
+    state: Option<RunState>,
+    is_awaiting_reply: bool,
+}
+
+impl RunRequest {
+    pub(super) fn set_awaiting_reply(&mut self, is_awaiting_reply: bool) {
+        self.is_awaiting_reply = is_awaiting_reply;
+        self.state.take_if(|_| !is_awaiting_reply);
+    }
+
+    /// Returns the command for a run, pause or toggle action. `reported` is the state in the latest view.
+    pub(super) fn request(&mut self, action: Action, reported: RunState) -> SessionCommand {
+        let current = self.state.filter(|_| self.is_awaiting_reply).unwrap_or(reported);
+        let runs = action == Action::Run || action == Action::ToggleRun && current == RunState::Paused;
+        self.state = Some(if runs { RunState::Running } else { RunState::Paused });
+        if runs { SessionCommand::Run } else { SessionCommand::Pause }
+    }
+}

@@ -1,0 +1,118 @@
+//! The open overlays. Only the top one receives input.
+
+use ratatui::buffer::Buffer;
+
+use schedscope_session::analysis::AnalysisResult;
+use schedscope_session::{NoticeLevel, SessionView};
+
+use super::model::new_notice;
+use crate::action::Context;
+use crate::overlays::compare::CompareOverlay;
+use crate::overlays::fixes::FixesOverlay;
+use crate::overlays::message::Message;
+use crate::overlays::what_if::WhatIfOverlay;
+use crate::overlays::{Overlay, OverlayCx};
+
+/// The input that an overlay expects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ExpectedInput {
+    /// Yes or no.
+    Confirmation,
+    /// A line of text.
+    Text,
+    /// No input: the overlay is informational.
+    Nothing,
+}
+
+#[derive(Default)]
+pub(super) struct OverlayStack(Vec<Box<dyn Overlay>>);
+
+impl OverlayStack {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn top_mut(&mut self) -> Option<&mut (dyn Overlay + 'static)> {
+        self.0.last_mut().map(Box::as_mut)
+    }
+
+    /// Returns the key contexts of the top overlay.
+    pub(super) fn contexts(&self) -> Option<&'static [Context]> {
+        self.0.last().map(|overlay| overlay.contexts())
+    }
+
+    pub(super) fn expected_input(&self) -> Option<ExpectedInput> {
+        Some(match self.contexts()?.first() {
+            Some(Context::Confirm) => ExpectedInput::Confirmation,
+            Some(Context::TextInput) => ExpectedInput::Text,
+            _ => ExpectedInput::Nothing,
+        })
+    }
+
+    pub(super) fn push(&mut self, overlay: Box<dyn Overlay>) {
+        self.0.push(overlay);
+    }
+
+    pub(super) fn open(&mut self, overlay: impl Overlay + 'static) {
+        self.push(Box::new(overlay));
+    }
+
+    pub(super) fn open_message(&mut self, title: impl Into<String>, body: String) {
+        self.open(Message::new(title.into(), body));
+    }
+
+    pub(super) fn close(&mut self) {
+        self.0.pop();
+    }
+
+    pub(super) fn close_message(&mut self, title: &str) {
+        self.0.retain(|overlay| !overlay.is_message(title));
+    }
+
+    pub(super) fn render(&mut self, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        for overlay in &mut self.0 {
+            overlay.render(buf.area, buf, cx);
+        }
+    }
+
+    /// Opens an overlay for each result or failure that is new in a view, and closes the obsolete ones.
+    pub(super) fn on_view(&mut self, old: &SessionView, new: &SessionView) {
+        let comparison = |view: &SessionView| view.comparison.as_ref().map(|(number, _)| *number);
+        if comparison(new) > comparison(old) {
+            self.open(CompareOverlay::default());
+        }
+        let analysis = |view: &SessionView| view.known.advice.as_ref().map(|(number, _)| *number);
+        if let Some((_, result)) = new.known.advice.as_ref().filter(|_| analysis(new) > analysis(old)) {
+            self.open_analysis(result);
+        }
+        let what_if = |view: &SessionView| view.known.what_if.as_ref().map(|what_if| what_if.number);
+        if what_if(new) > what_if(old) {
+            self.open(WhatIfOverlay::default());
+        }
+        if let Some(notice) = new_notice(old, new)
+            && notice.level == NoticeLevel::Error
+            && notice.text.trim_end().contains('\n')
+        {
+            self.open_message("command failed", notice.text.clone());
+        }
+        self.0.retain(|overlay| !overlay.is_obsolete(new));
+        if let (None, Some(failure)) = (&old.failure, &new.failure) {
+            let body = format!("{failure}\n\nThe session cannot continue. The screen shows its last state.");
+            self.open_message("the session has ended", body);
+        }
+    }
+
+    fn open_analysis(&mut self, result: &AnalysisResult) {
+        match result {
+            AnalysisResult::Fix(report) if !report.fixes.is_empty() => self.open(FixesOverlay::default()),
+            AnalysisResult::Fix(report) if report.already_fits_on.is_some() => {}
+            AnalysisResult::Fix(report) => {
+                let body = format!("{}\n\n{}", report.message, report.not_found().join("\n"));
+                self.open_message(format!("no fix for {}", report.question.pod), body);
+            }
+            AnalysisResult::Capacity(report) => {
+                self.open_message(format!("capacity for {}", report.pod), report.text());
+            }
+        }
+    }
+}

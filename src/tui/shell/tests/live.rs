@@ -1,0 +1,172 @@
+//! Tests of arming, bind confirmation and the live cluster panes.
+
+use schedscope_api::{Kind, Time};
+use schedscope_cluster::connect::Target;
+use schedscope_cluster::engine::Mode;
+use schedscope_cluster::informers::InformerState;
+use schedscope_cluster::leadership::Leadership;
+use schedscope_cluster::mutation_log::OperatorView;
+use schedscope_cluster::peers::UserIdentity;
+use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
+use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
+use schedscope_scheduler::effect::EffectId;
+
+use super::*;
+
+fn live() -> LiveView {
+    let steering = OperatorView {
+        leadership: Leadership::None,
+        lease: None,
+        who: UserIdentity { name: "ann".to_owned(), is_from_server: true },
+        survey: None,
+        mutations: Vec::new(),
+        n_mutations: 0,
+        n_bound: 0,
+        audit: None,
+    };
+    let forbidden = InformerState::Forbidden { message: "no".to_owned() };
+    LiveView {
+        target: Target {
+            context: "prod".to_owned(),
+            is_from_kubeconfig: true,
+            user: "ann".to_owned(),
+            server: "https://api/".to_owned(),
+            is_insecure: true,
+        },
+        profiles: vec!["ours".into()],
+        mode: Mode::Observe,
+        is_confirming: false,
+        to_confirm: Vec::new(),
+        informers: vec![InformerRow {
+            kind: Kind::CSINode,
+            state: forbidden,
+            n_objects: 0,
+            n_unreadable: 0,
+            unreadable: Vec::new(),
+            last_report: None,
+            n_lists: 0,
+            n_changes: 0,
+        }],
+        has_started: true,
+        comparisons: Arc::new(vec![Comparison {
+            number: 1,
+            at: Time::ZERO,
+            pod: NamespacedName::new("shop", "a"),
+            ours: Some(Decision::Node("n1".into())),
+            theirs: Decision::Node("n2".into()),
+            agreement: Agreement::Different,
+            why: "n1 leads n2 by 3: ImageLocality +3".into(),
+        }]),
+        counts: vec![(Agreement::Different, 1)],
+        rate: Some(0.0),
+        open: vec![(NamespacedName::new("shop", "b"), Decision::Node("n3".into()), Duration::ZERO)],
+        n_withheld: 0,
+        operated: Vec::new(),
+        steering: Arc::new(steering),
+    }
+}
+
+fn view(live: Option<LiveView>) -> SessionView {
+    let source = Str::from("prod");
+    SessionView {
+        live: live.map(Arc::new),
+        source,
+        speed: Speed::Times(1),
+        elapsed: Duration::ZERO,
+        ..session_view()
+    }
+}
+
+fn live_command(command: LiveCommand) -> Vec<Effect> {
+    vec![Effect::Session(SessionCommand::Live(command))]
+}
+
+#[test]
+fn arming_requires_the_context_name_and_disarming_does_not() {
+    let mut console = Console::with_view(view(Some(live())));
+    assert_eq!(console.press("A").take_effects(), live_command(LiveCommand::PreflightCheck));
+    let screen = console.screen(80, 24);
+    for part in ["prod", "https://api/", "ann (reported by the API server)", "ours", "NOT verified"] {
+        assert!(screen.contains(part), "{part} is missing:\n{screen}");
+    }
+    assert_eq!(console.press("enter").take_effects(), [], "nothing was typed");
+    console.type_("production");
+    assert_eq!(console.press("enter").take_effects(), []);
+    assert!(console.screen(80, 24).contains("does not match prod"));
+    console.press("ctrl-u");
+    console.type_("prod");
+    assert_eq!(console.press("enter").take_effects(), live_command(LiveCommand::Arm));
+    let mut armed = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
+    assert_eq!(armed.press("A").take_effects(), live_command(LiveCommand::Disarm));
+}
+
+#[test]
+fn armed_is_shown_in_the_status_bar_and_every_frame_at_every_size() {
+    for (width, height, n) in [(80, 24, 2), (120, 36, 5), (200, 60, 11)] {
+        let mut console = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
+        let screen = console.screen(width, height);
+        assert_eq!(screen.matches(" ARMED ").count(), n, "{screen}");
+        assert!(screen.contains("TLS IS NOT VERIFIED"));
+    }
+}
+
+#[test]
+fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
+    let row = ConfirmRow {
+        id: EffectId(7),
+        pod: NamespacedName::new("shop", "a"),
+        node: "n1".into(),
+        age: Duration::ZERO,
+    };
+    let pending = LiveView { mode: Mode::Operate, to_confirm: vec![row], ..live() };
+    let mut console = Console::with_view(view(Some(pending)));
+    assert!(console.screen(80, 24).contains("1 bind pending, C to confirm: bind shop/a to n1?"));
+    assert!(!console.press("y").take_effects().iter().any(|effect| matches!(effect, Effect::Session(_))));
+    console.press("C");
+    assert_eq!(console.shell.focused(), PaneId::Matrix);
+    console.screen(80, 24);
+    assert_eq!(
+        console.press("y").take_effects(),
+        live_command(LiveCommand::Confirm { id: EffectId(7), is_wanted: true })
+    );
+    assert_eq!(
+        console.press("n").take_effects(),
+        live_command(LiveCommand::Confirm { id: EffectId(7), is_wanted: false })
+    );
+    console.shell.on_view(Arc::new(view(Some(live()))));
+    assert!(!console.shell.has_overlay(), "no bind is pending");
+}
+
+#[test]
+fn forbidden_kind_shows_the_rbac_rule_and_the_impact() {
+    let mut console = Console::with_view(view(Some(live())));
+    console.press("K");
+    let screen = console.screen(80, 24);
+    assert!(screen.contains("resources: [\"csinodes\"]"), "{screen}");
+    assert!(screen.contains("not enforced"), "{screen}");
+    let copied = console.press("y").take_effects();
+    assert!(
+        matches!(&copied[..], [Effect::Copy(rule)] if rule.starts_with("- apiGroups: [\"storage.k8s.io\"]"))
+    );
+}
+
+#[test]
+fn disagreement_names_the_plugin_and_prediction_shows_would_bind() {
+    let mut console = Console::with_view(view(Some(live())));
+    console.press("9");
+    let screen = console.screen(80, 24);
+    for part in ["this scheduler would bind to n1", "ImageLocality +3", "Not explained by a tie"] {
+        assert!(screen.contains(part), "{part} is missing:\n{screen}");
+    }
+    console.press("m");
+    console.press("m");
+    let screen = console.screen(80, 24);
+    assert!(screen.contains("would bind to n3") && !screen.contains("bound to"), "{screen}");
+}
+
+#[test]
+fn live_keys_show_a_notice_without_a_live_cluster() {
+    let mut console = Console::with_view(view(None));
+    assert_eq!(console.press("A").take_effects(), []);
+    assert!(console.screen(80, 24).contains("requires a live cluster"));
+}

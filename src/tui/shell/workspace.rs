@@ -1,0 +1,256 @@
+//! The panes with their arrangement, focus, selection and filters, and navigation between them.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use schedscope_api::Str;
+use schedscope_debugger::breakpoints::expr::Field;
+use schedscope_scheduler::trace::Phase;
+
+use super::buffer_text;
+use super::history::{Direction, JumpHistory, Location};
+use super::model::Model;
+use crate::action::Context;
+use crate::layout::{Arrangement, Preset, SavedLayout};
+use crate::overlays::OverlayCx;
+use crate::panes::{CellKind, Cx, Pane, PaneId, Subject};
+use crate::widgets::text::clean;
+
+pub(super) struct Workspace {
+    pub(super) arrangement: Arrangement,
+    pub(super) selected: Option<Subject>,
+    /// The panes of the last frame.
+    pub(super) visible: Vec<PaneId>,
+    pub(super) n_details_opened: u64,
+    panes: [Box<dyn Pane>; PaneId::COUNT],
+    filters: [Option<String>; PaneId::COUNT],
+    jumps: JumpHistory,
+}
+
+impl Workspace {
+    pub(super) fn new(panes: [Box<dyn Pane>; PaneId::COUNT], model: &Model) -> Self {
+        let mut workspace = Self {
+            arrangement: Arrangement::START,
+            selected: None,
+            visible: Vec::new(),
+            n_details_opened: 0,
+            panes,
+            filters: Default::default(),
+            jumps: JumpHistory::default(),
+        };
+        workspace.follow_selection(model);
+        workspace
+    }
+
+    pub(super) const fn focused(&self) -> PaneId {
+        self.arrangement.focus
+    }
+
+    /// Returns the key contexts of the focused pane, followed by the global ones.
+    pub(super) fn contexts(&self) -> Vec<Context> {
+        [self.panes[self.focused().index()].contexts(), &[Context::Stepper, Context::Global]].concat()
+    }
+
+    pub(super) fn with_pane<T>(
+        &mut self,
+        id: PaneId,
+        model: &Model,
+        f: impl FnOnce(&mut dyn Pane, &Cx<'_>) -> T,
+    ) -> T {
+        let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
+        f(self.panes[id.index()].as_mut(), &cx)
+    }
+
+    pub(super) fn with_overlay_cx<T>(&self, model: &Model, f: impl FnOnce(&OverlayCx<'_>) -> T) -> T {
+        f(&OverlayCx {
+            view: &model.view,
+            theme: &model.appearance.theme,
+            themes: &model.appearance.themes,
+            glyphs: &model.appearance.glyphs,
+            keymap: &model.appearance.keymap,
+            selected: self.selected.as_ref(),
+            pane: self.focused(),
+            pane_contexts: &self.contexts(),
+            history: model.history.lines(),
+            marks: model.bookmarks.subjects(),
+            jobs: model.jobs(),
+        })
+    }
+
+    /// Lets the panes that are not visible drop their prepared data.
+    pub(super) fn release_hidden_panes(&mut self) {
+        for pane in self.panes.iter_mut().filter(|pane| !self.visible.contains(&pane.id())) {
+            pane.on_hide();
+        }
+    }
+
+    fn selection_of_focused_pane(&self, model: &Model) -> Option<Subject> {
+        self.panes[self.focused().index()].selected(&model.pane_cx(
+            self.selected.as_ref(),
+            &self.visible,
+            true,
+        ))
+    }
+
+    /// Adopts the focused pane's selection as the console's selection.
+    pub(super) fn follow_selection(&mut self, model: &Model) {
+        if let Some(subject) = self.selection_of_focused_pane(model) {
+            self.selected = Some(subject);
+        }
+    }
+
+    /// Returns whether the selection is stale because the focused pane's filter hides it.
+    pub(super) fn is_selection_filtered_out(&self, model: &Model) -> bool {
+        self.focused() != PaneId::Details
+            && self.filter(self.focused()).is_some()
+            && self.selection_of_focused_pane(model).is_none()
+    }
+
+    pub(super) fn filter(&self, id: PaneId) -> Option<&str> {
+        self.filters[id.index()].as_deref()
+    }
+
+    /// Sets or clears the focused pane's filter.
+    pub(super) fn set_filter(&mut self, filter: Option<String>, model: &Model) {
+        let index = self.focused().index();
+        self.panes[index].set_filter(filter.as_deref());
+        self.filters[index] = filter;
+        self.follow_selection(model);
+    }
+
+    fn focus(&mut self, id: PaneId, model: &Model) {
+        if id != self.focused() {
+            self.arrangement.focus_on(id);
+            self.follow_selection(model);
+        }
+    }
+
+    pub(super) fn focus_keeping_selection(&mut self, id: PaneId, model: &Model) {
+        let selected = self.selected.clone();
+        self.focus(id, model);
+        self.selected = selected.or(self.selected.take());
+    }
+
+    fn location(&self) -> Location {
+        Location { pane: self.focused(), selected: self.selected.clone() }
+    }
+
+    /// Focuses a pane and records the jump.
+    pub(super) fn go_to_pane(&mut self, id: PaneId, model: &Model) {
+        if id != self.focused() {
+            self.jumps.record(self.location());
+            self.focus(id, model);
+        }
+    }
+
+    pub(super) fn cycle_focus(&mut self, direction: Direction, model: &Model) {
+        let panes = model.available_panes();
+        let offset = match direction {
+            Direction::Forward => 1,
+            Direction::Back => panes.len() - 1,
+        };
+        self.go_to_pane(panes[(self.focused().index() + offset) % panes.len()], model);
+    }
+
+    /// Moves through the jump history. Returns the restored entry, or `None` if there is none.
+    pub(super) fn jump(&mut self, direction: Direction, model: &Model) -> Option<Location> {
+        let target = self.jumps.jump(direction, self.location(), model.available_panes())?;
+        self.focus(target.pane, model);
+        if let Some(subject) = &target.selected {
+            self.reveal(target.pane, subject, model);
+            self.selected = Some(subject.clone());
+        }
+        self.follow_selection(model);
+        Some(target)
+    }
+
+    fn reveal(&mut self, id: PaneId, subject: &Subject, model: &Model) -> bool {
+        self.with_pane(id, model, |pane, cx| pane.reveal(subject, cx))
+    }
+
+    /// Selects a subject in the panes that have a row for it.
+    pub(super) fn reveal_in_lists(&mut self, subject: &Subject, model: &Model) {
+        for id in [PaneId::Queues, PaneId::Waiting, PaneId::Nodes, PaneId::Matrix, PaneId::Cycle] {
+            self.reveal(id, subject, model);
+        }
+    }
+
+    pub(super) fn open_details(&mut self, subject: Subject, model: &Model) {
+        self.n_details_opened += 1;
+        self.reveal(PaneId::Details, &subject, model);
+        if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
+            self.jumps.record(self.location());
+            self.focus(PaneId::Details, model);
+            // The previous page's filter would hide the new page.
+            self.set_filter(None, model);
+            self.selected = Some(subject);
+        }
+    }
+
+    /// Selects the cell, or else the plugin, at which a breakpoint stopped.
+    pub(super) fn show_breakpoint_hit(&mut self, model: &Model) {
+        let (Some(hit), Some(trace)) = (&model.view.debug.hit, &model.view.scheduler.cycle) else { return };
+        let Some(plugin) = hit.value(Field::Plugin).map(Str::from) else { return };
+        let (id, subject) = match (hit.value(Field::Node).map(Str::from), trace.phase) {
+            (Some(node), Phase::Filter) => {
+                (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Filter })
+            }
+            (Some(node), Phase::Score) => {
+                (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Score })
+            }
+            _ if trace.outcome.is_final() => return,
+            (_, phase) => (PaneId::Cycle, Subject::Plugin { plugin, phase }),
+        };
+        let mut is_revealed = self.reveal(id, &subject, model);
+        // An earlier filter must not hide the reason for the stop.
+        if !is_revealed && self.filters[id.index()].take().is_some() {
+            self.panes[id.index()].set_filter(None);
+            is_revealed = self.reveal(id, &subject, model);
+        }
+        if is_revealed {
+            self.go_to_pane(id, model);
+            self.follow_selection(model);
+        }
+    }
+
+    pub(super) fn toggle_split(&mut self) {
+        let arrangement = &mut self.arrangement;
+        let other = if arrangement.focus == PaneId::Details { PaneId::Queues } else { PaneId::Details };
+        arrangement.halves = arrangement.halves.is_none().then_some([arrangement.focus, other]);
+        arrangement.is_zoomed = false;
+    }
+
+    pub(super) fn apply_layout(&mut self, layout: SavedLayout, model: &Model) {
+        // The other layouts have no slot for the queues, which would displace another pane.
+        if layout.preset != Preset::Operate && self.focused() == PaneId::Queues {
+            self.go_to_pane(PaneId::Cycle, model);
+            self.arrangement.teach_pane = PaneId::Matrix;
+            self.arrangement.extra = PaneId::Log;
+        }
+        self.arrangement.halves = None;
+        self.arrangement.preset = layout.preset;
+        self.arrangement.splits = layout.splits;
+    }
+
+    /// Renders a pane's title and contents as lines of text, with a temporary filter. Also returns whether the
+    /// contents were truncated.
+    pub(super) fn pane_text(
+        &mut self,
+        id: PaneId,
+        filter: Option<&str>,
+        area: Rect,
+        model: &Model,
+    ) -> (Vec<String>, bool) {
+        let mut buf = Buffer::empty(area);
+        let cx = Cx { jobs: None, ..model.pane_cx(self.selected.as_ref(), &self.visible, true) };
+        let pane = &mut self.panes[id.index()];
+        pane.set_filter(filter);
+        pane.render(area, &mut buf, &cx);
+        // Get the title after rendering, so that its counts match.
+        let mut lines = vec![pane.title(&cx).to_string().trim().to_owned()];
+        pane.set_filter(self.filters[id.index()].as_deref());
+        let body = pane.accessible_text().unwrap_or_else(|| buffer_text::lines(&buf));
+        lines.extend(body.iter().take(usize::from(area.height)).map(|line| clean(line).into_owned()));
+        (lines, body.len() >= usize::from(area.height))
+    }
+}
