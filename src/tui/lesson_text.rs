@@ -175,7 +175,7 @@ pub fn put_lines(
         }
         let mut x = area.x;
         for (role, part) in &line.parts {
-            let room = area.n_correct().saturating_sub(x);
+            let room = area.right().saturating_sub(x);
             let style = if line.is_chosen { theme.style(Role::Selection) } else { theme.style(*role) };
             x = text::put(buf, x, y, room, part, style, glyphs);
         }
