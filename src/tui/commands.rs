@@ -5,8 +5,7 @@
 
 use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::edit::Edit;
-use schedscope_session::SessionCommand;
-use schedscope_session::live::LiveCommand;
+use schedscope_session::{LiveCommand, NavigateCommand, RecordCommand, RunCommand};
 
 use crate::action::Action;
 use crate::panes::Subject;
@@ -102,12 +101,12 @@ macro_rules! commands {
 
 /// Every command, in the order of the palette.
 pub const COMMANDS: &[CommandInfo] = commands! {
-    "step" "" [] "Run the next phase of the scheduling cycle" => |_| session(SessionCommand::StepPhase);
+    "step" "" [] "Run the next phase of the scheduling cycle" => |_| session(RunCommand::StepPhase);
     "cycle" "" [] "Finish the current scheduling cycle, or run the next one"
-        => |_| session(SessionCommand::StepCycle);
+        => |_| session(RunCommand::StepCycle);
     "back" "[phase|cycle|start|DURATION]" [Back] "Step back, or rewind to a time since the start"
         => history::back;
-    "end" "" [] "Go to the end of the history" => |_| session(SessionCommand::ToEnd);
+    "end" "" [] "Go to the end of the history" => |_| session(NavigateCommand::ToEnd);
     "changed" "[pod NS/NAME | node NAME]" [Kind] "Go back to the last change of a pod or a node"
         => history::changed;
     "branch" "[N]" [Branch] "Go to the end of branch N (0 is the first); without N, create a branch"
@@ -118,12 +117,13 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "previous" "marker|failure|preemption|pod [NS/NAME]" [Occurrence] "Go to the previous occurrence"
         => |call| history::seek(call, SeekTo::Previous);
     "search" "[TEXT]" [] "Search the history for this text" => history::search;
-    "leave" "" [] "Fork the recording into a sandbox at this position" => |_| session(SessionCommand::Leave);
-    "mark" "NAME" [] "Add a marker at this position" => |call| session(SessionCommand::Mark(call.text()?));
-    "note" "TEXT" [] "Add a note at this position" => |call| session(SessionCommand::Note(call.text()?));
+    "leave" "" [] "Fork the recording into a sandbox at this position"
+        => |_| session(NavigateCommand::ForkReplay);
+    "mark" "NAME" [] "Add a marker at this position" => |call| session(RecordCommand::Mark(call.text()?));
+    "note" "TEXT" [] "Add a note at this position" => |call| session(RecordCommand::Note(call.text()?));
     "record" "[FILE|stop]" [] "Record the session from its start" => history::record;
-    "take" "" [] "Take control of a shared session" => |_| session(SessionCommand::Live(LiveCommand::TakeControl));
-    "release" "" [] "Release control of a shared session" => |_| session(SessionCommand::Live(LiveCommand::ReleaseControl));
+    "take" "" [] "Take control of a shared session" => |_| session(LiveCommand::TakeControl);
+    "release" "" [] "Release control of a shared session" => |_| session(LiveCommand::ReleaseControl);
     "save-last" "[FILE]" [] "Save the session as a recording" => history::save_last;
     "break" "[once | after N] [CONDITION]" []
         "Break when a condition is true, such as node == a-1 && code == Unschedulable" => breakpoints::set;
@@ -140,9 +140,9 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "weight" "PLUGIN N" [Plugin Weight] "Change the weight of a Score plugin" => edit::weight;
     "config" "FILE" [File] "Restart the scheduler with another configuration"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
-    "outcome" "" [] "Run until a pod is bound or rejected" => |_| session(SessionCommand::RunToOutcome);
-    "run" "" [] "Run continuously" => |_| session(SessionCommand::Run);
-    "pause" "" [] "Pause the scheduler" => |_| session(SessionCommand::Pause);
+    "outcome" "" [] "Run until a pod is bound or rejected" => |_| session(RunCommand::ToOutcome);
+    "run" "" [] "Run continuously" => |_| session(RunCommand::Continue);
+    "pause" "" [] "Pause the scheduler" => |_| session(RunCommand::Pause);
     "speed" "N|max" [Speed] "Run at N times wall-clock speed" => history::speed;
     "advance" "[DURATION]" [Duration] "Advance simulated time, or go to the next timeout" => history::advance;
     "add-pod" "[FILE | NAME cpu=.. memory=.. priority=.. count=..]" [] "Add a pod" => edit::add_pod;
@@ -152,9 +152,9 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "delete" "[pod NS/NAME | node NAME | KIND NS/NAME]" [Kind]
         "Delete a pod, a node or another object, after confirmation" => edit::delete;
     "cordon" "[NODE]" [Node] "Mark a node as unschedulable"
-        => |call| session(SessionCommand::Edit(Edit::Cordon(call.node(call.args)?)));
+        => |call| session(Edit::Cordon(call.node(call.args)?));
     "uncordon" "[NODE]" [Node] "Mark a node as schedulable"
-        => |call| session(SessionCommand::Edit(Edit::Uncordon(call.node(call.args)?)));
+        => |call| session(Edit::Uncordon(call.node(call.args)?));
     "taint" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => edit::taint;
     "label" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => edit::label;
     "controllers" "[on|off | NAME on|off]" [] "Show, enable or disable the simulated controllers"
@@ -165,13 +165,13 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => controllers::drain;
     "node-down" "[NODE]" [Node] "Make a node unreachable" => controllers::node_down;
     "node-up" "[NODE]" [Node] "Recover an unreachable node" => controllers::node_up;
-    "fix" "[POD [NODE]]" [Pod Node] "Find fixes for a pod, optionally for one node, each verified by simulation"
-        => analysis::fix;
+    "fix" "[POD [NODE]]" [Pod Node]
+        "Find fixes for a pod, optionally for one node, each verified by simulation" => analysis::fix;
     "try-fix" "N" [] "Apply a fix from the last search, on a new branch if needed" => analysis::try_fix;
-    "capacity" "[POD] [preempt]" [Pod] "Count how many more replicas of a pod fit, and show the limiting factor"
-        => analysis::capacity;
-    "why" "[POD [NODE]]" [Pod Node] "Evaluate every plugin for a pod on all nodes or one: rejections and scores"
-        => analysis::why;
+    "capacity" "[POD] [preempt]" [Pod]
+        "Count how many more replicas of a pod fit, and show the limiting factor" => analysis::capacity;
+    "why" "[POD [NODE]]" [Pod Node]
+        "Evaluate every plugin for a pod on all nodes or one: rejections and scores" => analysis::why;
     "plugin" "NAME" [Plugin] "Show the pods a plugin rejects, and the events that requeue them"
         => analysis::plugin;
     "open" "KIND [NS/]NAME" [Kind]

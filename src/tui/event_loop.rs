@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use crossterm::event::Event;
 
-use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
+use schedscope_session::{Command, NoticeLevel, SessionHandle};
 
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
@@ -134,7 +134,7 @@ impl Console {
             if let Some(reason) = self.exit_reason {
                 self.save_history();
                 // Sending fails only if the session has already ended, which is the goal here.
-                self.session.send(SessionCommand::Quit);
+                self.session.send(Command::Quit);
                 return Ok(reason);
             }
         }
@@ -142,7 +142,7 @@ impl Console {
 
     fn sync_pending_state(&mut self) {
         let is_awaiting_reply =
-            self.is_session_alive && self.shell.view().known.n_processed < self.session.n_sent();
+            self.is_session_alive && self.shell.view().n_processed < self.session.n_sent();
         self.shell.set_awaiting_reply(is_awaiting_reply);
         self.shell.set_redraw_pending(is_awaiting_reply || self.workers.has_late_job());
     }
@@ -199,7 +199,7 @@ impl Console {
                     self.limiter.record_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
                 }
-                self.shell.set_job_progress(self.session.work());
+                self.shell.set_job_progress(self.session.job());
                 self.is_dirty = true;
             }
             WakeReason::View(false) => {
@@ -262,7 +262,7 @@ impl Console {
         match effect {
             Effect::Session(command) => self.send(command),
             Effect::LoadFile(kind, path) => match files::read_edit(kind, path) {
-                Ok(edit) => self.send(SessionCommand::Edit(edit)),
+                Ok(edit) => self.send(edit.into()),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
             Effect::Copy(text) => self.terminal.copy(&text)?,
@@ -275,7 +275,7 @@ impl Console {
         Ok(())
     }
 
-    fn send(&mut self, command: SessionCommand) {
+    fn send(&mut self, command: Command) {
         if !self.session.send(command) {
             self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
         }

@@ -10,10 +10,9 @@ use std::time::Duration;
 use ratatui::layout::Rect;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin, Take};
 
-use schedscope_analysis::explain::cycle_status_line;
-use schedscope_analysis::whatif::job::Answer;
+use schedscope_analysis::explain::{Decision, cycle_status_line};
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{RunState, SessionCommand, SessionHandle, SessionView};
+use schedscope_session::{Command, RunState, SessionHandle, SessionView, WhatIfStatus};
 
 use crate::action::{Action, Context};
 use crate::commands::{COMMANDS, is_command};
@@ -109,7 +108,7 @@ impl Plain {
             };
             if let Some(reason) = reason {
                 // A failed send means that the session has already ended, which is the goal.
-                self.session.send(SessionCommand::Quit);
+                self.session.send(Command::Quit);
                 return Ok(reason);
             }
         }
@@ -186,7 +185,7 @@ impl Plain {
         match effect {
             Effect::Session(command) => return self.send(command).await,
             Effect::LoadFile(kind, path) => match files::read_edit(kind, path) {
-                Ok(edit) => return self.send(SessionCommand::Edit(edit)).await,
+                Ok(edit) => return self.send(edit.into()).await,
                 Err(error) => print(&error.to_string())?,
             },
             Effect::Copy(text) => print(&text)?,
@@ -198,7 +197,7 @@ impl Plain {
     }
 
     /// Sends a command to the session and waits until it is complete.
-    async fn send(&mut self, command: SessionCommand) -> Result<Option<ExitReason>, TuiError> {
+    async fn send(&mut self, command: Command) -> Result<Option<ExitReason>, TuiError> {
         let number = self.session.n_sent() + 1;
         if !self.session.send(command) {
             print("The session has ended.")?;
@@ -206,19 +205,20 @@ impl Plain {
         }
         // A command is complete only after its run-to-outcome has paused and its what-if has finished.
         let is_complete = |view: &SessionView| {
-            let is_simulating = matches!(&view.known.what_if, Some(what_if) if matches!(what_if.answer, Answer::InProgress(_)));
-            view.known.n_processed >= number && view.run_state != RunState::RunningToOutcome && !is_simulating
+            let is_simulating =
+                matches!(&view.what_if, Some(what_if) if matches!(what_if.status, WhatIfStatus::Running(_)));
+            view.n_processed >= number && view.run_state != RunState::RunningToOutcome && !is_simulating
         };
         let mut last_printed = None;
         let deadline = tokio::time::Instant::now() + REPLY_TIMEOUT;
         while self.is_alive && !is_complete(&self.session.view()) {
-            let job = self.session.work();
+            let job = self.session.job();
             tokio::select! {
                 biased;
                 signal = self.signals.next() => if let Signal::Terminate(number) = signal {
                     // During a long job, an interrupt cancels only that job.
                     match job {
-                        Some(job) => _ = self.session.send(SessionCommand::CancelJob(job.number)),
+                        Some(job) => _ = self.session.send(Command::CancelJob(job.number)),
                         None => return Ok(Some(ExitReason::Signal(number))),
                     }
                 },
@@ -228,7 +228,7 @@ impl Plain {
                     break;
                 }
             }
-            if let Some(line) = self.session.work().and_then(|job| progress(&job, &mut last_printed)) {
+            if let Some(line) = self.session.job().and_then(|job| progress(&job, &mut last_printed)) {
                 print(&line)?;
             }
         }
@@ -350,7 +350,7 @@ fn progress(job: &JobProgress, last_printed: &mut Option<(u64, u8)>) -> Option<S
     }
     *last_printed = current;
     let percent = job.percent().map(|percent| format!(": {percent} %")).unwrap_or_default();
-    Some(format!("{}{percent}; ctrl-c stops it.", job.what))
+    Some(format!("{}{percent}; ctrl-c stops it.", job.label))
 }
 
 /// Returns a one-line summary of the session's state.
@@ -401,8 +401,12 @@ impl Printed {
         {
             lines.push(format!("Attempt {}, {}: {}.", past.number, past.pod, outcome_text(&past.outcome)));
         }
-        let current =
-            format!("Attempt {}, {}: {}.", cycle.number, cycle.pod_info.pod.key(), cycle_status_line(cycle));
+        let current = format!(
+            "Attempt {}, {}: {}.",
+            cycle.number,
+            cycle.pod_info.pod.key(),
+            cycle_status_line(cycle, Decision::Applied)
+        );
         if self.cycle.as_ref().is_none_or(|(_, line)| *line != current) {
             lines.push(current.clone());
         }
@@ -411,7 +415,7 @@ impl Printed {
             .debug
             .watches
             .iter()
-            .map(|watch| format!("Watch {}, {}: {}.", watch.number, watch.what, watch.value));
+            .map(|watch| format!("Watch {}, {}: {}.", watch.number, watch.expression, watch.value));
         let last_printed = std::mem::replace(&mut self.watches, watches.collect());
         lines.extend(self.watches.iter().filter(|line| !last_printed.contains(line)).cloned());
         lines

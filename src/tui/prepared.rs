@@ -103,9 +103,9 @@ impl ViewStamp {
     pub fn of(view: &SessionView) -> Self {
         Self {
             scheduler: Arc::downgrade(&view.scheduler),
-            inspected: view.known.inspected.as_ref().map(Arc::downgrade).unwrap_or_default(),
+            inspected: view.inspected.as_ref().map(Arc::downgrade).unwrap_or_default(),
             live: view.live.as_ref().map(Arc::downgrade).unwrap_or_default(),
-            n_processed: view.known.n_processed,
+            n_processed: view.n_processed,
             elapsed: view.elapsed,
         }
     }

@@ -16,11 +16,12 @@ use ratatui::layout::{Position, Rect};
 
 use schedscope_analysis::explain::glossary;
 use schedscope_debugger::inspect::Inspect;
-use schedscope_debugger::search::{SeekTo, Wanted};
+use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::live::LiveCommand;
-use schedscope_session::{NoticeLevel, RunState, SessionCommand, SessionView};
+use schedscope_session::{
+    AnalysisCommand, Command, LiveCommand, NavigateCommand, NoticeLevel, RunCommand, RunState, SessionView,
+};
 
 use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
@@ -84,7 +85,7 @@ const SETTINGS_ERRORS_TITLE: &str = "settings";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Send a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Read the file at this path and apply it to the session.
     LoadFile(FileKind, String),
     /// Copy text to the clipboard.
@@ -316,7 +317,7 @@ impl Shell {
             self.overlays.open(Confirm::new(
                 "Apply the pasted manifest?".to_owned(),
                 format!("It has {n_lines} lines. Its objects will be created in the sandbox, or updated if they exist."),
-                SessionCommand::Edit(edit),
+                Command::Edit(edit),
             ));
         }
         mem::take(&mut self.effects)
@@ -380,12 +381,13 @@ impl Shell {
         }
     }
 
-    fn send(&mut self, command: SessionCommand) {
-        self.effects.push(Effect::Session(command));
+    fn send(&mut self, command: impl Into<Command>) {
+        self.effects.push(Effect::Session(command.into()));
     }
 
     fn inspect(&mut self, query: Option<Inspect>) {
-        self.effects.extend(query.map(|query| Effect::Session(SessionCommand::Inspect(query))));
+        self.effects
+            .extend(query.map(|query| Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query)))));
     }
 
     fn copy(&mut self, text: String, notice: String) {
@@ -412,7 +414,7 @@ impl Shell {
     fn dispatch(&mut self, action: Action) {
         if let Some(number) = self.job_canceled_by(action) {
             self.canceled_job = number;
-            return self.send(SessionCommand::CancelJob(number));
+            return self.send(Command::CancelJob(number));
         }
         self.lay_out_for(action);
         if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
@@ -543,7 +545,7 @@ impl Shell {
             }
             ParsedCommand::Arm { is_forced } => {
                 self.overlays.open(Arm::new(is_forced));
-                self.send(SessionCommand::Live(LiveCommand::PreflightCheck));
+                self.send(LiveCommand::PreflightCheck);
             }
             ParsedCommand::LoadFile(kind, path) => self.effects.push(Effect::LoadFile(kind, path)),
             ParsedCommand::Open(subject) => self.open_details(subject),
@@ -594,9 +596,7 @@ impl Shell {
             Action::BackToChange => self.execute("changed"),
             Action::BreakHere => self.execute("break"),
             Action::FindFix => self.execute("fix"),
-            Action::ToggleRecording if self.model.view.known.recorder.is_some() => {
-                self.execute("record stop")
-            }
+            Action::ToggleRecording if self.model.view.recorder.is_some() => self.execute("record stop"),
             Action::ToggleRecording => self.execute("record"),
             Action::Arm if live::may_write(&self.model.view) => self.execute("disarm"),
             Action::Arm => self.execute("arm"),
@@ -660,7 +660,7 @@ impl Shell {
             self.workspace.arrangement.is_zoomed = false;
         } else if self.model.view.run_state == RunState::RunningToOutcome {
             // A run to the next outcome can take long, so Esc pauses it.
-            self.send(SessionCommand::Pause);
+            self.send(RunCommand::Pause);
         } else if self.focused() == PaneId::Details {
             self.jump(Direction::Back);
         } else {
@@ -710,9 +710,9 @@ impl Shell {
         self.notify(NoticeLevel::Info, format!("Nothing is marked: {key} marks the selected item."));
     }
 
-    fn seek_selected_pod(&mut self, seek: fn(Wanted) -> SeekTo) {
+    fn seek_selected_pod(&mut self, seek: fn(SearchQuery) -> SeekTo) {
         match self.selected().and_then(Subject::pod).cloned() {
-            Some(pod) => self.send(SessionCommand::Seek(seek(Wanted::CycleOf(pod)))),
+            Some(pod) => self.send(NavigateCommand::Seek(seek(SearchQuery::CycleOf(pod)))),
             None => self.notify(NoticeLevel::Warning, "No pod is selected."),
         }
     }
@@ -724,7 +724,7 @@ impl Shell {
         };
         let node = self.model.view.scheduler.nodes.iter().find(|node| *node.name() == name);
         let is_cordoned = node.and_then(|node| node.node()).is_some_and(|node| node.spec.unschedulable);
-        self.send(SessionCommand::Edit(if is_cordoned { Edit::Uncordon(name) } else { Edit::Cordon(name) }));
+        self.send(if is_cordoned { Edit::Uncordon(name) } else { Edit::Cordon(name) });
     }
 
     fn review_binds(&mut self) {
@@ -762,7 +762,7 @@ impl Shell {
         if let Some((title, body)) = words::meaning(view, term) {
             return self.overlays.open_message(title, body);
         }
-        let hint = nearest(term, glossary::entries_of(view).map(|entry| entry.word));
+        let hint = nearest(term, glossary::entries_of(view).map(|entry| entry.term));
         self.notify(NoticeLevel::Warning, format!("{term:?} is not in the glossary{hint}"));
     }
 
@@ -842,7 +842,7 @@ impl Shell {
                     self.notify(NoticeLevel::Warning, notice);
                 }
                 if let Some(stage) = step.stage {
-                    self.send(SessionCommand::Stage(stage));
+                    self.send(Command::LoadPreset(stage));
                 }
             }
         }

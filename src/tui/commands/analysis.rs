@@ -7,8 +7,7 @@ use schedscope_analysis::fix::FixQuery;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
-use schedscope_session::SessionCommand;
-use schedscope_session::analysis::AnalysisRequest;
+use schedscope_session::AnalysisCommand;
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, object_key, parse_kind, session};
@@ -34,13 +33,13 @@ fn pod_and_node(call: &Invocation<'_>) -> ParseResult<(NamespacedName, Option<St
 }
 
 pub(super) fn fix(call: &Invocation<'_>) -> ParseResult {
-    let (pod, onto) = pod_and_node(call)?;
-    session(SessionCommand::Analyze(AnalysisRequest::Fix(FixQuery { onto, ..FixQuery::any(pod) })))
+    let (pod, target_node) = pod_and_node(call)?;
+    session(AnalysisCommand::Fix(FixQuery { target_node, ..FixQuery::any(pod) }))
 }
 
 pub(super) fn try_fix(call: &Invocation<'_>) -> ParseResult {
     let index = call.single()?.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
-    session(SessionCommand::TryFix(index.ok_or(CommandLineError::InvalidFixNumber)?))
+    session(AnalysisCommand::TryFix(index.ok_or(CommandLineError::InvalidFixNumber)?))
 }
 
 pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
@@ -50,12 +49,12 @@ pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
         [pod] => call.pod(pod),
         _ => return Err(call.usage()),
     };
-    session(SessionCommand::Analyze(AnalysisRequest::Capacity { pod, may_preempt: before_flag.is_some() }))
+    session(AnalysisCommand::Capacity { pod, may_preempt: before_flag.is_some() })
 }
 
 /// The node of a change defaults to the selection.
 pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::WhatIf(match (call.args, call.selected.and_then(Subject::node)) {
+    session(AnalysisCommand::WhatIf(match (call.args, call.selected.and_then(Subject::node)) {
         ([verb @ ("drain" | "remove" | "cordon" | "down")], Some(node)) => format!("{verb} {node}"),
         _ => call.optional_text().ok_or(CommandLineError::MissingChange)?,
     }))
@@ -87,8 +86,8 @@ pub(super) fn plugin_names(view: &View) -> Vec<String> {
     let scores = score.flat_map(|score| &score.scores.plugins).map(|scores| scores.plugin.to_owned());
     // Score-only plugins register no events, but must be listed even before the first cycle.
     let score_only = entries_of(view)
-        .filter(|entry| first_phase(view, entry.word) == Phase::Score)
-        .map(|entry| entry.word.to_owned());
+        .filter(|entry| first_phase(view, entry.term) == Phase::Score)
+        .map(|entry| entry.term.to_owned());
     let names: BTreeSet<String> = with_events.chain(score_only).chain(filters).chain(scores).collect();
     names.into_iter().collect()
 }

@@ -1,7 +1,6 @@
 //! Commands for breakpoints and watches.
 
-use schedscope_debugger::breakpoints::{Condition, DebugCommand, Watched};
-use schedscope_session::SessionCommand;
+use schedscope_debugger::breakpoints::{Condition, DebugCommand, WatchExpression};
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, number, session};
@@ -21,11 +20,7 @@ pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
         [] => call.selected.and_then(condition_for).ok_or(call.usage_with(BREAK_SYNOPSIS))?,
         words => words.join(" "),
     };
-    session(SessionCommand::Debug(DebugCommand::Break {
-        condition: Condition::parse(&text)?,
-        is_once,
-        n_ignored,
-    }))
+    session(DebugCommand::Break { condition: Condition::parse(&text)?, is_once, n_ignored })
 }
 
 /// Returns a condition that matches a subject.
@@ -45,27 +40,24 @@ fn condition_for(subject: &Subject) -> Option<String> {
 
 pub(super) fn watch(call: &Invocation<'_>) -> ParseResult {
     let text = call.optional_text().ok_or(CommandLineError::MissingWatch)?;
-    session(SessionCommand::Debug(DebugCommand::Watch(Watched::parse(&text)?)))
+    session(DebugCommand::Watch(WatchExpression::parse(&text)?))
 }
 
 pub(super) fn delete(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::Debug(match call.single()? {
+    session(match call.single()? {
         "all" => DebugCommand::DeleteAll,
         argument => DebugCommand::Delete(number(argument, BREAKPOINT_NUMBER)?),
-    }))
+    })
 }
 
 pub(super) fn enable(call: &Invocation<'_>, is_enabled: bool) -> ParseResult {
-    session(SessionCommand::Debug(DebugCommand::Enable(
-        number(call.single()?, BREAKPOINT_NUMBER)?,
-        is_enabled,
-    )))
+    session(DebugCommand::Enable(number(call.single()?, BREAKPOINT_NUMBER)?, is_enabled))
 }
 
 pub(super) fn run_to(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::Debug(DebugCommand::RunTo(Condition::parse(&call.args.join(" "))?)))
+    session(DebugCommand::RunTo(Condition::parse(&call.args.join(" "))?))
 }
 
 pub(super) fn run_back_to(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::Debug(DebugCommand::RunBackTo(Condition::parse(&call.args.join(" "))?)))
+    session(DebugCommand::RunBackTo(Condition::parse(&call.args.join(" "))?))
 }

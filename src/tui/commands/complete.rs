@@ -161,7 +161,7 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
             ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
         }
         Arg::Duration => owned(&["1s", "10s", "1m", "5m", "1h"]),
-        Arg::Branch => (0..cx.view.moment.n_branches).map(|branch| branch.to_string()).collect(),
+        Arg::Branch => (0..cx.view.position.n_branches).map(|branch| branch.to_string()).collect(),
         Arg::Label => owned(&["key=value", "key-"]),
         Arg::PodSetting => {
             owned(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
@@ -169,7 +169,7 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
         Arg::NodeSetting => owned(&["cpu=", "memory=", "zone=", "pods="]),
         Arg::Occurrence => owned(&["marker", "failure", "preemption", "pod"]),
         Arg::Layout => owned(&["operate", "teach", "debug", "own", "save"]),
-        Arg::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.word.to_owned()).collect(),
+        Arg::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.term.to_owned()).collect(),
         Arg::Back => owned(&["phase", "cycle", "start"]),
         Arg::Theme => cx.themes.names().map(str::to_owned).collect(),
         Arg::Speed => owned(&["1", "2", "10", "60", "600", "max"]),
@@ -184,7 +184,6 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
         Arg::Weight => owned(&["1", "2", "5", "10"]),
         Arg::Marker => cx
             .view
-            .known
             .timeline
             .marks
             .iter()
@@ -239,7 +238,7 @@ fn condition_words(previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<St
             "code" => glossary::ENTRIES
                 .iter()
                 .filter(|entry| entry.kind == TermKind::Code)
-                .map(|entry| entry.word)
+                .map(|entry| entry.term)
                 .collect(),
             _ => Vec::new(),
         },

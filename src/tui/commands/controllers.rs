@@ -3,29 +3,29 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_sandbox::controllers::manager::{ControllerCommand, ControllerKind, ControllersView};
-use schedscope_sandbox::edit::Edit;
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView};
+use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
+use schedscope_session::{Command, SessionView};
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, invalid, session, unique_or_default};
 use super::parsed::ParsedCommand;
 
 fn require_controllers<'a>(call: &Invocation<'a>) -> ParseResult<&'a ControllersView> {
-    call.view.known.world.as_deref().ok_or(CommandLineError::NoControllers)
+    call.view.controllers.as_deref().ok_or(CommandLineError::NoControllers)
 }
 
 /// Returns the command for an edit, or an error if no controllers are running.
 fn with_controllers(call: &Invocation<'_>, edit: Edit) -> ParseResult {
     require_controllers(call)?;
-    session(SessionCommand::Edit(edit))
+    session(edit)
 }
 
 pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
     match call.args {
         [] => require_controllers(call).map(|_| ParsedCommand::Workloads),
-        ["on"] => session(SessionCommand::Edit(Edit::World(ControllerCommand::Start("all".to_owned())))),
-        ["off"] => with_controllers(call, Edit::World(ControllerCommand::Start("none".to_owned()))),
+        ["on"] => session(Edit::SetControllers("all".to_owned())),
+        ["off"] => with_controllers(call, Edit::SetControllers("none".to_owned())),
         [name, state] => {
             let controller =
                 ControllerKind::from_name(name).ok_or_else(|| CommandLineError::InvalidChoice {
@@ -33,14 +33,8 @@ pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
                     valid: ControllerKind::ALL.iter().map(|kind| kind.as_str().to_owned()).collect(),
                 })?;
             match *state {
-                "on" => session(SessionCommand::Edit(Edit::World(ControllerCommand::Switch {
-                    part: controller,
-                    is_on: true,
-                }))),
-                "off" => with_controllers(
-                    call,
-                    Edit::World(ControllerCommand::Switch { part: controller, is_on: false }),
-                ),
+                "on" => session(Edit::SwitchController { controller, is_enabled: true }),
+                "off" => with_controllers(call, Edit::SwitchController { controller, is_enabled: false }),
                 _ => Err(call.usage()),
             }
         }
@@ -50,42 +44,42 @@ pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn scale(call: &Invocation<'_>) -> ParseResult {
     let [reference @ .., count] = call.args else { return Err(call.usage()) };
-    let replicas = count.parse::<i32>().ok().filter(|replicas| *replicas >= 0);
+    let replicas = count.parse::<i32>().ok().and_then(|replicas| usize::try_from(replicas).ok());
     let replicas =
         replicas.ok_or_else(|| invalid(count, "a replica count: expected a non-negative integer"))?;
     let (kind, key) = workload(call, reference)?;
-    session(SessionCommand::Edit(Edit::World(ControllerCommand::Scale { kind, key, replicas })))
+    session(Edit::Scale { workload: WorkloadSelector::Simulated(kind, key), replicas })
 }
 
 pub(super) fn rollout(call: &Invocation<'_>) -> ParseResult {
     let ["restart", reference @ ..] = call.args else { return Err(call.usage()) };
     let (kind, key) = workload(call, reference)?;
-    session(SessionCommand::Edit(Edit::World(ControllerCommand::Restart { kind, key })))
+    session(Edit::RestartWorkload { kind, key })
 }
 
 pub(super) fn drain(call: &Invocation<'_>) -> ParseResult {
-    let is_forced = call.args.contains(&"--force");
+    let mode = if call.args.contains(&"--force") { DrainMode::Force } else { DrainMode::Default };
     let names: Vec<&str> = call.args.iter().copied().filter(|argument| *argument != "--force").collect();
-    with_controllers(call, Edit::World(ControllerCommand::Drain { node: call.node(&names)?, is_forced }))
+    with_controllers(call, Edit::Drain { node: call.node(&names)?, mode })
 }
 
 pub(super) fn node_down(call: &Invocation<'_>) -> ParseResult {
-    with_controllers(call, Edit::World(ControllerCommand::NodeDown(call.node(call.args)?)))
+    with_controllers(call, Edit::NodeDown(call.node(call.args)?))
 }
 
 pub(super) fn node_up(call: &Invocation<'_>) -> ParseResult {
-    with_controllers(call, Edit::World(ControllerCommand::NodeUp(call.node(call.args)?)))
+    with_controllers(call, Edit::NodeUp(call.node(call.args)?))
 }
 
 /// Returns the command that deletes a workload, or `None` if `kind` is not a workload kind or no controllers
 /// are running.
 pub(super) fn delete_workload(view: &SessionView, kind: &str, name: &str) -> Option<ParsedCommand> {
     let kind = WorkloadKind::from_name(kind)?;
-    let key = resolve(view.known.world.as_deref()?, kind, name);
+    let key = resolve(view.controllers.as_deref()?, kind, name);
     Some(ParsedCommand::Confirm {
         prompt: format!("Delete {} {key}?", kind.as_str().to_lowercase()),
         detail: "Its pods are also deleted.".to_owned(),
-        command: SessionCommand::Edit(Edit::World(ControllerCommand::Delete { kind, key })),
+        command: Command::Edit(Edit::DeleteWorkload { kind, key }),
     })
 }
 
@@ -111,6 +105,6 @@ fn resolve(controllers: &ControllersView, kind: WorkloadKind, name: &str) -> Nam
 
 /// Returns the workload references for completion.
 pub(super) fn workload_names(view: &SessionView) -> Vec<String> {
-    let rows = view.known.world.iter().flat_map(|controllers| &controllers.workloads);
+    let rows = view.controllers.iter().flat_map(|controllers| &controllers.workloads);
     rows.map(|row| format!("{} {}", row.kind.as_str().to_lowercase(), row.key)).collect()
 }

@@ -4,7 +4,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::view::{View, WaitingRow};
-use schedscope_session::SessionCommand;
+use schedscope_session::Command;
 
 use super::controllers::delete_workload;
 use super::error::CommandLineError;
@@ -14,7 +14,7 @@ use super::parsed::{FileKind, ParsedCommand};
 use crate::action::Action;
 
 fn confirm(prompt: String, detail: impl Into<String>, edit: Edit) -> ParseResult {
-    Ok(ParsedCommand::Confirm { prompt, detail: detail.into(), command: SessionCommand::Edit(edit) })
+    Ok(ParsedCommand::Confirm { prompt, detail: detail.into(), command: Command::Edit(edit) })
 }
 
 pub(super) fn add_pod(call: &Invocation<'_>) -> ParseResult {
@@ -25,7 +25,7 @@ pub(super) fn add_pod(call: &Invocation<'_>) -> ParseResult {
         [path, ..] if is_file(path) => Err(CommandLineError::ArgumentsAfterFile),
         [name, settings @ ..] => {
             let text = manifest::pods(&namespaced_name(name), settings)?;
-            session(SessionCommand::Edit(Edit::Apply { source: format!("add-pod {name}"), text }))
+            session(Edit::Apply { source: format!("add-pod {name}"), text })
         }
     }
 }
@@ -33,17 +33,17 @@ pub(super) fn add_pod(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn add_node(call: &Invocation<'_>) -> ParseResult {
     let [name, settings @ ..] = call.args else { return Err(call.usage()) };
     let text = manifest::node(name, settings)?;
-    session(SessionCommand::Edit(Edit::Apply { source: format!("add-node {name}"), text }))
+    session(Edit::Apply { source: format!("add-node {name}"), text })
 }
 
 pub(super) fn taint(call: &Invocation<'_>) -> ParseResult {
     let (node, taint) = node_and_value(call, "KEY=VALUE:EFFECT")?;
-    session(SessionCommand::Edit(Edit::Taint { node, taint }))
+    session(Edit::Taint { node, taint })
 }
 
 pub(super) fn label(call: &Invocation<'_>) -> ParseResult {
     let (node, label) = node_and_value(call, "KEY=VALUE")?;
-    session(SessionCommand::Edit(Edit::Label { node, label }))
+    session(Edit::Label { node, label })
 }
 
 fn node_and_value(call: &Invocation<'_>, form: &'static str) -> ParseResult<(Str, String)> {
@@ -57,7 +57,7 @@ fn node_and_value(call: &Invocation<'_>, form: &'static str) -> ParseResult<(Str
 pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {
     let [plugin, weight] = call.args else { return Err(call.usage()) };
     let weight = number(weight, "a weight: expected a positive integer")?;
-    session(SessionCommand::Edit(Edit::Weight { plugin: Str::from(*plugin), weight }))
+    session(Edit::Weight { plugin: Str::from(*plugin), weight })
 }
 
 pub(super) fn delete(call: &Invocation<'_>) -> ParseResult {

@@ -26,9 +26,9 @@ pub enum CommandLineError {
     UnexpectedArguments { command: String },
     #[error("usage: :{command} {synopsis}")]
     Usage { command: &'static str, synopsis: &'static str },
-    #[error("usage: :watch VALUE|CONDITION: a condition, or one of {}", join(Field::ALL.iter().map(|field| field.name())))]
+    #[error("usage: :watch VALUE|CONDITION: a condition, or one of {}", field_names())]
     MissingWatch,
-    #[error("usage: :whatif CHANGE, one of: {}", join(FORMS.iter().map(|(form, _)| *form)))]
+    #[error("usage: :whatif CHANGE, one of: {}", change_forms())]
     MissingChange,
     #[error("specify the node, then {form}")]
     MissingNodeArgument { form: &'static str },
@@ -78,6 +78,10 @@ pub enum CommandLineError {
     Manifest(#[from] ManifestError),
 }
 
-fn join<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    names.collect::<Vec<_>>().join(", ")
+fn field_names() -> String {
+    Field::ALL.iter().map(|field| field.name()).collect::<Vec<_>>().join(", ")
+}
+
+fn change_forms() -> String {
+    FORMS.iter().map(|(form, _)| *form).collect::<Vec<_>>().join(", ")
 }

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::{Kind, NamespacedName};
-use schedscope_debugger::search::{SeekTo, Wanted};
-use schedscope_session::{Advance, BackTo, RecordTo, SessionCommand, Speed};
+use schedscope_debugger::search::{SearchQuery, SeekTo};
+use schedscope_session::{
+    Advance, AnalysisCommand, BackTo, NavigateCommand, RecordCommand, RecordTo, RunCommand, Speed,
+};
 
 use super::error::{CommandLineError, DurationError};
 use super::invocation::{Invocation, ParseResult, invalid, namespaced_name, number, session};
@@ -31,11 +33,11 @@ pub(super) fn speed(call: &Invocation<'_>) -> ParseResult {
             _ => return Err(invalid(argument, "a speed: expected a number of at least 1, or max")),
         },
     };
-    session(SessionCommand::SetSpeed(speed))
+    session(RunCommand::SetSpeed(speed))
 }
 
 pub(super) fn advance(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::Advance(match call.args {
+    session(RunCommand::Advance(match call.args {
         [] => Advance::ToNextTimeout,
         _ => Advance::By(parse_duration(call.single()?)?),
     }))
@@ -43,10 +45,10 @@ pub(super) fn advance(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn back(call: &Invocation<'_>) -> ParseResult {
     session(match call.args {
-        [] | ["phase"] => SessionCommand::Back(BackTo::Phase),
-        ["cycle"] => SessionCommand::Back(BackTo::Cycle),
-        ["start"] => SessionCommand::Back(BackTo::Start),
-        _ => SessionCommand::ToElapsed(parse_duration(call.single()?)?),
+        [] | ["phase"] => NavigateCommand::Back(BackTo::Phase),
+        ["cycle"] => NavigateCommand::Back(BackTo::Cycle),
+        ["start"] => NavigateCommand::Back(BackTo::Start),
+        _ => NavigateCommand::ToElapsed(parse_duration(call.single()?)?),
     })
 }
 
@@ -61,19 +63,19 @@ pub(super) fn changed(call: &Invocation<'_>) -> ParseResult {
         ["node" | "no" | "nodes", name] => (Kind::Node, NamespacedName::cluster(*name)),
         _ => return Err(call.usage()),
     };
-    session(SessionCommand::Back(BackTo::Change(kind, key)))
+    session(NavigateCommand::Back(BackTo::Change(kind, key)))
 }
 
 pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
     session(match call.args {
-        [] => SessionCommand::Fork,
-        _ => SessionCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?),
+        [] => NavigateCommand::Fork,
+        _ => NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?),
     })
 }
 
 /// Without arguments, compares the current branch with its parent.
 pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
-    let (branches, current) = (&call.view.branches, call.view.moment.branch);
+    let (branches, current) = (&call.view.branches, call.view.position.branch);
     let (a, b) = match (call.args, branches.get(current).and_then(|branch| branch.parent)) {
         ([], Some(parent)) => (parent, current),
         ([], None) if branches.len() <= 1 => return Err(CommandLineError::SingleBranch),
@@ -81,48 +83,44 @@ pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
         ([a, b], _) => (number(a, BRANCH_NUMBER)?, number(b, BRANCH_NUMBER)?),
         _ => return Err(call.usage()),
     };
-    session(SessionCommand::Compare(a, b))
+    session(AnalysisCommand::Compare(a, b))
 }
 
 pub(super) fn goto(call: &Invocation<'_>) -> ParseResult {
     let target = call.optional_text().ok_or(call.usage_with("DURATION, N% or the name of a marker"))?;
     let percent = target.strip_suffix('%').and_then(|number| number.parse().ok());
     session(match (percent, parse_duration(&target)) {
-        (Some(percent), _) => SessionCommand::Seek(SeekTo::Percent(percent)),
-        (None, Ok(elapsed)) => SessionCommand::ToElapsed(elapsed),
-        (None, Err(_)) => SessionCommand::Seek(SeekTo::Marker(target)),
+        (Some(percent), _) => NavigateCommand::Seek(SeekTo::Percent(percent)),
+        (None, Ok(elapsed)) => NavigateCommand::ToElapsed(elapsed),
+        (None, Err(_)) => NavigateCommand::Seek(SeekTo::Marker(target)),
     })
 }
 
 /// Parses `:next` or `:previous`.
-pub(super) fn seek(call: &Invocation<'_>, direction: fn(Wanted) -> SeekTo) -> ParseResult {
-    session(SessionCommand::Seek(direction(match call.args {
-        ["marker" | "mark"] => Wanted::Mark,
-        ["failure" | "failed"] => Wanted::Failure,
-        ["preemption" | "preempted"] => Wanted::Preemption,
-        ["pod"] => Wanted::CycleOf(call.selected_pod()?),
-        ["pod", name] => Wanted::CycleOf(namespaced_name(name)),
+pub(super) fn seek(call: &Invocation<'_>, direction: fn(SearchQuery) -> SeekTo) -> ParseResult {
+    session(NavigateCommand::Seek(direction(match call.args {
+        ["marker" | "mark"] => SearchQuery::Mark,
+        ["failure" | "failed"] => SearchQuery::Failure,
+        ["preemption" | "preempted"] => SearchQuery::Preemption,
+        ["pod"] => SearchQuery::CycleOf(call.selected_pod()?),
+        ["pod", name] => SearchQuery::CycleOf(namespaced_name(name)),
         _ => return Err(call.usage_with("marker, failure, preemption, or pod [NS/NAME]")),
     })))
 }
 
 pub(super) fn search(call: &Invocation<'_>) -> ParseResult {
     session(match call.optional_text() {
-        Some(text) => SessionCommand::Seek(SeekTo::Next(Wanted::Text(text))),
-        None => SessionCommand::SeekAgain { is_back: false },
+        Some(text) => NavigateCommand::Seek(SeekTo::Next(SearchQuery::Text(text))),
+        None => NavigateCommand::SearchNext,
     })
 }
 
 pub(super) fn record(call: &Invocation<'_>) -> ParseResult {
-    session(if call.args == ["stop"] {
-        SessionCommand::StopRecording
-    } else {
-        SessionCommand::Record(destination(call))
-    })
+    session(if call.args == ["stop"] { RecordCommand::Stop } else { RecordCommand::Start(destination(call)) })
 }
 
 pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {
-    session(SessionCommand::SaveLast(destination(call)))
+    session(RecordCommand::Save(destination(call)))
 }
 
 fn destination(call: &Invocation<'_>) -> RecordTo {

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{Command, SessionView};
 
 use super::error::CommandLineError;
 use super::parsed::ParsedCommand;
@@ -86,8 +86,8 @@ impl Invocation<'_> {
     }
 }
 
-pub(super) fn session(command: SessionCommand) -> ParseResult {
-    Ok(ParsedCommand::Session(command))
+pub(super) fn session(command: impl Into<Command>) -> ParseResult {
+    Ok(ParsedCommand::Session(command.into()))
 }
 
 /// Returns the error for an argument. `expected` completes the sentence "ARGUMENT is not".

@@ -1,8 +1,7 @@
 //! Commands for a live cluster.
 
 use schedscope_cluster::view::LiveView;
-use schedscope_session::SessionCommand;
-use schedscope_session::live::LiveCommand;
+use schedscope_session::LiveCommand;
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, session};
@@ -22,15 +21,15 @@ pub(super) fn arm(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn disarm(call: &Invocation<'_>) -> ParseResult {
     require_live(call)?;
-    session(SessionCommand::Live(LiveCommand::Disarm))
+    session(LiveCommand::Disarm)
 }
 
 pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
     let live = require_live(call)?;
-    session(SessionCommand::Live(LiveCommand::SetConfirming(match call.args {
+    session(LiveCommand::SetConfirming(match call.args {
         [] => !live.is_confirming,
         ["on"] => true,
         ["off"] => false,
         _ => return Err(call.usage()),
-    })))
+    }))
 }

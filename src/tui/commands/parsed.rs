@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use schedscope_session::SessionCommand;
+use schedscope_session::Command;
 
 use crate::action::Action;
 use crate::keymap::load::Preset;
@@ -17,7 +17,7 @@ pub enum ParsedCommand {
     /// Runs an action.
     Action(Action),
     /// Sends a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Sends a destructive command to the session after confirmation.
     Confirm {
         /// The prompt, which names the affected object.
@@ -25,7 +25,7 @@ pub enum ParsedCommand {
         /// Additional information, such as how to undo the command.
         detail: String,
         /// The command to send if the user confirms.
-        command: SessionCommand,
+        command: Command,
     },
     /// Prompts the user to enable writes to the cluster.
     Arm {

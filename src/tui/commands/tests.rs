@@ -1,13 +1,12 @@
 //! Tests of command line parsing and completion.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::View;
-use schedscope_session::{RunState, SessionView, Speed};
+use schedscope_session::{Command, SessionView};
 
 use super::*;
 use crate::theme::library::Themes;
@@ -20,23 +19,10 @@ fn view() -> SessionView {
     let metadata = ObjectMeta { namespace: "shop".into(), name: "web".into(), ..ObjectMeta::default() };
     let in_flight = vec![Arc::new(Pod { metadata, ..Pod::default() })];
     let pods = in_flight.iter().map(|pod| (pod.key(), Arc::clone(pod))).collect();
-    SessionView {
-        known: Default::default(),
-        moment: Default::default(),
-        live: None,
-        aside: None,
-        source: Str::from("sample"),
-        run_state: RunState::Paused,
-        speed: Speed::Times(1),
-        elapsed: Duration::ZERO,
-        next_timeout: None,
-        scheduler: Arc::new(View { nodes: nodes.to_vec(), in_flight, pods, ..View::default() }),
-        notice: None,
-        debug: Default::default(),
-        branches: Default::default(),
-        comparison: None,
-        failure: None,
-    }
+    SessionView::new(
+        Str::from("sample"),
+        Arc::new(View { nodes: nodes.to_vec(), in_flight, pods, ..View::default() }),
+    )
 }
 
 fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, String> {
@@ -47,8 +33,8 @@ fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, S
 fn edit(line: &str) -> Edit {
     let node = Subject::Node(Str::from("a-1"));
     match parse_line(line, Some(&node)).unwrap() {
-        ParsedCommand::Session(SessionCommand::Edit(edit))
-        | ParsedCommand::Confirm { command: SessionCommand::Edit(edit), .. } => edit,
+        ParsedCommand::Session(Command::Edit(edit))
+        | ParsedCommand::Confirm { command: Command::Edit(edit), .. } => edit,
         other => unreachable!("{other:?}"),
     }
 }

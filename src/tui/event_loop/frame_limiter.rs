@@ -49,7 +49,7 @@ impl FrameLimiter {
 
     /// Records that the view `new` replaces `old`.
     pub(crate) fn record_view(&mut self, old: &SessionView, new: &SessionView, now: Instant) {
-        if (old.known.n_processed, old.run_state) != (new.known.n_processed, new.run_state) {
+        if (old.n_processed, old.run_state) != (new.n_processed, new.run_state) {
             self.record_reply(now);
         }
     }

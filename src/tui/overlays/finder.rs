@@ -381,11 +381,11 @@ fn fixed_items(cx: &OverlayCx<'_>) -> Vec<Item> {
     let view = &cx.view.scheduler;
     for entry in glossary::entries_of(view) {
         if matches!(entry.kind, TermKind::Plugin | TermKind::OutOfTreePlugin) {
-            let phase = first_phase(view, entry.word);
-            let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.word), phase }));
-            items.push(item("plugin", entry.word.to_owned(), "Show its results in this attempt", target));
+            let phase = first_phase(view, entry.term);
+            let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.term), phase }));
+            items.push(item("plugin", entry.term.to_owned(), "Show its results in this attempt", target));
         }
-        let line = format!("explain {}", entry.word);
+        let line = format!("explain {}", entry.term);
         items.push(item(WORD, line.clone(), entry.kind.as_str(), Target::Command(line)));
     }
     items

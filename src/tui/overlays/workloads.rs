@@ -198,9 +198,9 @@ fn footer(view: &SessionView, dot: &str) -> Vec<String> {
     let off: Vec<&str> =
         world.parts.iter().filter(|(_, is_on)| !is_on).map(|(part, _)| part.as_str()).collect();
     let parts = if off.is_empty() {
-        "all controllers are on; disable one with `:world PART off`".to_owned()
+        "all controllers are on; disable one with `:controllers NAME off`".to_owned()
     } else {
-        format!("off: {}; enable one with `:world PART on`", off.join(", "))
+        format!("off: {}; enable one with `:controllers NAME on`", off.join(", "))
     };
     let group = |row: &schedscope_sandbox::controllers::manager::GroupRow| {
         let booting = if row.booting > 0 { format!(", {} starting", row.booting) } else { String::new() };

@@ -25,8 +25,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;
 
 use schedscope_apiserver::listener::{ConnectionTable, Peer};
-use schedscope_session::live::LiveCommand;
-use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
+use schedscope_session::{Command, LiveCommand, NoticeLevel, SessionHandle};
 
 use super::{FrameKind, Hello, PROTOCOL};
 use crate::chrome::SessionRole;
@@ -373,10 +372,10 @@ impl<'a> Console<'a> {
     ) -> io::Result<()> {
         let (mut views, mut jobs) = {
             let session = lock(self.session);
-            (session.watch(), session.watch_work())
+            (session.watch(), session.watch_job())
         };
         // The session builds views only while a console is attached.
-        lock(self.session).send(SessionCommand::Live(LiveCommand::Look));
+        lock(self.session).send(LiveCommand::Refresh);
         self.shell.enable_background_jobs();
         let mut workers = Workers::default();
         // Read lines in a separate task, so that `select!` cannot discard a partially read line.
@@ -448,7 +447,7 @@ impl<'a> Console<'a> {
 
     fn sync_pending_reply(&mut self) {
         let n_sent = lock(self.session).n_sent();
-        self.shell.set_awaiting_reply(self.shell.view().known.n_processed < n_sent);
+        self.shell.set_awaiting_reply(self.shell.view().n_processed < n_sent);
     }
 
     fn on_line(&mut self, line: &str) -> io::Result<()> {
@@ -493,11 +492,11 @@ impl<'a> Console<'a> {
     }
 
     /// Handles a session command. Only the console that has control may send commands to the session.
-    fn send_command(&mut self, command: SessionCommand) {
+    fn send_command(&mut self, command: Command) {
         match command {
-            SessionCommand::Quit => self.is_closed = true,
-            SessionCommand::Live(LiveCommand::TakeControl) => self.take_control(),
-            SessionCommand::Live(LiveCommand::ReleaseControl) => {
+            Command::Quit => self.is_closed = true,
+            Command::Live(LiveCommand::TakeControl) => self.take_control(),
+            Command::Live(LiveCommand::ReleaseControl) => {
                 let had_control = lock(self.consoles).release_control(self.id);
                 let text = if had_control { "control released" } else { "you do not have control" };
                 self.shell.notify(NoticeLevel::Info, text);

@@ -1,7 +1,7 @@
 //! Lookup tables for the actions that translate directly to a command, a pane or a prompt.
 
-use schedscope_debugger::search::{SeekTo, Wanted};
-use schedscope_session::{Advance, BackTo, SessionCommand, SessionView};
+use schedscope_debugger::search::{SearchQuery, SeekTo};
+use schedscope_session::{Advance, BackTo, Command, NavigateCommand, RunCommand, SessionView};
 
 use crate::action::Action;
 use crate::commands::LessonCommand;
@@ -19,28 +19,30 @@ pub(super) const fn requires_live_cluster(action: Action) -> bool {
     )
 }
 
-pub(super) fn session_command(action: Action) -> Option<SessionCommand> {
+pub(super) fn session_command(action: Action) -> Option<Command> {
+    let next = |query| Command::Navigate(NavigateCommand::Seek(SeekTo::Next(query)));
+    let previous = |query| Command::Navigate(NavigateCommand::Seek(SeekTo::Previous(query)));
     Some(match action {
-        Action::StepCycle => SessionCommand::StepCycle,
-        Action::StepPhase => SessionCommand::StepPhase,
-        Action::StepPlacement => SessionCommand::StepPlacement,
-        Action::RunToOutcome => SessionCommand::RunToOutcome,
-        Action::Faster => SessionCommand::Faster,
-        Action::Slower => SessionCommand::Slower,
-        Action::AdvanceToTimeout => SessionCommand::Advance(Advance::ToNextTimeout),
-        Action::BackPhase => SessionCommand::Back(BackTo::Phase),
-        Action::BackCycle => SessionCommand::Back(BackTo::Cycle),
-        Action::BackToStart => SessionCommand::Back(BackTo::Start),
-        Action::GoToEnd => SessionCommand::ToEnd,
-        Action::Fork => SessionCommand::Fork,
-        Action::NextMarker => SessionCommand::Seek(SeekTo::Next(Wanted::Mark)),
-        Action::PreviousMarker => SessionCommand::Seek(SeekTo::Previous(Wanted::Mark)),
-        Action::NextFailure => SessionCommand::Seek(SeekTo::Next(Wanted::Failure)),
-        Action::PreviousFailure => SessionCommand::Seek(SeekTo::Previous(Wanted::Failure)),
-        Action::NextPreemption => SessionCommand::Seek(SeekTo::Next(Wanted::Preemption)),
-        Action::PreviousPreemption => SessionCommand::Seek(SeekTo::Previous(Wanted::Preemption)),
-        Action::SearchNext => SessionCommand::SeekAgain { is_back: false },
-        Action::SearchPrevious => SessionCommand::SeekAgain { is_back: true },
+        Action::StepCycle => Command::Run(RunCommand::StepCycle),
+        Action::StepPhase => Command::Run(RunCommand::StepPhase),
+        Action::StepPlacement => Command::Run(RunCommand::StepPlacement),
+        Action::RunToOutcome => Command::Run(RunCommand::ToOutcome),
+        Action::Faster => Command::Run(RunCommand::Faster),
+        Action::Slower => Command::Run(RunCommand::Slower),
+        Action::AdvanceToTimeout => Command::Run(RunCommand::Advance(Advance::ToNextTimeout)),
+        Action::BackPhase => Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
+        Action::BackCycle => Command::Navigate(NavigateCommand::Back(BackTo::Cycle)),
+        Action::BackToStart => Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Action::GoToEnd => Command::Navigate(NavigateCommand::ToEnd),
+        Action::Fork => Command::Navigate(NavigateCommand::Fork),
+        Action::NextMarker => next(SearchQuery::Mark),
+        Action::PreviousMarker => previous(SearchQuery::Mark),
+        Action::NextFailure => next(SearchQuery::Failure),
+        Action::PreviousFailure => previous(SearchQuery::Failure),
+        Action::NextPreemption => next(SearchQuery::Preemption),
+        Action::PreviousPreemption => previous(SearchQuery::Preemption),
+        Action::SearchNext => Command::Navigate(NavigateCommand::SearchNext),
+        Action::SearchPrevious => Command::Navigate(NavigateCommand::SearchPrevious),
         _ => return None,
     })
 }

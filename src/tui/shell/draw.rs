@@ -45,7 +45,7 @@ pub(super) fn draw(
         u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
     let main = Rect { height: main.height - n_watches - n_banners, ..main };
     // A replay shows the timeline strip whenever it fits.
-    let has_strip = view.known.replay.is_some();
+    let has_strip = view.replay.is_some();
     let arrangement = Arrangement { has_strip, is_live: view.live.is_some(), ..workspace.arrangement };
 
     if let Layout::Panes { status, tabs, panes, footer } = layout::layout(main, &arrangement) {

@@ -25,7 +25,7 @@ pub(super) fn may_write(view: &SessionView) -> bool {
         || view
             .live
             .as_ref()
-            .is_some_and(|live| matches!(live.steering.leadership, Leadership::Waiting { .. }))
+            .is_some_and(|live| matches!(live.operator.leadership, Leadership::Waiting { .. }))
 }
 
 /// Returns the warnings to show above the footer, one line each.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::channel::oneshot::Receiver;
 
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{Notice, NoticeLevel, RunState, SessionCommand, SessionView};
+use schedscope_session::{Notice, NoticeLevel, RunCommand, RunState, SessionView};
 
 use super::appearance::ActiveAppearance;
 use super::chord::Chord;
@@ -192,10 +192,10 @@ impl RunRequest {
     }
 
     /// Returns the command for a run, pause or toggle action. `reported` is the state in the latest view.
-    pub(super) fn request(&mut self, action: Action, reported: RunState) -> SessionCommand {
+    pub(super) fn request(&mut self, action: Action, reported: RunState) -> RunCommand {
         let current = self.state.filter(|_| self.is_awaiting_reply).unwrap_or(reported);
         let runs = action == Action::Run || action == Action::ToggleRun && current == RunState::Paused;
         self.state = Some(if runs { RunState::Running } else { RunState::Paused });
-        if runs { SessionCommand::Run } else { SessionCommand::Pause }
+        if runs { RunCommand::Continue } else { RunCommand::Pause }
     }
 }

@@ -2,8 +2,7 @@
 
 use ratatui::buffer::Buffer;
 
-use schedscope_session::analysis::AnalysisResult;
-use schedscope_session::{NoticeLevel, SessionView};
+use schedscope_session::{AnalysisResult, NoticeLevel, SessionView};
 
 use super::model::new_notice;
 use crate::action::Context;
@@ -81,11 +80,11 @@ impl OverlayStack {
         if comparison(new) > comparison(old) {
             self.open(CompareOverlay::default());
         }
-        let analysis = |view: &SessionView| view.known.advice.as_ref().map(|(number, _)| *number);
-        if let Some((_, result)) = new.known.advice.as_ref().filter(|_| analysis(new) > analysis(old)) {
+        let analysis = |view: &SessionView| view.analysis.as_ref().map(|(number, _)| *number);
+        if let Some((_, result)) = new.analysis.as_ref().filter(|_| analysis(new) > analysis(old)) {
             self.open_analysis(result);
         }
-        let what_if = |view: &SessionView| view.known.what_if.as_ref().map(|what_if| what_if.number);
+        let what_if = |view: &SessionView| view.what_if.as_ref().map(|what_if| what_if.number);
         if what_if(new) > what_if(old) {
             self.open(WhatIfOverlay::default());
         }
@@ -108,7 +107,7 @@ impl OverlayStack {
             AnalysisResult::Fix(report) if report.already_fits_on.is_some() => {}
             AnalysisResult::Fix(report) => {
                 let body = format!("{}\n\n{}", report.message, report.not_found().join("\n"));
-                self.open_message(format!("no fix for {}", report.question.pod), body);
+                self.open_message(format!("no fix for {}", report.query.pod), body);
             }
             AnalysisResult::Capacity(report) => {
                 self.open_message(format!("capacity for {}", report.pod), report.text());

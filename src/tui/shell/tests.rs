@@ -78,21 +78,9 @@ struct Console {
 
 fn session_view() -> SessionView {
     SessionView {
-        known: Default::default(),
-        moment: Default::default(),
-        live: None,
-        aside: None,
-        source: Str::from("sample"),
-        run_state: RunState::Paused,
         speed: Speed::Times(10),
         elapsed: Duration::from_secs(134),
-        next_timeout: None,
-        scheduler: Arc::new(View::default()),
-        notice: None,
-        debug: Default::default(),
-        branches: Default::default(),
-        comparison: None,
-        failure: None,
+        ..SessionView::new(Str::from("sample"), Arc::new(View::default()))
     }
 }
 
@@ -155,7 +143,7 @@ fn key_goes_to_the_focused_pane_before_the_shell() {
         console.actions(),
         [(PaneId::Queues, Action::SelectNext), (PaneId::Queues, Action::StepCycle)]
     );
-    assert_eq!(console.effects, [Effect::Session(SessionCommand::StepCycle)]);
+    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::StepCycle))]);
 }
 
 #[test]
@@ -227,7 +215,7 @@ fn delete_prompts_once_with_the_object_name() {
     assert_eq!(console.effects, []);
     console.press("x y");
     let edit = Edit::DeleteNode(Str::from("node-1"));
-    assert_eq!(console.effects, [Effect::Session(SessionCommand::Edit(edit))]);
+    assert_eq!(console.effects, [Effect::Session(Command::Edit(edit))]);
     assert!(!console.shell.has_overlay());
 }
 
@@ -243,7 +231,7 @@ fn actions_without_a_selection_only_show_a_notice() {
 fn command_line_is_executed_and_added_to_history() {
     let mut console = Console::new();
     console.press(":").type_("speed 60").press("enter");
-    let set = Effect::Session(SessionCommand::SetSpeed(Speed::Times(60)));
+    let set = Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Times(60))));
     assert_eq!(console.effects, std::slice::from_ref(&set));
     console.press(": up enter");
     assert_eq!(console.effects, [set.clone(), set]);
@@ -253,9 +241,12 @@ fn command_line_is_executed_and_added_to_history() {
 fn palette_runs_complete_commands_and_expands_incomplete_ones() {
     let mut console = Console::new();
     console.press(":").type_("outc").press("enter");
-    assert_eq!(console.effects, [Effect::Session(SessionCommand::RunToOutcome)]);
+    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::ToOutcome))]);
     console.press(":").type_("spe").press("enter").type_("max").press("enter");
-    assert_eq!(console.effects.last(), Some(&Effect::Session(SessionCommand::SetSpeed(Speed::Max))));
+    assert_eq!(
+        console.effects.last(),
+        Some(&Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Max))))
+    );
 }
 
 #[test]
@@ -283,8 +274,7 @@ fn unknown_command_suggests_the_nearest_name() {
 fn a_pod_is_added_from_a_template() {
     let mut console = Console::new();
     console.press("a enter");
-    let [Effect::Session(SessionCommand::Edit(Edit::Apply { source, text }))] = console.effects.as_slice()
-    else {
+    let [Effect::Session(Command::Edit(Edit::Apply { source, text }))] = console.effects.as_slice() else {
         panic!("{:?}", console.effects);
     };
     assert_eq!(source, "add-pod pod-1");
@@ -300,7 +290,7 @@ fn paste_inserts_text_and_never_triggers_key_bindings() {
     console.effects.extend(console.shell.on_paste("speed 2\n"));
     assert_eq!(console.effects, [], "a pasted line feed does not submit the line");
     console.press("enter");
-    assert_eq!(console.effects, [Effect::Session(SessionCommand::SetSpeed(Speed::Times(2)))]);
+    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Times(2))))]);
 }
 
 #[test]
@@ -425,7 +415,7 @@ fn footer_shows_the_help_key_at_every_width() {
 fn long_job_is_shown_with_its_cancel_key() {
     let mut console = Console::new();
     console.shell.notify(NoticeLevel::Info, "an older notice");
-    let job = JobProgress { number: 7, what: "going to 62 %".into(), done: 3, total: 10 };
+    let job = JobProgress { number: 7, label: "going to 62 %".into(), done: 3, total: 10 };
     console.shell.set_job_progress(Some(job.clone()));
     for width in [80, 120] {
         let screen = console.screen(width, 24);
@@ -437,7 +427,7 @@ fn long_job_is_shown_with_its_cancel_key() {
         assert!(footer.contains("? help"), "{footer}");
     }
     console.press("5 esc");
-    assert_eq!(console.effects, [Effect::Session(SessionCommand::CancelJob(7))]);
+    assert_eq!(console.effects, [Effect::Session(Command::CancelJob(7))]);
     // The total is not always known.
     console.shell.set_job_progress(Some(JobProgress { total: 0, done: 1200, ..job }));
     assert!(console.screen(80, 24).contains("1200 steps  esc to cancel"));

@@ -32,10 +32,10 @@ pub(super) fn draw(area: Rect, buf: &mut Buffer, view: &SessionView, appearance:
             x = text::put(buf, x, y, area.right().saturating_sub(x + 1), part, theme.style(role), glyphs);
         };
         put(&format!("watch {} ", watch.number), Role::Label);
-        put(&format!("{} ", watch.what), Role::Name);
-        let is_new = watch.changed_in == view.scheduler.counts.cycles && watch.before.is_some();
+        put(&format!("{} ", watch.expression), Role::Name);
+        let is_new = watch.changed_in == view.scheduler.counts.cycles && watch.previous.is_some();
         put(&watch.value, if is_new { Role::Strong } else { Role::Text });
-        if let Some(before) = &watch.before {
+        if let Some(before) = &watch.previous {
             put(&format!("  (until cycle {}: {before})", watch.changed_in), Role::Muted);
         }
     }

@@ -1,4 +1,4 @@
-//! Tests that the console never panics or draws out of bounds under arbitrary keys, sizes and clicks.
+//! Helpers that drive the full console, and tests that it never panics under arbitrary keys, sizes and clicks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,10 +11,11 @@ use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::{Counts, QueueRow, View};
-use schedscope_session::{RunState, SessionView, Speed};
+use schedscope_session::SessionView;
 use schedscope_tui::keymap::key::{Code, parse_chord};
 use schedscope_tui::keymap::{Key, load};
-use schedscope_tui::shell::{Effect, Look, MouseInput, Shell};
+use schedscope_tui::settings::Appearance;
+use schedscope_tui::shell::{Effect, MouseInput, Shell};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 /// Returns a queue row for a pod called `name`.
@@ -62,21 +63,9 @@ pub fn session(n: usize) -> SessionView {
         ..View::default()
     };
     SessionView {
-        known: Default::default(),
-        moment: Default::default(),
-        live: None,
-        aside: None,
-        source: Str::from("sample"),
-        run_state: RunState::Paused,
-        speed: Speed::Times(1),
         elapsed: Duration::from_secs(20),
         next_timeout: Some((Duration::from_secs(3), Str::from("flush"))),
-        scheduler: Arc::new(super::fixture::indexed(view)),
-        notice: None,
-        debug: Default::default(),
-        branches: Default::default(),
-        comparison: None,
-        failure: None,
+        ..SessionView::new(Str::from("sample"), Arc::new(super::fixture::indexed(view)))
     }
 }
 
@@ -85,19 +74,28 @@ pub fn press(shell: &mut Shell, keys: &str) -> Vec<Effect> {
     parse_chord(keys).unwrap().into_iter().flat_map(|key| shell.on_key(key)).collect()
 }
 
+pub fn type_text(shell: &mut Shell, text: &str) {
+    for c in text.chars() {
+        shell.on_key(Key::plain(Code::Char(c)));
+    }
+}
+
 /// Types a command line and submits it.
 pub fn type_command(shell: &mut Shell, line: &str) -> Vec<Effect> {
     press(shell, ":");
-    for c in line.chars() {
-        shell.on_key(Key::plain(Code::Char(c)));
-    }
+    type_text(shell, line);
     press(shell, "enter")
+}
+
+pub fn draw(shell: &mut Shell, (width, height): (u16, u16)) -> Buffer {
+    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
+    shell.draw(&mut buf);
+    buf
 }
 
 /// Renders a screen of the given size as text, without trailing spaces.
 pub fn screen(shell: &mut Shell, (width, height): (u16, u16)) -> String {
-    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    shell.draw(&mut buf);
+    let buf = draw(shell, (width, height));
     let rows = buf.content().chunks(usize::from(width).max(1));
     rows.map(|row| {
         let line: String = row.iter().map(|cell| cell.symbol()).collect();
@@ -115,8 +113,15 @@ pub fn snapshot(name: impl AsRef<str>, screen: &str) {
 
 /// Returns a console for the session view.
 pub fn shell(view: SessionView, theme: Theme, is_ascii: bool) -> Shell {
-    let look = Look { is_motion_reduced: false, ..Look::new(theme, is_ascii) };
-    Shell::new(Arc::new(view), look, load::built_in())
+    Shell::new(
+        Arc::new(view),
+        Appearance { is_motion_reduced: false, ..Appearance::with_theme(theme, is_ascii) },
+    )
+}
+
+/// Returns a console with the dark theme and Unicode glyphs.
+pub fn dark_shell(view: SessionView) -> Shell {
+    Shell::new(Arc::new(view), Appearance::new(ColorDepth::TrueColor))
 }
 
 #[derive(Clone, Debug)]
@@ -160,7 +165,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
     fn arbitrary_keys_clicks_and_sizes_never_panic(steps in proptest::collection::vec(any_step(), 1..30)) {
-        let mut shell = shell(session(5), Theme::dark(ColorDepth::TrueColor), false);
+        let mut shell = dark_shell(session(5));
         let (mut width, mut height, mut now) = (80, 24, Duration::ZERO);
         for step in steps {
             match step {
@@ -174,16 +179,14 @@ proptest! {
                 }
                 Step::Resize(w, h) => (width, height) = (w, h),
             }
-            let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-            shell.draw(&mut buf);
-            assert_clean(&buf);
+            assert_clean(&draw(&mut shell, (width, height)));
         }
     }
 }
 
 #[test]
 fn every_size_can_be_drawn() {
-    let mut shell = shell(session(30), Theme::dark(ColorDepth::TrueColor), false);
+    let mut shell = dark_shell(session(30));
     // Test every size around the minimum and a sample of larger ones. The layout has its own exhaustive test.
     let small = (0..=42).flat_map(|width| (0..=12).map(move |height| (width, height)));
     let large =
@@ -196,8 +199,7 @@ fn every_size_can_be_drawn() {
 #[test]
 fn ascii_mode_draws_only_ascii_around_the_panes() {
     let mut shell = shell(session(0), Theme::mono(), true);
-    let mut buf = Buffer::empty(Rect::new(0, 0, 120, 36));
-    shell.draw(&mut buf);
+    let buf = draw(&mut shell, (120, 36));
     let foreign: Vec<_> =
         buf.content().iter().map(|cell| cell.symbol()).filter(|symbol| !symbol.is_ascii()).collect();
     assert_eq!(foreign, Vec::<&str>::new());

@@ -25,6 +25,14 @@ use schedscope_tui::widgets::glyphs::{ASCII, Glyphs, UNICODE};
 
 use super::fixture;
 
+/// Compares a [`Screen`] with the snapshot called `$name`.
+macro_rules! check {
+    ($name:expr, $screen:expr) => {
+        $crate::console::snapshot($name, &$screen.planes())
+    };
+}
+pub(crate) use check;
+
 /// A pane and its drawing context.
 pub struct Screen {
     pub pane: Box<dyn Pane>,
@@ -71,7 +79,7 @@ impl Screen {
         self
     }
 
-    pub fn lit(mut self, pods: &[&str], nodes: &[&str], phases: &[Phase]) -> Self {
+    pub fn highlighting(mut self, pods: &[&str], nodes: &[&str], phases: &[Phase]) -> Self {
         let key = |key: &&str| {
             let (namespace, name) = key.split_once('/').unwrap_or(("", key));
             NamespacedName::new(namespace, name)
@@ -210,7 +218,7 @@ fn style_plane(buf: &Buffer) -> String {
                 style.fg = None;
                 style.add_modifier = Modifier::empty();
             }
-            let index = styles.iter().position(|known| *known == style).unwrap_or_else(|| {
+            let index = styles.iter().position(|seen| *seen == style).unwrap_or_else(|| {
                 styles.push(style);
                 styles.len() - 1
             });

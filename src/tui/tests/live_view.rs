@@ -9,7 +9,7 @@ use schedscope_cluster::engine::Mode;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::peers::UserIdentity;
+use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
@@ -20,11 +20,11 @@ use schedscope_session::SessionView;
 pub fn live(is_armed: bool, suffix: &str) -> LiveView {
     let name = |name: &str| Str::from(format!("{name}{suffix}").as_str());
     let pod = |pod: &str| NamespacedName::new("shop", name(pod));
-    let steering = OperatorView {
+    let operator = OperatorView {
         leadership: if is_armed { Leadership::Unguarded } else { Leadership::None },
         lease: None,
-        who: UserIdentity { name: name("ann").to_string(), is_from_server: true },
-        survey: None,
+        user: UserIdentity { name: name("ann").to_string(), is_from_server: true },
+        preflight: None,
         mutations: Vec::new(),
         n_mutations: 0,
         n_bound: 3,
@@ -67,14 +67,14 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             ours: Some(Decision::Node(name("node-1"))),
             theirs: Decision::Node(name("node-2")),
             agreement: Agreement::Different,
-            why: format!("node-1 leads node-2 by 3: ImageLocality +3{suffix}").as_str().into(),
+            explanation: format!("node-1 leads node-2 by 3: ImageLocality +3{suffix}").as_str().into(),
         }]),
         counts: vec![(Agreement::Different, 1)],
         rate: Some(0.0),
         open: vec![(pod("b"), Decision::Node(name("node-3")), Duration::from_secs(61))],
         n_withheld: 2,
-        operated: Vec::new(),
-        steering: Arc::new(steering),
+        armed_periods: Vec::new(),
+        operator: Arc::new(operator),
     }
 }
 

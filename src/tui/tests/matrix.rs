@@ -100,7 +100,7 @@ fn nodes_with_equal_scores_are_folded_and_the_winner_stays_visible() {
     let nodes: Vec<_> = (0..5_000)
         .map(|i| Arc::new(fixture::with_pods(fixture::node(&format!("n-{i:04}"), 8, 16), [])))
         .collect();
-    let trace = fixture::selected(fixture::popped(fixture::star(), nodes));
+    let trace = fixture::selected(fixture::popped(fixture::scheduled_pod(), nodes));
     let host = trace.selection.as_ref().map(|selection| selection.host.to_string()).unwrap_or_default();
     let view = View { cycle: Some(Arc::new(trace)), ..fixture::empty_view() };
     let mut screen = Screen::new(MatrixPane::new(), view, 90, 20);

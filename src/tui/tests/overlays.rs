@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, NamespacedName, Str};
-use schedscope_debugger::branches::{BranchComparison, BranchView, Decided, Difference, PodFinalState};
+use schedscope_debugger::branches::{BranchComparison, BranchView, Decision, Difference, PodFinalState};
 use schedscope_debugger::breakpoints::{BreakpointView, DebugCommand, DebugView, WatchView};
-use schedscope_recording::{NodeScoreSummary, Reason, Standing};
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_recording::{CycleResult, NodeResult, NodeScoreSummary};
+use schedscope_session::{AnalysisCommand, Command, NavigateCommand, SessionView};
 use schedscope_tui::shell::{Effect, Shell};
-use schedscope_tui::theme::{ColorDepth, Theme};
+use schedscope_tui::theme::Theme;
 
-use super::console::{press, screen, session, shell, snapshot, type_command};
+use super::console::{dark_shell, press, screen, session, shell, snapshot, type_command};
 
 pub fn view() -> SessionView {
-    let breaks = vec![
+    let breakpoints = vec![
         BreakpointView {
             number: 1,
             condition: "pod ~ \"shop/*\" && plugin == NodeResourcesFit && code == Unschedulable".to_owned(),
@@ -35,12 +35,12 @@ pub fn view() -> SessionView {
     ];
     let watches = vec![WatchView {
         number: 3,
-        what: "chosen".to_owned(),
+        expression: "chosen".to_owned(),
         value: "a-1".to_owned(),
-        before: Some("b-2".to_owned()),
+        previous: Some("b-2".to_owned()),
         changed_in: 7,
     }];
-    let debug = Arc::new(DebugView { breaks, watches, stopped: None, hit: None });
+    let debug = Arc::new(DebugView { breakpoints, watches, stopped: None, hit: None });
     let branch = |number: usize, parent: Option<usize>, change: &str| BranchView {
         number,
         parent,
@@ -60,37 +60,48 @@ pub fn view() -> SessionView {
 }
 
 pub fn comparison() -> BranchComparison {
-    let points = |fit: i64, taint: i64| NodeScoreSummary {
+    let scores = |fit: i64, taint: i64| NodeScoreSummary {
         total: Some(fit + taint),
         plugins: vec![("NodeResourcesFit".to_owned(), fit), ("TaintToleration".to_owned(), taint)],
     };
-    let decided = |cycle: u64, node: &str, here: Standing, there: Standing| {
-        let reason = Some(Reason { cycle, selection: None, here: Some(here), there: Some(there) });
-        Some(Decided { cycle, node: Some(Str::from(node)), reason })
+    let decision = |cycle: u64, node: &str, own: NodeResult, other: NodeResult| {
+        let result =
+            Some(CycleResult { cycle, selection: None, own_node: Some(own), other_node: Some(other) });
+        Some(Decision { cycle, node: Some(Str::from(node)), result })
     };
-    let by_points = Difference {
+    let by_score = Difference {
         pod: NamespacedName::new("shop", "web-1"),
-        ends: [PodFinalState::On("a-1".into()), PodFinalState::On("b-2".into())],
+        ends: [PodFinalState::Bound("a-1".into()), PodFinalState::Bound("b-2".into())],
         attempt: 1,
-        decided: [
-            decided(4, "a-1", Standing::Feasible(points(80, 100)), Standing::Feasible(points(60, 100))),
-            decided(4, "b-2", Standing::Feasible(points(300, 100)), Standing::Feasible(points(200, 100))),
+        decisions: [
+            decision(4, "a-1", NodeResult::Feasible(scores(80, 100)), NodeResult::Feasible(scores(60, 100))),
+            decision(
+                4,
+                "b-2",
+                NodeResult::Feasible(scores(300, 100)),
+                NodeResult::Feasible(scores(200, 100)),
+            ),
         ],
     };
-    let rejected = Standing::Rejected {
+    let rejected = NodeResult::Rejected {
         plugin: "NodeUnschedulable".to_owned(),
         reason: "node(s) were unschedulable".to_owned(),
     };
     let by_filter = Difference {
         pod: NamespacedName::new("shop", "web-2"),
-        ends: [PodFinalState::On("a-1".into()), PodFinalState::Pending],
+        ends: [PodFinalState::Bound("a-1".into()), PodFinalState::Pending],
         attempt: 2,
-        decided: [
-            decided(9, "a-1", Standing::Feasible(points(80, 100)), Standing::NodeAbsent),
-            Some(Decided {
+        decisions: [
+            decision(9, "a-1", NodeResult::Feasible(scores(80, 100)), NodeResult::NodeAbsent),
+            Some(Decision {
                 cycle: 9,
                 node: None,
-                reason: Some(Reason { cycle: 9, selection: None, here: None, there: Some(rejected) }),
+                result: Some(CycleResult {
+                    cycle: 9,
+                    selection: None,
+                    own_node: None,
+                    other_node: Some(rejected),
+                }),
             }),
         ],
     };
@@ -99,14 +110,14 @@ pub fn comparison() -> BranchComparison {
         diverged_at: 24,
         beyond: [0, 5],
         n_equal: 18,
-        differences: vec![by_points, by_filter],
+        differences: vec![by_score, by_filter],
         bound: [20, 19],
         failed: [3, 6],
     }
 }
 
 fn console() -> Shell {
-    shell(view(), Theme::dark(ColorDepth::TrueColor), false)
+    dark_shell(view())
 }
 
 #[test]
@@ -114,11 +125,11 @@ fn breakpoints_are_listed_with_their_hits() {
     for (name, size) in [("80x24", (80, 24)), ("120x36", (120, 36)), ("200x60", (200, 60))] {
         let mut shell = console();
         press(&mut shell, "ctrl-b");
-        snapshot(format!("breaks_{name}"), &screen(&mut shell, size));
+        snapshot(format!("breakpoints_{name}"), &screen(&mut shell, size));
     }
     let mut shell = shell(session(2), Theme::mono(), true);
     press(&mut shell, "ctrl-b");
-    snapshot("breaks_none_ascii", &screen(&mut shell, (80, 24)));
+    snapshot("breakpoints_none_ascii", &screen(&mut shell, (80, 24)));
 }
 
 #[test]
@@ -132,10 +143,13 @@ fn branches_are_shown_as_a_tree() {
     type_command(&mut shell, "branches");
     press(&mut shell, "j");
     let to = press(&mut shell, "c");
-    assert_eq!(to, [Effect::Session(SessionCommand::Compare(0, 1))]);
+    assert_eq!(to, [Effect::Session(Command::Analyze(AnalysisCommand::Compare(0, 1)))]);
     press(&mut shell, "j");
     // In tree order, branch 3 directly follows its parent, branch 1.
-    assert_eq!(press(&mut shell, "enter"), [Effect::Session(SessionCommand::ToBranch(3))]);
+    assert_eq!(
+        press(&mut shell, "enter"),
+        [Effect::Session(Command::Navigate(NavigateCommand::ToBranch(3)))]
+    );
 }
 
 #[test]
@@ -156,10 +170,10 @@ fn two_branches_are_compared_pod_by_pod() {
 fn breakpoints_are_toggled_and_deleted_with_keys() {
     let mut shell = console();
     press(&mut shell, "ctrl-b");
-    let tell = |command| [Effect::Session(SessionCommand::Debug(command))];
-    assert_eq!(press(&mut shell, "space"), tell(DebugCommand::Toggle(1)));
+    let effects = |command| [Effect::Session(Command::Debug(command))];
+    assert_eq!(press(&mut shell, "space"), effects(DebugCommand::Toggle(1)));
     press(&mut shell, "j");
-    assert_eq!(press(&mut shell, "x"), tell(DebugCommand::Delete(2)));
+    assert_eq!(press(&mut shell, "x"), effects(DebugCommand::Delete(2)));
     assert!(shell.has_overlay(), "the list stays");
 }
 
@@ -179,8 +193,7 @@ fn key_sets_a_breakpoint_on_the_selection() {
     let mut shell = console();
     screen(&mut shell, (120, 36));
     let set = press(&mut shell, "B");
-    let [Effect::Session(SessionCommand::Debug(DebugCommand::Break { condition, is_once, .. }))] = &set[..]
-    else {
+    let [Effect::Session(Command::Debug(DebugCommand::Break { condition, is_once, .. }))] = &set[..] else {
         panic!("{set:?}");
     };
     assert!(condition.text().starts_with("pod == \"shop/"), "{condition}");

@@ -23,17 +23,8 @@ use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{CellKind, Outcome, PaneId, Request, Subject, set};
 
 use super::fixture::{self, Stage, ago, pod, queue_row, scheduler};
-use super::harness::Screen;
+use super::harness::{Screen, check};
 use crate::timing::{assert_subquadratic, time};
-
-/// Compares the pane with its snapshot.
-macro_rules! check {
-    ($name:expr, $screen:expr) => {
-        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!($name, $screen.planes());
-        })
-    };
-}
 
 fn key(namespace: &str, name: &str) -> NamespacedName {
     NamespacedName::new(namespace, name)
@@ -52,10 +43,13 @@ fn line_with<'t>(text: &'t str, part: &str) -> &'t str {
 #[test]
 fn queues_pane_matches_snapshots() {
     check!("queues_80x24", Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 80, 21));
-    let mut lit =
-        Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26).lit(&["shop/api-2"], &[], &[]);
-    lit.shown = vec![PaneId::Waiting];
-    check!("queues_120x36", lit);
+    let mut highlighted = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26).highlighting(
+        &["shop/api-2"],
+        &[],
+        &[],
+    );
+    highlighted.shown = vec![PaneId::Waiting];
+    check!("queues_120x36", highlighted);
     let mut wide = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 52, 45);
     wide.act(&[NextSection, SelectNext]);
     check!("queues_200x60", wide);
@@ -143,9 +137,12 @@ fn thousands_of_pods_keep_the_selection_in_view() {
 #[test]
 fn cycle_pane_matches_snapshots() {
     check!("cycle_80x24", Screen::new(CyclePane::new(), scheduler(Stage::Selected), 80, 21));
-    let lit =
-        Screen::new(CyclePane::new(), scheduler(Stage::Filtered), 76, 12).lit(&[], &[], &[Phase::Filter]);
-    check!("cycle_120x36", { lit });
+    let highlighted = Screen::new(CyclePane::new(), scheduler(Stage::Filtered), 76, 12).highlighting(
+        &[],
+        &[],
+        &[Phase::Filter],
+    );
+    check!("cycle_120x36", { highlighted });
     let mut preempted = Screen::new(CyclePane::new(), scheduler(Stage::Preempted), 84, 26);
     preempted.act(&[UnfoldAll]);
     check!("cycle_200x60", preempted);
@@ -212,9 +209,12 @@ fn a_plugin_a_candidate_and_a_victim_can_be_followed() {
 #[test]
 fn matrix_pane_matches_snapshots() {
     check!("matrix_80x24", Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 80, 21));
-    let lit =
-        Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 76, 12).lit(&[], &[], &[Phase::Filter]);
-    check!("matrix_120x36", { lit });
+    let highlighted = Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 76, 12).highlighting(
+        &[],
+        &[],
+        &[Phase::Filter],
+    );
+    check!("matrix_120x36", { highlighted });
     check!("matrix_200x60", Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 120, 22));
     check!("matrix_scores_80x24", Screen::new(MatrixPane::new(), scheduler(Stage::Selected), 80, 21));
     check!("matrix_scores_120x36", Screen::new(MatrixPane::new(), scheduler(Stage::Tied), 76, 12));
@@ -252,8 +252,8 @@ fn the_selected_cell_is_the_one_that_decided() {
     assert_eq!(screen.subject(), Some(cell("a-3", fixture::NAME, CellKind::Filter)));
     // An explicitly selected column stays selected in other rows.
     let outcome = screen.act(&[SelectFirst, Open]);
-    let wanted = cell("a-1", fixture::NAME, CellKind::Filter);
-    assert_eq!(outcome, Outcome::Request(Request::OpenDetails(wanted)));
+    let expected = cell("a-1", fixture::NAME, CellKind::Filter);
+    assert_eq!(outcome, Outcome::Request(Request::OpenDetails(expected)));
 }
 
 #[test]
@@ -304,11 +304,11 @@ fn five_thousand_nodes_fold_into_a_few_rows() {
     let nodes: Vec<_> = (0..5_000)
         .map(|i| {
             let name = format!("n-{i:04}");
-            let user = pod(&format!("x/u-{i}")).asks(3_000, fixture::GI).on(&name).info();
+            let user = pod(&format!("x/u-{i}")).requests(3_000, fixture::GI).on(&name).info();
             Arc::new(fixture::with_pods(fixture::node(&name, 4, 16), [user]))
         })
         .collect();
-    let trace = fixture::filtered(fixture::popped(fixture::star(), nodes));
+    let trace = fixture::filtered(fixture::popped(fixture::scheduled_pod(), nodes));
     let view = View { cycle: Some(Arc::new(trace)), ..fixture::empty_view() };
     let mut screen = Screen::new(MatrixPane::new(), view, 76, 20);
     assert!(screen.text().contains("▸ 4999 more like n-0000"));
@@ -332,8 +332,9 @@ fn nodes_pane_matches_snapshots() {
     let mut folded = Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 76, 12);
     folded.act(&[SelectNext, Fold, NextSort]);
     check!("nodes_120x36", folded);
-    let lit = Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 64, 34).lit(&[], &["b-1"], &[]);
-    check!("nodes_200x60", { lit });
+    let highlighted =
+        Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 64, 34).highlighting(&[], &["b-1"], &[]);
+    check!("nodes_200x60", { highlighted });
     check!("nodes_wide", Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 130, 21));
     check!("nodes_narrow_ascii", Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 24, 12).ascii());
     check!("nodes_empty", Screen::new(NodesPane::new(), fixture::empty_view(), 44, 6));
@@ -388,7 +389,7 @@ fn object_details_match_snapshots() {
     let mut view = scheduler(Stage::Filtered);
     view.unschedulable_pods[1].pod = pod("db/pg-2")
         .priority(100)
-        .asks(9_000, fixture::GI)
+        .requests(9_000, fixture::GI)
         .spec(|pod| {
             fixture::node_affinity(pod)
                 .preferred
@@ -396,10 +397,11 @@ fn object_details_match_snapshots() {
             pod.spec.priority_class_name = String::from("database");
         })
         .pod();
-    let mut of_pod = Screen::new(DetailsPane::new(), view, 80, 24).selecting(Subject::Pod(key("db", "pg-2")));
-    check!("details_pod", of_pod);
-    of_pod.act(&[PreviousMode]);
-    check!("details_pod_yaml", of_pod);
+    let mut pod_page =
+        Screen::new(DetailsPane::new(), view, 80, 24).selecting(Subject::Pod(key("db", "pg-2")));
+    check!("details_pod", pod_page);
+    pod_page.act(&[PreviousMode]);
+    check!("details_pod_yaml", pod_page);
     check!("details_node", details(Subject::Node(Str::from("a-3")), Stage::Filtered, 80, 24));
     let event = fixture::scheduler(Stage::Filtered).events[0].clone();
     check!("details_event", details(Subject::Event(Box::new(event)), Stage::Filtered, 60, 14));
@@ -541,7 +543,7 @@ const STAGES: [Stage; 11] = [
     Stage::Bound,
     Stage::NothingFits,
     Stage::Preempted,
-    Stage::NoRoom,
+    Stage::NoCandidate,
 ];
 
 proptest! {
@@ -574,14 +576,14 @@ proptest! {
 
 #[test]
 fn every_status_code_is_distinguishable_without_color() {
-    let mut signs: BTreeMap<char, usize> = BTreeMap::new();
+    let mut symbols: BTreeMap<char, usize> = BTreeMap::new();
     for stage in [Stage::Filtered, Stage::Waiting] {
         let mut screen = Screen::new(CyclePane::new(), scheduler(stage), 80, 40).ascii();
-        for sign in screen.text().chars().filter(|c| "+xX.w".contains(*c)) {
-            *signs.entry(sign).or_default() += 1;
+        for symbol in screen.text().chars().filter(|c| "+xX.w".contains(*c)) {
+            *symbols.entry(symbol).or_default() += 1;
         }
     }
-    assert_eq!(signs.keys().collect::<String>(), "+.Xwx");
+    assert_eq!(symbols.keys().collect::<String>(), "+.Xwx");
 }
 
 #[test]
@@ -593,12 +595,12 @@ fn failed_and_skipped_cycles_are_described() {
         ),
         (CycleOutcome::Skipped { reason: String::from("the pod is going") }, "skipped: the pod is going"),
     ];
-    for (outcome, words) in outcomes {
+    for (outcome, description) in outcomes {
         let mut trace = fixture::trace(Stage::Selected);
         trace.outcome = outcome;
         trace.next = None;
         let view = View { cycle: Some(Arc::new(trace)), ..scheduler(Stage::Selected) };
-        assert!(Screen::new(CyclePane::new(), view, 80, 21).text().contains(words));
+        assert!(Screen::new(CyclePane::new(), view, 80, 21).text().contains(description));
     }
 }
 
@@ -607,11 +609,12 @@ fn large_view(size: usize) -> View {
     let nodes: Vec<_> = (0..size)
         .map(|i| {
             let name = format!("n-{i:04}");
-            let user = pod(&format!("x/u-{i}")).asks((i % 4) as i64 * 1_000, fixture::GI).on(&name).info();
+            let user =
+                pod(&format!("x/u-{i}")).requests((i % 4) as i64 * 1_000, fixture::GI).on(&name).info();
             Arc::new(fixture::with_pods(fixture::node(&name, 4, 16), [user]))
         })
         .collect();
-    let trace = fixture::scored(fixture::popped(fixture::star(), nodes.clone()));
+    let trace = fixture::scored(fixture::popped(fixture::scheduled_pod(), nodes.clone()));
     let mut view = fixture::empty_view();
     view.active_q = (0..size).map(|i| queue_row(pod(&format!("x/p-{i:04}")).pod(), 0, ago(1_000))).collect();
     view.nodes = nodes;

@@ -7,12 +7,11 @@ use proptest::prelude::*;
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{Command, RunCommand, SessionView};
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::{Effect, Shell};
-use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{press, screen, shell};
+use super::console::{dark_shell, press, screen};
 use super::fixture;
 
 const SIZE: (u16, u16) = (170, 40);
@@ -30,7 +29,7 @@ static VIEWS: LazyLock<Vec<SessionView>> = LazyLock::new(|| {
 });
 
 fn console(has_jobs: bool) -> Shell {
-    let mut shell = shell(VIEWS[0].clone(), Theme::dark(ColorDepth::TrueColor), false);
+    let mut shell = dark_shell(VIEWS[0].clone());
     if has_jobs {
         shell.enable_background_jobs();
     }
@@ -46,7 +45,7 @@ fn settled(shell: &mut Shell) -> String {
             return text;
         }
     }
-    panic!("the jobs do not end");
+    panic!("the jobs do not finish");
 }
 
 #[test]
@@ -88,71 +87,71 @@ proptest! {
     fn background_jobs_give_the_same_screen_as_synchronous_drawing(steps in proptest::collection::vec(0..KEYS.len() + 4, 1..14)) {
         let mut shells = [console(true), console(false)];
         for step in steps {
-            let [beside, on_the_spot] = shells.each_mut().map(|shell| {
+            let [with_jobs, inline] = shells.each_mut().map(|shell| {
                 match KEYS.get(step) {
                     Some(key) => drop(press(shell, key)),
                     None => shell.on_view(Arc::new(VIEWS[step - KEYS.len()].clone())),
                 }
                 settled(shell)
             });
-            prop_assert!(beside == on_the_spot, "{beside}\n{on_the_spot}");
+            prop_assert!(with_jobs == inline, "{with_jobs}\n{inline}");
         }
     }
 }
 
 #[test]
 fn pane_that_is_shown_again_does_not_act_on_stale_rows() {
-    let [beside, on_the_spot] = [true, false].map(|has_jobs| {
+    let [with_jobs, inline] = [true, false].map(|has_jobs| {
         let mut shell = console(has_jobs);
         press(&mut shell, "2 z");
         shell.on_view(Arc::new(VIEWS[3].clone()));
         settled(&mut shell);
         press(&mut shell, "3 y")
     });
-    assert_eq!(beside, on_the_spot);
-    assert_ne!(beside, press(&mut console(true), "3 y"), "another node led at first");
+    assert_eq!(with_jobs, inline);
+    assert_ne!(with_jobs, press(&mut console(true), "3 y"), "another node had the highest score at first");
 }
 
 #[test]
 fn unacknowledged_run_is_shown_as_starting_and_the_same_key_pauses() {
     let mut shell = console(true);
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Run)]);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Continue))]);
     shell.set_awaiting_reply(true);
     shell.set_redraw_pending(true);
     assert!(settled(&mut shell).contains("starting"));
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Pause))]);
     assert!(settled(&mut shell).contains("paused"));
 }
 
 #[test]
 fn two_keys_without_a_frame_between_them_run_and_pause() {
     let mut shell = console(false);
-    assert_eq!(press(&mut shell, "r"), [Effect::Session(SessionCommand::Run)]);
+    assert_eq!(press(&mut shell, "r"), [Effect::Session(Command::Run(RunCommand::Continue))]);
     shell.set_awaiting_reply(true);
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(SessionCommand::Pause)]);
+    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Pause))]);
 }
 
 #[test]
 fn paging_before_a_redraw_uses_the_new_page_size() {
     for keys in ["5 pgdn", "5 z pgdn", "3 z } pgdn", "z pgdn", "2 z 5 pgdn", "5 M j"] {
         for has_jobs in [false, true] {
-            let (mut slow, mut at_once) = (console(has_jobs), console(has_jobs));
+            let (mut slow, mut fast) = (console(has_jobs), console(has_jobs));
             for key in keys.split(' ') {
                 press(&mut slow, key);
                 settled(&mut slow);
             }
-            press(&mut at_once, keys);
-            assert_eq!(at_once.selected(), slow.selected(), "{keys}, with jobs: {has_jobs}");
+            press(&mut fast, keys);
+            assert_eq!(fast.selected(), slow.selected(), "{keys}, with jobs: {has_jobs}");
         }
     }
 }
 
 #[test]
 fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
-    for (way, is_slow) in [("1", true), ("1", false), ("1 z", true), ("1 z", false)] {
+    for (setup, is_slow) in [("1", true), ("1", false), ("1 z", true), ("1 z", false)] {
         let mut shell = console(true);
         shell.on_view(Arc::new(VIEWS[1].clone()));
-        press(&mut shell, way);
+        press(&mut shell, setup);
         assert!(!settled(&mut shell).contains("n-219"));
         for keys in ["ctrl-p n - 2 1 9 enter", "3"] {
             press(&mut shell, keys);
@@ -160,14 +159,14 @@ fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
                 settled(&mut shell);
             }
         }
-        assert_eq!(press(&mut shell, "y"), [Effect::Copy("n-219".to_owned())], "{way}, slowly: {is_slow}");
+        assert_eq!(press(&mut shell, "y"), [Effect::Copy("n-219".to_owned())], "{setup}, slowly: {is_slow}");
     }
 }
 
 #[test]
 fn enter_before_the_search_finishes_selects_the_same_result() {
     for typed in ["n - 2", "p - 1", "P - 0 7", "d e f a u l t /", "n 3 1 9", "1 7 $", "n - 1 down down"] {
-        let [slow, at_once] = [true, false].map(|is_slow| {
+        let [slow, fast] = [true, false].map(|is_slow| {
             let mut shell = console(true);
             press(&mut shell, &format!("j ctrl-p {typed}"));
             if is_slow {
@@ -177,6 +176,6 @@ fn enter_before_the_search_finishes_selects_the_same_result() {
             (shell.focused(), shell.selected().cloned())
         });
         assert_eq!(slow.0, PaneId::Details, "{typed}");
-        assert_eq!(at_once, slow, "{typed}");
+        assert_eq!(fast, slow, "{typed}");
     }
 }

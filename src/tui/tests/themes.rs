@@ -9,18 +9,16 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 
 use ratatui::buffer::{Buffer, Cell};
-use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier};
 
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::SessionView;
-use schedscope_tui::keymap::Key;
-use schedscope_tui::keymap::key::{Code, parse_chord};
+use schedscope_tui::keymap::key::parse_chord;
 use schedscope_tui::shell::Shell;
 use schedscope_tui::theme::library::Themes;
 use schedscope_tui::theme::{ColorDepth, MONO, Theme};
 
-use super::console::shell;
+use super::console::{draw, shell, snapshot, type_text};
 use super::fixture::{Stage, scheduler};
 use super::harness::{describe, text_plane};
 use super::live_view::on_live;
@@ -35,67 +33,65 @@ fn themes() -> Vec<Theme> {
 }
 
 /// A screen to test: a session view, a command line to enter, and keys to press.
-struct Scene {
+struct Case {
     name: &'static str,
     session: SessionView,
     line: &'static str,
     keys: &'static str,
 }
 
-fn scenes() -> Vec<Scene> {
+fn cases() -> Vec<Case> {
     let at = |stage| fixture::session(scheduler(stage));
-    let scene = |name, session, line, keys| Scene { name, session, line, keys };
+    let case = |name, session, line, keys| Case { name, session, line, keys };
     let compared =
         SessionView { comparison: Some((1, Arc::new(overlays::comparison()))), ..overlays::view() };
     vec![
-        scene("the start", at(Stage::Filtered), "", ""),
-        scene("queues", at(Stage::Filtered), "", "1 z"),
-        scene("cycle", at(Stage::Preempted), "", "2 z"),
-        scene("matrix of verdicts", at(Stage::Filtered), "", "3 z"),
-        scene("matrix of scores", at(Stage::Scored), "", "3 z"),
-        scene("waiting", at(Stage::Bound), "", "4 z"),
-        scene("nodes", at(Stage::Filtered), "", "5 z"),
-        scene("packing", at(Stage::Filtered), "", "5 m m z"),
-        scene("details of a pod", at(Stage::Preempted), "", "1 enter z"),
-        scene("details of a cell", at(Stage::Scored), "", "3 enter z"),
-        scene("log", at(Stage::Bound), "", "7 z"),
-        scene("timeline", at(Stage::Bound), "", "8 z"),
-        scene("a live cluster", on_live(at(Stage::Filtered), false, ""), "", ""),
-        scene("an armed live cluster", on_live(at(Stage::Filtered), true, ""), "", ""),
-        scene("agreement", on_live(at(Stage::Filtered), false, ""), "", "9 z"),
-        scene("kinds", on_live(at(Stage::Filtered), true, ""), "", "K z"),
-        scene("arming", on_live(at(Stage::Filtered), false, ""), "arm", ""),
-        scene("a question", at(Stage::Filtered), "delete pod shop/search-1", ""),
-        scene("branches", overlays::view(), "branches", ""),
-        scene("breakpoints", overlays::view(), "breaks", ""),
-        scene("two branches", compared, "", ""),
-        scene("a split", at(Stage::Filtered), "", "3 |"),
-        scene("a long error", at(Stage::Filtered), "set x", ""),
-        scene("help", at(Stage::Filtered), "", "?"),
-        scene("command line", at(Stage::Filtered), "", ":"),
-        scene("finder", at(Stage::Filtered), "", "ctrl-p"),
-        scene("a word", at(Stage::Filtered), "explain backoffQ", ""),
+        case("start", at(Stage::Filtered), "", ""),
+        case("queues", at(Stage::Filtered), "", "1 z"),
+        case("cycle", at(Stage::Preempted), "", "2 z"),
+        case("matrix of verdicts", at(Stage::Filtered), "", "3 z"),
+        case("matrix of scores", at(Stage::Scored), "", "3 z"),
+        case("waiting", at(Stage::Bound), "", "4 z"),
+        case("nodes", at(Stage::Filtered), "", "5 z"),
+        case("packing", at(Stage::Filtered), "", "5 m m z"),
+        case("details of a pod", at(Stage::Preempted), "", "1 enter z"),
+        case("details of a cell", at(Stage::Scored), "", "3 enter z"),
+        case("log", at(Stage::Bound), "", "7 z"),
+        case("timeline", at(Stage::Bound), "", "8 z"),
+        case("live cluster", on_live(at(Stage::Filtered), false, ""), "", ""),
+        case("armed live cluster", on_live(at(Stage::Filtered), true, ""), "", ""),
+        case("agreement", on_live(at(Stage::Filtered), false, ""), "", "9 z"),
+        case("kinds", on_live(at(Stage::Filtered), true, ""), "", "K z"),
+        case("arming", on_live(at(Stage::Filtered), false, ""), "arm", ""),
+        case("confirmation", at(Stage::Filtered), "delete pod shop/search-1", ""),
+        case("branches", overlays::view(), "branches", ""),
+        case("breakpoints", overlays::view(), "breakpoints", ""),
+        case("branch comparison", compared, "", ""),
+        case("split", at(Stage::Filtered), "", "3 |"),
+        case("long error", at(Stage::Filtered), "set x", ""),
+        case("help", at(Stage::Filtered), "", "?"),
+        case("command line", at(Stage::Filtered), "", ":"),
+        case("finder", at(Stage::Filtered), "", "ctrl-p"),
+        case("glossary entry", at(Stage::Filtered), "explain backoffQ", ""),
     ]
 }
 
-fn stage(scene: &Scene, theme: Theme) -> Shell {
-    let mut shell = shell(scene.session.clone(), theme, false);
+fn open(case: &Case, theme: Theme) -> Shell {
+    let mut shell = shell(case.session.clone(), theme, false);
     // The comparison overlay opens only when a newer view introduces it.
-    if scene.session.comparison.is_some() {
-        let before = SessionView { comparison: None, ..scene.session.clone() };
+    if case.session.comparison.is_some() {
+        let before = SessionView { comparison: None, ..case.session.clone() };
         shell.on_view(Arc::new(before));
-        shell.on_view(Arc::new(scene.session.clone()));
+        shell.on_view(Arc::new(case.session.clone()));
     }
     draw(&mut shell, SIZES[1]);
-    if !scene.line.is_empty() {
+    if !case.line.is_empty() {
         press(&mut shell, ":");
-        for c in scene.line.chars() {
-            shell.on_key(Key::plain(Code::Char(c)));
-        }
+        type_text(&mut shell, case.line);
         press(&mut shell, "enter");
     }
-    if !scene.keys.is_empty() {
-        press(&mut shell, scene.keys);
+    if !case.keys.is_empty() {
+        press(&mut shell, case.keys);
     }
     shell
 }
@@ -105,12 +101,6 @@ fn press(shell: &mut Shell, keys: &str) {
         shell.on_key(key);
         draw(shell, SIZES[1]);
     }
-}
-
-fn draw(shell: &mut Shell, (width, height): (u16, u16)) -> Buffer {
-    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    shell.draw(&mut buf);
-    buf
 }
 
 /// Lists the styles of non-blank cells with their counts, most common first.
@@ -129,36 +119,32 @@ fn styles(buf: &Buffer) -> String {
 
 #[test]
 fn every_pane_and_overlay_matches_snapshots_in_every_theme_and_size() {
-    let scenes = scenes();
+    let cases = cases();
     let mut texts: BTreeMap<(usize, usize), String> = BTreeMap::new();
     for theme in themes() {
         let name = theme.name().to_owned();
         let mut report = String::new();
-        for (at, scene) in scenes.iter().enumerate() {
-            let mut shell = stage(scene, theme.clone());
-            for (which, size) in SIZES.into_iter().enumerate() {
+        for (at, case) in cases.iter().enumerate() {
+            let mut shell = open(case, theme.clone());
+            for (size_index, size) in SIZES.into_iter().enumerate() {
                 let buf = draw(&mut shell, size);
-                writeln!(report, "{} {}x{}", scene.name, size.0, size.1).ok();
+                writeln!(report, "{} {}x{}", case.name, size.0, size.1).ok();
                 report.push_str(&styles(&buf));
                 let text = text_plane(&buf);
-                let first = texts.entry((at, which)).or_insert_with(|| text.clone());
-                assert_eq!(*first, text, "{}: a theme changes what stands there", scene.name);
+                let first = texts.entry((at, size_index)).or_insert_with(|| text.clone());
+                assert_eq!(*first, text, "{}: the theme changes the text", case.name);
             }
         }
-        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!(format!("theme_{name}"), report);
-        });
+        snapshot(format!("theme_{name}"), &report);
     }
     let text: String = texts
         .iter()
-        .map(|((at, which), text)| {
-            let (width, height) = SIZES[*which];
-            format!("{} {width}x{height}\n{text}", scenes[*at].name)
+        .map(|((at, size_index), text)| {
+            let (width, height) = SIZES[*size_index];
+            format!("{} {width}x{height}\n{text}", cases[*at].name)
         })
         .collect();
-    insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-        insta::assert_snapshot!("screens", text);
-    });
+    snapshot("screens", &text);
 }
 
 /// Returns the relative luminance of an RGB color, as defined by the W3C accessibility guidelines.
@@ -173,20 +159,20 @@ fn luminance(color: Color) -> Option<f64> {
 
 #[test]
 fn text_has_enough_contrast_in_every_theme() {
-    let is_read = |symbol: &str| symbol.chars().any(char::is_alphanumeric);
+    let is_text = |symbol: &str| symbol.chars().any(char::is_alphanumeric);
     for theme in themes().into_iter().filter(|theme| theme.name() != MONO) {
         let name = theme.name().to_owned();
-        for scene in scenes() {
-            let mut shell = stage(&scene, theme.clone());
+        for case in cases() {
+            let mut shell = open(&case, theme.clone());
             let buf = draw(&mut shell, (120, 36));
-            for cell in buf.content().iter().filter(|cell| is_read(cell.symbol())) {
+            for cell in buf.content().iter().filter(|cell| is_text(cell.symbol())) {
                 let (fg, bg) = (luminance(cell.fg).unwrap(), luminance(cell.bg).unwrap());
                 let (light, dark) = (fg.max(bg), fg.min(bg));
                 let ratio = (light + 0.05) / (dark + 0.05);
                 assert!(
                     ratio >= 3.0,
                     "{name}, {}: {:?} is {} with a contrast of {ratio:.2}",
-                    scene.name,
+                    case.name,
                     cell.symbol(),
                     describe(&cell.style())
                 );
@@ -197,16 +183,16 @@ fn text_has_enough_contrast_in_every_theme() {
 
 #[test]
 fn selection_and_focus_are_visible_without_colors() {
-    for scene in scenes() {
-        let mut shell = stage(&scene, Theme::mono());
+    for case in cases() {
+        let mut shell = open(&case, Theme::mono());
         for size in SIZES {
             let buf = draw(&mut shell, size);
             let marks =
                 |modifier| buf.content().iter().filter(|cell| cell.modifier.contains(modifier)).count();
-            let no_colour = |cell: &Cell| cell.fg == Color::Reset && cell.bg == Color::Reset;
-            assert!(buf.content().iter().all(no_colour), "{}", scene.name);
-            assert!(marks(Modifier::BOLD) > 0, "{}: nothing stands out", scene.name);
-            assert!(marks(Modifier::REVERSED) > 0, "{}: nothing is selected", scene.name);
+            let has_no_color = |cell: &Cell| cell.fg == Color::Reset && cell.bg == Color::Reset;
+            assert!(buf.content().iter().all(has_no_color), "{}", case.name);
+            assert!(marks(Modifier::BOLD) > 0, "{}: nothing stands out", case.name);
+            assert!(marks(Modifier::REVERSED) > 0, "{}: nothing is selected", case.name);
         }
     }
 }
@@ -219,18 +205,23 @@ fn every_theme_file_is_built_in_and_tested() {
         .chain([MONO.to_owned()])
         .collect();
     files.sort();
-    let mut looked_at: Vec<String> = themes().iter().map(|theme| theme.name().to_owned()).collect();
-    looked_at.sort();
-    assert_eq!(files, looked_at);
+    let mut tested: Vec<String> = themes().iter().map(|theme| theme.name().to_owned()).collect();
+    tested.sort();
+    assert_eq!(files, tested);
 }
 
 #[test]
 fn progress_is_visible_in_every_theme_at_every_size() {
     for theme in themes() {
         let name = theme.name().to_owned();
-        let scene = scenes().swap_remove(0);
-        let mut shell = stage(&scene, theme);
-        shell.set_work(Some(JobProgress { number: 1, what: "going to 62 %".into(), done: 1, total: 4 }));
+        let case = cases().swap_remove(0);
+        let mut shell = open(&case, theme);
+        shell.set_job_progress(Some(JobProgress {
+            number: 1,
+            label: "going to 62 %".into(),
+            done: 1,
+            total: 4,
+        }));
         for size in SIZES {
             let text = text_plane(&draw(&mut shell, size));
             assert!(text.contains("25 %  esc to cancel"), "{name}: {text}");

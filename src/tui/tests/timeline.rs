@@ -3,26 +3,17 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Str};
-use schedscope_debugger::cursor::Moment;
-use schedscope_debugger::replay::Ending;
+use schedscope_debugger::Position;
+use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{Bin, Timeline, TimelineMark};
-use schedscope_session::{Known, ReplayView, SessionCommand};
+use schedscope_session::{Command, NavigateCommand, ReplayView};
 use schedscope_tui::action::Action::{NextMode, Open, ScrollRight, SelectNext};
 use schedscope_tui::panes::timeline::TimelinePane;
 use schedscope_tui::panes::{Outcome, Request};
 
 use super::fixture::{Stage, scheduler};
-use super::harness::Screen;
-
-/// Compares the pane with its snapshot.
-macro_rules! check {
-    ($name:expr, $screen:expr) => {
-        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!($name, $screen.planes());
-        })
-    };
-}
+use super::harness::{Screen, check};
 
 fn bin(attempts: u32, failed: u32, preempted: u32) -> Bin {
     Bin { attempts, failed, preempted, bound: attempts - failed }
@@ -43,8 +34,8 @@ fn screen(width: u16, height: u16) -> Screen {
         time_per_bin: Duration::from_secs(30),
         begin: Duration::ZERO,
         end: Duration::from_secs(240),
-        n: 30,
-        n_known: 22,
+        n_operations: 30,
+        n_scanned: 22,
         marks: Arc::new(vec![
             mark(10, 20, "everything is there", false),
             mark(18, 125, "the evictions", false),
@@ -56,19 +47,14 @@ fn screen(width: u16, height: u16) -> Screen {
             ),
         ]),
     };
-    screen.view.known = Known {
-        n_processed: 0,
-        timeline: Arc::new(timeline),
-        replay: Some(Arc::new(ReplayView {
-            ending: Ending::Cut("it was cut off at byte 5".to_owned()),
-            percent_scanned: 73,
-            divergence: None,
-        })),
-        recorder: None,
-        ..Known::default()
-    };
+    screen.view.timeline = Arc::new(timeline);
+    screen.view.replay = Some(Arc::new(ReplayView {
+        ending: Ending::Truncated("it was cut off at byte 5".to_owned()),
+        percent_scanned: 73,
+        divergence: None,
+    }));
     screen.view.elapsed = Duration::from_secs(134);
-    screen.view.moment = Moment { position: 19, end: 30, is_recorded: true, ..Moment::default() };
+    screen.view.position = Position { index: 19, end: 30, is_recorded: true, ..Position::default() };
     screen
 }
 
@@ -85,7 +71,9 @@ fn timeline_pane_matches_snapshots() {
 #[test]
 fn opening_a_marker_scrolling_and_clicking_seek() {
     let to = |outcome| match outcome {
-        Outcome::Request(Request::Session(SessionCommand::Seek(SeekTo::Position(position)))) => position,
+        Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(
+            position,
+        ))))) => position,
         other => panic!("{other:?}"),
     };
     let mut screen = screen(42, 12);

@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::whatif::budgets::{Budget, Held};
-use schedscope_analysis::whatif::diff::{PodChange, RemovedPod, Totals, WhatIf};
-use schedscope_analysis::whatif::job::{Answer, WhatIfView};
-use schedscope_analysis::whatif::measures::{Measures, ResourceMeasure, Waits};
+use schedscope_analysis::whatif::{
+    BlockedEviction, BudgetViolation, Measures, PodChange, RemovedPod, ResourceMeasure, Totals, Waits,
+    WhatIfReport,
+};
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
-use schedscope_session::{Known, SessionCommand, SessionView};
+use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 use schedscope_tui::shell::{Effect, Shell};
-use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{press, screen, session, shell, snapshot};
+use super::console::{dark_shell, press, screen, session, snapshot};
 
 fn totals(placed: usize, pending: usize, mean: u64) -> Totals {
     let resource = |resource: &str, mean: u64| ResourceMeasure {
@@ -44,7 +43,7 @@ fn totals(placed: usize, pending: usize, mean: u64) -> Totals {
 fn change(pod: &str, before: Option<&str>, after: Option<&str>, message: &str) -> PodChange {
     PodChange {
         pod: NamespacedName::new("shop", pod),
-        instead_of: before.map(|_| NamespacedName::new("shop", "web-7d9-old")),
+        replaces: before.map(|_| NamespacedName::new("shop", "web-7d9-old")),
         before: before.map(Str::from),
         after: after.map(Str::from),
         message: message.to_owned(),
@@ -52,12 +51,12 @@ fn change(pod: &str, before: Option<&str>, after: Option<&str>, message: &str) -
     }
 }
 
-fn answer() -> WhatIf {
+fn report() -> WhatIfReport {
     let lost = |pod: &str| RemovedPod { pod: NamespacedName::new("batch", pod), node: Some("a-1".into()) };
-    WhatIf {
+    WhatIfReport {
         changes: vec!["drain a-1".to_owned()],
         edits: [Edit::Cordon("a-1".into())].into(),
-        said: vec!["node/a-1 drained: 2 pods are recreated, 1 without a controller lost".to_owned()],
+        messages: vec!["node/a-1 drained: 2 pods are recreated, 1 without a controller lost".to_owned()],
         stuck: vec![change(
             "web-7d9-x2k4q",
             Some("a-1"),
@@ -65,56 +64,55 @@ fn answer() -> WhatIf {
             "0/12 nodes are available: 1 node(s) were unschedulable, 11 Insufficient memory.",
         )],
         moved: vec![change("web-7d9-b8c2d", Some("a-1"), Some("b-2"), "")],
-        freed: Vec::new(),
+        newly_scheduled: Vec::new(),
         added: Vec::new(),
         lost: vec![lost("debug")],
-        with_node: Vec::new(),
+        removed_with_node: Vec::new(),
         evicted: Vec::new(),
-        held: vec![Held {
+        blocked: vec![BlockedEviction {
             pod: NamespacedName::new("shop", "cart-0"),
             node: "a-1".into(),
             cause: "The disruption budget cart needs 1 healthy pods and has 1 currently".to_owned(),
         }],
-        budgets: vec![Budget {
+        budgets: vec![BudgetViolation {
             budget: NamespacedName::new("shop", "web"),
             allowed: 1,
             evicted: vec![NamespacedName::new("shop", "web-1"), NamespacedName::new("shop", "web-2")],
         }],
-        n_same: 41,
+        n_unchanged: 41,
         totals: [totals(44, 1, 512), totals(42, 2, 547)],
     }
 }
 
-fn view(answer: Answer) -> SessionView {
-    let what_if = WhatIfView { number: 1, text: "drain a-1".to_owned(), answer };
-    let known = Known { what_if: Some(Arc::new(what_if)), ..session(2).known };
-    SessionView { known, ..session(2) }
+fn view(status: WhatIfStatus) -> SessionView {
+    let what_if = WhatIfView { number: 1, text: "drain a-1".to_owned(), status };
+    SessionView { what_if: Some(Arc::new(what_if)), ..session(2) }
 }
 
-fn asked(answer: Answer) -> Shell {
-    let mut shell = shell(session(2), Theme::dark(ColorDepth::TrueColor), false);
-    shell.on_view(Arc::new(view(answer)));
+fn shell_with(status: WhatIfStatus) -> Shell {
+    let mut shell = dark_shell(session(2));
+    shell.on_view(Arc::new(view(status)));
     shell
 }
 
 #[test]
 fn what_if_page_shows_before_and_after() {
     for (name, size) in [("80x24", (80, 24)), ("120x36", (120, 36)), ("200x60", (200, 60))] {
-        let mut shell = asked(Answer::Known(Arc::new(answer())));
+        let mut shell = shell_with(WhatIfStatus::Finished(Arc::new(report())));
         snapshot(format!("what_if_{name}"), &screen(&mut shell, size));
     }
 }
 
 #[test]
 fn enter_applies_the_what_if_as_a_branch_and_escape_discards_it() {
-    let mut shell = asked(Answer::Known(Arc::new(answer())));
+    let mut shell = shell_with(WhatIfStatus::Finished(Arc::new(report())));
     press(&mut shell, "j");
-    assert_eq!(press(&mut shell, "enter"), [Effect::Session(SessionCommand::ApplyWhatIf)]);
-    let mut shell = asked(Answer::InProgress(120));
+    assert_eq!(press(&mut shell, "enter"), [Effect::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))]);
+    let mut shell = shell_with(WhatIfStatus::Running(120));
     assert!(screen(&mut shell, (120, 36)).contains("copies of the cluster: 120"));
     assert_eq!(press(&mut shell, "enter"), []);
-    assert_eq!(press(&mut shell, "esc"), [Effect::Session(SessionCommand::DiscardWhatIf)]);
-    let mut shell = asked(Answer::Failed("drain a-1: nodes \"a-1\" not found".to_owned()));
+    assert_eq!(press(&mut shell, "esc"), [Effect::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf))]);
+    let mut shell = shell_with(WhatIfStatus::Failed("drain a-1: nodes \"a-1\" not found".to_owned()));
     assert!(screen(&mut shell, (80, 24)).contains("nodes \"a-1\" not found"));
     // The overlay closes when the session no longer has a what-if.
     shell.on_view(Arc::new(session(2)));
@@ -125,7 +123,7 @@ fn enter_applies_the_what_if_as_a_branch_and_escape_discards_it() {
 fn what_if_page_is_drawn_on_small_screens() {
     for width in (0..60).step_by(7) {
         for height in 0..14 {
-            let mut shell = asked(Answer::Known(Arc::new(answer())));
+            let mut shell = shell_with(WhatIfStatus::Finished(Arc::new(report())));
             screen(&mut shell, (width, height));
         }
     }

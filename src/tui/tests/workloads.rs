@@ -5,15 +5,12 @@ use std::sync::Arc;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_sandbox::controllers::ControllerEvent;
-use schedscope_sandbox::controllers::manager::{
-    ControllerCommand, ControllerKind, ControllersView, GroupRow, WorkloadRow,
-};
-use schedscope_sandbox::edit::Edit;
-use schedscope_session::{Known, SessionCommand, SessionView};
+use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView, GroupRow, WorkloadRow};
+use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
+use schedscope_session::{Command, SessionView};
 use schedscope_tui::shell::{Effect, Shell};
-use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{press, screen, session, shell, snapshot, type_command};
+use super::console::{dark_shell, press, screen, session, snapshot, type_command};
 
 fn row(
     kind: WorkloadKind,
@@ -52,9 +49,10 @@ fn view() -> SessionView {
         row(WorkloadKind::ReplicaSet, "web-5f2xkz", Some(("Deployment", "web")), [3, 3, 3, 0], ""),
         row(WorkloadKind::DaemonSet, "log-agent", None, [5, 5, 5, 0], ""),
     ];
-    let parts = ControllerKind::ALL.iter().map(|part| (*part, *part != ControllerKind::Autoscaler)).collect();
+    let enabled =
+        ControllerKind::ALL.iter().map(|kind| (*kind, *kind != ControllerKind::Autoscaler)).collect();
     let groups = vec![GroupRow { name: "burst".into(), size: 1, booting: 1, bounds: (0, 4) }];
-    let controller_events = vec![ControllerEvent {
+    let events = vec![ControllerEvent {
         at: Time::from_secs(10),
         controller: "deployment-controller",
         kind: "Deployment",
@@ -63,12 +61,12 @@ fn view() -> SessionView {
         reason: "ScalingReplicaSet",
         note: "scaled up replica set web-6b7c9d from 3 to 4".to_owned(),
     }];
-    let world = Some(Arc::new(ControllersView { parts, workloads, groups, controller_events }));
-    SessionView { known: Known { world, ..Known::default() }, ..session(2) }
+    let controllers = Some(Arc::new(ControllersView { controllers: enabled, workloads, groups, events }));
+    SessionView { controllers, ..session(2) }
 }
 
 fn console() -> Shell {
-    shell(view(), Theme::dark(ColorDepth::TrueColor), false)
+    dark_shell(view())
 }
 
 #[test]
@@ -96,46 +94,43 @@ fn enter_shows_the_pods_of_a_workload_and_goes_to_one() {
 }
 
 #[test]
-fn command_lines_are_parsed_into_controller_commands() {
-    let order = |line: &str| match type_command(&mut console(), line).as_slice() {
-        [Effect::Session(SessionCommand::Edit(Edit::World(order)))] => order.clone(),
+fn command_lines_are_parsed_into_edits() {
+    let edit = |line: &str| match type_command(&mut console(), line).as_slice() {
+        [Effect::Session(Command::Edit(edit))] => edit.clone(),
         other => panic!("{line}: {other:?}"),
     };
     let key = NamespacedName::new("shop", "web");
     let kind = WorkloadKind::Deployment;
-    assert_eq!(order("scale deploy web 3"), ControllerCommand::Scale { kind, key: key.clone(), replicas: 3 });
+    let scale = |replicas| Edit::Scale { workload: WorkloadSelector::Simulated(kind, key.clone()), replicas };
+    assert_eq!(edit("scale deploy web 3"), scale(3));
+    assert_eq!(edit("scale deployment/web 0"), scale(0));
+    assert_eq!(edit("rollout restart deployment shop/web"), Edit::RestartWorkload { kind, key });
+    assert_eq!(edit("drain node-1"), Edit::Drain { node: "node-1".into(), mode: DrainMode::Default });
+    assert_eq!(edit("drain node-1 --force"), Edit::Drain { node: "node-1".into(), mode: DrainMode::Force });
+    assert_eq!(edit("node-down node-1"), Edit::NodeDown("node-1".into()));
+    assert_eq!(edit("node-up node-1"), Edit::NodeUp("node-1".into()));
     assert_eq!(
-        order("scale deployment/web 0"),
-        ControllerCommand::Scale { kind, key: key.clone(), replicas: 0 }
+        edit("controllers autoscaler on"),
+        Edit::SwitchController { controller: ControllerKind::Autoscaler, is_enabled: true }
     );
-    assert_eq!(order("rollout restart deployment shop/web"), ControllerCommand::Restart { kind, key });
-    assert_eq!(order("drain node-1"), ControllerCommand::Drain { node: "node-1".into(), is_forced: false });
-    assert_eq!(
-        order("drain node-1 --force"),
-        ControllerCommand::Drain { node: "node-1".into(), is_forced: true }
-    );
-    assert_eq!(order("node-down node-1"), ControllerCommand::NodeDown("node-1".into()));
-    assert_eq!(order("node-up node-1"), ControllerCommand::NodeUp("node-1".into()));
-    assert_eq!(
-        order("world autoscaler on"),
-        ControllerCommand::Switch { part: ControllerKind::Autoscaler, is_on: true }
-    );
-    assert_eq!(order("world on"), ControllerCommand::Start("all".to_owned()));
+    assert_eq!(edit("controllers on"), Edit::SetControllers("all".to_owned()));
 }
 
 #[test]
 fn invalid_commands_show_errors() {
-    let said = |view: SessionView, line: &str| {
-        let mut shell = shell(view, Theme::dark(ColorDepth::TrueColor), false);
+    let screen_after = |view: SessionView, line: &str| {
+        let mut shell = dark_shell(view);
         assert!(type_command(&mut shell, line).is_empty(), "{line}");
         screen(&mut shell, (160, 36))
     };
     assert!(
-        said(session(2), "workloads")
-            .contains("no simulated controllers are running; start them with `:world on`")
+        screen_after(session(2), "workloads")
+            .contains("no simulated controllers are running; start them with `:controllers on`")
     );
-    assert!(said(session(2), "drain node-1").contains("no simulated controllers are running"));
-    assert!(said(view(), "scale pod web 3").contains("\"pod\" is not one of cronjob, job, deployment"));
-    assert!(said(view(), "scale deploy web -1").contains("\"-1\" is not a replica count"));
-    assert!(said(view(), "world moon on").contains("\"moon\" is not one of kubelets, nodes"));
+    assert!(screen_after(session(2), "drain node-1").contains("no simulated controllers are running"));
+    assert!(
+        screen_after(view(), "scale pod web 3").contains("\"pod\" is not one of cronjob, job, deployment")
+    );
+    assert!(screen_after(view(), "scale deploy web -1").contains("\"-1\" is not a replica count"));
+    assert!(screen_after(view(), "controllers moon on").contains("\"moon\" is not one of kubelets, nodes"));
 }

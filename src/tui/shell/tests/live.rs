@@ -6,7 +6,7 @@ use schedscope_cluster::engine::Mode;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::peers::UserIdentity;
+use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
@@ -14,11 +14,11 @@ use schedscope_scheduler::effect::EffectId;
 use super::*;
 
 fn live() -> LiveView {
-    let steering = OperatorView {
+    let operator = OperatorView {
         leadership: Leadership::None,
         lease: None,
-        who: UserIdentity { name: "ann".to_owned(), is_from_server: true },
-        survey: None,
+        user: UserIdentity { name: "ann".to_owned(), is_from_server: true },
+        preflight: None,
         mutations: Vec::new(),
         n_mutations: 0,
         n_bound: 0,
@@ -55,14 +55,14 @@ fn live() -> LiveView {
             ours: Some(Decision::Node("n1".into())),
             theirs: Decision::Node("n2".into()),
             agreement: Agreement::Different,
-            why: "n1 leads n2 by 3: ImageLocality +3".into(),
+            explanation: "n1 leads n2 by 3: ImageLocality +3".into(),
         }]),
         counts: vec![(Agreement::Different, 1)],
         rate: Some(0.0),
         open: vec![(NamespacedName::new("shop", "b"), Decision::Node("n3".into()), Duration::ZERO)],
         n_withheld: 0,
-        operated: Vec::new(),
-        steering: Arc::new(steering),
+        armed_periods: Vec::new(),
+        operator: Arc::new(operator),
     }
 }
 
@@ -78,7 +78,7 @@ fn view(live: Option<LiveView>) -> SessionView {
 }
 
 fn live_command(command: LiveCommand) -> Vec<Effect> {
-    vec![Effect::Session(SessionCommand::Live(command))]
+    vec![Effect::Session(Command::Live(command))]
 }
 
 #[test]
@@ -127,11 +127,11 @@ fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
     console.screen(80, 24);
     assert_eq!(
         console.press("y").take_effects(),
-        live_command(LiveCommand::Confirm { id: EffectId(7), is_wanted: true })
+        live_command(LiveCommand::Confirm { id: EffectId(7), is_approved: true })
     );
     assert_eq!(
         console.press("n").take_effects(),
-        live_command(LiveCommand::Confirm { id: EffectId(7), is_wanted: false })
+        live_command(LiveCommand::Confirm { id: EffectId(7), is_approved: false })
     );
     console.shell.on_view(Arc::new(view(Some(live()))));
     assert!(!console.shell.has_overlay(), "no bind is pending");

@@ -6,11 +6,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_session::{SessionCommand, SessionHandle, spawn_sandbox};
+use schedscope_session::{BackTo, Command, NavigateCommand, SessionHandle, spawn_sandbox};
+use schedscope_tui::keymap::Key;
 use schedscope_tui::keymap::key::parse_chord;
-use schedscope_tui::keymap::{Key, load};
 use schedscope_tui::lessons::{Course, Progress, bundled};
-use schedscope_tui::shell::{Effect, Look, Shell};
+use schedscope_tui::settings::Appearance;
+use schedscope_tui::shell::{Effect, Shell};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 struct Console {
@@ -24,8 +25,8 @@ impl Console {
         let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
         let course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
         let session = spawn_sandbox(course.initial(), "lesson".into(), None).unwrap();
-        let mut shell = Shell::new(session.view(), Look::new(theme, false), load::built_in());
-        shell.take_course(course);
+        let mut shell = Shell::new(session.view(), Appearance::with_theme(theme, false));
+        shell.open_course(course);
         Self { shell, session }
     }
 
@@ -34,19 +35,19 @@ impl Console {
         for key in keys {
             for effect in self.shell.on_key(key) {
                 let Effect::Session(command) = effect else { continue };
-                self.tell(command);
+                self.send(command);
             }
         }
     }
 
     /// Sends a command to the session and waits until it has been processed.
-    fn tell(&mut self, command: SessionCommand) {
-        let wanted = self.session.n_sent() + 1;
+    fn send(&mut self, command: Command) {
+        let number = self.session.n_sent() + 1;
         assert!(self.session.send(command));
         let mut views = self.session.watch();
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         runtime.block_on(async {
-            while views.borrow_and_update().known.n_processed < wanted {
+            while views.borrow_and_update().n_processed < number {
                 views.changed().await.unwrap();
             }
         });
@@ -88,7 +89,7 @@ fn whole_lesson_fits_beside_the_panes() {
 fn on_a_small_screen_the_question_stays_above_the_panes() {
     let mut console = Console::open("filter", dark());
     let screen = console.screen(80, 24);
-    assert!(!console.shell.has_overlay(), "all of it has room: {screen}");
+    assert!(!console.shell.has_overlay(), "the text fits in the panel: {screen}");
     assert!(screen.contains("On how many nodes can it run?"), "{screen}");
     insta::assert_snapshot!("lesson_80", screen);
 }
@@ -119,7 +120,7 @@ fn correct_answer_advances_the_session_to_show_the_result() {
     assert!(screen.contains("Right: 1."), "{screen}");
     assert_eq!(console.session.view().scheduler.counts.cycles, 1);
     // Rewinding returns to the start of the lesson.
-    console.tell(SessionCommand::Back(schedscope_session::BackTo::Start));
+    console.send(Command::Navigate(NavigateCommand::Back(BackTo::Start)));
     assert_eq!(console.session.view().scheduler.counts.cycles, 0);
     console.keys("Q");
     let screen = console.screen(200, 60);
@@ -159,10 +160,7 @@ fn lesson_and_console_keys_work_while_the_lesson_text_is_open() {
     console.screen(120, 36);
     console.keys("E t E l");
     let n = n_lessons();
-    assert!(
-        console.screen(120, 36).contains(&format!("0 of {n} done")),
-        "the list is there instead of the text"
-    );
+    assert!(console.screen(120, 36).contains(&format!("0 of {n} done")), "the list replaces the text");
     console.keys("esc E t n");
     assert!(!console.shell.has_overlay(), "a step shows the panes");
     assert_eq!(console.session.view().scheduler.counts.cycles, 1);

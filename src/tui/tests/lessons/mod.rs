@@ -153,40 +153,40 @@ fn choices_have_exactly_one_right_answer() {
 }
 
 #[derive(Debug, Default)]
-struct Kept(Mutex<Vec<Progress>>);
+struct MemoryStore(Mutex<Vec<Progress>>);
 
-impl ProgressStore for Kept {
+impl ProgressStore for MemoryStore {
     fn keep(&self, progress: &Progress) -> Result<(), String> {
         self.0.lock().unwrap().push(progress.clone());
         Ok(())
     }
 }
 
-fn open(text: &str) -> (Course, Arc<Kept>) {
+fn open(text: &str) -> (Course, Arc<MemoryStore>) {
     open_with(text, in_tree_registry())
 }
 
-fn open_with(text: &str, registry: Registry) -> (Course, Arc<Kept>) {
-    let kept = Arc::new(Kept::default());
-    let store: Arc<dyn ProgressStore> = Arc::<Kept>::clone(&kept);
+fn open_with(text: &str, registry: Registry) -> (Course, Arc<MemoryStore>) {
+    let saved = Arc::new(MemoryStore::default());
+    let store: Arc<dyn ProgressStore> = Arc::<MemoryStore>::clone(&saved);
     let lessons: Arc<[Lesson]> = vec![read(text)].into();
-    (Course::open(lessons, 0, registry, Progress::default(), Some(store)).unwrap(), kept)
+    (Course::open(lessons, 0, registry, Progress::default(), Some(store)).unwrap(), saved)
 }
 
 #[test]
 fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
-    let (mut course, kept) = open(SMALL);
+    let (mut course, saved) = open(SMALL);
     let step = course.answer("a").unwrap();
-    assert_eq!(step.stage, None, "the session stays where the learner is");
+    assert_eq!(step.stage, None, "the session does not move");
     let wrong = course.blocks().into_iter().find_map(|block| match block {
-        Block::Wrong(typed, against) => Some((typed, against)),
+        Block::Wrong(typed, evidence) => Some((typed, evidence)),
         _ => None,
     });
-    let (typed, against) = wrong.unwrap();
+    let (typed, evidence) = wrong.unwrap();
     assert_eq!(typed, "small");
     assert!(
-        against[0].starts_with("NodeResourcesFit rejects small. cpu 2000m requested, 1000m free"),
-        "{against:?}"
+        evidence[0].starts_with("NodeResourcesFit rejects small. cpu 2000m requested, 1000m free"),
+        "{evidence:?}"
     );
     assert!(course.answer("c").unwrap_err().contains("a letter from a to b"));
     let step = course.answer("LARGE").unwrap();
@@ -197,9 +197,9 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     course.answer("1").unwrap();
     assert!(course.is_done());
     assert!(course.blocks().contains(&Block::Done(1, 2)));
-    let kept = kept.0.lock().unwrap();
+    let saved = saved.0.lock().unwrap();
     assert_eq!(
-        kept.last().and_then(|progress| progress.of("lesson")).map(|done| (done.right, done.of)),
+        saved.last().and_then(|progress| progress.of("lesson")).map(|done| (done.right, done.of)),
         Some((1, 2))
     );
 }

@@ -26,7 +26,7 @@ fn drawn(theme: Theme) -> Buffer {
 }
 
 /// Returns a terminal emulator that has processed the bytes of a frame.
-fn shown(buf: &Buffer) -> vt100::Parser {
+fn emulate(buf: &Buffer) -> vt100::Parser {
     let mut bytes = Vec::new();
     let mut backend = CrosstermBackend::new(&mut bytes);
     let empty = Buffer::empty(buf.area);
@@ -64,27 +64,27 @@ fn color(color: Color) -> vt100::Color {
 }
 
 fn compare(name: &str, buf: &Buffer) {
-    let terminal = shown(buf);
+    let terminal = emulate(buf);
     for position in buf.area.positions() {
-        let ours: &Cell = &buf[position];
-        let theirs = terminal.screen().cell(position.y, position.x).expect("a cell of the screen");
-        if theirs.is_wide_continuation() {
+        let expected: &Cell = &buf[position];
+        let actual = terminal.screen().cell(position.y, position.x).expect("a cell of the screen");
+        if actual.is_wide_continuation() {
             continue;
         }
-        let at = format!("{name} at {position}: {ours:?}");
-        let symbol = if theirs.contents().is_empty() { " " } else { theirs.contents() };
-        assert_eq!(symbol, ours.symbol(), "{at}");
-        assert_eq!(theirs.fgcolor(), color(ours.fg), "{at}");
-        assert_eq!(theirs.bgcolor(), color(ours.bg), "{at}");
+        let at = format!("{name} at {position}: {expected:?}");
+        let symbol = if actual.contents().is_empty() { " " } else { actual.contents() };
+        assert_eq!(symbol, expected.symbol(), "{at}");
+        assert_eq!(actual.fgcolor(), color(expected.fg), "{at}");
+        assert_eq!(actual.bgcolor(), color(expected.bg), "{at}");
         let modifiers = [
-            (Modifier::BOLD, theirs.bold()),
-            (Modifier::DIM, theirs.dim()),
-            (Modifier::ITALIC, theirs.italic()),
-            (Modifier::UNDERLINED, theirs.underline()),
-            (Modifier::REVERSED, theirs.inverse()),
+            (Modifier::BOLD, actual.bold()),
+            (Modifier::DIM, actual.dim()),
+            (Modifier::ITALIC, actual.italic()),
+            (Modifier::UNDERLINED, actual.underline()),
+            (Modifier::REVERSED, actual.inverse()),
         ];
         for (modifier, is_on) in modifiers {
-            assert_eq!(is_on, ours.modifier.contains(modifier), "{modifier:?} of {at}");
+            assert_eq!(is_on, expected.modifier.contains(modifier), "{modifier:?} of {at}");
         }
     }
 }

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, inspect};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{
     annotations, drain, node, pod, sandbox, sandbox_with_test_plugins,
 };
 use schedscope_scheduler::trace::Phase;
-use schedscope_session::SessionCommand;
+use schedscope_session::{Backend as _, Command, SandboxBackend};
 use schedscope_tui::action::Action;
 use schedscope_tui::action::Action::*;
 use schedscope_tui::panes::details::DetailsPane;
@@ -19,15 +19,7 @@ use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::harness::Screen;
-
-macro_rules! check {
-    ($name:expr, $screen:expr) => {
-        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!($name, $screen.planes());
-        })
-    };
-}
+use super::harness::{Screen, check};
 
 /// Pane sizes on screens of 80x24, 120x36 and 200x60.
 const SIZES: [(u16, u16, &str); 3] = [(80, 21, "80x24"), (78, 30, "120x36"), (130, 54, "200x60")];
@@ -49,7 +41,7 @@ fn zoned(name: &str, cpu: &str, zone: &str, taint: &str) -> String {
 }
 
 /// Returns a sandbox with two zones, tainted nodes, spread pods and one pod that fits nowhere.
-fn cluster() -> Simulator {
+fn cluster() -> Sandbox {
     let mut manifest = String::new();
     for (name, cpu, zone, taint) in
         [("a-1", "2", "a", ""), ("a-2", "4", "a", "gpu"), ("b-1", "1", "b", "gpu"), ("b-2", "3", "b", "")]
@@ -73,16 +65,16 @@ fn key(name: &str) -> NamespacedName {
     NamespacedName::new("default", name)
 }
 
-fn details(simulator: &Simulator, subject: Subject, width: u16, height: u16) -> Screen {
+fn details(simulator: &Sandbox, subject: Subject, width: u16, height: u16) -> Screen {
     let mut screen = Screen::new(DetailsPane::new(), simulator.scheduler().view(), width, height);
-    if let Some(question) = subject.inspect() {
-        screen.view.known.inspected = Some(Arc::new(inspect(simulator.scheduler(), &question)));
+    if let Some(query) = subject.inspect() {
+        screen.view.inspected = Some(Arc::new(inspect(simulator.scheduler(), &query)));
     }
     screen.selecting(subject)
 }
 
 /// Compares a page with its snapshot at each size.
-fn checked(simulator: &Simulator, name: &str, subject: &Subject, actions: &[Action]) {
+fn check_page(simulator: &Sandbox, name: &str, subject: &Subject, actions: &[Action]) {
     for (width, height, size) in SIZES {
         let mut screen = details(simulator, subject.clone(), width, height);
         screen.act(actions);
@@ -93,14 +85,14 @@ fn checked(simulator: &Simulator, name: &str, subject: &Subject, actions: &[Acti
 #[test]
 fn explanation_pages_match_snapshots() {
     let simulator = cluster();
-    checked(&simulator, "pod", &Subject::Reading(key("huge"), None), &[]);
-    checked(&simulator, "pair", &Subject::Reading(key("huge"), Some(Str::from("b-1"))), &[]);
-    checked(&simulator, "rules", &Subject::Pod(key("web-0")), &[NextMode]);
-    checked(&simulator, "internals", &Subject::Internals, &[]);
-    checked(&simulator, "node", &Subject::Node(Str::from("a-2")), &[]);
+    check_page(&simulator, "pod", &Subject::Reading(key("huge"), None), &[]);
+    check_page(&simulator, "pair", &Subject::Reading(key("huge"), Some(Str::from("b-1"))), &[]);
+    check_page(&simulator, "rules", &Subject::Pod(key("web-0")), &[NextMode]);
+    check_page(&simulator, "internals", &Subject::Internals, &[]);
+    check_page(&simulator, "node", &Subject::Node(Str::from("a-2")), &[]);
     let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
-    checked(&simulator, "plugin", &plugin, &[]);
-    checked(&simulator, "preemption", &Subject::Phase(Phase::PostFilter), &[]);
+    check_page(&simulator, "plugin", &plugin, &[]);
+    check_page(&simulator, "preemption", &Subject::Phase(Phase::PostFilter), &[]);
     let mut light = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
     light.theme = Theme::light(ColorDepth::TrueColor);
     check!("why_pod_light", light);
@@ -125,8 +117,8 @@ fn packing_view_matches_snapshots() {
 fn enter_opens_a_full_evaluation() {
     let simulator = cluster();
     let mut screen = details(&simulator, Subject::Pod(key("huge")), 80, 21);
-    let reading = Subject::Reading(key("huge"), None);
-    assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(reading)));
+    let evaluation = Subject::Reading(key("huge"), None);
+    assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(evaluation)));
     let mut screen = details(&simulator, Subject::Node(Str::from("a-1")), 80, 21);
     let pair = Subject::Reading(key("huge"), Some(Str::from("a-1")));
     assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(pair)));
@@ -136,12 +128,12 @@ fn enter_opens_a_full_evaluation() {
 fn page_without_a_result_shows_a_hint() {
     let simulator = cluster();
     let mut screen = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
-    screen.view.known.inspected = None;
+    screen.view.inspected = None;
     assert!(screen.text().contains("Press enter here to run it again."), "{}", screen.text());
-    let mut gone = details(&simulator, Subject::Reading(key("missing"), None), 80, 21);
-    assert!(gone.text().contains("Pod default/missing not found."), "{}", gone.text());
-    let gone = inspect(simulator.scheduler(), &Inspect::Pair(key("huge"), Str::from("z-9")));
-    assert!(format!("{:?}", gone.found).contains("Node z-9 not found"));
+    let mut missing = details(&simulator, Subject::Reading(key("missing"), None), 80, 21);
+    assert!(missing.text().contains("Pod default/missing not found."), "{}", missing.text());
+    let missing = inspect(simulator.scheduler(), &Inspect::Pair(key("huge"), Str::from("z-9")));
+    assert!(format!("{:?}", missing.result).contains("Node z-9 not found"));
 }
 
 #[test]
@@ -150,12 +142,12 @@ fn a_waiting_pod_is_allowed_or_rejected_from_its_row() {
     let (mut simulator, _) = sandbox_with_test_plugins(&manifest);
     simulator.step_cycle();
     let mut screen = Screen::new(WaitingPane::new(), simulator.scheduler().view(), 80, 21);
-    let asked = |line: &str| Outcome::Request(Request::Command(line.to_owned()));
-    assert_eq!(screen.act(&[AllowWaiting]), asked("allow default/web"));
-    assert_eq!(screen.act(&[RejectWaiting]), asked("reject default/web"));
-    let command = SessionCommand::Edit(Edit::Allow(key("web")));
-    let mut stepper = schedscope_session::stepper::Stepper::new(simulator);
-    assert!(stepper.command(command));
-    let notice = stepper.notice().map(|notice| notice.text.clone());
+    let request = |line: &str| Outcome::Request(Request::Command(line.to_owned()));
+    assert_eq!(screen.act(&[AllowWaiting]), request("allow default/web"));
+    assert_eq!(screen.act(&[RejectWaiting]), request("reject default/web"));
+    let command = Command::Edit(Edit::Allow(key("web")));
+    let mut backend = SandboxBackend::new(simulator);
+    backend.command(command);
+    let notice = backend.notice().map(|notice| notice.text.clone());
     assert_eq!(notice.as_deref(), Some("pod default/web was allowed on behalf of TestPermitA"));
 }

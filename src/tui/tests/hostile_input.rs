@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
 
 use schedscope_api::hidden::is_hidden;
 use schedscope_api::{NamespacedName, Str};
@@ -16,14 +15,13 @@ use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::view::View;
 use schedscope_session::{ForkView, SessionView};
-use schedscope_tui::keymap::Key;
-use schedscope_tui::keymap::key::{Code, parse_chord};
+use schedscope_tui::keymap::key::parse_chord;
 use schedscope_tui::panes::{CellKind, PaneId, Subject, set};
 use schedscope_tui::shell::Shell;
 use schedscope_tui::theme::load::BUILT_IN;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::shell;
+use super::console::{dark_shell, press, shell, type_command, type_text};
 use super::harness::Screen;
 use super::live_view::on_live;
 use super::{fixture, overlays};
@@ -64,28 +62,16 @@ fn views() -> Vec<View> {
 }
 
 #[track_caller]
-fn assert_clean(buf: &Buffer, what: &str) {
+fn assert_clean(buf: &Buffer, label: &str) {
     for cell in buf.content() {
         let symbol = cell.symbol();
         let is_misleading = |c: char| c.is_control() || (is_hidden(c) && c != '\u{200d}');
-        assert!(!symbol.chars().any(is_misleading), "{what}: {symbol:?}");
-    }
-}
-
-fn press(shell: &mut Shell, keys: &str) {
-    for key in parse_chord(keys).unwrap() {
-        shell.on_key(key);
-    }
-}
-
-fn type_text(shell: &mut Shell, text: &str) {
-    for c in text.chars() {
-        shell.on_key(Key::plain(Code::Char(c)));
+        assert!(!symbol.chars().any(is_misleading), "{label}: {symbol:?}");
     }
 }
 
 /// Key sequences that open every overlay and reach every state of a pane.
-const WAYS: [&str; 24] = [
+const KEY_SEQUENCES: [&str; 24] = [
     "",
     ":",
     "?",
@@ -112,10 +98,8 @@ const WAYS: [&str; 24] = [
     "alt-right alt-down",
 ];
 
-fn draw(shell: &mut Shell, (width, height): (u16, u16), what: &str) {
-    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    shell.draw(&mut buf);
-    assert_clean(&buf, what);
+fn draw(shell: &mut Shell, size: (u16, u16), label: &str) {
+    assert_clean(&super::console::draw(shell, size), label);
 }
 
 #[test]
@@ -124,18 +108,18 @@ fn every_key_sequence_in_every_pane_draws_safely_at_common_sizes() {
     let view = views.last().unwrap();
     for (i, pane) in "12345678".chars().enumerate() {
         // To save time, test each pane with every second key sequence, alternating between panes.
-        for way in WAYS.into_iter().skip(i % 2).step_by(2) {
-            let mut shell = shell(fixture::session(view.clone()), Theme::dark(ColorDepth::TrueColor), false);
-            draw(&mut shell, (120, 36), way);
+        for keys in KEY_SEQUENCES.into_iter().skip(i % 2).step_by(2) {
+            let mut shell = dark_shell(fixture::session(view.clone()));
+            draw(&mut shell, (120, 36), keys);
             press(&mut shell, &pane.to_string());
-            draw(&mut shell, (120, 36), way);
-            for key in parse_chord(if way.is_empty() { "esc" } else { way }).unwrap() {
+            draw(&mut shell, (120, 36), keys);
+            for key in parse_chord(if keys.is_empty() { "esc" } else { keys }).unwrap() {
                 shell.on_key(key);
-                draw(&mut shell, (120, 36), way);
+                draw(&mut shell, (120, 36), keys);
             }
             type_text(&mut shell, "e");
             for size in [(80, 24), (200, 60), (120, 36)] {
-                draw(&mut shell, size, way);
+                draw(&mut shell, size, keys);
             }
         }
     }
@@ -145,16 +129,16 @@ fn every_key_sequence_in_every_pane_draws_safely_at_common_sizes() {
 fn every_pane_and_overlay_is_drawn_at_every_small_size() {
     let views = views();
     let view = views.last().unwrap();
-    for (pane, way) in "12345678".chars().zip(["", "?", ":", "ctrl-p", "x", "L", "/", "L L"]) {
+    for (pane, keys) in "12345678".chars().zip(["", "?", ":", "ctrl-p", "x", "L", "/", "L L"]) {
         let mut shell = shell(fixture::session(view.clone()), Theme::dark(ColorDepth::Ansi256), false);
-        draw(&mut shell, (80, 24), way);
+        draw(&mut shell, (80, 24), keys);
         press(&mut shell, &pane.to_string());
-        if !way.is_empty() {
-            press(&mut shell, way);
+        if !keys.is_empty() {
+            press(&mut shell, keys);
         }
         for width in 0..=46 {
             for height in 0..=14 {
-                draw(&mut shell, (width, height), way);
+                draw(&mut shell, (width, height), keys);
             }
         }
     }
@@ -185,7 +169,7 @@ const LINES: [&str; 18] = [
     "confirm on",
     "branches",
     "compare 0 1",
-    "breaks",
+    "breakpoints",
     "delete pod a/b",
     "delete node n",
     "open pvc a/b",
@@ -223,7 +207,7 @@ fn subjects(view: &View) -> Vec<Subject> {
 fn details_of_every_subject_are_sanitized() {
     for view in views().into_iter().rev().step_by(3) {
         let subjects = subjects(&view);
-        let mut shell = shell(fixture::session(view), Theme::dark(ColorDepth::TrueColor), false);
+        let mut shell = dark_shell(fixture::session(view));
         press(&mut shell, "6 z");
         for subject in subjects {
             shell.select(subject.clone());
@@ -237,26 +221,26 @@ proptest! {
     #[test]
     fn at_any_size_nothing_hostile_is_drawn(
         sizes in proptest::collection::vec((0u16..=250, 0u16..=80), 1..4),
-        ways in proptest::collection::vec(0..WAYS.len(), 1..4),
+        sequences in proptest::collection::vec(0..KEY_SEQUENCES.len(), 1..4),
         pane in 1u8..=8,
         theme in 0..BUILT_IN.len(),
-        at in 0usize..7,
+        index in 0usize..7,
         is_ascii: bool,
         typed in "\\PC{0,6}",
     ) {
         thread_local!(static VIEWS: Arc<Vec<View>> = Arc::new(views()));
-        let view = VIEWS.with(|views| views[at % views.len()].clone());
+        let view = VIEWS.with(|views| views[index % views.len()].clone());
         let theme = Theme::built_in(BUILT_IN[theme], ColorDepth::TrueColor).unwrap();
         let mut shell = shell(fixture::session(view), theme, is_ascii);
         press(&mut shell, &pane.to_string());
-        for way in ways {
-            draw(&mut shell, sizes[0], WAYS[way]);
-            if !WAYS[way].is_empty() {
-                press(&mut shell, WAYS[way]);
+        for keys in sequences {
+            draw(&mut shell, sizes[0], KEY_SEQUENCES[keys]);
+            if !KEY_SEQUENCES[keys].is_empty() {
+                press(&mut shell, KEY_SEQUENCES[keys]);
             }
             type_text(&mut shell, &typed);
             for size in &sizes {
-                draw(&mut shell, *size, WAYS[way]);
+                draw(&mut shell, *size, KEY_SEQUENCES[keys]);
             }
         }
     }
@@ -267,13 +251,13 @@ proptest! {
         lines in proptest::collection::vec(0..LINES.len(), 1..3),
         pane in 0usize..10,
         theme in 0..BUILT_IN.len(),
-        at in 0usize..7,
+        index in 0usize..7,
         is_ascii: bool,
         kind in 0usize..4,
-        work in 0u64..3,
+        n_done in 0u64..3,
     ) {
         thread_local!(static VIEWS: Arc<Vec<View>> = Arc::new(views()));
-        let view = fixture::session(VIEWS.with(|views| views[at % views.len()].clone()));
+        let view = fixture::session(VIEWS.with(|views| views[index % views.len()].clone()));
         let branched = SessionView {
             comparison: Some((1, Arc::new(overlays::comparison()))),
             ..overlays::view()
@@ -282,20 +266,18 @@ proptest! {
             0 => on_live(view, false, HOSTILE),
             1 => on_live(view, true, HOSTILE),
             2 => SessionView { scheduler: view.scheduler, ..branched },
-            _ => SessionView { aside: Some(ForkView::Fork), ..on_live(view, true, HOSTILE) },
+            _ => SessionView { fork_view: Some(ForkView::Fork), ..on_live(view, true, HOSTILE) },
         };
         let theme = Theme::built_in(BUILT_IN[theme], ColorDepth::TrueColor).unwrap();
         let mut shell = shell(session, theme, is_ascii);
-        if work > 0 {
-            let what = Str::from(format!("going to {HOSTILE}").as_str());
-            shell.set_work(Some(JobProgress { number: 1, what, done: work, total: 2 * (work - 1) }));
+        if n_done > 0 {
+            let label = Str::from(format!("going to {HOSTILE}").as_str());
+            shell.set_job_progress(Some(JobProgress { number: 1, label, done: n_done, total: 2 * (n_done - 1) }));
         }
         press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", "K"][pane]);
         for line in lines {
             draw(&mut shell, sizes[0], LINES[line]);
-            press(&mut shell, ":");
-            type_text(&mut shell, LINES[line]);
-            press(&mut shell, "enter");
+            type_command(&mut shell, LINES[line]);
             for size in &sizes {
                 draw(&mut shell, *size, LINES[line]);
             }
@@ -303,9 +285,9 @@ proptest! {
     }
 
     #[test]
-    fn a_pane_stays_inside_of_its_area(width in 0u16..=250, height in 0u16..=80, at in 0usize..7) {
+    fn pane_stays_inside_its_area(width in 0u16..=250, height in 0u16..=80, index in 0usize..7) {
         thread_local!(static VIEWS: Arc<Vec<View>> = Arc::new(views()));
-        let view = VIEWS.with(|views| views[at % views.len()].clone());
+        let view = VIEWS.with(|views| views[index % views.len()].clone());
         for (id, pane) in PaneId::ALL.into_iter().zip(set::all()) {
             let mut screen = Screen::boxed(pane, view.clone(), width, height);
             screen.selected = view.nodes.first().map(|node| Subject::Node(node.name().clone()));

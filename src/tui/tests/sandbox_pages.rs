@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::CellPoint;
+use schedscope_analysis::explain::ResultPhase;
 use schedscope_api::NamespacedName;
 use schedscope_debugger::inspect::inspect;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::sandboxes::{apply, drain, node, pod, sandbox};
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{AnalysisCommand, Command, SessionView};
 use schedscope_tui::keymap::load::KeymapSource;
 use schedscope_tui::panes::{PaneId, Subject};
+use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{press, screen, shell, type_command};
+use super::console::{dark_shell, press, screen, shell, type_command};
 use super::fixture;
 
 /// A node as `kubectl cordon` and the node controller leave it.
@@ -23,7 +24,7 @@ const CORDONED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: closed}\nsp
     node.kubernetes.io/unschedulable, effect: NoSchedule}]}\nstatus: {allocatable: {cpu: '8', memory: 8Gi, pods: '9'}}\n---\n";
 
 struct Console {
-    simulator: Simulator,
+    simulator: Sandbox,
     shell: Shell,
 }
 
@@ -36,19 +37,18 @@ impl Console {
             + &pod("stray", "1", "", ", schedulerName: defualt");
         let mut simulator = sandbox(&(node("small", "2") + CORDONED + &pods));
         drain(&mut simulator);
-        let shell =
-            shell(fixture::session(simulator.scheduler().view()), Theme::dark(ColorDepth::TrueColor), false);
+        let shell = dark_shell(fixture::session(simulator.scheduler().view()));
         let mut console = Self { simulator, shell };
-        console.after(Vec::new());
+        console.apply_effects(Vec::new());
         console
     }
 
     /// Executes the inspection requests among `effects` and returns the resulting screen.
-    fn after(&mut self, effects: Vec<Effect>) -> String {
+    fn apply_effects(&mut self, effects: Vec<Effect>) -> String {
         for effect in effects {
-            let Effect::Session(SessionCommand::Inspect(question)) = effect else { continue };
+            let Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query))) = effect else { continue };
             let mut view = fixture::session(self.simulator.scheduler().view());
-            view.known.inspected = Some(Arc::new(inspect(self.simulator.scheduler(), &question)));
+            view.inspected = Some(Arc::new(inspect(self.simulator.scheduler(), &query)));
             self.shell.on_view(Arc::new(view));
         }
         screen(&mut self.shell, (99, 40))
@@ -56,12 +56,12 @@ impl Console {
 
     fn keys(&mut self, keys: &str) -> String {
         let effects = press(&mut self.shell, keys);
-        self.after(effects)
+        self.apply_effects(effects)
     }
 
     fn command(&mut self, line: &str) -> String {
         let effects = type_command(&mut self.shell, line);
-        self.after(effects)
+        self.apply_effects(effects)
     }
 }
 
@@ -130,8 +130,8 @@ fn split_keeps_its_first_pane_and_shows_the_focused_one_beside_it() {
 fn bookmarks_are_cycled_and_listed_first_in_the_finder() {
     let mut console = Console::new();
     assert_has(&console.keys(";"), &["Nothing is marked"]);
-    for thing in ["open pod big", "open node small"] {
-        console.command(thing);
+    for line in ["open pod big", "open node small"] {
+        console.command(line);
         console.keys("v");
     }
     assert_has(&console.keys(";"), &["details · pod default/big"]);
@@ -143,7 +143,9 @@ fn bookmarks_are_cycled_and_listed_first_in_the_finder() {
 fn settings_can_be_changed_and_user_key_bindings_are_kept() {
     let mut console = Console::new();
     let files = vec![("keys.toml".to_owned(), "[[global]]\non = 'n'\nrun = 'focus-log'\n".to_owned())];
-    console.shell.set_keymap_source(KeymapSource { preset: String::new(), files });
+    let keymap_source = KeymapSource { preset: String::new(), files };
+    let appearance = Appearance { keymap_source, ..Appearance::new(ColorDepth::TrueColor) };
+    console.shell = Shell::new(Arc::clone(console.shell.view()), appearance);
     assert_has(&console.command("set keys arrows"), &["f6 cycle", "f1 help"]);
     console.keys("n");
     assert_eq!(console.shell.focused(), PaneId::Log);
@@ -159,7 +161,7 @@ fn conditions_plugins_changes_and_paths_are_completed() {
         ("run-to attempts > 1 && node == sm", "run-to attempts > 1 && node == small"),
         ("weight Ima", "weight ImageLocality"),
         ("whatif dr", "whatif drain"),
-        ("apply themes/sol", "apply themes/solarized.toml"),
+        ("apply ../../themes/sol", "apply ../../themes/solarized.toml"),
         ("set keys\u{a0}v", "set keys vim"),
     ] {
         console.keys(":");
@@ -199,20 +201,20 @@ fn view_keeps_the_pod_names_from_when_it_was_created() {
     simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "big"))).unwrap();
     apply(&mut simulator, &pod("late", "1", "", ""));
     drain(&mut simulator);
-    let [before, after] = [before, simulator.scheduler().view()].map(|view| {
+    let [before, apply_effects] = [before, simulator.scheduler().view()].map(|view| {
         let names =
             view.pod_names.iter().map(|pod| [pod.bare(), if pod.is_assigned { "*" } else { "" }].concat());
         names.collect::<Vec<_>>().join(" ")
     });
-    assert_eq!((&*before, &*after), ("big held stray tiny*", "held late* stray tiny*"));
+    assert_eq!((&*before, &*apply_effects), ("big held stray tiny*", "held late* stray tiny*"));
 }
 
-fn among_thousands() -> Shell {
+fn shell_with_many_fuzzy_matches() -> Shell {
     let names = (0..3_000).map(|i| format!("a/w-e-b-{i}")).chain(["z/web".to_owned()]);
     let mut view = fixture::empty_view();
     view.active_q =
         names.map(|name| fixture::queue_row(fixture::pod(&name).pod(), 0, fixture::now())).collect();
-    shell(fixture::session(view), Theme::dark(ColorDepth::TrueColor), false)
+    dark_shell(fixture::session(view))
 }
 
 #[test]
@@ -223,7 +225,7 @@ fn best_match_is_found_after_thousands_of_fuzzy_matches() {
         "ctrl-p w e b space ! q enter",
         ": o p e n space p o d space w e b tab enter",
     ] {
-        let mut shell = among_thousands();
+        let mut shell = shell_with_many_fuzzy_matches();
         press(&mut shell, keys);
         assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("z", "web"))), "{keys}");
     }
@@ -231,7 +233,7 @@ fn best_match_is_found_after_thousands_of_fuzzy_matches() {
 
 #[test]
 fn truncated_name_lists_report_their_counts() {
-    for (keys, said) in [
+    for (keys, expected) in [
         ("ctrl-p a / w - e", "at least 2000 of"),
         ("ctrl-p ^ a /", "at least 2000 of"),
         (": w h y space", "top 200"),
@@ -239,10 +241,10 @@ fn truncated_name_lists_report_their_counts() {
         ("ctrl-p / space E B $", " 1 of "),
         ("ctrl-p / W space ! - b -", " 1 of "),
     ] {
-        let mut shell = among_thousands();
+        let mut shell = shell_with_many_fuzzy_matches();
         press(&mut shell, keys);
         let screen = screen(&mut shell, (99, 40));
-        assert!(screen.contains(said), "{screen}");
+        assert!(screen.contains(expected), "{screen}");
     }
 }
 
@@ -278,11 +280,16 @@ fn completion_ranks_a_pending_pod_above_hundreds_of_bound_pods() {
 
 #[test]
 fn cell_does_not_suggest_preemption_when_no_victim_was_found() {
-    for (priority, said) in [("", "on this node and cannot help"), (", priority: 9", "Preemption may help")] {
+    for (priority, expected) in
+        [("", "on this node and cannot help"), (", priority: 9", "Preemption may help")]
+    {
         let pods = pod("there", "2", "", ", nodeName: small") + &pod("late", "1", "", priority);
         let mut simulator = sandbox(&(node("small", "2") + &pods));
         simulator.step_cycle();
         let trace = simulator.scheduler().view().cycle.unwrap();
-        assert_has(&explain::cell(&trace, CellPoint::Filter, "small", "NodeResourcesFit").text(), &[said]);
+        assert_has(
+            &explain::plugin_result(&trace, ResultPhase::Filter, "small", "NodeResourcesFit").text(),
+            &[expected],
+        );
     }
 }

@@ -1,8 +1,8 @@
 //! Tests how the console shows pod history, devices, pending volumes and pod groups, using real sandbox runs.
 
 use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::simulator::Simulator;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{apply, build, drain, node, pod, sandbox};
 use schedscope_scheduler::config::FeatureGates;
@@ -16,17 +16,9 @@ use schedscope_tui::panes::queues::QueuesPane;
 use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{CellKind, Outcome, Pane, Request, Subject};
 
-use super::harness::Screen;
+use super::harness::{Screen, check};
 
-macro_rules! check {
-    ($name:expr, $screen:expr) => {
-        insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!($name, $screen.planes());
-        })
-    };
-}
-
-fn screen(pane: impl Pane + 'static, simulator: &Simulator, width: u16, height: u16) -> Screen {
+fn screen(pane: impl Pane + 'static, simulator: &Sandbox, width: u16, height: u16) -> Screen {
     Screen::new(pane, simulator.scheduler().view(), width, height)
 }
 
@@ -38,13 +30,13 @@ fn cell(node: &str, plugin: &str) -> Subject {
     Subject::Cell { node: Str::from(node), plugin: Str::from(plugin), kind: CellKind::Filter }
 }
 
-fn advance(simulator: &mut Simulator, seconds: u64) {
+fn advance(simulator: &mut Sandbox, seconds: u64) {
     let now = simulator.now();
     simulator.advance_to(now.saturating_add(Duration::from_secs(seconds)), |_| true);
 }
 
 /// Returns a sandbox in which a pod was rejected twice, with cluster events in between.
-fn rejected() -> Simulator {
+fn rejected() -> Sandbox {
     let filler = pod("filler", "1", "", ", nodeName: a, terminationGracePeriodSeconds: 0");
     let mut simulator = sandbox(&(node("a", "1") + &filler + &pod("cart-5", "1", "", "")));
     drain(&mut simulator);
@@ -65,12 +57,18 @@ fn opening_a_queued_pod_shows_its_history() {
     let mut queues = screen(QueuesPane::new(), &simulator, 44, 20);
     queues.act(&[NextSection]);
     assert_eq!(queues.act(&[Open]), Outcome::Request(Request::OpenDetails(pod_subject("cart-5"))));
-    check!("story_80x24", screen(DetailsPane::new(), &simulator, 80, 40).selecting(pod_subject("cart-5")));
     check!(
-        "story_narrow_ascii",
+        "pod_history_80x24",
+        screen(DetailsPane::new(), &simulator, 80, 40).selecting(pod_subject("cart-5"))
+    );
+    check!(
+        "pod_history_narrow_ascii",
         screen(DetailsPane::new(), &simulator, 40, 60).selecting(pod_subject("cart-5")).ascii()
     );
-    check!("story_attempt", screen(DetailsPane::new(), &simulator, 80, 16).selecting(Subject::Attempt(2)));
+    check!(
+        "pod_history_attempt",
+        screen(DetailsPane::new(), &simulator, 80, 16).selecting(Subject::Attempt(2))
+    );
 }
 
 const DEVICES: &str = r#"
@@ -157,7 +155,7 @@ fn pending_volumes_show_assumptions_and_the_deadline() {
 }
 
 /// Returns a sandbox with a gang of four pods (`minCount` 3) that must fit in one of two zones.
-fn gang() -> Simulator {
+fn gang() -> Sandbox {
     let in_zone = |name: &str, cpu: &str, zone: &str| {
         node(name, cpu).replacen("labels: {", &format!("labels: {{zone: {zone}, "), 1)
     };
@@ -175,7 +173,7 @@ fn gang() -> Simulator {
 #[test]
 fn group_cycle_shows_placements_and_the_status_of_each_member() {
     let mut simulator = gang();
-    let n_tried = |simulator: &Simulator| {
+    let n_tried = |simulator: &Sandbox| {
         let group = simulator.scheduler().group_trace();
         let run = group.as_deref().and_then(|group| group.schedule_run()).cloned();
         run.and_then(|run| Some(run.placements.last()?.members.len())).unwrap_or_default()
@@ -183,8 +181,8 @@ fn group_cycle_shows_placements_and_the_status_of_each_member() {
     while n_tried(&simulator) < 2 {
         assert!(simulator.step_phase());
     }
-    check!("group_under_way", screen(CyclePane::new(), &simulator, 78, 22));
-    check!("group_under_way_narrow", screen(CyclePane::new(), &simulator, 40, 14).ascii());
+    check!("group_in_progress", screen(CyclePane::new(), &simulator, 78, 22));
+    check!("group_in_progress_narrow", screen(CyclePane::new(), &simulator, 40, 14).ascii());
     // Finish only the group's cycle. The member that does not fit would be retried indefinitely.
     assert!(simulator.step_cycle());
     check!("group_scheduled", screen(CyclePane::new(), &simulator, 78, 22));
@@ -214,7 +212,7 @@ fn the_title_of_the_nodes_counts_what_the_filter_shows() {
 #[test]
 fn group_member_shows_its_status_while_another_member_is_tried() {
     let mut simulator = gang();
-    let details = |simulator: &Simulator, name: &str| {
+    let details = |simulator: &Sandbox, name: &str| {
         let mut screen = screen(DetailsPane::new(), simulator, 90, 12).selecting(pod_subject(name));
         screen.text()
     };

@@ -2,41 +2,22 @@
 
 use std::sync::Arc;
 
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-
 use schedscope_api::objects::{Node, ObjectMeta};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
-use schedscope_tui::keymap::Key;
-use schedscope_tui::keymap::key::Code;
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
-use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{press, session, shell};
+use super::console::{dark_shell, press, screen, session, type_command, type_text};
 use super::fixture;
 use crate::timing::{assert_subquadratic, time};
 
-fn type_text(shell: &mut Shell, text: &str) {
-    for c in text.chars() {
-        shell.on_key(Key::plain(Code::Char(c)));
-    }
-}
-
-fn screen(shell: &mut Shell, width: u16, height: u16) -> String {
-    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    shell.draw(&mut buf);
-    let rows = buf.content().chunks(usize::from(width));
-    rows.map(|row| row.iter().map(|cell| cell.symbol()).collect::<String>() + "\n").collect()
-}
-
 /// Returns a console on a small session, drawn once.
 fn console() -> Shell {
-    let mut shell = shell(session(3), Theme::dark(ColorDepth::TrueColor), false);
-    screen(&mut shell, 120, 36);
+    let mut shell = dark_shell(session(3));
+    screen(&mut shell, (120, 36));
     shell
 }
 
@@ -55,7 +36,7 @@ fn navigation_history_goes_back_and_forward() {
     press(&mut shell, "[");
     assert_eq!(shell.focused(), PaneId::Queues);
     press(&mut shell, "[");
-    assert!(screen(&mut shell, 120, 36).contains("nothing to go back to"));
+    assert!(screen(&mut shell, (120, 36)).contains("nothing to go back to"));
     press(&mut shell, "] ] ]");
     assert_eq!(shell.focused(), PaneId::Log);
     // Navigating elsewhere clears the forward history.
@@ -69,19 +50,15 @@ fn esc_returns_from_the_details_to_the_previous_pane() {
     press(&mut shell, "5 enter esc");
     assert_eq!(shell.focused(), PaneId::Nodes);
     press(&mut shell, "esc");
-    assert_eq!(shell.focused(), PaneId::Nodes, "only the details are left by it");
+    assert_eq!(shell.focused(), PaneId::Nodes, "esc leaves only the details");
 }
 
 #[test]
 fn links_in_the_details_can_be_followed_and_navigated_back() {
-    let mut shell = shell(
-        fixture::session(fixture::scheduler(fixture::Stage::Filtered)),
-        Theme::dark(ColorDepth::TrueColor),
-        false,
-    );
-    screen(&mut shell, 120, 40);
+    let mut shell = dark_shell(fixture::session(fixture::scheduler(fixture::Stage::Filtered)));
+    screen(&mut shell, (120, 40));
     press(&mut shell, "5");
-    screen(&mut shell, 120, 40);
+    screen(&mut shell, (120, 40));
     // The first row may be a zone header.
     while shell.selected().and_then(Subject::node).is_none() || {
         let name = shell.selected().and_then(Subject::node).cloned().unwrap();
@@ -89,19 +66,19 @@ fn links_in_the_details_can_be_followed_and_navigated_back() {
     } {
         let before = shell.selected().cloned();
         press(&mut shell, "j");
-        screen(&mut shell, 120, 40);
+        screen(&mut shell, (120, 40));
         assert_ne!(shell.selected().cloned(), before, "no node has a pod");
     }
     let node = shell.selected().cloned();
     press(&mut shell, "enter z");
-    screen(&mut shell, 120, 40);
+    screen(&mut shell, (120, 40));
     for _ in 0..60 {
         press(&mut shell, "l");
-        screen(&mut shell, 120, 40);
+        screen(&mut shell, (120, 40));
     }
     press(&mut shell, "enter");
-    screen(&mut shell, 120, 40);
-    assert_ne!(shell.selected().cloned(), node, "the last name was gone to");
+    screen(&mut shell, (120, 40));
+    assert_ne!(shell.selected().cloned(), node, "the last link was followed");
     press(&mut shell, "[");
     assert_eq!((shell.focused(), shell.selected().cloned()), (PaneId::Details, node));
 }
@@ -110,35 +87,29 @@ fn links_in_the_details_can_be_followed_and_navigated_back() {
 fn layouts_are_switched_and_saved() {
     let mut shell = console();
     press(&mut shell, "L");
-    let teach = screen(&mut shell, 120, 36);
+    let teach = screen(&mut shell, (120, 36));
     assert!(teach.contains("cycle") && teach.contains("matrix") && !teach.contains("╭ activeQ"), "{teach}");
     press(&mut shell, "L");
-    let debug = screen(&mut shell, 120, 36);
+    let debug = screen(&mut shell, (120, 36));
     assert!(debug.contains("details") && !debug.contains("╭ activeQ"), "{debug}");
     press(&mut shell, "alt-right");
-    screen(&mut shell, 120, 36);
-    press(&mut shell, ":");
-    type_text(&mut shell, "layout save");
-    let effects = press(&mut shell, "enter");
+    screen(&mut shell, (120, 36));
+    let effects = type_command(&mut shell, "layout save");
     let [Effect::SaveLayout(text)] = effects.as_slice() else { panic!("{effects:?}") };
     assert!(text.contains("preset = \"debug\"") && text.contains("cycle = 4"), "{text}");
     press(&mut shell, "L");
-    assert!(screen(&mut shell, 120, 36).contains("╭ activeQ"));
-    press(&mut shell, ":");
-    type_text(&mut shell, "layout own");
-    press(&mut shell, "enter");
-    assert!(!screen(&mut shell, 120, 36).contains("╭ activeQ"));
-    press(&mut shell, ":");
-    type_text(&mut shell, "layout teech");
-    press(&mut shell, "enter");
-    assert!(screen(&mut shell, 120, 36).contains("did you mean \"teach\"?"));
+    assert!(screen(&mut shell, (120, 36)).contains("╭ activeQ"));
+    type_command(&mut shell, "layout own");
+    assert!(!screen(&mut shell, (120, 36)).contains("╭ activeQ"));
+    type_command(&mut shell, "layout teech");
+    assert!(screen(&mut shell, (120, 36)).contains("did you mean \"teach\"?"));
 }
 
 #[test]
 fn a_border_is_dragged_by_the_mouse() {
     let mut shell = console();
     let corner = |shell: &mut Shell| {
-        screen(shell, 120, 36).lines().nth(1).unwrap().chars().position(|c| c == '╮').unwrap()
+        screen(shell, (120, 36)).lines().nth(1).unwrap().chars().position(|c| c == '╮').unwrap()
     };
     let before = corner(&mut shell);
     let x = u16::try_from(before).unwrap();
@@ -155,15 +126,12 @@ fn a_border_is_dragged_by_the_mouse() {
 #[test]
 fn terms_are_explained_with_references() {
     let mut shell = console();
-    press(&mut shell, ":");
-    type_text(&mut shell, "explain podtopologyspread");
-    press(&mut shell, "enter");
-    let said = screen(&mut shell, 120, 36);
-    assert!(said.contains("PodTopologySpread: plugin") && said.contains("KEP-3022"), "{said}");
-    press(&mut shell, "esc :");
-    type_text(&mut shell, "explain NodeResourceFit");
-    press(&mut shell, "enter");
-    assert!(screen(&mut shell, 120, 36).contains("did you mean \"NodeResourcesFit\"?"));
+    type_command(&mut shell, "explain podtopologyspread");
+    let text = screen(&mut shell, (120, 36));
+    assert!(text.contains("PodTopologySpread: plugin") && text.contains("KEP-3022"), "{text}");
+    press(&mut shell, "esc");
+    type_command(&mut shell, "explain NodeResourceFit");
+    assert!(screen(&mut shell, (120, 36)).contains("did you mean \"NodeResourcesFit\"?"));
 }
 
 #[test]
@@ -173,11 +141,11 @@ fn help_for_a_selected_plugin_starts_with_its_description() {
     press(&mut shell, "6");
     shell.select(plugin);
     press(&mut shell, "?");
-    let said = screen(&mut shell, 120, 50);
-    assert!(said.contains("TaintToleration") && said.contains("Taints and Tolerations"), "{said}");
+    let text = screen(&mut shell, (120, 50));
+    assert!(text.contains("TaintToleration") && text.contains("Taints and Tolerations"), "{text}");
     type_text(&mut shell, "backoffq");
-    let said = screen(&mut shell, 120, 50);
-    assert!(said.contains("podInitialBackoffSeconds"), "{said}");
+    let text = screen(&mut shell, (120, 50));
+    assert!(text.contains("podInitialBackoffSeconds"), "{text}");
 }
 
 #[test]
@@ -194,9 +162,9 @@ fn finder_matches_part_of_a_name() {
     assert!(!shell.has_overlay());
     press(&mut shell, "ctrl-p");
     type_text(&mut shell, "cordon");
-    assert!(screen(&mut shell, 120, 36).contains("toggle-cordon"));
+    assert!(screen(&mut shell, (120, 36)).contains("toggle-cordon"));
     type_text(&mut shell, "zzzzqqq");
-    assert!(screen(&mut shell, 120, 36).contains("Try a shorter query"));
+    assert!(screen(&mut shell, (120, 36)).contains("Try a shorter query"));
     press(&mut shell, "esc");
     assert!(!shell.has_overlay());
 }
@@ -219,7 +187,7 @@ fn large_shell(pods: usize) -> Shell {
         Arc::new(NodeInfo::with_node(Arc::new(Node { metadata, ..Node::default() })))
     };
     let view = View { active_q: rows.collect(), nodes: (0..5_000).map(node).collect(), ..View::default() };
-    shell(fixture::session(view), Theme::dark(ColorDepth::TrueColor), false)
+    dark_shell(fixture::session(view))
 }
 
 #[test]
@@ -239,12 +207,12 @@ fn the_finder_selects_one_of_a_hundred_thousand_pods() {
     let mut shell = large_shell(100_000);
     press(&mut shell, "ctrl-p");
     type_text(&mut shell, "shopcheck99999");
-    let found = screen(&mut shell, 120, 36);
+    let found = screen(&mut shell, (120, 36));
     assert!(found.contains("shop/checkout-99999"), "{found}");
     press(&mut shell, "enter");
-    let wanted = Subject::Pod(NamespacedName::new("shop", "checkout-99999"));
-    assert_eq!(shell.selected(), Some(&wanted));
+    let expected = Subject::Pod(NamespacedName::new("shop", "checkout-99999"));
+    assert_eq!(shell.selected(), Some(&expected));
     // The pod is also selected in the queues pane.
     press(&mut shell, "1");
-    assert_eq!(shell.selected(), Some(&wanted));
+    assert_eq!(shell.selected(), Some(&expected));
 }
