@@ -11,8 +11,8 @@ use crate::prepared::{Job, JobPriority};
 /// The time after which a job is late, leaving its pane noticeably stale.
 const LATE_AFTER: Duration = Duration::from_millis(200);
 
-/// The running and queued jobs. Interactive jobs start immediately. Background jobs run one at a time, to leave a
-/// CPU free for responding to keys.
+/// The running and queued jobs. Interactive jobs start immediately. Background jobs run one at a time, to
+/// leave a CPU free for responding to keys.
 #[derive(Default)]
 pub(crate) struct Workers {
     /// The running jobs. Each returns its priority if it produced a result.
