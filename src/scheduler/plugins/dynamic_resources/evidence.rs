@@ -9,14 +9,16 @@ use std::sync::Arc;
 
 use super::allocator::capacity::has_capacity_left;
 use super::allocator::request::Request;
-use super::allocator::{Allocator, Pool, has_untolerated_taint};
+use super::allocator::{Allocator, Candidate, Pool, has_untolerated_taint};
 use super::binding_conditions;
 use super::extended_resources;
 use super::state::{self, StateData};
 use crate::framework::{CycleState, NodeInfo};
-use crate::plugins::helper::devices::{AllocatedState, DeviceId, IndexedSlice, PoolId, device_matches};
-use schedscope_api::objects::{Device, DeviceTaint, Node, Pod, ResourceClaim};
+use crate::plugins::helper::devices::{DeviceId, IndexedSlice, PoolId, device_matches};
+use schedscope_api::objects::{DeviceTaint, Node, Pod, ResourceClaim};
 use schedscope_api::{NamespacedName, Quantity, Str, Time};
+
+pub use super::allocator::{CelError, SliceSelectionError};
 
 /// The evaluation of a pod's claims against the devices of a node.
 #[derive(Clone, Debug, PartialEq)]
@@ -107,7 +109,7 @@ pub struct SelectorEvidence {
     /// Whether the selector belongs to the class rather than the request.
     pub is_of_class: bool,
     /// Whether the device matches, or the compile or runtime error.
-    pub verdict: Result<bool, String>,
+    pub verdict: Result<bool, CelError>,
 }
 
 /// A shared counter that a device consumes.
@@ -134,10 +136,10 @@ pub fn explain(
     pod: &Pod,
     node_info: &NodeInfo,
     holders: impl Fn(&DeviceId) -> Vec<NamespacedName>,
-) -> Option<Result<DevicesEvidence, String>> {
+) -> Option<Result<DevicesEvidence, SliceSelectionError>> {
     let data = state::read(state).ok().filter(|data| !data.claims.is_empty())?;
     let node = node_info.node()?;
-    let explainer = Explainer { data, node, holders };
+    let explainer = Explainer { data, node, holders: &holders };
     Some(explainer.explain(pod, node_info))
 }
 
@@ -178,23 +180,14 @@ pub fn device_wait(state: &CycleState) -> Option<DeviceWait> {
     Some(DeviceWait { until, next_poll, devices })
 }
 
-/// A device with its pool, slice and index in the slice.
-#[derive(Clone, Copy)]
-struct DeviceLocation<'a> {
-    pool: &'a Pool<'a>,
-    slice: &'a IndexedSlice,
-    index: usize,
-    device: &'a Device,
-}
-
-struct Explainer<'a, H> {
+struct Explainer<'a> {
     data: &'a StateData,
     node: &'a Node,
-    holders: H,
+    holders: &'a dyn Fn(&DeviceId) -> Vec<NamespacedName>,
 }
 
-impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
-    fn explain(&self, pod: &Pod, node_info: &NodeInfo) -> Result<DevicesEvidence, String> {
+impl Explainer<'_> {
+    fn explain(&self, pod: &Pod, node_info: &NodeInfo) -> Result<DevicesEvidence, SliceSelectionError> {
         let data = self.data;
         let mut claims: Vec<Arc<ResourceClaim>> = data.named_claims().cloned().collect();
         if let Ok(Some((claim, _))) = extended_resources::claim_on_node(data, pod, node_info) {
@@ -202,7 +195,7 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
         }
         // There is no allocator if all claims are already allocated.
         let pools = match &data.allocator {
-            Some(allocator) => allocator.pools(self.node).map_err(|error| error.to_string())?,
+            Some(allocator) => allocator.pools(self.node)?,
             None => Vec::new(),
         };
         let of_pool = |pool: &Pool<'_>| PoolEvidence { id: pool.id.clone(), problem: problem(pool) };
@@ -233,18 +226,12 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
     }
 
     fn request(&self, allocator: &Allocator, request: &Request<'_>, pools: &[Pool<'_>]) -> RequestEvidence {
+        let candidates = Candidate::list(pools, &allocator.allocated);
         let mut devices = Vec::new();
-        for pool in pools.iter().filter(|pool| pool.is_usable()) {
-            let counters = pool.available_counters(&allocator.allocated);
-            for slice in pool.device_slices() {
-                for (index, device) in slice.slice.spec.devices.iter().enumerate() {
-                    let left = |set: &str, counter: &str| {
-                        counters.get(set).and_then(|counters| counters.get(counter)).copied()
-                    };
-                    let place = DeviceLocation { pool, slice, index, device };
-                    devices.push(self.device(allocator, request, place, left));
-                }
-            }
+        for of_pool in candidates.chunk_by(|a, b| a.pool_index == b.pool_index) {
+            let counters = of_pool[0].pool.available_counters(&allocator.allocated);
+            let left = |set: &str, counter: &str| counters.get(set)?.get(counter).copied();
+            devices.extend(of_pool.iter().map(|candidate| self.device(allocator, request, candidate, left)));
         }
         RequestEvidence {
             name: request.full_name(),
@@ -259,36 +246,33 @@ impl<H: Fn(&DeviceId) -> Vec<NamespacedName>> Explainer<'_, H> {
         &self,
         allocator: &Allocator,
         request: &Request<'_>,
-        DeviceLocation { pool, slice, index, device }: DeviceLocation<'_>,
+        candidate: &Candidate<'_>,
         left: impl Fn(&str, &str) -> Option<Quantity>,
     ) -> DeviceEvidence {
-        let id = DeviceId { pool: pool.id.clone(), device: device.name.clone() };
-        let selectors = selectors(allocator, request, slice, index);
-        let is_per_device = slice.slice.spec.per_device_node_selection == Some(true);
-        let is_on_node = !is_per_device || device_matches(self.node, device).unwrap_or(false);
+        let (id, device) = (candidate.id(), candidate.device);
+        let selectors = selectors(allocator, request, candidate.slice, candidate.index_in_slice);
+        let is_on_node =
+            !candidate.has_own_node_selection() || device_matches(self.node, device).unwrap_or(false);
         let features = allocator.features;
         let taint =
             if features.device_taints { first_untolerated_taint(&device.taints, request) } else { None };
         let counters: Vec<CounterEvidence> = device
             .consumes_counters
             .iter()
-            .flat_map(|taken| {
-                taken.counters.iter().map(move |(name, counter)| (&taken.counter_set, name, counter))
+            .flat_map(|consumed| {
+                consumed.counters.iter().map(move |(name, counter)| (&consumed.counter_set, name, counter))
             })
-            .map(|(set, counter, taken)| CounterEvidence {
+            .map(|(set, counter, consumed)| CounterEvidence {
                 set: set.clone(),
                 counter: counter.clone(),
-                needed: taken.value,
+                needed: consumed.value,
                 left: left(set, counter).unwrap_or(Quantity::ZERO),
             })
             .collect();
-        let AllocatedState { by_claims, in_flight } = &allocator.allocated;
-        let in_use = [by_claims.pool(&pool.id), in_flight.pool(&pool.id)];
-        let consumed = in_use.map(|of_pool| of_pool?.capacity.get(&device.name));
+        let consumed = candidate.allocated_capacity();
         let has_capacity =
             !features.consumable_capacity || has_capacity_left(&consumed, request.capacity, &device.capacity);
-        let is_free = request.is_admin()
-            || !in_use.iter().flatten().any(|of_pool| of_pool.devices.contains(&device.name));
+        let is_free = request.is_admin() || !candidate.is_allocated_exclusively();
         let is_usable = selectors.iter().all(|selector| selector.verdict == Ok(true))
             && is_on_node
             && is_free
@@ -325,8 +309,8 @@ fn selectors(
             let expression = selector.cel.as_ref()?.expression.clone();
             let compiled = allocator.selectors.get_or_compile(&expression);
             let verdict = compiled
-                .map_err(|error| error.to_string())
-                .and_then(|selector| slice.matches(index, &selector).map_err(|error| error.to_string()));
+                .map_err(CelError::Compile)
+                .and_then(|selector| slice.matches(index, &selector).map_err(CelError::Runtime));
             Some(SelectorEvidence { expression, is_of_class, verdict })
         })
         .collect()

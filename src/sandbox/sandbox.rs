@@ -1,0 +1,590 @@
+//! The sandbox driver, which connects the scheduler core, the in-memory API and simulated time.
+//!
+//! Effects are executed immediately, and their changes return to the core as watch events, so the scheduler
+//! observes its own writes no earlier than in a real cluster. This module reads no clock; the caller advances
+//! time.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, MutexGuard};
+
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
+use schedscope_recording::recorder::{InputLog, SharedInputLog};
+use schedscope_recording::{InputSink, MarkKind, handle_input};
+use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
+use schedscope_scheduler::framework::Framework;
+use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
+use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::transport::ExtenderTransport;
+use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
+
+use crate::change_feed::{ChangeFeed, FeedEntry};
+use crate::controllers::manager::ControllersView;
+use crate::controllers::{ControllerEventLog, Controllers, workload_status};
+use crate::edit::{self, Edit, EditError, EditOutcome};
+use crate::extender::{RequestKey, StoredResponse};
+use crate::scenario::plan::Plan;
+use crate::scenario::{self, Scenario};
+use crate::store::object_limit::ObjectLimit;
+use crate::store::requests::{self, ClientRequest, RequestResult};
+use crate::store::{SandboxApi, writes};
+
+/// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
+pub const TICK: Duration = Duration::from_micros(1);
+
+/// A transport that fails every call.
+#[derive(Clone, Copy, Debug, Default)]
+struct NoTransport;
+
+impl ExtenderTransport for NoTransport {
+    fn call(&self, call: &ExtenderCall) -> ExtenderAnswer {
+        ExtenderAnswer::Failed(format!("Post {:?}: extenders are not called here", call.url))
+    }
+}
+
+/// A simulated cluster with its scheduler.
+#[derive(Clone, Debug)]
+pub struct Sandbox {
+    scheduler: Scheduler,
+    pub(crate) api: SandboxApi,
+    pub(crate) now: Time,
+    start: Time,
+    /// Effects from the core that have not been executed yet.
+    effects: VecDeque<Effect>,
+    transport: Arc<dyn ExtenderTransport>,
+    pub(crate) controllers: Controllers,
+    /// The running scenario, if any.
+    pub(crate) scenario: Option<Scenario>,
+    /// Set between `begin_capture` and `end_capture`.
+    capture: Option<Capture>,
+    /// Watch events of the last capture.
+    last_events: Vec<WatchEvent>,
+    input_log: Option<SharedInputLog>,
+    /// The configuration of the scheduler's latest restart, if any.
+    pub(crate) configuration: Option<Arc<str>>,
+    change_feed: ChangeFeed,
+}
+
+/// The extender calls and watch events of one operation.
+#[derive(Clone, Debug, Default)]
+struct Capture {
+    /// Responses to use instead of calling the extenders.
+    queued_responses: VecDeque<ExtenderAnswer>,
+    responses: Vec<StoredResponse>,
+    events: Vec<WatchEvent>,
+}
+
+impl Sandbox {
+    /// Creates a scheduler for a cluster and delivers every object to it like a watch's initial list, pending
+    /// pods last.
+    ///
+    /// # Errors
+    /// Returns an error if no scheduler can be built from the profiles.
+    pub fn new(
+        profiles: Vec<Framework>,
+        options: SchedulerOptions,
+        api: SandboxApi,
+        start: Time,
+    ) -> Result<Self, SchedulerError> {
+        Self::recorded(profiles, options, api, start, None)
+    }
+
+    /// Like `new`, but records every input from the start.
+    ///
+    /// # Errors
+    /// Returns an error if no scheduler can be built from the profiles.
+    pub fn recorded(
+        profiles: Vec<Framework>,
+        options: SchedulerOptions,
+        mut api: SandboxApi,
+        start: Time,
+        log: Option<InputLog>,
+    ) -> Result<Self, SchedulerError> {
+        let scheduler = Scheduler::new(profiles, options)?;
+        api.take_events();
+        let is_pending =
+            |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
+        let (pending, settled): (Vec<_>, Vec<_>) = api.objects().iter().partition(is_pending);
+        let mut sandbox =
+            Self { input_log: log.map(SharedInputLog::new), ..Self::from_parts(scheduler, api, start) };
+        for object in settled {
+            sandbox.handle(Input::Added(object));
+        }
+        for object in pending {
+            sandbox.now += TICK;
+            sandbox.handle(Input::Added(object));
+        }
+        sandbox.settle();
+        Ok(sandbox)
+    }
+
+    /// Creates a sandbox around a running scheduler, with the objects that it has observed and its pending effects.
+    /// Nothing is executed until [`Self::settle`] or the next operation.
+    pub fn resume(
+        scheduler: Scheduler,
+        start: Time,
+        now: Time,
+        effects: impl IntoIterator<Item = Effect>,
+    ) -> Self {
+        let api = SandboxApi::resumed(scheduler.objects().clone(), SandboxApi::default().quota, now);
+        Self { now, effects: effects.into_iter().collect(), ..Self::from_parts(scheduler, api, start) }
+    }
+
+    fn from_parts(scheduler: Scheduler, api: SandboxApi, start: Time) -> Self {
+        Self {
+            scheduler,
+            api,
+            now: start,
+            start,
+            effects: VecDeque::new(),
+            transport: Arc::new(NoTransport),
+            controllers: Controllers::default(),
+            scenario: None,
+            capture: None,
+            last_events: Vec::new(),
+            input_log: None,
+            configuration: None,
+            change_feed: ChangeFeed::default(),
+        }
+    }
+
+    /// Replaces the scheduler with one that has received no input, and records it to `log`.
+    ///
+    /// Pending pods are added in an order that reproduces the queues: unschedulable pods are tried and rejected
+    /// again first, then the pods from activeQ and backoffQ are added. Other in-memory state is lost: backoffs,
+    /// attempt counts, pods waiting at Permit, and the random number generator.
+    pub fn restart_scheduler(&mut self, scheduler: Scheduler, log: SharedInputLog) {
+        let previous = std::mem::replace(&mut self.scheduler, scheduler);
+        self.input_log = Some(log);
+        self.effects.clear();
+        self.api.take_events();
+        let view = previous.view();
+        let rows = view.unschedulable_pods.iter().chain(&view.active_q).chain(&view.backoff_q);
+        let queued: Vec<NamespacedName> = rows.map(|row| row.pod.key()).collect();
+        let n_rejected = view.unschedulable_pods.len();
+        let objects = self.api.objects().clone();
+        for object in objects.iter() {
+            if object.kind() != Kind::Pod || !queued.contains(&object.key()) {
+                self.handle(Input::Added(object));
+            }
+        }
+        if let Some(configuration) = &self.configuration {
+            let configuration = configuration.to_string();
+            self.handle(Input::Command(Command::Configure { configuration }));
+        }
+        for input in edit::scheduler::copy_weights(&self.scheduler, &previous) {
+            self.input(input);
+        }
+        for (n, key) in queued.iter().enumerate() {
+            if n == n_rejected {
+                self.settle();
+                for _ in 0..2 * n_rejected {
+                    if !self.step_cycle() {
+                        break;
+                    }
+                }
+            }
+            self.now += TICK;
+            if let Some(pod) = objects.pods.get(key) {
+                self.handle(Input::Added(Arc::clone(pod).into()));
+            }
+        }
+        self.settle();
+    }
+
+    /// Whether nothing is in flight: no cycle, binding, eviction or pod waiting at Permit.
+    pub fn is_quiescent(&self) -> bool {
+        !self.scheduler.is_in_cycle()
+            && !self.scheduler.has_background_work()
+            && self.effects.is_empty()
+            && self.api.next_timeout().is_none()
+    }
+
+    /// Sets the transport for extender calls.
+    #[must_use]
+    pub fn with_transport(mut self, transport: Arc<dyn ExtenderTransport>) -> Self {
+        self.transport = transport;
+        self
+    }
+
+    /// Adds controllers and lets them reconcile the cluster immediately.
+    #[must_use]
+    pub fn with_controllers(mut self, mut controllers: Controllers) -> Self {
+        controllers.start(&mut self.api, self.now);
+        self.controllers = controllers;
+        self.settle();
+        self
+    }
+
+    /// Enables recreation of preempted pods that have a controller.
+    #[must_use]
+    pub fn with_victim_replacement(mut self) -> Self {
+        self.controllers.replace_victims();
+        self
+    }
+
+    /// Returns the map from each replacement pod to the pod that it replaces.
+    pub fn replacements(&self) -> &BTreeMap<NamespacedName, NamespacedName> {
+        self.controllers.replacements()
+    }
+
+    /// Attaches a scenario that starts at the current time.
+    #[must_use]
+    pub fn with_scenario(mut self, plan: Arc<Plan>) -> Self {
+        self.scenario = Some(Scenario::new(plan, self.now));
+        scenario::run::run_due(&mut self);
+        self
+    }
+
+    /// Returns the scenario, if any.
+    pub fn scenario(&self) -> Option<&Scenario> {
+        self.scenario.as_ref()
+    }
+
+    /// Sets the limit on the number of objects that the simulation creates.
+    pub const fn set_object_limit(&mut self, limit: ObjectLimit) {
+        self.api.quota.limit = limit;
+    }
+
+    /// Returns the controllers' event log, if there are controllers.
+    pub fn controllers(&self) -> Option<&ControllerEventLog> {
+        self.controllers.event_log()
+    }
+
+    /// Returns the scheduler.
+    pub fn scheduler(&self) -> &Scheduler {
+        &self.scheduler
+    }
+
+    /// Returns the scheduler mutably, to drain its internal errors or toggle tracing.
+    pub fn scheduler_mut(&mut self) -> &mut Scheduler {
+        &mut self.scheduler
+    }
+
+    /// Returns the in-memory API.
+    pub fn api(&self) -> &SandboxApi {
+        &self.api
+    }
+
+    /// Returns the current simulated time.
+    pub fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Returns the watch events of the last captured operation.
+    pub fn last_events(&self) -> &[WatchEvent] {
+        &self.last_events
+    }
+
+    /// Returns the time at which the simulation started.
+    pub fn start(&self) -> Time {
+        self.start
+    }
+
+    /// Returns the simulated time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.now - self.start
+    }
+
+    /// Finishes the current scheduling cycle or runs a whole one. Returns false if no pod can be tried.
+    pub fn step_cycle(&mut self) -> bool {
+        self.step(Command::ScheduleOne)
+    }
+
+    /// Runs one phase, starting a cycle if necessary. Returns false if there is nothing to do.
+    pub fn step_phase(&mut self) -> bool {
+        self.step(Command::NextPhase)
+    }
+
+    /// Whether a step would do anything.
+    pub fn can_step(&self) -> bool {
+        self.scheduler.can_schedule() || self.scheduler.has_stepped_binding_cycle()
+    }
+
+    fn step(&mut self, command: Command) -> bool {
+        let can_step = self.can_step();
+        if can_step {
+            self.now += TICK;
+            self.input(Input::Command(command));
+        }
+        can_step
+    }
+
+    /// Passes one input to the core at the current time, then executes all resulting work.
+    pub fn input(&mut self, input: Input) {
+        self.handle(input);
+        self.settle();
+    }
+
+    fn handle(&mut self, input: Input) {
+        let mut log = self.input_log.as_mut().filter(|log| log.is_active);
+        self.effects.extend(handle_input(&mut self.scheduler, self.now, input, log.as_mut_slice()));
+    }
+
+    /// Starts capturing watch events and extender responses. The next extender calls receive `responses` instead
+    /// of using the transport.
+    pub fn begin_capture(&mut self, responses: impl IntoIterator<Item = ExtenderAnswer>) {
+        self.capture =
+            Some(Capture { queued_responses: responses.into_iter().collect(), ..Capture::default() });
+        self.last_events.clear();
+    }
+
+    /// Stops capturing. Returns the extender responses; the watch events become [`Self::last_events`].
+    pub fn end_capture(&mut self) -> Vec<StoredResponse> {
+        let capture = self.capture.take().unwrap_or_default();
+        self.last_events = capture.events;
+        capture.responses
+    }
+
+    /// Runs a closure and captures the resulting watch events as [`Self::last_events`].
+    pub fn capture_events<R>(&mut self, operation: impl FnOnce(&mut Self) -> R) -> R {
+        self.begin_capture([]);
+        let result = operation(self);
+        self.end_capture();
+        result
+    }
+
+    /// Locks the input log, if there is one, at this sandbox's position. Drop the guard before the sandbox handles
+    /// another input.
+    pub fn input_log(&self) -> Option<MutexGuard<'_, InputLog>> {
+        self.input_log.as_ref().map(SharedInputLog::lock)
+    }
+
+    /// Returns the handle to the input log, to attach, activate or reposition it.
+    pub const fn input_log_handle(&mut self) -> &mut Option<SharedInputLog> {
+        &mut self.input_log
+    }
+
+    /// Whether inputs are logged. False on a clone and while an operation is re-executed.
+    pub(crate) fn is_recording(&self) -> bool {
+        self.input_log.as_ref().is_some_and(|log| log.is_active)
+    }
+
+    /// Adds a marker to the input log, if there is one.
+    pub fn mark(&mut self, name: &str) {
+        if let Some(log) = &mut self.input_log {
+            log.mark(self.now, MarkKind::Marker, name, &self.scheduler);
+        }
+    }
+
+    /// Adds a note to the input log, if there is one.
+    pub fn note(&mut self, text: &str) {
+        if let Some(log) = &mut self.input_log {
+            log.mark(self.now, MarkKind::Note, text, &self.scheduler);
+        }
+    }
+
+    /// Ends the recording, if there is one, with a final digest of the scheduler.
+    pub fn finish_recording(&mut self, reason: &str) {
+        if let Some(log) = self.input_log.take() {
+            log.lock().finish(&self.scheduler, reason);
+        }
+    }
+
+    /// Enables the change feed and marks the API as served.
+    pub fn enable_change_feed(&mut self) {
+        self.change_feed.is_enabled = true;
+        self.api.set_served();
+        self.controllers.touch_workloads();
+        self.settle();
+    }
+
+    /// Drains the change feed.
+    pub fn drain_change_feed(&mut self) -> Vec<FeedEntry> {
+        self.change_feed.drain()
+    }
+
+    /// Executes a client request at the current time.
+    ///
+    /// # Errors
+    /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
+    pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
+        self.now += TICK;
+        let result = workload_status::validate(&self.controllers, &self.api, request)
+            .and_then(|()| requests::execute(&mut self.api, request, self.now));
+        if result.is_ok() {
+            workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
+        }
+        self.settle();
+        result
+    }
+
+    /// Returns the time and description of the next timer.
+    pub fn next_timeout(&self) -> Option<(Time, Str)> {
+        let scheduler = self.scheduler.next_timeout_reason();
+        let api = self.api.next_timeout().map(|at| (at, Str::from("a terminating pod is removed")));
+        let controllers = self.controllers.next_timeout();
+        let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout);
+        // On a tie, the scheduler's timer is reported last.
+        [scenario, controllers, api, scheduler].into_iter().flatten().min_by_key(|(at, _)| *at)
+    }
+
+    /// Whether the sandbox is idle, apart from the periodic flush of unschedulable pods.
+    pub fn is_settled(&self) -> bool {
+        !self.scheduler.can_schedule()
+            && !self.scheduler.has_pending_work()
+            && self.api.next_timeout().is_none()
+            && !self.controllers.has_pending_work()
+            && !self.scenario.as_ref().is_some_and(Scenario::has_pending_work)
+    }
+
+    /// Advances time to `to`, stopping at each timer. Calls `at_stop` at every stop and returns early if it
+    /// returns false.
+    pub fn advance_to(&mut self, to: Time, mut at_stop: impl FnMut(&mut Self) -> bool) {
+        while self.next_timeout().is_some_and(|(at, _)| at <= to) {
+            self.go_to_next_timeout();
+            if !at_stop(self) {
+                return;
+            }
+        }
+        self.advance_time_to(to);
+    }
+
+    /// Advances time to the next timer. Returns false if there is none.
+    pub fn go_to_next_timeout(&mut self) -> bool {
+        let Some((at, _)) = self.next_timeout() else { return false };
+        // Always advance, even if the timer is not in the future.
+        self.now = at.max(self.now + TICK);
+        self.fire_timers();
+        true
+    }
+
+    /// Advances time to `to` without stopping at timers.
+    pub fn advance_time_to(&mut self, to: Time) {
+        if to > self.now {
+            self.now = to;
+            self.fire_timers();
+        }
+    }
+
+    /// Advances the clock to `to` in preparation for an input at that time, firing only the timers that are
+    /// due earlier.
+    pub fn advance_clock_to(&mut self, to: Time) {
+        while self.next_timeout().is_some_and(|(at, _)| at < to) && self.now < to {
+            self.go_to_next_timeout();
+        }
+        self.now = self.now.max(to);
+    }
+
+    /// Applies an external change to the cluster without advancing time.
+    pub fn apply_external_change<R>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> R) -> R {
+        let changed = change(&mut self.api, self.now);
+        self.settle();
+        changed
+    }
+
+    /// Fires the timers that are due at the current time.
+    pub fn fire_timers(&mut self) {
+        self.api.advance(self.now);
+        self.controllers.advance(&mut self.api, self.now);
+        self.settle();
+        if self.controllers.autoscale(&self.scheduler, &mut self.api, self.now) {
+            self.settle();
+        }
+        self.input(Input::Timeout);
+        scenario::run::run_due(self);
+    }
+
+    /// Returns a view of the workload and node controllers, if they are running.
+    pub fn controllers_view(&self) -> Option<ControllersView> {
+        self.controllers.view(&self.api)
+    }
+
+    /// Applies an edit and executes all resulting work.
+    ///
+    /// # Errors
+    /// Returns an error if the edit is invalid. The cluster is unchanged in that case.
+    pub fn edit(&mut self, edit: &Edit) -> Result<EditOutcome, EditError> {
+        edit::apply::apply(self, edit)
+    }
+
+    /// Changes the cluster, then executes all resulting work.
+    pub(crate) fn change<T>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> T) -> T {
+        self.now += TICK;
+        let outcome = change(&mut self.api, self.now);
+        self.settle();
+        outcome
+    }
+
+    /// Delivers watch events to the core and executes its effects until neither remain.
+    pub fn settle(&mut self) {
+        loop {
+            self.deliver_events();
+            self.controllers.reconcile(&mut self.api, self.now);
+            if self.api.has_events() {
+                continue;
+            }
+            match self.effects.pop_front() {
+                Some(effect) => self.execute_effect(effect),
+                None if self.change_feed.is_enabled
+                    && workload_status::publish(&mut self.controllers, &mut self.api, self.now) => {}
+                None => return,
+            }
+        }
+    }
+
+    fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
+        let Some(capture) = &mut self.capture else { return self.transport.call(call) };
+        let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
+        capture.responses.push(StoredResponse { request: RequestKey::new(call), response: response.clone() });
+        response
+    }
+
+    fn deliver_events(&mut self) {
+        for event in self.api.take_events() {
+            if let Some(capture) = &mut self.capture {
+                capture.events.push(event.clone());
+            }
+            self.controllers.observe(&event, &mut self.api, self.now);
+            if let Some(scenario) = &mut self.scenario {
+                scenario.observe(&event, self.now);
+            }
+            self.change_feed.push(|| FeedEntry::Object(event.clone()));
+            self.handle(watch_input(event));
+        }
+        for change in self.api.take_unstructured_changes() {
+            self.change_feed.push(|| FeedEntry::Document(change));
+        }
+    }
+
+    fn execute_effect(&mut self, Effect { id, kind }: Effect) {
+        let result = match kind {
+            EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
+            EffectKind::CallExtender(call) => {
+                let answer = self.call_extender(&call);
+                self.handle(Input::ExtenderAnswered { id, answer });
+                return;
+            }
+            EffectKind::Write(write) => {
+                let result = writes::execute(&mut self.api, &write, self.now);
+                self.deliver_events();
+                let result = result.map_err(ApiFailure::from);
+                self.handle(Input::Written { id, result });
+                return;
+            }
+            EffectKind::Bind { pod, uid, node } => self.api.bind(&pod, &uid, &node, self.now),
+            EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
+                self.api.patch_pod_status(&pod, &uid, condition, nominated_node_name, self.now)
+            }
+            EffectKind::PatchPodGroupStatus { pod_group, condition, .. } => {
+                self.api.patch_pod_group_status(&pod_group, condition, self.now)
+            }
+            EffectKind::DeletePod { pod, uid } => {
+                self.controllers.on_preempted(&pod, &mut self.api, self.now);
+                self.api.evict_pod(&pod, &uid, self.now)
+            }
+        };
+        // Deliver the watch event before the call's response, as often happens in a real cluster.
+        self.deliver_events();
+        let result = result.map_err(ApiFailure::from);
+        self.handle(Input::EffectDone { id, result });
+    }
+}
+
+fn watch_input(event: WatchEvent) -> Input {
+    match event {
+        WatchEvent::Added(object) => Input::Added(object),
+        WatchEvent::Modified { old, new } => Input::Updated { old, new },
+        WatchEvent::Deleted(object) => Input::Deleted(object),
+    }
+}
