@@ -149,7 +149,6 @@ mod tests {
     use super::*;
     use schedscope_api::objects::{Node, ObjectMeta};
     use schedscope_scheduler::view::BindingRow;
-    use schedscope_session::Speed;
 
     const AT: Duration = Duration::from_secs(5);
 
@@ -175,23 +174,7 @@ mod tests {
     }
 
     fn session(run_state: RunState, view: View) -> SessionView {
-        SessionView {
-            known: Default::default(),
-            moment: Default::default(),
-            live: None,
-            aside: None,
-            source: Str::from("sample"),
-            run_state,
-            speed: Speed::Times(1),
-            elapsed: Duration::ZERO,
-            next_timeout: None,
-            scheduler: Arc::new(view),
-            notice: None,
-            debug: Default::default(),
-            branches: Default::default(),
-            comparison: None,
-            failure: None,
-        }
+        SessionView { run_state, ..SessionView::new(Str::from("sample"), Arc::new(view)) }
     }
 
     fn between(old: View, new: View) -> Changes {

@@ -107,7 +107,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let times = cx.glyphs.times;
     let mut segments = vec![
         Segment { rank: 7, line: Line::styled("schedscope", style(Role::StatusBarName)) },
-        labeled(if view.aside.is_some() { 0 } else { 5 }, what(view), &text::clean(&view.source), cx),
+        labeled(if view.fork_view.is_some() { 0 } else { 5 }, what(view), &text::clean(&view.source), cx),
         Segment { rank: 0, line: Line::styled(format!("{glyph} {word}"), style(role)) },
         labeled(1, clock_label(view), &clock(view.elapsed), cx),
         Segment {
@@ -123,7 +123,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
         segments.push(Segment { rank: 1, line: Line::styled(word, style(role)) });
     }
     if let Some(live) = &view.live {
-        let (rank, word, role) = match (live.mode, view.aside, &live.steering.leadership) {
+        let (rank, word, role) = match (live.mode, view.fork_view, &live.operator.leadership) {
             (Mode::Operate, None, _) => (0, " ARMED ", Role::Armed),
             // The displayed fork or past state binds nothing, but the live scheduler is still armed.
             (Mode::Operate, Some(_), _) => (0, " live ARMED ", Role::Armed),
@@ -136,7 +136,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
             let n = live.to_confirm.len();
             segments.insert(3, labeled(2, "confirm binds", &n.to_string(), cx));
         }
-        if let Some(aside) = view.aside {
+        if let Some(aside) = view.fork_view {
             let text = match aside {
                 ForkView::Past { ahead } => {
                     format!("{} behind", human_duration(whole_secs(ahead)))
@@ -154,7 +154,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
         let what = stopped.split(" at ").next().unwrap_or_default();
         segments.push(Segment { rank: 2, line: Line::styled(what.to_owned(), style(Role::Warning)) });
     }
-    if let Some(line) = moment(cx) {
+    if let Some(line) = position(cx) {
         segments.push(Segment { rank: 1, line });
     }
     if let Some(segment) = recorder(cx) {
@@ -177,10 +177,10 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
 
 /// Returns the label for the kind of session on the screen.
 fn what(view: &SessionView) -> &'static str {
-    match (&view.known.replay, view.moment.is_recorded) {
+    match (&view.replay, view.position.is_recorded) {
         (Some(_), true) => "replay",
-        _ if matches!(view.aside, Some(ForkView::Past { .. })) => "PAST of",
-        _ if view.aside == Some(ForkView::Fork) => "FORK of",
+        _ if matches!(view.fork_view, Some(ForkView::Past { .. })) => "PAST of",
+        _ if view.fork_view == Some(ForkView::Fork) => "FORK of",
         _ if view.live.is_some() => "LIVE",
         // A fork of a recording is a sandbox.
         _ => "sandbox",
@@ -189,7 +189,7 @@ fn what(view: &SessionView) -> &'static str {
 
 /// Returns the label of the status bar's clock.
 fn clock_label(view: &SessionView) -> &'static str {
-    match (&view.live, view.aside) {
+    match (&view.live, view.fork_view) {
         (None, _) | (_, Some(ForkView::Fork)) => "sim",
         (Some(_), None) => "up",
         (Some(_), Some(ForkView::Past { .. })) => "at",
@@ -203,7 +203,7 @@ fn whole_secs(duration: Duration) -> Duration {
 /// Returns the recording indicator, if the session is being recorded: the input count, waits for the file, or
 /// a failure.
 fn recorder(cx: &ChromeCx<'_>) -> Option<Segment> {
-    let recorder = cx.view.known.recorder.as_ref()?;
+    let recorder = cx.view.recorder.as_ref()?;
     let sign = if cx.glyphs.is_ascii { "*" } else { "●" };
     let (text, role) = match &recorder.failure {
         Some(_) => (format!("{sign} rec failed"), Role::Error),
@@ -217,20 +217,20 @@ fn recorder(cx: &ChromeCx<'_>) -> Option<Segment> {
 }
 
 /// Returns the position in the history, or `None` at the end of the only branch.
-fn moment(cx: &ChromeCx<'_>) -> Option<Line<'static>> {
-    let moment = &cx.view.moment;
+fn position(cx: &ChromeCx<'_>) -> Option<Line<'static>> {
+    let position = &cx.view.position;
     let mut text = String::new();
-    let is_live = cx.view.live.is_some() && cx.view.aside.is_none();
-    if moment.is_past() || (moment.is_recorded && !is_live) {
-        let word = if moment.is_recorded { "at" } else { "past" };
-        text = format!("{word} {}/{}", moment.position, moment.end);
-        if moment.phases_inside > 0 {
-            text.push_str(&format!("+{}", moment.phases_inside));
+    let is_live = cx.view.live.is_some() && cx.view.fork_view.is_none();
+    if position.is_past() || (position.is_recorded && !is_live) {
+        let word = if position.is_recorded { "at" } else { "past" };
+        text = format!("{word} {}/{}", position.index, position.end);
+        if position.phases_inside > 0 {
+            text.push_str(&format!("+{}", position.phases_inside));
         }
     }
-    if moment.n_branches > 1 && !is_live {
+    if position.n_branches > 1 && !is_live {
         let gap = if text.is_empty() { "" } else { " " };
-        text.push_str(&format!("{gap}branch {}", moment.branch));
+        text.push_str(&format!("{gap}branch {}", position.branch));
     }
     (!text.is_empty()).then(|| Line::styled(text, cx.theme.style(Role::Warning)))
 }
@@ -239,9 +239,9 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let counts = &cx.view.scheduler.counts;
     let pending = counts.active + counts.backoff + counts.unschedulable;
     // A session that only observes has bound nothing.
-    let (bound, n_bound) = match cx.view.live.as_ref().filter(|_| cx.view.aside.is_none()) {
-        Some(live) if live.operated.is_empty() => ("predicted", counts.bound + counts.binding as u64),
-        Some(live) => ("bound", live.steering.n_bound),
+    let (bound, n_bound) = match cx.view.live.as_ref().filter(|_| cx.view.fork_view.is_none()) {
+        Some(live) if live.armed_periods.is_empty() => ("predicted", counts.bound + counts.binding as u64),
+        Some(live) => ("bound", live.operator.n_bound),
         None => ("bound", counts.bound),
     };
     let mut segments = vec![
@@ -354,7 +354,7 @@ pub struct Footer<'a> {
     /// The last notice.
     pub notice: Option<(NoticeLevel, &'a str)>,
     /// The running, cancelable job, if any. It replaces the notice.
-    pub work: Option<&'a JobProgress>,
+    pub job: Option<&'a JobProgress>,
 }
 
 /// Draws the footer: hints at the left, the notice at the right.
@@ -370,7 +370,7 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
         let first_line = sentence.lines().next().unwrap_or_default();
         (format!("{glyph} {}", text::clean(first_line)), role)
     });
-    let notice = footer.work.map(|work| (job_line(work, footer, cx), Role::Warning)).or(notice);
+    let notice = footer.job.map(|job| (job_line(job, footer, cx), Role::Warning)).or(notice);
     let room = usize::from(area.width).saturating_sub(2);
     // A notice takes precedence over all hints except the help key.
     let help_room = 8.min(room / 3);
@@ -398,7 +398,7 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
         let width = u16::try_from(notice_width).unwrap_or(0);
         let x = area.right().saturating_sub(width + 1);
         // An error ends with its remedy, so wrap it onto the lines above instead of truncating it.
-        let is_whole = footer.work.is_none() && role != Role::Info && text::width(&line) > notice_width;
+        let is_whole = footer.job.is_none() && role != Role::Info && text::width(&line) > notice_width;
         let lines = if is_whole { text::wrap(&line, notice_width) } else { vec![line] };
         let lines = &lines[..lines.len().min(usize::from(area.bottom() / 2))];
         for (line, y) in lines.iter().rev().zip((0..=area.y).rev()) {
@@ -412,22 +412,22 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
 }
 
 /// Formats a running job with its progress and the key that cancels it.
-fn job_line(work: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String {
+fn job_line(job: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String {
     /// Width of the progress bar in cells.
     const CELLS: u8 = 10;
-    let far = match work.percent() {
+    let far = match job.percent() {
         Some(percent) => {
             let full = usize::from(percent / (100 / CELLS));
             let bar = cx.glyphs.bar_used.repeat(full) + &cx.glyphs.bar_free.repeat(usize::from(CELLS) - full);
             format!("{bar} {percent} %")
         }
-        None if work.done > 0 => format!("{} steps", work.done),
+        None if job.done > 0 => format!("{} steps", job.done),
         None => cx.glyphs.ellipsis.to_owned(),
     };
     let mut leaving = [Action::Back, Action::Close, Action::Cancel].into_iter();
     let key = leaving.find_map(|action| footer.keymap.key_for(action, footer.contexts));
     let stop = key.map(|key| format!("  {key} to cancel")).unwrap_or_default();
-    format!("{}  {far}{stop}", text::clean(&work.what))
+    format!("{}  {far}{stop}", text::clean(&job.label))
 }
 
 /// Returns the most important hints that fit in `room` columns, in table order.

@@ -9,9 +9,9 @@ use crate::panes::{Subject, names};
 
 /// Returns the title and explanation of a Kubernetes term, a plugin abbreviation or a condition field.
 pub fn meaning(view: &View, word: &str) -> Option<(String, String)> {
-    let by_short_name = || glossary::entries_of(view).find(|entry| names::is_short_for(word, entry.word));
+    let by_short_name = || glossary::entries_of(view).find(|entry| names::is_short_for(word, entry.term));
     if let Some(entry) = glossary::entry_of(view, word).or_else(by_short_name) {
-        return Some((format!("{}: {}", entry.word, entry.kind.as_str()), entry.body()));
+        return Some((format!("{}: {}", entry.term, entry.kind.as_str()), entry.body()));
     }
     let field = Field::ALL.iter().find(|field| field.name() == word)?;
     Some((format!("{word}: breakpoint and watch field"), field.meaning().to_owned()))
@@ -30,7 +30,7 @@ pub fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String, String
         Some(Subject::Plugin { plugin, phase }) => vec![plugin.to_string(), phase.to_string()],
         Some(Subject::Phase(phase)) => vec![phase.to_string()],
         Some(Subject::Attempt(_)) => vec!["attempt".to_owned()],
-        Some(Subject::Pod(key)) => match explain::place_of(view, key) {
+        Some(Subject::Pod(key)) => match explain::locate_pod(view, key) {
             Some(PodLocation::Active(..)) => vec!["activeQ".to_owned()],
             Some(PodLocation::Backoff(_)) => vec!["backoffQ".to_owned()],
             Some(PodLocation::Unschedulable(row)) => {

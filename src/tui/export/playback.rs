@@ -1,4 +1,4 @@
-//! Plays a recording from start to end and calls an observer along the way.
+//! Plays a recording from start to end and calls an observer along the final_branch.
 //!
 //! Unlike a session, playback is forward-only and non-interactive. The recording is read twice: once to find
 //! its rewinds and its end, and once to play it. If it contains rewinds, only the final branch is played.
@@ -13,15 +13,14 @@ use std::ops::{ControlFlow, RangeInclusive};
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Str, Time};
-use schedscope_recording::{Divergence, Record, RecordingReader, Replay, decisions_check};
+use schedscope_recording::{Divergence, Record, RecordingReader, Replayer, decisions_checksum};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
 pub use schedscope_recording::{Header, ReadError, ReplayError};
 
-use schedscope_debugger::cursor::Moment as Place;
-use schedscope_session::{Known, Notice, NoticeLevel, RunState, SessionView, Speed};
+use schedscope_session::{Notice, NoticeLevel, RunState, SessionView, Speed};
 
 /// An annotation at a position in a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +52,7 @@ pub struct Outline {
     /// The read error message, if the recording is truncated.
     pub cut: Option<String>,
     /// Ranges of the inputs on the final branch, in order.
-    way: Vec<RangeInclusive<u64>>,
+    final_branch: Vec<RangeInclusive<u64>>,
     /// Marks, keyed by the number of the preceding input.
     marks: BTreeMap<u64, Vec<Mark>>,
 }
@@ -70,17 +69,17 @@ impl Outline {
             inputs: 0,
             end: None,
             cut: None,
-            way: Vec::new(),
+            final_branch: Vec::new(),
             marks: BTreeMap::new(),
         };
         // Maps each input that follows a rewind to the input that it continues from.
         let mut forks: BTreeMap<u64, u64> = BTreeMap::new();
-        let mut behind = 0;
+        let mut previous = 0;
         loop {
             let record = match reader.next_entry() {
                 Ok(Some(entry)) => entry.record,
                 Ok(None) => break,
-                Err(error @ ReadError::Cut { .. }) => {
+                Err(error @ ReadError::Truncated { .. }) => {
                     outline.cut = Some(error.to_string());
                     break;
                 }
@@ -88,42 +87,42 @@ impl Outline {
             };
             match record {
                 Record::Input { .. } => {
-                    if behind != outline.inputs {
-                        forks.insert(outline.inputs + 1, behind);
+                    if previous != outline.inputs {
+                        forks.insert(outline.inputs + 1, previous);
                     }
                     outline.inputs += 1;
-                    behind = outline.inputs;
+                    previous = outline.inputs;
                 }
-                Record::Rewind { input } => behind = input.min(outline.inputs),
-                Record::Marker { name, .. } => outline.mark(behind, Mark::Marker(name)),
-                Record::Note { text, .. } => outline.mark(behind, Mark::Note(text)),
+                Record::Rewind { input } => previous = input.min(outline.inputs),
+                Record::Marker { name, .. } => outline.mark(previous, Mark::Marker(name)),
+                Record::Note { text, .. } => outline.mark(previous, Mark::Note(text)),
                 Record::End { reason, .. } => outline.end = Some(reason),
                 Record::Digest { .. } => {}
             }
         }
-        while behind > 0 {
-            let fork = forks.range(..=behind).next_back();
+        while previous > 0 {
+            let fork = forks.range(..=previous).next_back();
             let (first, before) = fork.map_or((1, 0), |(child, parent)| (*child, *parent));
-            outline.way.push(first..=behind);
-            behind = before;
+            outline.final_branch.push(first..=previous);
+            previous = before;
         }
-        outline.way.reverse();
+        outline.final_branch.reverse();
         Ok(outline)
     }
 
-    fn mark(&mut self, behind: u64, mark: Mark) {
-        self.marks.entry(behind).or_default().push(mark);
+    fn mark(&mut self, previous: u64, mark: Mark) {
+        self.marks.entry(previous).or_default().push(mark);
     }
 
     /// Whether input number `input` is on the final branch.
     fn is_on_final_branch(&self, input: u64) -> bool {
-        let leg = self.way.partition_point(|leg| *leg.end() < input);
-        self.way.get(leg).is_some_and(|leg| leg.contains(&input))
+        let range = self.final_branch.partition_point(|range| *range.end() < input);
+        self.final_branch.get(range).is_some_and(|range| range.contains(&input))
     }
 
     /// Whether every input in the file is on the final branch.
     fn is_linear(&self) -> bool {
-        self.inputs == 0 || self.way == [1..=self.inputs]
+        self.inputs == 0 || self.final_branch == [1..=self.inputs]
     }
 
     /// Returns the names of the markers on the final branch, in order.
@@ -138,7 +137,7 @@ impl Outline {
         )
     }
 
-    /// Plays the recording and calls `look` at every position, until `look` breaks.
+    /// Plays the recording and calls `observer` at every position, until `observer` breaks.
     ///
     /// # Errors
     /// Returns an error if the recording cannot be read or the replay diverges from it.
@@ -146,13 +145,13 @@ impl Outline {
         &self,
         reader: impl BufRead,
         registry: &Registry,
-        look: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
+        observer: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
     ) -> Result<(), ReplayError> {
         let mut reader = RecordingReader::new(reader)?;
-        let mut replay = Replay::new(reader.header(), registry, true)?;
+        let mut replay = Replayer::new(reader.header(), registry, true)?;
         let mut player = Player { outline: self, at: 0, last_observed: None, has_started: false };
         let mut number = 0;
-        while let Some(record) = next(&mut reader)? {
+        while let Some(record) = reader.next_record()? {
             match record {
                 Record::Input { at, input, decided } => {
                     number += 1;
@@ -161,14 +160,14 @@ impl Outline {
                     }
                     let is_command = matches!(*input, Input::Command(_));
                     if (is_command || at != replay.now())
-                        && player.look(&replay, Some((at, is_command)), look).is_break()
+                        && player.observe(&replay, Some((at, is_command)), observer).is_break()
                     {
                         return Ok(());
                     }
                     player.at = number;
-                    take(&mut replay, number, Record::Input { at, input, decided })?;
+                    apply(&mut replay, number, Record::Input { at, input, decided })?;
                 }
-                digest @ Record::Digest { .. } if self.is_linear() => replay.take(digest)?,
+                digest @ Record::Digest { .. } if self.is_linear() => replay.apply(digest)?,
                 Record::Digest { .. }
                 | Record::Marker { .. }
                 | Record::Note { .. }
@@ -176,26 +175,17 @@ impl Outline {
                 | Record::End { .. } => {}
             }
         }
-        let _ = player.look(&replay, None, look);
+        let _ = player.observe(&replay, None, observer);
         Ok(())
     }
 }
 
-/// Returns the next record, or `None` if the recording ends or is truncated.
-fn next(reader: &mut RecordingReader<impl BufRead>) -> Result<Option<Record>, ReadError> {
-    match reader.next_entry() {
-        Ok(entry) => Ok(entry.map(|entry| entry.record)),
-        Err(ReadError::Cut { .. }) => Ok(None),
-        Err(error) => Err(error),
-    }
-}
-
 /// Passes an input to the scheduler. A divergence is reported with the input's number in the file.
-fn take(replay: &mut Replay, number: u64, record: Record) -> Result<(), Divergence> {
-    replay.take(record).map_err(|divergence| match divergence {
+fn apply(replay: &mut Replayer, number: u64, record: Record) -> Result<(), Divergence> {
+    replay.apply(record).map_err(|divergence| match divergence {
         Divergence::Decision { at, recorded, found, .. } => {
-            let found_check = decisions_check(replay.effects());
-            Divergence::Decision { input: number, at, recorded, found_check, found }
+            let found_checksum = decisions_checksum(replay.effects());
+            Divergence::Decision { input: number, at, recorded, found_checksum, found }
         }
         other => other,
     })
@@ -213,11 +203,11 @@ struct Player<'a> {
 }
 
 impl Player<'_> {
-    fn look(
+    fn observe(
         &mut self,
-        replay: &Replay,
+        replay: &Replayer,
         next: Option<(Time, bool)>,
-        look: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
+        observer: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let from = self.last_observed.map_or(0, |input| input + 1);
         let marks: Vec<&Mark> =
@@ -234,7 +224,7 @@ impl Player<'_> {
         };
         self.last_observed = Some(self.at);
         self.has_started |= is_first_step;
-        look(&moment)
+        observer(&moment)
     }
 }
 
@@ -242,7 +232,7 @@ impl Player<'_> {
 #[derive(Debug)]
 pub struct Moment<'a> {
     outline: &'a Outline,
-    replay: &'a Replay,
+    replay: &'a Replayer,
     /// The number of the last input.
     pub input: u64,
     /// Markers and notes since the previous position.
@@ -276,21 +266,12 @@ impl Moment<'_> {
         let scheduler = self.scheduler();
         let now = self.now();
         SessionView {
-            source: Str::from(self.outline.header.source.as_str()),
             run_state,
             speed,
             elapsed: self.elapsed(),
             next_timeout: scheduler.next_timeout_reason().map(|(at, what)| (at - now, what)),
-            scheduler: Arc::new(scheduler.view()),
-            moment: Place::default(),
-            known: Known::default(),
-            debug: Arc::default(),
-            branches: Arc::default(),
-            comparison: None,
-            live: None,
-            aside: None,
             notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
-            failure: None,
+            ..SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()))
         }
     }
 }

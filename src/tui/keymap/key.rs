@@ -9,6 +9,23 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use crate::suggest::nearest;
 
+/// An invalid key or chord.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum KeyError {
+    /// The modifier is unknown.
+    #[error("unknown modifier {0:?}{hint}", hint = nearest(.0, ["ctrl", "alt", "shift"]))]
+    UnknownModifier(String),
+    /// The key name is unknown.
+    #[error("unknown key {0:?}{hint}", hint = nearest(.0, NAMES.iter().map(|(name, _)| *name)))]
+    UnknownKey(String),
+    /// A space or control character was used instead of its name.
+    #[error("{0:?} is not a valid key name; use \"space\", \"tab\" or \"enter\"")]
+    Unprintable(char),
+    /// The chord has no keys.
+    #[error("expected a key")]
+    Empty,
+}
+
 /// A key without modifiers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Code {
@@ -95,7 +112,7 @@ impl Key {
     }
 
     /// Parses one key.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, KeyError> {
         let mut key = Self::plain(Code::Esc);
         let mut rest = text;
         loop {
@@ -108,10 +125,7 @@ impl Key {
                 "ctrl" => key.ctrl = true,
                 "alt" => key.alt = true,
                 "shift" => key.shift = true,
-                other => {
-                    let hint = nearest(other, ["ctrl", "alt", "shift"]);
-                    return Err(format!("unknown modifier {other:?}{hint}"));
-                }
+                other => return Err(KeyError::UnknownModifier(other.to_owned())),
             }
             rest = after;
         }
@@ -188,11 +202,11 @@ impl Key {
     }
 }
 
-fn parse_code(text: &str) -> Result<Code, String> {
+fn parse_code(text: &str) -> Result<Code, KeyError> {
     let mut chars = text.chars();
     if let (Some(c), None) = (chars.next(), chars.next()) {
         if c.is_control() || c == ' ' {
-            return Err(format!("{c:?} is not a valid key name; use \"space\", \"tab\" or \"enter\""));
+            return Err(KeyError::Unprintable(c));
         }
         return Ok(Code::Char(c));
     }
@@ -204,7 +218,7 @@ fn parse_code(text: &str) -> Result<Code, String> {
     {
         return Ok(Code::Function(number));
     }
-    Err(format!("unknown key {text:?}{}", nearest(text, NAMES.iter().map(|(name, _)| *name))))
+    Err(KeyError::UnknownKey(text.to_owned()))
 }
 
 impl fmt::Display for Key {
@@ -226,9 +240,9 @@ impl fmt::Display for Key {
 }
 
 /// Parses a chord: a space-separated sequence of keys.
-pub fn parse_chord(text: &str) -> Result<Vec<Key>, String> {
+pub fn parse_chord(text: &str) -> Result<Vec<Key>, KeyError> {
     let keys = text.split_whitespace().map(Key::parse).collect::<Result<Vec<_>, _>>()?;
-    if keys.is_empty() { Err("expected a key".to_owned()) } else { Ok(keys) }
+    if keys.is_empty() { Err(KeyError::Empty) } else { Ok(keys) }
 }
 
 /// Formats a chord.
@@ -258,7 +272,7 @@ mod tests {
 
     #[test]
     fn unknown_key_error_suggests_the_nearest_name() {
-        let error = |text: &str| Key::parse(text).unwrap_err();
+        let error = |text: &str| Key::parse(text).unwrap_err().to_string();
         assert_eq!(error("entr"), "unknown key \"entr\"; did you mean \"enter\"?");
         assert_eq!(error("crtl-c"), "unknown modifier \"crtl\"; did you mean \"ctrl\"?");
         assert!(parse_chord("  ").is_err());

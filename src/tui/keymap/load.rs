@@ -187,8 +187,8 @@ impl Reader<'_> {
             match key.get_ref().as_ref() {
                 "on" => match parse_chord(text) {
                     Ok(chord) => keys = Some((chord, value.span())),
-                    Err(message) => {
-                        self.error(value.span(), message);
+                    Err(error) => {
+                        self.error(value.span(), error.to_string());
                         return None;
                     }
                 },

@@ -39,7 +39,7 @@ const FILES: &[(&str, &str)] = files! {
 /// # Errors
 /// Returns all errors found in the files. A test ensures that there are none.
 pub fn course() -> Result<Vec<Lesson>, Vec<LessonError>> {
-    let no_file = |name: &str| Err(format!("{name}: a built-in lesson cannot reference other files"));
+    let no_file = |name: &str| Err(format!("{name}: a built-in lesson cannot reference other files").into());
     let mut lessons = Vec::new();
     let mut errors = Vec::new();
     for (id, text) in FILES {

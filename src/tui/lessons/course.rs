@@ -7,16 +7,60 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use schedscope_api::NamespacedName;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::preset::Stage;
+use schedscope_session::Preset;
 
 use super::check::choice;
 use super::feedback;
 use super::file::{Lesson, Question};
-use super::play::{Played, PlayedQuestion, play};
+use super::play::{PlayError, Played, PlayedQuestion, play};
 use super::progress::{Done, Progress, ProgressStore};
 use super::script::object_name;
+
+/// The reason that a course command was rejected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CourseError {
+    /// The course has no lesson at the index it was opened with.
+    #[error("lesson not found")]
+    NotFound,
+    /// The lesson has no current question.
+    #[error("no question is open")]
+    NoQuestion,
+    /// The question is already answered.
+    #[error("already answered: continue, or restart the lesson")]
+    AlreadyAnswered,
+    /// The answer is already revealed.
+    #[error("the answer is already shown")]
+    AlreadyRevealed,
+    /// The question has no hints.
+    #[error("this question has no hints: step through the scheduling cycle")]
+    NoHints,
+    /// All hints have been shown.
+    #[error("that was the last hint; you can also reveal the answer")]
+    NoMoreHints,
+    /// The question is still open.
+    #[error("answer the question first, or reveal the answer")]
+    Unanswered,
+    /// There is no next lesson.
+    #[error("that was the last lesson")]
+    NoNextLesson,
+    /// There is no previous lesson.
+    #[error("this is the first lesson")]
+    NoPreviousLesson,
+    /// The lesson index is beyond this number of lessons.
+    #[error("there are {0} lessons")]
+    OutOfRange(usize),
+    /// The input matches no choice. The second field is the letter of the last choice.
+    #[error("{0:?} is not one of the choices: enter a letter from a to {1}")]
+    NotAChoice(String, char),
+    /// The input does not have the type of the answer, which is described by the second field.
+    #[error("{0:?} is not {1}")]
+    WrongType(String, &'static str),
+    /// The lesson failed to run.
+    #[error(transparent)]
+    Play(#[from] PlayError),
+}
 
 /// A block of lesson content to display.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +93,7 @@ pub enum Block {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CourseStep {
     /// The sandbox state to load into the session.
-    pub stage: Option<Stage>,
+    pub stage: Option<Preset>,
     /// The pane to focus.
     pub look: Option<String>,
     /// The pod that the question is about.
@@ -84,7 +128,7 @@ pub struct Course {
     at: usize,
     played: Rc<Played>,
     question: usize,
-    tries: QuestionState,
+    state: QuestionState,
     n_correct: usize,
     progress: Progress,
     store: Option<Arc<dyn ProgressStore>>,
@@ -101,16 +145,16 @@ impl Course {
         registry: Registry,
         progress: Progress,
         store: Option<Arc<dyn ProgressStore>>,
-    ) -> Result<Self, String> {
-        let lesson = lessons.get(at).ok_or_else(|| "lesson not found".to_owned())?;
-        let played = Rc::new(play(lesson, &registry).map_err(|error| error.to_string())?);
+    ) -> Result<Self, CourseError> {
+        let lesson = lessons.get(at).ok_or(CourseError::NotFound)?;
+        let played = Rc::new(play(lesson, &registry)?);
         Ok(Self {
             lessons,
             registry,
             at,
             played,
             question: 0,
-            tries: QuestionState::default(),
+            state: QuestionState::default(),
             n_correct: 0,
             progress,
             store,
@@ -118,7 +162,7 @@ impl Course {
     }
 
     /// Returns the initial sandbox of the current lesson.
-    pub fn initial(&self) -> Simulator {
+    pub fn initial(&self) -> Sandbox {
         self.played.initial.clone()
     }
 
@@ -149,7 +193,7 @@ impl Course {
 
     /// Whether the answer to the current question has been revealed.
     pub const fn is_revealed(&self) -> bool {
-        self.tries.revealed.is_some()
+        self.state.revealed.is_some()
     }
 
     /// Whether the current lesson is complete.
@@ -170,11 +214,11 @@ impl Course {
     pub fn step(&self) -> CourseStep {
         let n_ops = self.played_question().map_or(0, |question| question.asked_at);
         let look = self.lesson().and_then(|lesson| lesson.look.clone());
-        CourseStep { stage: Some(self.stage(n_ops)), look, ..CourseStep::default() }
+        CourseStep { stage: Some(self.preset(n_ops)), look, ..CourseStep::default() }
     }
 
-    fn stage(&self, n_ops: usize) -> Stage {
-        Stage::new(self.played.initial.clone(), self.played.ops.get(..n_ops).unwrap_or_default())
+    fn preset(&self, n_ops: usize) -> Preset {
+        Preset::new(self.played.initial.clone(), self.played.ops.get(..n_ops).unwrap_or_default())
     }
 
     /// Returns the step that moves the session to the point at which the answer is visible.
@@ -184,7 +228,7 @@ impl Course {
         };
         let pod = question.answer.call().argument("POD").map(object_name);
         let look = question.look.clone().or_else(|| self.lesson()?.look.clone());
-        CourseStep { stage: Some(self.stage(played.answered_at)), look, pod, notice: None }
+        CourseStep { stage: Some(self.preset(played.answered_at)), look, pod, notice: None }
     }
 
     /// Submits an answer: a choice, by letter or text, or free text.
@@ -192,32 +236,32 @@ impl Course {
     /// # Errors
     /// Returns an error, and leaves the state unchanged, if the input is not a valid answer or the question
     /// is already answered.
-    pub fn answer(&mut self, typed: &str) -> Result<CourseStep, String> {
+    pub fn answer(&mut self, typed: &str) -> Result<CourseStep, CourseError> {
         let (Some(question), Some(played)) = (self.question(), self.played_question()) else {
-            return Err("no question is open".to_owned());
+            return Err(CourseError::NoQuestion);
         };
         if self.is_revealed() {
-            return Err("already answered: continue, or restart the lesson".to_owned());
+            return Err(CourseError::AlreadyAnswered);
         }
         let typed = match choice(question, typed) {
             Some(choice) => choice.clone(),
             None if question.choices.is_empty() => typed.trim().to_owned(),
             None => {
                 let last = ('a'..='i').nth(question.choices.len() - 1).unwrap_or('i');
-                return Err(format!("{typed:?} is not one of the choices: enter a letter from a to {last}"));
+                return Err(CourseError::NotAChoice(typed.to_owned(), last));
             }
         };
         match played.answer.is(&typed) {
-            None => Err(format!("{typed:?} is not {}", played.answer.kind())),
+            None => Err(CourseError::WrongType(typed, played.answer.kind())),
             Some(true) => {
-                let is_first = self.tries.wrong.is_empty();
-                Ok(self.tell(true, is_first))
+                let is_first = self.state.wrong.is_empty();
+                Ok(self.finish_question(true, is_first))
             }
             Some(false) => {
                 let against = feedback::against(&question.answer, &played.moment, &typed);
                 let notice = Some(format!("{typed} is incorrect"));
-                self.tries.wrong.retain(|before| before.typed != typed);
-                self.tries.wrong.push(Wrong { typed, against, n_hints: self.tries.n_hints });
+                self.state.wrong.retain(|before| before.typed != typed);
+                self.state.wrong.push(Wrong { typed, against, n_hints: self.state.n_hints });
                 Ok(CourseStep { notice, ..CourseStep::default() })
             }
         }
@@ -227,23 +271,23 @@ impl Course {
     ///
     /// # Errors
     /// Returns an error if the answer is already revealed.
-    pub fn reveal(&mut self) -> Result<CourseStep, String> {
+    pub fn reveal(&mut self) -> Result<CourseStep, CourseError> {
         if self.is_revealed() {
-            Err("the answer is already shown".to_owned())
+            Err(CourseError::AlreadyRevealed)
         } else {
-            Ok(self.tell(false, false))
+            Ok(self.finish_question(false, false))
         }
     }
 
-    fn tell(&mut self, is_found: bool, is_first: bool) -> CourseStep {
-        self.tries.revealed = Some(is_found);
+    fn finish_question(&mut self, is_found: bool, is_first: bool) -> CourseStep {
+        self.state.revealed = Some(is_found);
         self.n_correct += usize::from(is_first);
         let mut step = self.answer_step();
         if self.is_done()
             && let Some(id) = self.lesson().map(|lesson| lesson.id.clone())
         {
-            self.progress.note(&id, Done { right: self.n_correct, of: self.played.questions.len() });
-            if let Some(Err(error)) = self.store.as_ref().map(|store| store.keep(&self.progress)) {
+            self.progress.record(&id, Done { right: self.n_correct, of: self.played.questions.len() });
+            if let Some(Err(error)) = self.store.as_ref().map(|store| store.save(&self.progress)) {
                 step.notice = Some(format!("cannot save progress: {error}"));
             }
         }
@@ -254,15 +298,15 @@ impl Course {
     ///
     /// # Errors
     /// Returns an error if there are no more hints.
-    pub fn hint(&mut self) -> Result<CourseStep, String> {
+    pub fn hint(&mut self) -> Result<CourseStep, CourseError> {
         let n = self.question().map_or(0, |question| question.hints.len());
         if n == 0 {
-            return Err("this question has no hints: step through the scheduling cycle".to_owned());
+            return Err(CourseError::NoHints);
         }
-        if self.tries.n_hints >= n {
-            return Err("that was the last hint; you can also reveal the answer".to_owned());
+        if self.state.n_hints >= n {
+            return Err(CourseError::NoMoreHints);
         }
-        self.tries.n_hints += 1;
+        self.state.n_hints += 1;
         Ok(CourseStep::default())
     }
 
@@ -271,13 +315,13 @@ impl Course {
     /// # Errors
     /// Returns an error if the question is unanswered, there is no next lesson, or the next lesson fails to
     /// run.
-    pub fn advance(&mut self) -> Result<CourseStep, String> {
+    pub fn advance(&mut self) -> Result<CourseStep, CourseError> {
         if !self.is_revealed() {
-            return Err("answer the question first, or reveal the answer".to_owned());
+            return Err(CourseError::Unanswered);
         }
         if !self.is_done() {
             self.question += 1;
-            self.tries = QuestionState::default();
+            self.state = QuestionState::default();
             return Ok(self.step());
         }
         self.next_lesson()
@@ -287,9 +331,9 @@ impl Course {
     ///
     /// # Errors
     /// Returns an error if there is no next lesson or it fails to run.
-    pub fn next_lesson(&mut self) -> Result<CourseStep, String> {
+    pub fn next_lesson(&mut self) -> Result<CourseStep, CourseError> {
         if !self.has_next() {
-            return Err("that was the last lesson".to_owned());
+            return Err(CourseError::NoNextLesson);
         }
         self.go_to(self.at + 1)
     }
@@ -298,17 +342,17 @@ impl Course {
     ///
     /// # Errors
     /// Returns an error if there is no previous lesson or it fails to run.
-    pub fn previous_lesson(&mut self) -> Result<CourseStep, String> {
+    pub fn previous_lesson(&mut self) -> Result<CourseStep, CourseError> {
         match self.at.checked_sub(1) {
             Some(at) => self.go_to(at),
-            None => Err("this is the first lesson".to_owned()),
+            None => Err(CourseError::NoPreviousLesson),
         }
     }
 
     /// Restarts the current lesson.
     pub fn again(&mut self) -> CourseStep {
         self.question = 0;
-        self.tries = QuestionState::default();
+        self.state = QuestionState::default();
         self.n_correct = 0;
         self.step()
     }
@@ -317,10 +361,10 @@ impl Course {
     ///
     /// # Errors
     /// Returns an error if the lesson does not exist or fails to run. The current lesson then stays open.
-    pub fn go_to(&mut self, at: usize) -> Result<CourseStep, String> {
+    pub fn go_to(&mut self, at: usize) -> Result<CourseStep, CourseError> {
         let lesson =
-            self.lessons.get(at).ok_or_else(|| format!("there are {} lessons", self.lessons.len()))?;
-        self.played = Rc::new(play(lesson, &self.registry).map_err(|error| error.to_string())?);
+            self.lessons.get(at).ok_or(CourseError::OutOfRange(self.lessons.len()))?;
+        self.played = Rc::new(play(lesson, &self.registry)?);
         self.at = at;
         Ok(self.again())
     }
@@ -346,7 +390,7 @@ impl Course {
         blocks.push(Block::Question(self.question + 1, n, question.ask.clone()));
         for (letter, text) in ('a'..='i').zip(&question.choices) {
             let is_right = played.answer.is(text) == Some(true);
-            let was_tried = self.tries.wrong.iter().any(|wrong| wrong.typed == *text);
+            let was_tried = self.state.wrong.iter().any(|wrong| wrong.typed == *text);
             let mark = if is_right && self.is_revealed() { Some(true) } else { was_tried.then_some(false) };
             blocks.push(Block::Choice(letter, text.clone(), mark));
         }
@@ -354,12 +398,12 @@ impl Course {
             blocks.push(Block::Kind(played.answer.kind().to_owned()));
         }
         let explain_correct = self
-            .tries
+            .state
             .revealed
             .map(|is_found| (is_found, feedback::explain_correct(&question.answer, &played.moment)));
         // Hints and feedback are listed in chronological order.
-        let mut hints = question.hints.iter().take(self.tries.n_hints).cloned().map(Block::Hint);
-        if let Some(wrong) = self.tries.wrong.last() {
+        let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
+        if let Some(wrong) = self.state.wrong.last() {
             blocks.extend(hints.by_ref().take(wrong.n_hints));
             let is_revealed_again =
                 |line: &&String| explain_correct.as_ref().is_some_and(|(_, lines)| lines.contains(line));

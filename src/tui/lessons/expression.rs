@@ -10,7 +10,7 @@ use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
 use super::answer::Answer;
-use super::functions::{FUNCTIONS, Function};
+use super::functions::{EvalError, FUNCTIONS, Function};
 
 /// The state of the run against which a question is evaluated.
 #[derive(Clone, Debug)]
@@ -30,6 +30,27 @@ impl Moment {
     pub fn last_attempt(&self, pod: &NamespacedName) -> Option<&Arc<CycleTrace>> {
         self.attempts.iter().rev().find(|trace| trace.pod_key() == *pod)
     }
+}
+
+/// A syntax error in an expression.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ExpressionError {
+    /// The expression (first field) ends after a comparison operator (second field).
+    #[error("{0:?}: expected a value after {1}")]
+    MissingOperand(String, &'static str),
+    /// The text is not a function call.
+    #[error("{0:?} is not a function call such as chosen(web)")]
+    NotACall(String),
+    /// No function has this name.
+    #[error("unknown function {0:?}; valid functions: {names}", names = function_names())]
+    UnknownFunction(String),
+    /// The function takes a different number of arguments.
+    #[error("wrong number of arguments for {}; usage: {}", .0.name, .0.usage())]
+    ArgumentCount(&'static Function),
+}
+
+fn function_names() -> String {
+    FUNCTIONS.iter().map(|function| function.name).collect::<Vec<_>>().join(", ")
 }
 
 /// A comparison operator.
@@ -80,8 +101,8 @@ impl Expression {
     /// Parses an expression.
     ///
     /// # Errors
-    /// Returns a one-sentence message if the expression is invalid.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    /// Returns an error if the expression is invalid.
+    pub fn parse(text: &str) -> Result<Self, ExpressionError> {
         let found = COMPARISONS
             .iter()
             .filter_map(|(sign, comparison)| Some((text.find(sign)?, *sign, *comparison)))
@@ -92,7 +113,7 @@ impl Expression {
                 let (left, right) = text.split_at(at);
                 let right = right.get(sign.len()..).unwrap_or_default().trim();
                 if right.is_empty() {
-                    return Err(format!("{text:?}: expected a value after {sign}"));
+                    return Err(ExpressionError::MissingOperand(text.to_owned(), sign));
                 }
                 let right = match right.contains('(') {
                     true => Operand::Call(call(right)?),
@@ -122,24 +143,24 @@ impl Expression {
     /// Evaluates the expression.
     ///
     /// # Errors
-    /// Returns a one-sentence message if evaluation fails, for example because a name is unknown or a cycle
+    /// Returns an error if evaluation fails, for example because a name is unknown or a cycle
     /// did not run.
-    pub fn evaluate(&self, moment: &Moment) -> Result<Answer, String> {
+    pub fn evaluate(&self, moment: &Moment) -> Result<Answer, EvalError> {
         let left = self.left.evaluate(moment)?;
         let Some((comparison, right)) = &self.compared else { return Ok(left) };
         let right = match right {
             Operand::Call(call) => call.evaluate(moment)?.to_string(),
             Operand::Literal(literal) => literal.clone(),
         };
-        let is_equal = || left.is(&right).ok_or_else(|| format!("{right:?} is not {}", left.kind()));
-        let ordered = |judge: fn(i128, i128) -> bool| {
+        let is_equal = || left.is(&right).ok_or_else(|| EvalError::TypeMismatch(right.clone(), left.kind()));
+        let ordered = |compare: fn(i128, i128) -> bool| {
             let typed = match &left {
                 Answer::Time(_) => super::script::parse_duration(&right).ok().map(Answer::Time),
                 _ => right.parse::<i64>().ok().map(Answer::Number),
             };
             match (left.number(), typed.and_then(|typed| typed.number())) {
-                (Some(left), Some(right)) => Ok(judge(left, right)),
-                _ => Err(format!("{}: only numbers and durations can be ordered", self.text)),
+                (Some(left), Some(right)) => Ok(compare(left, right)),
+                _ => Err(EvalError::Unordered(self.text.clone())),
             }
         };
         let yes = match comparison {
@@ -155,26 +176,25 @@ impl Expression {
 }
 
 /// Parses `name(a, b)`.
-fn call(text: &str) -> Result<Call, String> {
+fn call(text: &str) -> Result<Call, ExpressionError> {
     let text = text.trim();
-    let wrong = || format!("{text:?} is not a function call such as chosen(web)");
+    let wrong = || ExpressionError::NotACall(text.to_owned());
     let (name, rest) = text.split_once('(').ok_or_else(wrong)?;
     let inside = rest.strip_suffix(')').ok_or_else(wrong)?;
     let name = name.trim();
     let Some(function) = FUNCTIONS.iter().find(|function| function.name == name) else {
-        let names: Vec<&str> = FUNCTIONS.iter().map(|function| function.name).collect();
-        return Err(format!("unknown function {name:?}; valid functions: {}", names.join(", ")));
+        return Err(ExpressionError::UnknownFunction(name.to_owned()));
     };
     let arguments: Vec<String> =
         inside.split(',').map(|word| word.trim().to_owned()).filter(|word| !word.is_empty()).collect();
     if arguments.len() != function.arguments.len() {
-        return Err(format!("wrong number of arguments for {name}; usage: {}", function.usage()));
+        return Err(ExpressionError::ArgumentCount(function));
     }
     Ok(Call { function, arguments })
 }
 
 impl Call {
-    fn evaluate(&self, moment: &Moment) -> Result<Answer, String> {
+    fn evaluate(&self, moment: &Moment) -> Result<Answer, EvalError> {
         (self.function.evaluate)(moment, &self.arguments)
     }
 
@@ -193,7 +213,7 @@ mod tests {
 
     #[test]
     fn invalid_expression_returns_a_descriptive_error() {
-        let error = |text: &str| Expression::parse(text).unwrap_err();
+        let error = |text: &str| Expression::parse(text).unwrap_err().to_string();
         assert!(error("web").contains("is not a function"));
         assert!(error("winner(web)").contains("unknown function \"winner\"; valid functions: chosen"));
         assert_eq!(error("chosen(web, a)"), "wrong number of arguments for chosen; usage: chosen(POD)");

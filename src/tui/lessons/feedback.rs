@@ -1,7 +1,7 @@
 //! Explains why an answer is right or wrong, based on the trace of the relevant scheduling cycle.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{CellPoint, NodeOutcome};
+use schedscope_analysis::explain::{ResultPhase, NodeOutcome};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
@@ -63,7 +63,7 @@ pub fn explain_correct(expression: &Expression, moment: &Moment) -> Vec<String> 
         "plugins" | "feasible" | "rejected" | "evaluated" | "message" => refusals(trace),
         "raw" | "score" | "weighted" => match (call.argument("PLUGIN"), call.argument("NODE")) {
             (Some(plugin), Some(node)) => {
-                let cell = explain::cell(trace, CellPoint::Score, node, plugin);
+                let cell = explain::plugin_result(trace, ResultPhase::Score, node, plugin);
                 std::iter::once(cell.sentence).chain(cell.arithmetic).collect()
             }
             _ => Vec::new(),
@@ -103,7 +103,7 @@ fn not_chosen(trace: &CycleTrace, typed: &str) -> Vec<String> {
     let Some(node) = node.map(|node| node.name().to_string()) else {
         return vec![format!("Node {typed} does not exist.")];
     };
-    match explain::to_win(trace, &node) {
+    match explain::node_outcome(trace, &node) {
         Some(NodeOutcome::Rejected { plugin, sentence, reasons, .. }) => {
             let why = if sentence.is_empty() { format!("{}.", reasons.join(", ")) } else { sentence };
             vec![format!("{plugin} rejects {node}. {why}")]
@@ -137,7 +137,7 @@ fn cell_of(call: &Call, trace: &CycleTrace, typed: &str) -> Vec<String> {
     let plugin = filter.plugins.iter().find(|plugin| folded(plugin) == folded(typed));
     match plugin {
         Some(plugin) => {
-            let cell = explain::cell(trace, CellPoint::Filter, node, plugin);
+            let cell = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
             let head = format!("{plugin} on {node}: {}", cell.sentence);
             std::iter::once(head).chain(cell.arithmetic.into_iter().take(3)).collect()
         }
@@ -177,7 +177,7 @@ fn refusal(trace: &CycleTrace, node: &str) -> Option<String> {
     let position = trace.snapshot.position(node)?;
     match trace.filter.as_ref()?.verdicts.get(position)? {
         NodeVerdict::Rejected(status) => {
-            let cell = explain::cell(trace, CellPoint::Filter, node, status.plugin());
+            let cell = explain::plugin_result(trace, ResultPhase::Filter, node, status.plugin());
             Some(format!("{node}: {}: {}", status.plugin(), cell.sentence))
         }
         NodeVerdict::Feasible => Some(format!("{node}: it passed all filters.")),
@@ -219,7 +219,7 @@ fn costs(trace: &CycleTrace) -> Vec<String> {
 fn describe_pod_state(call: &Call, moment: &Moment) -> Vec<String> {
     let Some(pod) = call.argument("POD") else { return Vec::new() };
     let key = object_name(pod);
-    let story = explain::pod_story(&moment.view, &key);
+    let story = explain::describe_pod(&moment.view, &key, explain::Decision::Applied);
     let mut lines: Vec<String> = story.iter().map(|story| sentence(&story.headline)).collect();
     let log = moment.view.pod_logs.get(&key);
     let wake = log.and_then(|log| log.attempts.back()).and_then(|attempt| attempt.triggered_by.as_ref());

@@ -6,6 +6,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use schedscope_api::manifest::{Place, Source};
+use schedscope_sandbox::edit::parse::ReadError;
 
 use super::expression::Expression;
 use super::script::{ScriptStep, Until};
@@ -158,7 +159,7 @@ const fn one() -> u64 {
 }
 
 /// A callback that reads a file referenced by a lesson.
-pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, String>;
+pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadError>;
 
 struct Reader<'a> {
     file: &'a str,
@@ -172,9 +173,9 @@ impl Reader<'_> {
         (place.line, place.column)
     }
 
-    fn error(&mut self, offset: usize, field: impl Into<String>, reason: impl Into<String>) {
+    fn error(&mut self, offset: usize, field: impl Into<String>, reason: impl fmt::Display) {
         let (line, column) = self.place(offset);
-        let (field, reason) = (field.into(), reason.into());
+        let (field, reason) = (field.into(), reason.to_string());
         self.errors.push(LessonError { file: self.file.to_owned(), line, column, field, reason });
     }
 
@@ -355,7 +356,7 @@ mod tests {
                         [[question]]\nask = 'Which?'\nanswer = 'chosen(web)'\nexpect = 'a'\n";
 
     fn read(text: &str) -> Result<Lesson, Vec<String>> {
-        let no_file = |name: &str| Err(format!("{name}: no such file"));
+        let no_file = |name: &str| Err(format!("{name}: no such file").into());
         Lesson::read("l.toml", "l", text, &no_file)
             .map_err(|errors| errors.iter().map(ToString::to_string).collect())
     }

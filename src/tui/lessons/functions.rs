@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::{PodLocation, place_of};
+use schedscope_analysis::explain::{PodLocation, locate_pod};
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::framework::{NodeInfo, Status};
@@ -13,8 +13,70 @@ use super::answer::{Answer, short};
 use super::expression::Moment;
 use super::script::object_name;
 
-/// The value of a function, or an error message.
-type Evaluated = Result<Answer, String>;
+/// An error evaluating an expression against a run.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EvalError {
+    /// A function was called with too few arguments.
+    #[error("an argument is missing")]
+    MissingArgument,
+    /// The argument is not an integer.
+    #[error("{0:?} is not a whole number")]
+    NotAnInteger(String),
+    /// A count does not fit in an `i64`.
+    #[error("count is out of range")]
+    CountOutOfRange,
+    /// The pod was never attempted.
+    #[error("pod {0} has no scheduling attempt")]
+    NoAttempt(String),
+    /// No attempt has this number.
+    #[error("there was no attempt {0}")]
+    UnknownAttempt(u64),
+    /// The attempt ended before Filter.
+    #[error("Filter did not run for pod {0}")]
+    FilterDidNotRun(NamespacedName),
+    /// The attempt ended before Score.
+    #[error("Score did not run in that attempt")]
+    ScoreDidNotRun,
+    /// The attempt selected no node.
+    #[error("no node was chosen in that attempt")]
+    NoSelection,
+    /// No attempt of the pod ran preemption.
+    #[error("preemption was not attempted for that pod")]
+    NoPreemption,
+    /// The plugin did not score.
+    #[error("{0} returned no scores in that attempt")]
+    NoPluginScores(String),
+    /// The node was not scored.
+    #[error("node {0} was not scored")]
+    NodeNotScored(String),
+    /// PreFilter excluded the node.
+    #[error("PreFilter excluded node {0}")]
+    NodeExcluded(String),
+    /// Filter did not reach the node.
+    #[error("node {0} was not evaluated")]
+    NodeNotEvaluated(String),
+    /// The node does not exist.
+    #[error("node {0} not found")]
+    NodeNotFound(String),
+    /// The PersistentVolumeClaim does not exist.
+    #[error("claim {0} not found")]
+    ClaimNotFound(String),
+    /// The ResourceClaim does not exist.
+    #[error("resource claim {0} not found")]
+    ResourceClaimNotFound(String),
+    /// The object kind is unknown.
+    #[error("unknown kind {0:?}")]
+    UnknownKind(String),
+    /// The right operand does not have the type of the left one, which is described by the second field.
+    #[error("{0:?} is not {1}")]
+    TypeMismatch(String, &'static str),
+    /// The expression orders values that have no order.
+    #[error("{0}: only numbers and durations can be ordered")]
+    Unordered(String),
+}
+
+/// The result of a function.
+type Evaluated = Result<Answer, EvalError>;
 
 /// A function in a lesson expression.
 #[derive(Debug)]
@@ -53,27 +115,27 @@ macro_rules! functions {
 }
 
 functions! {
-    "chosen" ("POD") "the node selected in the pod's last attempt, or none" => |moment, words| {
-        let trace = last(moment, words)?;
+    "chosen" ("POD") "the node selected in the pod's last attempt, or none" => |moment, args| {
+        let trace = last_attempt(moment, args)?;
         Ok(Answer::name_or_none(trace.selection.as_ref().map(|selection| &selection.host)))
     };
-    "node" ("POD") "the node that the pod is on, or none" => |moment, words| {
-        Ok(Answer::name_or_none(node_of(moment, word(words, 0)?)))
+    "node" ("POD") "the node that the pod is on, or none" => |moment, args| {
+        Ok(Answer::name_or_none(node_of(moment, argument(args, 0)?)))
     };
-    "domain" ("POD", "LABEL") "the value of that label on the node that the pod is on, or none" => |moment, words| {
-        let node = node_of(moment, word(words, 0)?).and_then(|node| info(moment, &node));
-        let value = node.and_then(|info| info.node()).and_then(|node| node.metadata.labels.get(word(words, 1).ok()?));
+    "domain" ("POD", "LABEL") "the value of that label on the node that the pod is on, or none" => |moment, args| {
+        let node = node_of(moment, argument(args, 0)?).and_then(|node| info(moment, &node));
+        let value = node.and_then(|info| info.node()).and_then(|node| node.metadata.labels.get(argument(args, 1).ok()?));
         Ok(Answer::name_or_none(value))
     };
-    "plugin" ("POD", "NODE") "the plugin that rejected the node in the pod's last attempt, or none" => |moment, words| {
-        Ok(Answer::name_or_none(refusal(moment, words)?.map(|status| status.plugin().to_owned())))
+    "plugin" ("POD", "NODE") "the plugin that rejected the node in the pod's last attempt, or none" => |moment, args| {
+        Ok(Answer::name_or_none(rejection(moment, args)?.map(|status| status.plugin().to_owned())))
     };
-    "code" ("POD", "NODE") "the status code of that plugin, or Success" => |moment, words| {
-        let refused = refusal(moment, words)?;
-        Ok(Answer::Name(refused.map_or("Success", |status| status.code().as_str()).to_owned()))
+    "code" ("POD", "NODE") "the status code of that plugin, or Success" => |moment, args| {
+        let rejected = rejection(moment, args)?;
+        Ok(Answer::Name(rejected.map_or("Success", |status| status.code().as_str()).to_owned()))
     };
-    "plugins" ("POD") "the plugins that rejected the pod in its last attempt" => |moment, words| {
-        let trace = last(moment, words)?;
+    "plugins" ("POD") "the plugins that rejected the pod in its last attempt" => |moment, args| {
+        let trace = last_attempt(moment, args)?;
         let in_filter = trace.filter.iter().flat_map(|filter| &filter.verdicts).filter_map(|verdict| match verdict {
             NodeVerdict::Rejected(status) => Some(status.plugin().to_owned()),
             _ => None,
@@ -83,153 +145,153 @@ functions! {
         let in_steps = in_steps.filter(|verdict| verdict.status.is_rejected()).map(|verdict| verdict.plugin.to_owned());
         Ok(Answer::Names(in_filter.chain(in_steps).collect()))
     };
-    "permit" ("POD") "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |moment, words| {
-        let said = last(moment, words)?.permit.as_ref().map(|verdicts| permit_code(verdicts));
-        Ok(Answer::name_or_none(said))
+    "permit" ("POD") "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |moment, args| {
+        let verdict = last_attempt(moment, args)?.permit.as_ref().map(|verdicts| permit_code(verdicts));
+        Ok(Answer::name_or_none(verdict))
     };
-    "gate" ("POD") "the plugin that keeps the pod out of activeQ, or none" => |moment, words| {
-        let key = object_name(word(words, 0)?);
-        let row = place_of(&moment.view, &key).and_then(|place| place.queue_row());
+    "gate" ("POD") "the plugin that keeps the pod out of activeQ, or none" => |moment, args| {
+        let key = object_name(argument(args, 0)?);
+        let row = locate_pod(&moment.view, &key).and_then(|place| place.queue_row());
         Ok(Answer::name_or_none(row.and_then(|row| row.gated_by.clone())))
     };
-    "feasible" ("POD") "the number of feasible nodes in the pod's last attempt" => |moment, words| {
-        count(filter(last(moment, words)?)?.n_feasible())
+    "feasible" ("POD") "the number of feasible nodes in the pod's last attempt" => |moment, args| {
+        count(filter(last_attempt(moment, args)?)?.n_feasible())
     };
-    "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |moment, words| {
-        let verdicts = &filter(last(moment, words)?)?.verdicts;
+    "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |moment, args| {
+        let verdicts = &filter(last_attempt(moment, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Feasible | NodeVerdict::Rejected(_))).count())
     };
-    "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |moment, words| {
-        let plugin = word(words, 1)?;
-        let verdicts = &filter(last(moment, words)?)?.verdicts;
+    "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |moment, args| {
+        let plugin = argument(args, 1)?;
+        let verdicts = &filter(last_attempt(moment, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Rejected(status) if status.plugin() == plugin)).count())
     };
-    "raw" ("POD", "PLUGIN", "NODE") "the plugin's score for the node before normalization" => |moment, words| {
-        points(moment, words, |raw, _, _| raw)
+    "raw" ("POD", "PLUGIN", "NODE") "the plugin's score for the node before normalization" => |moment, args| {
+        points(moment, args, |raw, _, _| raw)
     };
-    "score" ("POD", "PLUGIN", "NODE") "the normalized score, from 0 to 100" => |moment, words| {
-        points(moment, words, |_, normalized, _| normalized)
+    "score" ("POD", "PLUGIN", "NODE") "the normalized score, from 0 to 100" => |moment, args| {
+        points(moment, args, |_, normalized, _| normalized)
     };
-    "weighted" ("POD", "PLUGIN", "NODE") "the normalized score multiplied by the plugin's weight" => |moment, words| {
-        points(moment, words, |_, normalized, weight| normalized.saturating_mul(weight))
+    "weighted" ("POD", "PLUGIN", "NODE") "the normalized score multiplied by the plugin's weight" => |moment, args| {
+        points(moment, args, |_, normalized, weight| normalized.saturating_mul(weight))
     };
-    "total" ("POD", "NODE") "the node's total score in the pod's last attempt" => |moment, words| {
-        let trace = last(moment, words)?;
-        let node = word(words, 1)?;
-        let score = trace.score.as_ref().ok_or("Score did not run in that attempt")?;
+    "total" ("POD", "NODE") "the node's total score in the pod's last attempt" => |moment, args| {
+        let trace = last_attempt(moment, args)?;
+        let node = argument(args, 1)?;
+        let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
         let at = score.nodes.iter().position(|name| name.as_ref() == node);
         let total = at.and_then(|at| score.scores.totals.get(at).copied());
-        total.map(Answer::Number).ok_or_else(|| format!("node {node} was not scored"))
+        total.map(Answer::Number).ok_or_else(|| EvalError::NodeNotScored(node.to_owned()))
     };
-    "ties" ("POD") "the number of nodes tied for the highest total score in the pod's last attempt" => |moment, words| {
-        let selection = last(moment, words)?.selection.as_ref();
-        count(selection.ok_or("no node was chosen in that attempt")?.ties.len())
+    "ties" ("POD") "the number of nodes tied for the highest total score in the pod's last attempt" => |moment, args| {
+        let selection = last_attempt(moment, args)?.selection.as_ref();
+        count(selection.ok_or(EvalError::NoSelection)?.ties.len())
     };
-    "queue" ("POD") "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |moment, words| {
-        Ok(Answer::Name(queue(moment, &object_name(word(words, 0)?)).to_owned()))
+    "queue" ("POD") "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |moment, args| {
+        Ok(Answer::Name(queue(moment, &object_name(argument(args, 0)?)).to_owned()))
     };
-    "place" ("POD") "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |moment, words| {
-        match place_of(&moment.view, &object_name(word(words, 0)?)) {
+    "place" ("POD") "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |moment, args| {
+        match locate_pod(&moment.view, &object_name(argument(args, 0)?)) {
             Some(PodLocation::Active(place, _)) => count(place),
             _ => count(0),
         }
     };
-    "attempts" ("POD") "the number of scheduling attempts for the pod" => |moment, words| {
-        let key = object_name(word(words, 0)?);
+    "attempts" ("POD") "the number of scheduling attempts for the pod" => |moment, args| {
+        let key = object_name(argument(args, 0)?);
         count(moment.attempts.iter().filter(|trace| trace.pod_key() == key).count())
     };
-    "tried" ("N") "the pod of the attempt with that number" => |moment, words| {
-        let number = number(word(words, 0)?)?;
+    "tried" ("N") "the pod of the attempt with that number" => |moment, args| {
+        let number = number(argument(args, 0)?)?;
         let trace = moment.attempts.iter().find(|trace| trace.number == number);
-        trace.map(|trace| Answer::pod(trace.pod_key())).ok_or_else(|| format!("there was no attempt {number}"))
+        trace.map(|trace| Answer::pod(trace.pod_key())).ok_or(EvalError::UnknownAttempt(number))
     };
-    "tried-at" ("POD") "the start time of the pod's last attempt, relative to the start of the lesson" => |moment, words| {
-        Ok(Answer::Time(last(moment, words)?.started.saturating_since(moment.start)))
+    "tried-at" ("POD") "the start time of the pod's last attempt, relative to the start of the lesson" => |moment, args| {
+        Ok(Answer::Time(last_attempt(moment, args)?.started.saturating_since(moment.start)))
     };
-    "backoff" ("POD") "the total duration of the pod's current backoff; 0 if it is not in backoff" => |moment, words| {
-        match place_of(&moment.view, &object_name(word(words, 0)?)) {
+    "backoff" ("POD") "the total duration of the pod's current backoff; 0 if it is not in backoff" => |moment, args| {
+        match locate_pod(&moment.view, &object_name(argument(args, 0)?)) {
             Some(PodLocation::Backoff(row)) => Ok(Answer::Time(row.backoff_duration.unwrap_or_default())),
             _ => Ok(Answer::Time(schedscope_api::Duration::ZERO)),
         }
     };
-    "woken-by" ("POD") "the kube-scheduler name of the event that triggered the pod's last attempt" => |moment, words| {
-        let trace = last(moment, words)?;
+    "woken-by" ("POD") "the kube-scheduler name of the event that triggered the pod's last attempt" => |moment, args| {
+        let trace = last_attempt(moment, args)?;
         let log = moment.view.pod_logs.get(&trace.pod_key());
         let attempt: Option<&Attempt> =
             log.and_then(|log| log.attempts.iter().find(|attempt| attempt.number == trace.number)).map(|a| &**a);
         Ok(Answer::name_or_none(attempt.and_then(|attempt| attempt.triggered_by.as_ref()).map(|wake| wake.event.label())))
     };
-    "message" ("POD") "the text of the pod's last FailedScheduling event, or none" => |moment, words| {
-        let key = object_name(word(words, 0)?);
+    "message" ("POD") "the text of the pod's last FailedScheduling event, or none" => |moment, args| {
+        let key = object_name(argument(args, 0)?);
         let failed = |event: &&schedscope_scheduler::view::ObjectEvent| event.reason == "FailedScheduling" && event.regarding == key;
         Ok(Answer::name_or_none(moment.view.events.iter().rev().find(failed).map(|event| &event.note)))
     };
-    "victims" ("POD") "the pods that the pod preempted" => |moment, words| {
-        let key = object_name(word(words, 0)?);
+    "victims" ("POD") "the pods that the pod preempted" => |moment, args| {
+        let key = object_name(argument(args, 0)?);
         let evicted = moment.view.events.iter().filter(|event| event.reason == "Preempted");
-        let explain_correct = evicted.filter(|event| event.related.as_ref() == Some(&key));
-        Ok(names(explain_correct.map(|event| event.regarding.to_string())))
+        let victims = evicted.filter(|event| event.related.as_ref() == Some(&key));
+        Ok(names(victims.map(|event| event.regarding.to_string())))
     };
-    "nominated" ("POD") "the node that the pod is nominated to, or none" => |moment, words| {
-        let pod = moment.objects.pods.get(&object_name(word(words, 0)?));
+    "nominated" ("POD") "the node that the pod is nominated to, or none" => |moment, args| {
+        let pod = moment.objects.pods.get(&object_name(argument(args, 0)?));
         let node = pod.map(|pod| &pod.status.nominated_node_name).filter(|node| !node.is_empty());
         Ok(Answer::name_or_none(node))
     };
-    "candidates" ("POD") "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |moment, words| {
-        let key = object_name(word(words, 0)?);
+    "candidates" ("POD") "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |moment, args| {
+        let key = object_name(argument(args, 0)?);
         let tries = moment.attempts.iter().rev().filter(|trace| trace.pod_key() == key);
         let evidence = tries.filter_map(|trace| trace.post_filter.as_ref()?.evidence.as_ref()).next();
-        let evidence = evidence.ok_or("preemption was not attempted for that pod")?;
+        let evidence = evidence.ok_or(EvalError::NoPreemption)?;
         Ok(names(evidence.candidates.iter().map(|candidate| candidate.node_name.to_string())))
     };
-    "pods" ("NODE") "the number of pods on the node" => |moment, words| {
-        let node = word(words, 0)?;
-        count(info(moment, node).ok_or_else(|| format!("node {node} not found"))?.pods().len())
+    "pods" ("NODE") "the number of pods on the node" => |moment, args| {
+        let node = argument(args, 0)?;
+        count(info(moment, node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?.pods().len())
     };
-    "claim" ("NAME") "the volume that the claim is bound to, or none" => |moment, words| {
-        let name = word(words, 0)?;
+    "claim" ("NAME") "the volume that the claim is bound to, or none" => |moment, args| {
+        let name = argument(args, 0)?;
         let claim = moment.objects.persistent_volume_claims.get(&object_name(name));
-        let claim = claim.ok_or_else(|| format!("claim {name} not found"))?;
+        let claim = claim.ok_or_else(|| EvalError::ClaimNotFound(name.to_owned()))?;
         Ok(Answer::name_or_none(Some(&claim.spec.volume_name).filter(|volume| !volume.is_empty())))
     };
-    "devices" ("CLAIM") "the devices that are allocated to the resource claim" => |moment, words| {
-        let name = word(words, 0)?;
+    "devices" ("CLAIM") "the devices that are allocated to the resource claim" => |moment, args| {
+        let name = argument(args, 0)?;
         let claim = moment.objects.resource_claims.get(&object_name(name));
-        let claim = claim.ok_or_else(|| format!("resource claim {name} not found"))?;
+        let claim = claim.ok_or_else(|| EvalError::ResourceClaimNotFound(name.to_owned()))?;
         let results = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results);
         Ok(names(results.map(|result| result.device.to_string())))
     };
-    "objects" ("KIND") "the number of objects of that kind" => |moment, words| {
-        let kind = word(words, 0)?;
+    "objects" ("KIND") "the number of objects of that kind" => |moment, args| {
+        let kind = argument(args, 0)?;
         let known = Kind::ALL.iter().find(|known| known.as_str().eq_ignore_ascii_case(kind));
-        count(moment.objects.count(*known.ok_or_else(|| format!("unknown kind {kind:?}"))?))
+        count(moment.objects.count(*known.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))
     };
 }
 
-fn word(words: &[String], at: usize) -> Result<&str, String> {
-    words.get(at).map(String::as_str).ok_or_else(|| "an argument is missing".to_owned())
+fn argument(args: &[String], at: usize) -> Result<&str, EvalError> {
+    args.get(at).map(String::as_str).ok_or(EvalError::MissingArgument)
 }
 
-fn number(word: &str) -> Result<u64, String> {
-    word.parse().map_err(|_| format!("{word:?} is not a whole number"))
+fn number(word: &str) -> Result<u64, EvalError> {
+    word.parse().map_err(|_| EvalError::NotAnInteger(word.to_owned()))
 }
 
 fn count(n: usize) -> Evaluated {
-    i64::try_from(n).map(Answer::Number).map_err(|_| "count is out of range".to_owned())
+    i64::try_from(n).map(Answer::Number).map_err(|_| EvalError::CountOutOfRange)
 }
 
 fn names(all: impl Iterator<Item = String>) -> Answer {
     Answer::Names(all.map(|name| short(&name).to_owned()).collect::<BTreeSet<_>>())
 }
 
-fn last<'a>(moment: &'a Moment, words: &[String]) -> Result<&'a CycleTrace, String> {
-    let pod = word(words, 0)?;
+fn last_attempt<'a>(moment: &'a Moment, args: &[String]) -> Result<&'a CycleTrace, EvalError> {
+    let pod = argument(args, 0)?;
     let trace = moment.last_attempt(&object_name(pod));
-    trace.map(|trace| &**trace).ok_or_else(|| format!("pod {pod} has no scheduling attempt"))
+    trace.map(|trace| &**trace).ok_or_else(|| EvalError::NoAttempt(pod.to_owned()))
 }
 
-fn filter(trace: &CycleTrace) -> Result<&FilterTrace, String> {
-    trace.filter.as_ref().ok_or_else(|| format!("Filter did not run for pod {}", trace.pod_key()))
+fn filter(trace: &CycleTrace) -> Result<&FilterTrace, EvalError> {
+    trace.filter.as_ref().ok_or_else(|| EvalError::FilterDidNotRun(trace.pod_key()))
 }
 
 fn info<'a>(moment: &'a Moment, node: &str) -> Option<&'a NodeInfo> {
@@ -242,15 +304,15 @@ fn node_of(moment: &Moment, pod: &str) -> Option<Str> {
 }
 
 /// Returns the status that rejected the node, or `None` if the node is feasible.
-fn refusal<'a>(moment: &'a Moment, words: &[String]) -> Result<Option<&'a Status>, String> {
-    let trace = last(moment, words)?;
-    let node = word(words, 1)?;
-    let position = trace.snapshot.position(node).ok_or_else(|| format!("node {node} not found"))?;
+fn rejection<'a>(moment: &'a Moment, args: &[String]) -> Result<Option<&'a Status>, EvalError> {
+    let trace = last_attempt(moment, args)?;
+    let node = argument(args, 1)?;
+    let position = trace.snapshot.position(node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?;
     match filter(trace)?.verdicts.get(position) {
         Some(NodeVerdict::Rejected(status)) => Ok(Some(status)),
         Some(NodeVerdict::Feasible) => Ok(None),
-        Some(NodeVerdict::Excluded) => Err(format!("PreFilter excluded node {node}")),
-        Some(NodeVerdict::NotEvaluated) | None => Err(format!("node {node} was not evaluated")),
+        Some(NodeVerdict::Excluded) => Err(EvalError::NodeExcluded(node.to_owned())),
+        Some(NodeVerdict::NotEvaluated) | None => Err(EvalError::NodeNotEvaluated(node.to_owned())),
     }
 }
 
@@ -258,24 +320,24 @@ fn refusal<'a>(moment: &'a Moment, words: &[String]) -> Result<Option<&'a Status
 /// Success.
 fn permit_code(verdicts: &[PluginVerdict]) -> &'static str {
     let find = |is_it: fn(&Status) -> bool| verdicts.iter().find(|verdict| is_it(&verdict.status));
-    let said = find(|status| !status.is_success() && !status.is_wait()).or_else(|| find(Status::is_wait));
-    said.map_or("Success", |verdict| verdict.status.code().as_str())
+    let verdict = find(|status| !status.is_success() && !status.is_wait()).or_else(|| find(Status::is_wait));
+    verdict.map_or("Success", |verdict| verdict.status.code().as_str())
 }
 
-fn points(moment: &Moment, words: &[String], take: fn(i64, i64, i64) -> i64) -> Evaluated {
-    let trace = last(moment, words)?;
-    let (plugin, node) = (word(words, 1)?, word(words, 2)?);
-    let score = trace.score.as_ref().ok_or("Score did not run in that attempt")?;
+fn points(moment: &Moment, args: &[String], take: fn(i64, i64, i64) -> i64) -> Evaluated {
+    let trace = last_attempt(moment, args)?;
+    let (plugin, node) = (argument(args, 1)?, argument(args, 2)?);
+    let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
     let of_plugin = score.scores.plugins.iter().find(|scores| scores.plugin == plugin);
-    let of_plugin = of_plugin.ok_or_else(|| format!("{plugin} returned no scores in that attempt"))?;
+    let of_plugin = of_plugin.ok_or_else(|| EvalError::NoPluginScores(plugin.to_owned()))?;
     let at = score.nodes.iter().position(|name| name.as_ref() == node);
     let found = at.and_then(|at| Some((of_plugin.raw.get(at)?, of_plugin.normalized.get(at)?)));
-    let (raw, normalized) = found.ok_or_else(|| format!("node {node} was not scored"))?;
+    let (raw, normalized) = found.ok_or_else(|| EvalError::NodeNotScored(node.to_owned()))?;
     Ok(Answer::Number(take(*raw, *normalized, of_plugin.weight)))
 }
 
 fn queue(moment: &Moment, key: &NamespacedName) -> &'static str {
-    match place_of(&moment.view, key) {
+    match locate_pod(&moment.view, key) {
         Some(PodLocation::Active(..)) => "active",
         Some(PodLocation::Backoff(_)) => "backoff",
         Some(PodLocation::Unschedulable(row)) if row.gated_by.is_some() => "gated",

@@ -5,17 +5,17 @@
 
 use std::sync::Arc;
 
-use schedscope_api::manifest::load;
-use schedscope_api::{Duration, Time};
+use schedscope_api::manifest::{ManifestErrors, load};
+use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_sandbox::controllers::Controllers;
-use schedscope_sandbox::machine::Machine as _;
-use schedscope_sandbox::operation::{OperationResult, SimulatorOp};
-use schedscope_sandbox::run::run_with_observer;
-use schedscope_sandbox::simulator::Simulator;
+use schedscope_debugger::{Operation, OperationResult};
+use schedscope_sandbox::edit::EditError;
+use schedscope_sandbox::run::{RunStep, run_with_observer};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::SandboxApi;
-use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig};
-use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
+use schedscope_scheduler::{SchedulerError, SchedulerOptions};
+use schedscope_scheduler::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::pod_group_trace::PlacementTrace;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -37,21 +37,54 @@ pub enum PlayError {
     Setup {
         /// The file name.
         file: String,
-        /// The error message, which may span several lines.
-        reason: String,
+        /// The cause, whose message may span several lines.
+        reason: Box<SetupError>,
     },
     /// A question could not be evaluated.
     #[error(transparent)]
     Question(#[from] LessonError),
 }
 
+/// An error building a lesson's sandbox.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SetupError {
+    /// The feature gates are invalid.
+    #[error("gates: {0}")]
+    Gates(GateErrors),
+    /// The scheduler configuration is invalid.
+    #[error("{0}")]
+    Config(Diagnostics),
+    /// The manifests are invalid.
+    #[error("{0}")]
+    Manifests(ManifestErrors),
+    /// A profile cannot be built.
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
+    /// The scheduler cannot be created.
+    #[error(transparent)]
+    Scheduler(#[from] SchedulerError),
+}
+
+/// An error running a step or reaching a stop condition.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum RunError {
+    #[error("the simulation did not finish within {OPS_MAX} operations: set a limit with `until`")]
+    TooManyOperations,
+    #[error("attempt {0} is never reached")]
+    AttemptNotReached(u64),
+    #[error("pod {0} is never attempted")]
+    PodNotAttempted(NamespacedName),
+    #[error(transparent)]
+    Edit(#[from] EditError),
+}
+
 /// The result of running a lesson.
 #[derive(Clone, Debug)]
 pub struct Played {
     /// The initial sandbox.
-    pub initial: Simulator,
+    pub initial: Sandbox,
     /// All operations of the run, in order.
-    pub ops: Vec<SimulatorOp>,
+    pub ops: Vec<Operation>,
     /// The questions in order.
     pub questions: Vec<PlayedQuestion>,
 }
@@ -70,35 +103,31 @@ pub struct PlayedQuestion {
 }
 
 /// Builds the sandbox of a lesson.
-fn sandbox(setup: &Setup, registry: &Registry) -> Result<Simulator, String> {
-    let gates = FeatureGates::parse(setup.gates.trim()).map_err(|error| format!("gates: {error}"))?;
+fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupError> {
+    let gates = FeatureGates::parse(setup.gates.trim()).map_err(SetupError::Gates)?;
     let mut config = match &setup.config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
             let catalog = registry.catalog(&gates);
             let options = ReadOptions { source: &source.name, gates: &gates, catalog: &catalog };
-            SchedulerConfig::read(&source.text, options).map_err(|diagnostics| diagnostics.to_string())?
+            SchedulerConfig::read(&source.text, options).map_err(SetupError::Config)?
         }
     };
     config.drop_unavailable_plugins(&|name| registry.contains(name));
-    let loaded = load(&setup.manifests).map_err(|errors| errors.to_string())?;
+    let loaded = load(&setup.manifests).map_err(SetupError::Manifests)?;
     let (api, _) =
-        SandboxApi::from_manifests(loaded, &setup.manifests, START).map_err(|error| error.to_string())?;
-    let profiles = build_profiles(&config.profiles, registry, &gates).map_err(|error| error.to_string())?;
+        SandboxApi::from_manifests(loaded, &setup.manifests, START).map_err(SetupError::Manifests)?;
+    let profiles = build_profiles(&config.profiles, registry, &gates)?;
     let options = SchedulerOptions { seed: setup.seed, is_tracing: true, ..SchedulerOptions::default() };
     let options = options.configured(&config);
-    let simulator = Simulator::new(profiles.into_values().collect(), options, api, START);
-    let simulator = simulator.map_err(|error| error.to_string())?;
-    Ok(if setup.controllers { simulator.with_controllers(Controllers::new(setup.seed)) } else { simulator })
+    let sandbox = Sandbox::new(profiles.into_values().collect(), options, api, START)?;
+    Ok(if setup.controllers { sandbox.with_controllers(Controllers::new(setup.seed)) } else { sandbox })
 }
 
 /// Stores the trace of the latest cycle, and the traces of all members of a pod group that was scheduled
 /// together.
-fn note(attempts: &mut Vec<Arc<CycleTrace>>, simulator: &Simulator, op: &SimulatorOp) {
-    if !op.is_step() {
-        return;
-    }
-    let group = simulator.scheduler().group_trace();
+fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox, ) {
+    let group = sandbox.scheduler().group_trace();
     let run = group.as_ref().and_then(|group| group.schedule_run());
     let placements = run.iter().flat_map(|run| {
         let is_it =
@@ -108,148 +137,148 @@ fn note(attempts: &mut Vec<Arc<CycleTrace>>, simulator: &Simulator, op: &Simulat
     let members =
         placements.flat_map(|placement| &placement.members).filter_map(|member| member.trace.as_ref());
     for trace in members {
-        if place(attempts, trace).is_err() {
-            keep(attempts, Arc::clone(trace));
+        if find_trace(attempts, trace).is_err() {
+            store_trace(attempts, Arc::clone(trace));
         }
     }
-    if let Some(trace) = simulator.scheduler().newest_trace() {
-        keep(attempts, Arc::new(trace.clone()));
+    if let Some(trace) = sandbox.scheduler().newest_trace() {
+        store_trace(attempts, Arc::new(trace.clone()));
     }
 }
 
 /// Returns the index of this trace, or `Err` with its insertion point. The members of a pod group share a
 /// cycle number.
-fn place(attempts: &[Arc<CycleTrace>], trace: &CycleTrace) -> Result<usize, usize> {
-    let begin = attempts.partition_point(|known| known.number < trace.number);
-    let end = attempts.partition_point(|known| known.number <= trace.number);
+fn find_trace(attempts: &[Arc<CycleTrace>], trace: &CycleTrace) -> Result<usize, usize> {
+    let begin = attempts.partition_point(|stored| stored.number < trace.number);
+    let end = attempts.partition_point(|stored| stored.number <= trace.number);
     let pod = trace.pod_key();
-    (begin..end).find(|at| attempts.get(*at).is_some_and(|known| known.pod_key() == pod)).ok_or(end)
+    (begin..end).find(|at| attempts.get(*at).is_some_and(|stored| stored.pod_key() == pod)).ok_or(end)
 }
 
-fn keep(attempts: &mut Vec<Arc<CycleTrace>>, trace: Arc<CycleTrace>) {
-    match place(attempts, &trace) {
+fn store_trace(attempts: &mut Vec<Arc<CycleTrace>>, trace: Arc<CycleTrace>) {
+    match find_trace(attempts, &trace) {
         Ok(at) => attempts[at] = trace,
         Err(at) => attempts.insert(at, trace),
     }
 }
 
-fn too_many_ops_error() -> String {
-    format!("the simulation did not finish within {OPS_MAX} operations: set a limit with `until`")
-}
-
 struct Run {
-    simulator: Simulator,
-    ops: Vec<SimulatorOp>,
+    sandbox: Sandbox,
+    ops: Vec<Operation>,
     attempts: Vec<Arc<CycleTrace>>,
 }
 
 impl Run {
-    fn apply(&mut self, op: SimulatorOp) -> Result<OperationResult, String> {
+    fn apply(&mut self, op: Operation) -> Result<OperationResult, RunError> {
         if self.ops.len() >= OPS_MAX {
-            return Err(too_many_ops_error());
+            return Err(RunError::TooManyOperations);
         }
-        let said = self.simulator.apply(&op, None).said;
-        note(&mut self.attempts, &self.simulator, &op);
+        let result = op.apply_to(&mut self.sandbox);
+        if op.is_step() {
+            store_latest_traces(&mut self.attempts, &self.sandbox);
+        }
         self.ops.push(op);
-        Ok(said)
+        Ok(result)
     }
 
     /// Runs one scheduling cycle if possible, and returns whether one ran.
-    fn attempt(&mut self) -> Result<bool, String> {
-        if !self.simulator.can_step() {
+    fn attempt(&mut self) -> Result<bool, RunError> {
+        if !self.sandbox.can_step() {
             return Ok(false);
         }
-        self.apply(SimulatorOp::StepCycle)?;
+        self.apply(Operation::StepCycle)?;
         Ok(true)
     }
 
-    fn script_step(&mut self, script_step: &ScriptStep) -> Result<(), String> {
+    fn script_step(&mut self, script_step: &ScriptStep) -> Result<(), RunError> {
         match script_step {
-            ScriptStep::Wait(time) => self.go_to(self.simulator.now() + *time),
-            ScriptStep::Edit(edit) => match self.apply(SimulatorOp::Edit(edit.clone()))? {
-                OperationResult::Edited(said) => said.map(drop),
-                OperationResult::Moved(_) | OperationResult::Answered(_) => Ok(()),
+            ScriptStep::Wait(time) => self.advance_to(self.sandbox.now() + *time),
+            ScriptStep::Edit(edit) => match self.apply(Operation::Edit(edit.clone()))? {
+                OperationResult::Edited(result) => result.map(drop).map_err(RunError::Edit),
+                OperationResult::Moved(_) | OperationResult::Responded(_) => Ok(()),
             },
         }
     }
 
     /// Advances time without running scheduling cycles.
-    fn go_to(&mut self, to: Time) -> Result<(), String> {
-        while self.simulator.next_timeout().is_some_and(|(at, _)| at <= to) {
-            self.apply(SimulatorOp::NextTimeout)?;
+    fn advance_to(&mut self, to: Time) -> Result<(), RunError> {
+        while self.sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+            self.apply(Operation::NextTimeout)?;
         }
-        if to > self.simulator.now() {
-            self.apply(SimulatorOp::TimeTo(to))?;
+        if to > self.sandbox.now() {
+            self.apply(Operation::TimeTo(to))?;
         }
         Ok(())
     }
 
-    fn go(&mut self, until: &Until) -> Result<(), String> {
+    fn run_until(&mut self, until: &Until) -> Result<(), RunError> {
         match until {
             Until::Now => {}
             Until::Settled => while self.attempt()? {},
-            Until::Rest => self.rest()?,
+            Until::Rest => self.run_until_idle()?,
             Until::Attempt(number) => {
-                while self.simulator.scheduler().counts().cycles < *number {
-                    self.attempt_or_wait(&format!("attempt {number} is never reached"))?;
+                while self.sandbox.scheduler().counts().cycles < *number {
+                    self.attempt_or_wait(RunError::AttemptNotReached(*number))?;
                 }
             }
             Until::Tried(pod) => loop {
-                let before = self.simulator.scheduler().counts().cycles;
-                self.attempt_or_wait(&format!("pod {pod} is never attempted"))?;
+                let before = self.sandbox.scheduler().counts().cycles;
+                self.attempt_or_wait(RunError::PodNotAttempted(pod.clone()))?;
                 let is_it = |trace: &Arc<CycleTrace>| trace.number > before && trace.pod_key() == *pod;
                 if self.attempts.iter().any(is_it) {
                     break;
                 }
             },
             Until::Elapsed(time) => {
-                let to = self.simulator.start() + *time;
+                let to = self.sandbox.start() + *time;
                 loop {
                     while self.attempt()? {}
-                    match self.simulator.next_timeout() {
-                        Some((at, _)) if at <= to => self.apply(SimulatorOp::NextTimeout)?,
+                    match self.sandbox.next_timeout() {
+                        Some((at, _)) if at <= to => self.apply(Operation::NextTimeout)?,
                         _ => break,
                     };
                 }
-                self.go_to(to)?;
+                self.advance_to(to)?;
             }
         }
         Ok(())
     }
 
-    fn attempt_or_wait(&mut self, otherwise: &str) -> Result<(), String> {
+    fn attempt_or_wait(&mut self, otherwise: RunError) -> Result<(), RunError> {
         if self.attempt()? {
             return Ok(());
         }
-        if self.simulator.next_timeout().is_none() {
-            return Err(otherwise.to_owned());
+        if self.sandbox.next_timeout().is_none() {
+            return Err(otherwise);
         }
-        self.apply(SimulatorOp::NextTimeout).map(drop)
+        self.apply(Operation::NextTimeout).map(drop)
     }
 
     /// Runs until the simulation is idle. Repeated retries that change nothing also count as idle.
-    fn rest(&mut self) -> Result<(), String> {
-        let Self { simulator, ops, attempts } = self;
-        let has_ended = run_with_observer(simulator, Duration::ZERO, &mut |simulator, op| {
-            note(attempts, simulator, op);
-            ops.push(op.clone());
+    fn run_until_idle(&mut self) -> Result<(), RunError> {
+        let Self { sandbox, ops, attempts } = self;
+        let has_ended = run_with_observer(sandbox, Duration::ZERO, &mut |sandbox, step| {
+            if step == RunStep::Cycle {
+                store_latest_traces(attempts, sandbox);
+            }
+            ops.push(Operation::from(step));
             ops.len() < OPS_MAX
         });
-        if has_ended { Ok(()) } else { Err(too_many_ops_error()) }
+        if has_ended { Ok(()) } else { Err(RunError::TooManyOperations) }
     }
 
-    fn moment(&self) -> Moment {
-        let view = self.simulator.scheduler().view();
+    fn state(&self) -> Moment {
+        let view = self.sandbox.scheduler().view();
         let mut attempts = self.attempts.clone();
         if let Some(trace) = &view.cycle
-            && let Ok(at) = place(&attempts, trace)
+            && let Ok(at) = find_trace(&attempts, trace)
         {
             attempts[at] = Arc::clone(trace);
         }
         Moment {
-            start: self.simulator.start(),
+            start: self.sandbox.start(),
             view: Arc::new(view),
-            objects: self.simulator.api().objects().clone(),
+            objects: self.sandbox.api().objects().clone(),
             attempts,
         }
     }
@@ -260,16 +289,16 @@ impl Run {
         number: usize,
         question: &Question,
     ) -> Result<PlayedQuestion, LessonError> {
-        let wrong = |field: &str, reason: String| {
-            lesson.diagnostic(question.answer_place, format!("question {number}, {field}"), reason)
+        let error = |field: &str, reason: &dyn std::error::Error| {
+            lesson.diagnostic(question.answer_place, format!("question {number}, {field}"), reason.to_string())
         };
         for script_step in &question.script_steps {
-            self.script_step(script_step).map_err(|reason| wrong("do", reason))?;
+            self.script_step(script_step).map_err(|reason| error("do", &reason))?;
         }
         let asked_at = self.ops.len();
-        self.go(&question.until).map_err(|reason| wrong("until", reason))?;
-        let moment = self.moment();
-        let answer = question.answer.evaluate(&moment).map_err(|reason| wrong("answer", reason))?;
+        self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
+        let moment = self.state();
+        let answer = question.answer.evaluate(&moment).map_err(|reason| error("answer", &reason))?;
         Ok(PlayedQuestion { asked_at, answered_at: self.ops.len(), answer, moment })
     }
 }
@@ -279,9 +308,9 @@ impl Run {
 /// # Errors
 /// Returns an error if the cluster cannot be built, a step fails, or a question cannot be evaluated.
 pub fn play(lesson: &Lesson, registry: &Registry) -> Result<Played, PlayError> {
-    let initial = sandbox(&lesson.setup, registry)
-        .map_err(|reason| PlayError::Setup { file: lesson.file.clone(), reason })?;
-    let mut run = Run { simulator: initial.clone(), ops: Vec::new(), attempts: Vec::new() };
+    let initial = build_sandbox(&lesson.setup, registry)
+        .map_err(|reason| PlayError::Setup { file: lesson.file.clone(), reason: Box::new(reason) })?;
+    let mut run = Run { sandbox: initial.clone(), ops: Vec::new(), attempts: Vec::new() };
     let mut questions = Vec::new();
     for (i, question) in lesson.questions.iter().enumerate() {
         questions.push(run.question(lesson, i + 1, question)?);

@@ -2,6 +2,7 @@
 //! time.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -50,7 +51,7 @@ impl Progress {
     }
 
     /// Records a completed lesson, keeping the best result.
-    pub fn note(&mut self, id: &str, done: Done) {
+    pub fn record(&mut self, id: &str, done: Done) {
         let best = self.lessons.get(id).filter(|before| before.of == done.of && before.right >= done.right);
         if best.is_none() {
             self.lessons.insert(id.to_owned(), done);
@@ -63,8 +64,8 @@ pub trait ProgressStore: fmt::Debug + Send + Sync {
     /// Saves the progress.
     ///
     /// # Errors
-    /// Returns a one-sentence message if saving fails.
-    fn keep(&self, progress: &Progress) -> Result<(), String>;
+    /// Returns an error if saving fails.
+    fn save(&self, progress: &Progress) -> Result<(), Box<dyn Error + Send + Sync>>;
 }
 
 #[cfg(test)]
@@ -74,13 +75,13 @@ mod tests {
     #[test]
     fn best_result_is_kept_and_progress_round_trips() {
         let mut progress = Progress::default();
-        progress.note("filter", Done { right: 2, of: 2 });
-        progress.note("filter", Done { right: 1, of: 2 });
+        progress.record("filter", Done { right: 2, of: 2 });
+        progress.record("filter", Done { right: 1, of: 2 });
         let read = Progress::read(&progress.text());
         assert_eq!(read.of("filter"), Some(Done { right: 2, of: 2 }));
         assert_eq!(read.n_done(), 1);
         // The result is replaced if the number of questions has changed.
-        progress.note("filter", Done { right: 1, of: 3 });
+        progress.record("filter", Done { right: 1, of: 3 });
         assert_eq!(progress.of("filter"), Some(Done { right: 1, of: 3 }));
         assert_eq!(Progress::read("broken").n_done(), 0);
     }

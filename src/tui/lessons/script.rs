@@ -44,6 +44,26 @@ pub const UNTIL: &str =
 pub const STEP_NAMES: &str = "`wait TIME`, `delete pod POD`, `delete node NODE`, `delete KIND NAME`, `cordon NODE`, `uncordon NODE`, \
      `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, or a manifest";
 
+/// An invalid script step or stop condition.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ScriptError {
+    /// The text is not a duration.
+    #[error("{0:?} is not a time such as 10s, 1m30s or 500ms")]
+    Duration(String),
+    /// The text is not an attempt number.
+    #[error("{0:?} is not a valid attempt number")]
+    AttemptNumber(String),
+    /// The text is not a stop condition.
+    #[error("invalid value {0:?}: expected {UNTIL}")]
+    Until(String),
+    /// The text is not a step.
+    #[error("invalid value {0:?}: expected {STEP_NAMES}")]
+    Step(String),
+    /// The object kind is unknown.
+    #[error("unknown kind {0:?}")]
+    UnknownKind(String),
+}
+
 /// Parses `namespace/name`. A bare `name` is in the `default` namespace.
 pub fn object_name(word: &str) -> NamespacedName {
     let (namespace, name) = word.split_once('/').unwrap_or(("default", word));
@@ -53,31 +73,31 @@ pub fn object_name(word: &str) -> NamespacedName {
 /// Parses a duration such as `10s`, `1m30s` or `500ms`. A bare number is in seconds.
 ///
 /// # Errors
-/// Returns a one-sentence message if the text is not a valid duration.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
+/// Returns an error if the text is not a valid duration.
+pub fn parse_duration(text: &str) -> Result<Duration, ScriptError> {
     let duration = parse_human_duration(text).filter(|duration| *duration < DURATION_MAX);
-    duration.ok_or_else(|| format!("{text:?} is not a time such as 10s, 1m30s or 500ms"))
+    duration.ok_or_else(|| ScriptError::Duration(text.to_owned()))
 }
 
 impl Until {
     /// Parses a stop condition.
     ///
     /// # Errors
-    /// Returns a one-sentence message if the text is invalid.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    /// Returns an error if the text is invalid.
+    pub fn parse(text: &str) -> Result<Self, ScriptError> {
         let words: Vec<&str> = text.split_whitespace().collect();
         Ok(match words.as_slice() {
             ["rest"] => Self::Rest,
             ["settled"] => Self::Settled,
             ["now"] => Self::Now,
             ["attempt", number] => Self::Attempt(
-                number.parse().map_err(|_| format!("{number:?} is not a valid attempt number"))?,
+                number.parse().map_err(|_| ScriptError::AttemptNumber((*number).to_owned()))?,
             ),
             ["tried", pod] => Self::Tried(object_name(pod)),
             [time] => Self::Elapsed(
-                parse_duration(time).map_err(|_| format!("invalid value {text:?}: expected {UNTIL}"))?,
+                parse_duration(time).map_err(|_| ScriptError::Until(text.to_owned()))?,
             ),
-            _ => return Err(format!("invalid value {text:?}: expected {UNTIL}")),
+            _ => return Err(ScriptError::Until(text.to_owned())),
         })
     }
 }
@@ -86,8 +106,8 @@ impl ScriptStep {
     /// Parses a step. `source` names the manifest in error messages.
     ///
     /// # Errors
-    /// Returns a one-sentence message if the text is invalid.
-    pub fn parse(text: &str, source: &str) -> Result<Self, String> {
+    /// Returns an error if the text is invalid.
+    pub fn parse(text: &str, source: &str) -> Result<Self, ScriptError> {
         if text.contains("kind:") || text.trim_start().starts_with('{') {
             return Ok(Self::Edit(Edit::Apply { source: source.to_owned(), text: text.to_owned() }));
         }
@@ -98,7 +118,7 @@ impl ScriptStep {
             ["delete", "node", node] => Edit::DeleteNode(Str::from(*node)),
             ["delete", kind, name] => {
                 let known = Kind::ALL.iter().find(|known| known.as_str().eq_ignore_ascii_case(kind));
-                let kind = *known.ok_or_else(|| format!("unknown kind {kind:?}"))?;
+                let kind = *known.ok_or_else(|| ScriptError::UnknownKind((*kind).to_owned()))?;
                 Edit::Delete { kind, key: object_name(name) }
             }
             ["cordon", node] => Edit::Cordon(Str::from(*node)),
@@ -107,7 +127,7 @@ impl ScriptStep {
             ["label", node, label] => Edit::Label { node: Str::from(*node), label: (*label).to_owned() },
             ["allow", pod] => Edit::Allow(object_name(pod)),
             ["reject", pod] => Edit::Reject(object_name(pod)),
-            _ => return Err(format!("invalid value {text:?}: expected {STEP_NAMES}")),
+            _ => return Err(ScriptError::Step(text.to_owned())),
         };
         Ok(Self::Edit(edit))
     }
@@ -125,8 +145,8 @@ mod tests {
         assert_eq!(ScriptStep::parse("cordon a", "x"), Ok(ScriptStep::Edit(Edit::Cordon("a".into()))));
         let apply = ScriptStep::parse("kind: Pod", "x").unwrap();
         assert_eq!(apply, ScriptStep::Edit(Edit::Apply { source: "x".into(), text: "kind: Pod".into() }));
-        assert!(ScriptStep::parse("delete banana b", "x").unwrap_err().contains("unknown kind"));
-        assert!(ScriptStep::parse("explode", "x").unwrap_err().contains("wait TIME"));
+        assert!(ScriptStep::parse("delete banana b", "x").unwrap_err().to_string().contains("unknown kind"));
+        assert!(ScriptStep::parse("explode", "x").unwrap_err().to_string().contains("wait TIME"));
     }
 
     #[test]
@@ -134,6 +154,6 @@ mod tests {
         assert_eq!(Until::parse("attempt 3"), Ok(Until::Attempt(3)));
         assert_eq!(Until::parse("tried ml/a"), Ok(Until::Tried(NamespacedName::new("ml", "a"))));
         assert_eq!(Until::parse("1.5s"), Ok(Until::Elapsed(Duration::from_millis(1_500))));
-        assert!(Until::parse("later").unwrap_err().contains("`rest`"));
+        assert!(Until::parse("later").unwrap_err().to_string().contains("`rest`"));
     }
 }

@@ -8,8 +8,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_cluster::view::LiveView;
-use schedscope_session::live::LiveCommand;
-use schedscope_session::{RunState, SessionCommand, SessionView};
+use schedscope_session::{LiveCommand, RunState, Command, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -41,12 +40,12 @@ impl Arm {
     }
 
     fn lines(&self, view: &SessionView, live: &LiveView) -> Vec<(&'static str, String, Role)> {
-        let steering = &live.steering;
-        let who = match steering.who.is_from_server {
-            true => format!("{} (reported by the API server)", steering.who.name),
-            false => format!("{} (from the kubeconfig)", steering.who.name),
+        let operator = &live.operator;
+        let user = match operator.user.is_from_server {
+            true => format!("{} (reported by the API server)", operator.user.name),
+            false => format!("{} (from the kubeconfig)", operator.user.name),
         };
-        let lease = match &steering.lease {
+        let lease = match &operator.lease {
             Some(lease) => format!("writes only while it holds {lease}"),
             None => "none: another instance could write at the same time".to_owned(),
         };
@@ -59,18 +58,18 @@ impl Arm {
         let mut lines = vec![
             ("context", live.target.context.clone(), Role::Strong),
             ("server", live.target.server.clone(), Role::Strong),
-            ("user", who, Role::Strong),
+            ("user", user, Role::Strong),
             ("serves", live.profiles.join(", "), Role::Strong),
-            ("lease", lease, if steering.lease.is_some() { Role::Text } else { Role::Warning }),
+            ("lease", lease, if operator.lease.is_some() { Role::Text } else { Role::Warning }),
             ("mode", mode.to_owned(), Role::Text),
         ];
         if live.target.is_insecure {
             lines.push(("TLS", "the server's certificate is NOT verified".to_owned(), Role::Danger));
         }
-        match &steering.survey {
+        match &operator.preflight {
             None => lines.push(("others", "querying the API server".to_owned(), Role::Muted)),
-            Some(survey) if !survey.holders.is_empty() => {
-                for holder in &survey.holders {
+            Some(preflight) if !preflight.holders.is_empty() => {
+                for holder in &preflight.holders {
                     lines.push(("others", holder.to_string(), Role::Danger));
                 }
                 let text = if self.anyway {
@@ -80,7 +79,7 @@ impl Arm {
                 };
                 lines.push(("", text.to_owned(), Role::Danger));
             }
-            Some(survey) => match survey.unread.first() {
+            Some(preflight) => match preflight.unreadable.first() {
                 Some((lease, error)) => {
                     lines.push(("others", format!("unknown: {lease}: {error}"), Role::Warning));
                 }
@@ -105,7 +104,7 @@ impl Overlay for Arm {
         match action {
             Action::Accept if self.editor.text().trim() == Self::wanted(live) => {
                 let command = if self.anyway { LiveCommand::ForceArm } else { LiveCommand::Arm };
-                OverlayOutcome::Session(SessionCommand::Live(command))
+                OverlayOutcome::Session(Command::Live(command))
             }
             Action::Accept => {
                 self.is_mismatch = true;

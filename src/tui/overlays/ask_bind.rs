@@ -11,8 +11,7 @@ use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::view::{ConfirmRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
-use schedscope_session::live::LiveCommand;
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{LiveCommand, Command, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};
@@ -55,12 +54,12 @@ impl Overlay for BindPrompt {
     }
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let tell = |command| OverlayOutcome::SendCommand(SessionCommand::Live(command));
+        let send = |command| OverlayOutcome::SendCommand(Command::Live(command));
         match (action, self.shown) {
-            (Action::ConfirmBind, Some(id)) => tell(LiveCommand::Confirm { id, is_wanted: true }),
-            (Action::DeclineBind, Some(id)) => tell(LiveCommand::Confirm { id, is_wanted: false }),
-            (Action::ConfirmAllBinds, _) => tell(LiveCommand::ConfirmAll { is_wanted: true }),
-            (Action::DeclineAllBinds, _) => tell(LiveCommand::ConfirmAll { is_wanted: false }),
+            (Action::ConfirmBind, Some(id)) => send(LiveCommand::Confirm { id, is_approved: true }),
+            (Action::DeclineBind, Some(id)) => send(LiveCommand::Confirm { id, is_approved: false }),
+            (Action::ConfirmAllBinds, _) => send(LiveCommand::ConfirmAll { is_approved: true }),
+            (Action::DeclineAllBinds, _) => send(LiveCommand::ConfirmAll { is_approved: false }),
             (Action::DeferBinds, _) => OverlayOutcome::Close,
             (action, _) => OverlayOutcome::Pane(action),
         }

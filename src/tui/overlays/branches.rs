@@ -7,7 +7,7 @@ use ratatui::text::Line;
 
 use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
-use schedscope_session::SessionCommand;
+use schedscope_session::{AnalysisCommand, NavigateCommand, Command};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -62,14 +62,14 @@ impl Overlay for BranchesOverlay {
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.moment.branch;
+        let here = cx.view.position.branch;
         self.sync(&rows, here);
         let key_at = |index: usize| rows.get(index).map_or(0, |(_, branch)| branch.number);
         match (action, self.cursor.key().copied()) {
             (Action::Close, _) => OverlayOutcome::Close,
-            (Action::Accept, Some(branch)) => OverlayOutcome::Session(SessionCommand::ToBranch(branch)),
+            (Action::Accept, Some(branch)) => OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch))),
             (Action::CompareBranch, Some(branch)) if branch != here => {
-                OverlayOutcome::SendCommand(SessionCommand::Compare(here.min(branch), here.max(branch)))
+                OverlayOutcome::SendCommand(Command::Analyze(AnalysisCommand::Compare(here.min(branch), here.max(branch))))
             }
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
@@ -78,7 +78,7 @@ impl Overlay for BranchesOverlay {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.moment.branch;
+        let here = cx.view.position.branch;
         self.sync(&rows, here);
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(3);

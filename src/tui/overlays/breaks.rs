@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
-use schedscope_session::SessionCommand;
+use schedscope_session::Command;
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -35,21 +35,21 @@ struct Entry<'v> {
 }
 
 fn entries(view: &DebugView) -> Vec<Entry<'_>> {
-    let breaks = view.breaks.iter().map(|known| {
-        let hits = if known.n_hits == 1 { "1 hit".to_owned() } else { format!("{} hits", known.n_hits) };
+    let breaks = view.breakpoints.iter().map(|breakpoint| {
+        let hits = if breakpoint.n_hits == 1 { "1 hit".to_owned() } else { format!("{} hits", breakpoint.n_hits) };
         let mut below = String::new();
-        if known.is_once {
+        if breakpoint.is_once {
             below.push_str("once; ");
         }
-        if known.n_ignored > 0 {
-            below.push_str(&format!("ignores {} hits; ", known.n_ignored));
+        if breakpoint.n_ignored > 0 {
+            below.push_str(&format!("ignores {} hits; ", breakpoint.n_ignored));
         }
-        below.push_str(known.last_hit.as_deref().unwrap_or("not hit yet"));
-        let state = if known.is_enabled { "on" } else { "off" };
-        Entry { number: known.number, state, is_on: known.is_enabled, hits, what: &known.condition, below }
+        below.push_str(breakpoint.last_hit.as_deref().unwrap_or("not hit yet"));
+        let state = if breakpoint.is_enabled { "on" } else { "off" };
+        Entry { number: breakpoint.number, state, is_on: breakpoint.is_enabled, hits, what: &breakpoint.condition, below }
     });
     let watches = view.watches.iter().map(|watch| {
-        let before = watch.before.as_deref();
+        let before = watch.previous.as_deref();
         let before = before.map(|old| format!("; before cycle {}: {old}", watch.changed_in));
         let below = format!("is {}{}", watch.value, before.unwrap_or_default());
         Entry {
@@ -57,7 +57,7 @@ fn entries(view: &DebugView) -> Vec<Entry<'_>> {
             state: "watch",
             is_on: true,
             hits: String::new(),
-            what: &watch.what,
+            what: &watch.expression,
             below,
         }
     });
@@ -74,11 +74,11 @@ impl Overlay for BreaksOverlay {
         let key_at = |index: usize| entries.get(index).map_or(0, |entry| entry.number);
         self.cursor.sync(entries.len(), key_at);
         let selected = self.cursor.key().copied();
-        let tell = |command| OverlayOutcome::SendCommand(SessionCommand::Debug(command));
+        let send = |command| OverlayOutcome::SendCommand(Command::Debug(command));
         match (action, selected) {
             (Action::Close, _) => OverlayOutcome::Close,
-            (Action::ToggleBreak | Action::Accept, Some(number)) => tell(DebugCommand::Toggle(number)),
-            (Action::DeleteBreak, Some(number)) => tell(DebugCommand::Delete(number)),
+            (Action::ToggleBreak | Action::Accept, Some(number)) => send(DebugCommand::Toggle(number)),
+            (Action::DeleteBreak, Some(number)) => send(DebugCommand::Delete(number)),
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }

@@ -37,9 +37,9 @@ fn key_at(differences: &[Difference], index: usize) -> NamespacedName {
 
 fn end_text(end: &PodFinalState) -> String {
     match end {
-        PodFinalState::On(node) => node.to_string(),
+        PodFinalState::Bound(node) => node.to_string(),
         PodFinalState::Pending => "pending".to_owned(),
-        PodFinalState::Gone => "absent".to_owned(),
+        PodFinalState::Deleted => "absent".to_owned(),
     }
 }
 
@@ -89,7 +89,7 @@ impl Overlay for CompareOverlay {
         let selected = self.cursor.index().and_then(|index| comparison.differences.get(index));
         if let Some(difference) = selected {
             let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
-            let lines = difference.why([&names[0], &names[1]]);
+            let lines = difference.causes([&names[0], &names[1]]);
             let attempt = format!("{}, attempt {}", difference.pod, difference.attempt);
             let body = if lines.is_empty() {
                 format!(
@@ -141,7 +141,7 @@ impl CompareOverlay {
             put(buf, y, 0, &difference.pod.to_string(), Role::Name);
             for (column, end) in (1..).zip(&difference.ends) {
                 let role =
-                    if matches!(end, PodFinalState::On(_)) { Role::Text } else { Role::StatusUnschedulable };
+                    if matches!(end, PodFinalState::Bound(_)) { Role::Text } else { Role::StatusUnschedulable };
                 put(buf, y, column, &end_text(end), role);
             }
             put(buf, y, 3, &difference.attempt.to_string(), Role::Number);

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_session::SessionCommand;
+use schedscope_session::Command;
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -18,12 +18,12 @@ const WIDTH: u16 = 60;
 pub struct Confirm {
     question: String,
     detail: String,
-    command: SessionCommand,
+    command: Command,
 }
 
 impl Confirm {
     /// Creates a dialog that shows `question` and sends `command` if the user confirms.
-    pub const fn new(question: String, detail: String, command: SessionCommand) -> Self {
+    pub const fn new(question: String, detail: String, command: Command) -> Self {
         Self { question, detail, command }
     }
 }

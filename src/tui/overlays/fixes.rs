@@ -8,8 +8,7 @@ use ratatui::text::Line;
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::{Fix, FixReport};
 use schedscope_api::shell::ConnectionFlags;
-use schedscope_session::analysis::AnalysisResult;
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{AnalysisResult, AnalysisCommand, Command, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -29,7 +28,7 @@ pub struct FixesOverlay {
 }
 
 fn report(view: &SessionView) -> Option<&FixReport> {
-    match view.known.advice.as_ref().map(|(_, advice)| advice.as_ref()) {
+    match view.analysis.as_ref().map(|(_, result)| result.as_ref()) {
         Some(AnalysisResult::Fix(report)) => Some(report),
         Some(AnalysisResult::Capacity(_)) | None => None,
     }
@@ -46,7 +45,7 @@ impl Overlay for FixesOverlay {
         match (action, self.cursor.index()) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::CopyCommands, Some(index)) => copied(report, index, cx),
-            (Action::Accept, Some(index)) => OverlayOutcome::Session(SessionCommand::TryFix(index)),
+            (Action::Accept, Some(index)) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::TryFix(index))),
             _ if self.cursor.handle(action, |index| index) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }
@@ -61,7 +60,7 @@ impl Overlay for FixesOverlay {
         self.cursor.sync(report.fixes.len(), |index| index);
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_rows = u16::try_from(report.fixes.len()).unwrap_or(u16::MAX).max(1);
-        let title = Line::from(format!("fixes for {}", text::clean(&report.question.pod.to_string())));
+        let title = Line::from(format!("fixes for {}", text::clean(&report.query.pod.to_string())));
         let size = (width + 2, n_rows.saturating_add(DETAILS + 6));
         let inner = boxed(screen, size, 30, &title, buf, cx);
         let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
@@ -109,17 +108,17 @@ impl FixesOverlay {
 }
 
 fn summary(report: &FixReport) -> String {
-    let progress = &report.progress;
-    let cut = report.cut.map(|why| format!(" The search ended early: {why}.")).unwrap_or_default();
+    let counts = &report.counts;
+    let cut = report.stopped_early.map(|why| format!(" The search ended early: {why}.")).unwrap_or_default();
     format!(
         "Sorted by cost; each was verified by simulation ({} for {} of changes).{cut}",
-        counted(progress.n_runs, "run"),
-        counted(progress.n_candidates, "set")
+        counted(counts.n_runs, "run"),
+        counted(counts.n_candidates, "set")
     )
 }
 
 fn details(fix: &Fix, report: &FixReport, cx: &OverlayCx<'_>) -> String {
-    let alike = match fix.n_alike {
+    let alike = match fix.n_other_nodes {
         0 => String::new(),
         n => format!("; also applies to {n} more nodes"),
     };
@@ -151,6 +150,6 @@ fn copied(report: &FixReport, index: usize, cx: &OverlayCx<'_>) -> OverlayOutcom
 
 /// Returns the report's pod from the current view.
 fn pod_of(report: &FixReport, cx: &OverlayCx<'_>) -> Option<schedscope_api::objects::Pod> {
-    let place = schedscope_analysis::explain::place_of(&cx.view.scheduler, &report.question.pod)?;
+    let place = schedscope_analysis::explain::locate_pod(&cx.view.scheduler, &report.query.pod)?;
     Some(place.pod().as_ref().clone())
 }

@@ -120,9 +120,9 @@ fn words(wanted: &str, width: usize, view: &View, selected: Option<&Subject>) ->
     } else {
         let entries = glossary::entries_of(view);
         let is_like = |entry: &glossary::Entry| {
-            entry.word.to_lowercase().contains(wanted) || names::is_short_for(wanted, entry.word)
+            entry.term.to_lowercase().contains(wanted) || names::is_short_for(wanted, entry.term)
         };
-        entries.filter(is_like).map(|entry| (entry.word.to_owned(), entry.body())).collect()
+        entries.filter(is_like).map(|entry| (entry.term.to_owned(), entry.body())).collect()
     };
     let mut lines = Vec::new();
     for (word, body) in found {
@@ -170,7 +170,7 @@ fn conditions() -> Vec<(String, String)> {
         line("label(KEY)", "a label of the pod"),
         line("score(PLUGIN)", "its normalized score for the node; raw(PLUGIN) and weighted(PLUGIN) likewise"),
     ];
-    lines.extend(Field::ALL.iter().map(|field| line(field.name(), field.meaning())));
+    lines.extend(Field::ALL.iter().map(|field| line(field.name(), field.description())));
     lines
 }
 

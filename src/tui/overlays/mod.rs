@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{Command, SessionView};
 
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
@@ -82,13 +82,13 @@ pub enum OverlayOutcome {
     /// Close the overlay and run a command line.
     Command(String),
     /// Close the overlay and send a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Close the overlay and prefill a command line.
     Type(String),
     /// Close the overlay and navigate to a subject.
     GoTo(Subject),
     /// Send a command to the session and keep the overlay open.
-    SendCommand(SessionCommand),
+    SendCommand(Command),
     /// Set or clear the focused pane's filter and keep the overlay open.
     Filter(Option<String>),
     /// Forward an action to the focused pane and keep the overlay open.

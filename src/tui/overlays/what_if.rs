@@ -4,11 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_analysis::whatif::budgets::Held;
-use schedscope_analysis::whatif::diff::{PodChange, RemovedPod, Totals, WhatIf};
-use schedscope_analysis::whatif::job::{Answer, WhatIfView};
+use schedscope_analysis::whatif::{BlockedEviction, PodChange, RemovedPod, Totals, WhatIfReport};
 use schedscope_api::NamespacedName;
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{WhatIfStatus, WhatIfView, AnalysisCommand, Command, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -31,63 +29,63 @@ struct Row<'a> {
     pod: &'a NamespacedName,
     from: &'a str,
     to: &'a str,
-    said: String,
+    detail: String,
     role: Role,
 }
 
 fn changes<'a>(rows: &mut Vec<Row<'a>>, list: &'a [PodChange], what: &'static str, role: Role) {
     rows.extend(list.iter().map(|change| {
-        let for_whom = change.instead_of.as_ref().map(|old| format!("Replaces {old}. ")).unwrap_or_default();
+        let for_whom = change.replaces.as_ref().map(|old| format!("Replaces {old}. ")).unwrap_or_default();
         Row {
             what,
             pod: &change.pod,
             from: change.before.as_deref().unwrap_or("-"),
             to: change.after.as_deref().unwrap_or("pending"),
-            said: format!("{for_whom}{}", change.message),
+            detail: format!("{for_whom}{}", change.message),
             role,
         }
     }));
 }
 
-fn held<'a>(rows: &mut Vec<Row<'a>>, list: &'a [Held]) {
+fn held<'a>(rows: &mut Vec<Row<'a>>, list: &'a [BlockedEviction]) {
     rows.extend(list.iter().map(|held| Row {
         what: "blocked",
         pod: &held.pod,
         from: &held.node,
         to: &held.node,
-        said: format!("{}.", held.cause.trim_end_matches('.')),
+        detail: format!("{}.", held.cause.trim_end_matches('.')),
         role: Role::StatusError,
     }));
 }
 
-fn lost<'a>(rows: &mut Vec<Row<'a>>, list: &'a [RemovedPod], what: &'static str, said: &str, role: Role) {
+fn lost<'a>(rows: &mut Vec<Row<'a>>, list: &'a [RemovedPod], what: &'static str, detail: &str, role: Role) {
     rows.extend(list.iter().map(|lost| Row {
         what,
         pod: &lost.pod,
         from: lost.node.as_deref().unwrap_or("-"),
         to: "gone",
-        said: said.to_owned(),
+        detail: detail.to_owned(),
         role,
     }));
 }
 
 /// Returns the rows, most severe first.
-fn rows(answer: &WhatIf) -> Vec<Row<'_>> {
+fn rows(report: &WhatIfReport) -> Vec<Row<'_>> {
     let mut rows = Vec::new();
-    changes(&mut rows, &answer.stuck, "does not fit", Role::StatusUnschedulable);
-    held(&mut rows, &answer.held);
-    lost(&mut rows, &answer.lost, "lost", "It has no controller to recreate it.", Role::StatusError);
+    changes(&mut rows, &report.stuck, "does not fit", Role::StatusUnschedulable);
+    held(&mut rows, &report.blocked);
+    lost(&mut rows, &report.lost, "lost", "It has no controller to recreate it.", Role::StatusError);
     lost(
         &mut rows,
-        &answer.evicted,
+        &report.evicted,
         "evicted",
         "It is preempted by a higher-priority pod.",
         Role::StatusError,
     );
-    changes(&mut rows, &answer.moved, "moves", Role::Text);
-    changes(&mut rows, &answer.freed, "scheduled", Role::StatusSuccess);
-    changes(&mut rows, &answer.added, "new", Role::StatusSuccess);
-    lost(&mut rows, &answer.with_node, "with its node", "It belongs to its node.", Role::Muted);
+    changes(&mut rows, &report.moved, "moves", Role::Text);
+    changes(&mut rows, &report.newly_scheduled, "scheduled", Role::StatusSuccess);
+    changes(&mut rows, &report.added, "new", Role::StatusSuccess);
+    lost(&mut rows, &report.removed_with_node, "with its node", "It belongs to its node.", Role::Muted);
     rows
 }
 
@@ -98,7 +96,7 @@ fn percent(thousandths: u64) -> String {
 /// Returns the totals as labeled values.
 fn numbers(totals: &Totals) -> Vec<(&'static str, String)> {
     let measures = &totals.measures;
-    let of = |resource: &str, number: fn(&schedscope_analysis::whatif::measures::ResourceMeasure) -> u64| {
+    let of = |resource: &str, number: fn(&schedscope_analysis::whatif::ResourceMeasure) -> u64| {
         measures.resource(resource).map_or_else(|| "-".to_owned(), |measure| percent(number(measure)))
     };
     vec![
@@ -161,8 +159,8 @@ fn key_at(rows: &[Row<'_>], index: usize) -> (usize, NamespacedName) {
     rows.get(index).map_or_else(|| (0, NamespacedName::cluster("")), |row| (index, row.pod.clone()))
 }
 
-fn put_numbers(area: Rect, buf: &mut Buffer, answer: &WhatIf, cx: &OverlayCx<'_>) {
-    let [before, after] = &answer.totals;
+fn put_numbers(area: Rect, buf: &mut Buffer, report: &WhatIfReport, cx: &OverlayCx<'_>) {
+    let [before, after] = &report.totals;
     let (first, second) = (area.width.saturating_sub(24), area.width.saturating_sub(11));
     let mut put = |y: u16, x: u16, width: u16, cell: &str, role: Role| {
         text::put(
@@ -191,8 +189,8 @@ fn put_numbers(area: Rect, buf: &mut Buffer, answer: &WhatIf, cx: &OverlayCx<'_>
 }
 
 /// Returns a sentence that lists the PodDisruptionBudgets that preemption would violate.
-fn budgets(answer: &WhatIf) -> String {
-    let description = answer.budgets.iter().map(|budget| {
+fn budgets(report: &WhatIfReport) -> String {
+    let description = report.budgets.iter().map(|budget| {
         format!("{} allows {} and {} would be evicted", budget.budget, budget.allowed, budget.evicted.len())
     });
     let description: Vec<String> = description.collect();
@@ -209,16 +207,16 @@ impl Overlay for WhatIfOverlay {
     }
 
     fn is_obsolete(&self, view: &SessionView) -> bool {
-        view.known.what_if.is_none()
+        view.what_if.is_none()
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let Some(view) = &cx.view.known.what_if else { return OverlayOutcome::Close };
-        match (action, &view.answer) {
-            (Action::Close, _) => OverlayOutcome::Session(SessionCommand::DiscardWhatIf),
-            (Action::Accept, Answer::Known(_)) => OverlayOutcome::Session(SessionCommand::ApplyWhatIf),
-            (_, Answer::Known(answer)) => {
-                let rows = rows(answer);
+        let Some(view) = &cx.view.what_if else { return OverlayOutcome::Close };
+        match (action, &view.status) {
+            (Action::Close, _) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf)),
+            (Action::Accept, WhatIfStatus::Finished(_)) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf)),
+            (_, WhatIfStatus::Finished(report)) => {
+                let rows = rows(report);
                 self.sync(&rows);
                 if self.cursor.handle(action, |index| key_at(&rows, index)) {
                     OverlayOutcome::Changed
@@ -231,14 +229,14 @@ impl Overlay for WhatIfOverlay {
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let Some(view) = &cx.view.known.what_if else { return };
-        match &view.answer {
-            Answer::Known(answer) => self.render_answer(screen, buf, view, answer, cx),
-            Answer::InProgress(attempts) => {
+        let Some(view) = &cx.view.what_if else { return };
+        match &view.status {
+            WhatIfStatus::Finished(report) => self.render_report(screen, buf, view, report, cx),
+            WhatIfStatus::Running(attempts) => {
                 let body = format!("Simulating on two copies of the cluster: {attempts} attempts so far.");
                 put_message(screen, buf, view, &body, "cancel", cx);
             }
-            Answer::Failed(error) => put_message(screen, buf, view, error, "close", cx),
+            WhatIfStatus::Failed(error) => put_message(screen, buf, view, error, "close", cx),
         }
     }
 }
@@ -263,18 +261,18 @@ fn put_message(
 }
 
 impl WhatIfOverlay {
-    fn render_answer(
+    fn render_report(
         &mut self,
         screen: Rect,
         buf: &mut Buffer,
         view: &WhatIfView,
-        answer: &WhatIf,
+        report: &WhatIfReport,
         cx: &OverlayCx<'_>,
     ) {
-        let rows = rows(answer);
+        let rows = rows(report);
         self.sync(&rows);
-        let budgets = budgets(answer);
-        let n_numbers = u16::try_from(numbers(&answer.totals[0]).len()).unwrap_or(0) + 1;
+        let budgets = budgets(report);
+        let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
         let n_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(1).saturating_add(1);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         // Stack the two tables on a screen that is taller than wide, as in plain mode.
@@ -316,10 +314,10 @@ impl WhatIfOverlay {
             )
         };
         self.put_pods(pods, buf, &rows, cx);
-        put_numbers(numbers_area, buf, answer, cx);
+        put_numbers(numbers_area, buf, report, cx);
         if let Some(row) = self.cursor.index().and_then(|index| rows.get(index)) {
             let area = Rect { y: hints.y.saturating_sub(n_said), height: n_said, ..inner };
-            put_wrapped(area, buf, &format!("{}: {}. {}", row.pod, row.what, row.said), 0, Role::Text, cx);
+            put_wrapped(area, buf, &format!("{}: {}. {}", row.pod, row.what, row.detail), 0, Role::Text, cx);
         }
     }
 }

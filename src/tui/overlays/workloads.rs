@@ -38,7 +38,7 @@ pub struct WorkloadsOverlay {
 }
 
 fn world(view: &SessionView) -> Option<&ControllersView> {
-    view.known.world.as_deref()
+    view.controllers.as_deref()
 }
 
 /// Returns the workloads with their depth, each followed by the workloads that it owns.
@@ -160,7 +160,7 @@ impl Overlay for WorkloadsOverlay {
 
 /// Returns a workload's most recent events, oldest first.
 fn controller_events_of<'v>(view: &'v SessionView, row: &WorkloadRow) -> Vec<&'v ControllerEvent> {
-    let all = world(view).map(|world| world.controller_events.as_slice()).unwrap_or_default();
+    let all = world(view).map(|world| world.events.as_slice()).unwrap_or_default();
     let is_of = |event: &&ControllerEvent| event.kind == row.kind.as_str() && event.object == row.key;
     let mut controller_events: Vec<&ControllerEvent> =
         all.iter().rev().filter(is_of).take(EVENTS_MAX).collect();
@@ -196,7 +196,7 @@ fn put_events(
 fn footer(view: &SessionView, dot: &str) -> Vec<String> {
     let Some(world) = world(view) else { return Vec::new() };
     let off: Vec<&str> =
-        world.parts.iter().filter(|(_, is_on)| !is_on).map(|(part, _)| part.as_str()).collect();
+        world.controllers.iter().filter(|(_, is_on)| !is_on).map(|(part, _)| part.as_str()).collect();
     let parts = if off.is_empty() {
         "all controllers are on; disable one with `:controllers NAME off`".to_owned()
     } else {

@@ -120,10 +120,10 @@ impl AgreementPane {
             Mode::Differing => compared(true),
             Mode::Open => live.open.iter().filter(|(pod, ..)| of_pod(pod, "open")).map(Entry::Open).collect(),
             Mode::Mutations => live
-                .steering
+                .operator
                 .mutations
                 .iter()
-                .filter(|row| self.find.matches([row.mutation.what.as_str(), row.outcome.as_str()]))
+                .filter(|row| self.find.matches([row.mutation.summary.as_str(), row.outcome.as_str()]))
                 .map(Entry::Mutation)
                 .collect(),
         }
@@ -185,8 +185,8 @@ fn details(entry: &Entry<'_>) -> Vec<(String, Role)> {
             let ours = row.ours.as_ref().map_or_else(|| "had not attempted it".to_owned(), would);
             lines.push((format!("{}: this scheduler {ours}; {}.", row.pod, did(&row.theirs)), Role::Strong));
             lines.push((meaning(row.agreement).to_owned(), role_of(row.agreement)));
-            if !row.why.is_empty() {
-                lines.push((row.why.to_string(), Role::Text));
+            if !row.explanation.is_empty() {
+                lines.push((row.explanation.to_string(), Role::Text));
             }
             if let Some(text) = row.ours.as_ref().and_then(reason) {
                 lines.push((format!("this scheduler: {text}"), Role::Muted));
@@ -204,7 +204,7 @@ fn details(entry: &Entry<'_>) -> Vec<(String, Role)> {
         }
         Entry::Mutation(row) => {
             let (word, role) = outcome_words(&row.outcome);
-            lines.push((format!("{}: {word}", row.mutation.what), role));
+            lines.push((format!("{}: {word}", row.mutation.summary), role));
             if let (Some(undo), MutationOutcome::Done | MutationOutcome::Unknown) =
                 (&row.mutation.undo, &row.outcome)
             {
@@ -234,7 +234,7 @@ fn outcome_words(outcome: &MutationOutcome) -> (String, Role) {
 fn summary(live: &LiveView, mode: Mode, cx: &Cx<'_>) -> Vec<Span<'static>> {
     let muted = cx.theme.style(Role::Muted);
     if mode == Mode::Mutations {
-        let audit = match &live.steering.audit {
+        let audit = match &live.operator.audit {
             Some((path, None)) => (format!("audit file {path}"), Role::Muted),
             Some((path, Some(failure))) => (format!("audit file {path}: {failure}"), Role::Error),
             None if live.mode == LiveMode::Operate => ("no audit file".to_owned(), Role::Warning),
@@ -273,9 +273,9 @@ impl Pane for AgreementPane {
         }
         spans.push(Span::raw(format!(" {dot} open")));
         spans.push(Span::styled(format!(" {}", live.open.len()), number));
-        if live.steering.n_mutations > 0 {
+        if live.operator.n_mutations > 0 {
             spans.push(Span::raw(format!(" {dot} done")));
-            spans.push(Span::styled(format!(" {}", live.steering.n_mutations), number));
+            spans.push(Span::styled(format!(" {}", live.operator.n_mutations), number));
         }
         spans.push(Span::styled(format!(" {dot} {}", self.mode(live).as_str()), cx.theme.style(Role::Muted)));
         Line::from(spans)
@@ -380,7 +380,7 @@ impl Pane for AgreementPane {
         let (_, key) = self.cursor.key()?;
         let is_pod = match self.mode(live) {
             Mode::Mutations => live
-                .steering
+                .operator
                 .mutations
                 .iter()
                 .any(|row| row.mutation.object == *key && row.mutation.resource.starts_with("pods")),
@@ -432,7 +432,7 @@ fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'
             ("open", Role::StatusWait, *age)
         }
         Entry::Mutation(row) => {
-            cells.push(spans(find.spans(&row.mutation.what, cx.theme.style(Role::Name), cx)));
+            cells.push(spans(find.spans(&row.mutation.summary, cx.theme.style(Role::Name), cx)));
             let (_, role) = outcome_words(&row.outcome);
             (row.outcome.as_str(), role, now.saturating_since(row.at))
         }

@@ -26,7 +26,7 @@ use schedscope_scheduler::pod_group_trace::GroupTrace;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, FilterTrace, Phase, ScoreTrace};
 
 use super::find::Find;
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names, predicted};
+use super::{Cx, Outcome, Pane, PaneId, Request, Subject, log, names, predicted};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -252,7 +252,8 @@ impl Pane for CyclePane {
         };
         let tally = self.tally.update(&(), cx.wanted(Freshness::Any), |_| {
             let trace = Arc::clone(trace);
-            move || Tally::of(trace)
+            let decision = predicted::cycle_decision(trace.number, cx);
+move || Tally::new(trace, decision)
         });
         let Some(tally) = tally.as_deref() else { return };
         let trace = &tally.trace;
@@ -266,7 +267,7 @@ impl Pane for CyclePane {
         // Keep the group's status visible regardless of the scroll position.
         let group = group_of(trace, cx).filter(|_| area.height > 5);
         if let Some(group) = group {
-            group::render_standing(Rect { y: area.y + 1, height: 1, ..area }, buf, group, cx);
+            group::render_status(Rect { y: area.y + 1, height: 1, ..area }, buf, group, cx);
         }
         let header = header + u16::from(group.is_some());
         let (y, height) = (area.y + header, area.height - header);
@@ -394,8 +395,7 @@ fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
         text::put(buf, x, area.y, next_width, &next, cx.theme.style(Role::Accent), cx.glyphs);
         room -= next_width + 1;
     }
-    let verdict = predicted::of_attempt(tally.verdict.clone(), trace.number, cx);
-    text::put(buf, area.x + 1, area.y, room, &verdict, cx.theme.style(role), cx.glyphs);
+    text::put(buf, area.x + 1, area.y, room, &tally.verdict, cx.theme.style(role), cx.glyphs);
 }
 
 /// Scrolls as little as possible to show the rows of a phase and the row after them.
@@ -466,7 +466,7 @@ impl TreeDrawer<'_> {
     }
 
     fn items(&self) -> Vec<Item> {
-        let group = group_of(self.trace, self.cx).and_then(|group| self.group(group));
+        let group = group_of(self.trace, self.cx).and_then(|group| group::group_row(self, group));
         let phases = phases(self.trace).into_iter().filter_map(|phase| self.phase(phase));
         group.into_iter().chain(phases).collect()
     }
@@ -588,9 +588,9 @@ impl TreeDrawer<'_> {
             },
             Phase::PreBind => summed(trace.pre_bind.as_deref()?),
             Phase::Bind => match &trace.outcome {
-                CycleOutcome::Bound { node } => {
-                    let text = format!("bound to {node}");
-                    Some((predicted::of_attempt(text, trace.number, self.cx), Role::StatusSuccess))
+                CycleOutcome::Bound { .. } => {
+                    let text = log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
+                    Some((text, Role::StatusSuccess))
                 }
                 _ => summed(trace.bind.as_deref()?),
             },
@@ -608,7 +608,7 @@ impl TreeDrawer<'_> {
         match phase {
             Phase::PreFilter => verdicts(&trace.pre_filter),
             Phase::Filter => trace.filter.as_ref().map(|filter| self.filters(filter)).unwrap_or_default(),
-            Phase::PostFilter => self.post_filter(),
+            Phase::PostFilter => preemption::post_filter_rows(self),
             Phase::PreScore => verdicts(&trace.pre_score),
             Phase::Score => trace.score.as_ref().map(|score| self.scores(score)).unwrap_or_default(),
             Phase::Reserve => verdicts(&trace.reserve),

@@ -9,6 +9,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
+use schedscope_analysis::explain::Decision;
 use schedscope_api::Time;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent, QueueMoveRecord};
@@ -152,7 +153,7 @@ impl LogPane {
         add(
             Kind::Attempt,
             &mut attempts.map(|line| {
-                let text = || outcome_text(&line.outcome);
+                let text = || outcome_text(&line.outcome, Decision::Applied);
                 let found = find.matches([line.pod.name.as_ref(), line.pod.namespace.as_ref()])
                     || find.matches([text().as_str()]);
                 (line.started, found)
@@ -330,11 +331,14 @@ const fn empty_message(mode: Mode, is_filtered: bool) -> &'static str {
 }
 
 /// Returns a one-line description of a cycle's outcome.
-pub(crate) fn outcome_text(outcome: &CycleOutcome) -> String {
+pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String {
+    let is_predicted = decision == Decision::Predicted;
     match outcome {
         CycleOutcome::InProgress => String::from("in progress"),
         CycleOutcome::Tried { node } => format!("fits on {node}"),
         CycleOutcome::Waiting { node } => format!("waiting at Permit for {node}"),
+        CycleOutcome::Binding { node } if is_predicted => format!("would be bound to {node}"),
+        CycleOutcome::Bound { node } if is_predicted => format!("would bind to {node}"),
         CycleOutcome::Binding { node } => format!("being bound to {node}"),
         CycleOutcome::Bound { node } => format!("bound to {node}"),
         CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
@@ -434,7 +438,7 @@ impl LineDrawer<'_> {
         let mut spans = vec![Span::styled(format!("#{} ", line.number), muted)];
         spans.extend(self.find.spans(&line.pod.to_string(), self.cx.theme.style(Role::Name), self.cx));
         spans.push(Span::raw(" "));
-        let text = predicted::of_attempt(outcome_text(&line.outcome), line.number, self.cx);
+        let text = outcome_text(&line.outcome, predicted::cycle_decision(line.number, self.cx));
         spans.extend(self.find.spans(&text, style, self.cx));
         ("attempt", self.cx.theme.style(Role::QueueActive), spans)
     }
@@ -494,4 +498,16 @@ fn scrolled(spans: Vec<Span<'static>>, columns: usize) -> Vec<Span<'static>> {
             Some(Span::styled(span.content[skipped..].to_owned(), span.style))
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prediction_is_never_described_as_bound() {
+        let text = |outcome| outcome_text(&outcome, Decision::Predicted);
+        assert_eq!(text(CycleOutcome::Bound { node: "a-1".into() }), "would bind to a-1");
+        assert_eq!(text(CycleOutcome::Binding { node: "a-1".into() }), "would be bound to a-1");
+    }
 }

@@ -14,7 +14,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{NoticeLevel, SessionCommand, SessionView};
+use schedscope_session::{NoticeLevel, Command, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -222,7 +222,7 @@ impl Subject {
             Self::Reading(pod, None) => format!("why {pod}"),
             Self::Reading(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
             Self::Internals => String::from("internals"),
-            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_word(*kind)),
+            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Profile(name) => format!("profile {name}"),
         }
     }
@@ -275,7 +275,7 @@ impl Subject {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// Send a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Focus another pane.
     Focus(PaneId),
     /// Make the subject the console's selection. Other panes may follow it.

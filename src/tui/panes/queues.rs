@@ -202,7 +202,7 @@ impl Rows {
             return *at;
         }
         let view = &self.view;
-        let (section, place) = match explain::place_of(view, key)? {
+        let (section, place) = match explain::locate_pod(view, key)? {
             PodLocation::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
             PodLocation::Backoff(row) => (Section::Backoff, view.backoff_q.element_offset(row)?),
             PodLocation::Unschedulable(row) => {
@@ -392,7 +392,7 @@ impl Pane for QueuesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
-        if matches!(explain::place_of(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
+        if matches!(explain::locate_pod(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
             return false;
         }
         // The selection follows its pod, so the cached rows suffice if they contain it.

@@ -10,10 +10,10 @@ use ratatui::text::{Line, Span};
 
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
-use schedscope_debugger::replay::Ending;
+use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{Bin, Timeline, TimelineMark};
-use schedscope_session::SessionCommand;
+use schedscope_session::{NavigateCommand, Command};
 
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::action::{Action, Context};
@@ -72,15 +72,15 @@ impl TimelinePane {
 
     /// Seeks by the given number of strip columns.
     fn go(&self, columns: isize, cx: &Cx<'_>) -> Outcome {
-        let moment = &cx.view.moment;
-        let step = (moment.end / usize::from(self.strip.width.max(1))).max(1);
+        let position = &cx.view.position;
+        let step = (position.end / usize::from(self.strip.width.max(1))).max(1);
         let step = isize::try_from(step).unwrap_or(1);
-        let to = moment.position.saturating_add_signed(columns.saturating_mul(step)).min(moment.end);
-        Outcome::Request(Request::Session(SessionCommand::Seek(SeekTo::Position(to))))
+        let to = position.index.saturating_add_signed(columns.saturating_mul(step)).min(position.end);
+        Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(to)))))
     }
 
     fn draw_strip(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let timeline = &cx.view.known.timeline;
+        let timeline = &cx.view.timeline;
         let columns = Columns { timeline, axis: self.axis(timeline), width: usize::from(area.width) };
         let bins = columns.bins();
         let most = bins.iter().map(|bin| bin.attempts).max().unwrap_or(0);
@@ -131,10 +131,10 @@ impl TimelinePane {
 
     /// Draws the list of markers and notes, with notes in full.
     fn draw_list(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let timeline = std::sync::Arc::clone(&cx.view.known.timeline);
+        let timeline = std::sync::Arc::clone(&cx.view.timeline);
         let marks = self.marks(&timeline);
         self.cursor.sync(marks.len(), |index| marks.get(index).map_or(0, |mark| mark.position));
-        let here = cx.view.moment.position;
+        let here = cx.view.position.index;
         let mut lines: Vec<(usize, String)> = Vec::new();
         let width = usize::from(area.width).saturating_sub(2);
         for (i, mark) in marks.iter().enumerate() {
@@ -189,8 +189,8 @@ impl TimelinePane {
 
     /// Draws the nearest marker at or before the current position, with its notes.
     fn draw_nearest(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let timeline = &cx.view.known.timeline;
-        let here = cx.view.moment.position;
+        let timeline = &cx.view.timeline;
+        let here = cx.view.position.index;
         let place =
             timeline.marks.iter().filter(|mark| mark.position <= here).map(|mark| mark.position).max();
         let Some(place) = place else { return };
@@ -240,7 +240,7 @@ impl Columns<'_> {
     fn bins(&self) -> Vec<Bin> {
         let mut columns = vec![Bin::default(); self.width];
         let (bins, whole) = match self.axis {
-            Axis::Order => (&self.timeline.by_order, self.timeline.n as u128),
+            Axis::Order => (&self.timeline.by_order, self.timeline.n_operations as u128),
             Axis::Time => (&self.timeline.by_time, self.time()),
         };
         let per_bin = match self.axis {
@@ -250,7 +250,7 @@ impl Columns<'_> {
         for (i, bin) in bins.iter().enumerate() {
             let column = self.scaled(i as u128 * per_bin, whole);
             if let Some(at) = columns.get_mut(column) {
-                *at = at.and(*bin);
+                *at = at.saturating_add(*bin);
             }
         }
         columns
@@ -269,7 +269,7 @@ impl Columns<'_> {
     fn of(&self, position: usize, elapsed: Duration) -> usize {
         match self.axis {
             // A position is just after the operation that produced it.
-            Axis::Order => self.scaled(position.saturating_sub(1) as u128, self.timeline.n as u128),
+            Axis::Order => self.scaled(position.saturating_sub(1) as u128, self.timeline.n_operations as u128),
             Axis::Time => {
                 let begin = self.timeline.begin.min(elapsed);
                 self.scaled((elapsed - begin).as_nanos(), self.time())
@@ -278,14 +278,14 @@ impl Columns<'_> {
     }
 
     fn current_column(&self, cx: &Cx<'_>) -> usize {
-        self.of(cx.view.moment.position, cx.view.elapsed)
+        self.of(cx.view.position.index, cx.view.elapsed)
     }
 
     /// Returns the first column that has not been scanned yet.
     fn first_unscanned(&self) -> usize {
         match self.axis {
-            _ if self.timeline.n_known >= self.timeline.n => self.width,
-            Axis::Order => self.scaled(self.timeline.n_known as u128, self.timeline.n as u128),
+            _ if self.timeline.n_scanned >= self.timeline.n_operations => self.width,
+            Axis::Order => self.scaled(self.timeline.n_scanned as u128, self.timeline.n_operations as u128),
             Axis::Time => {
                 let known = self.timeline.time_per_bin.as_nanos() * self.timeline.by_time.len() as u128;
                 self.scaled(known, self.time())
@@ -308,7 +308,7 @@ impl Pane for TimelinePane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let timeline = &cx.view.known.timeline;
+        let timeline = &cx.view.timeline;
         let strong = cx.theme.style(Role::Strong);
         let mut spans = vec![Span::raw("timeline")];
         match self.axis(timeline) {
@@ -317,22 +317,22 @@ impl Pane for TimelinePane {
                 spans.push(Span::raw(format!(" of {}", human_duration(timeline.end))));
             }
             Axis::Order => {
-                let moment = &cx.view.moment;
-                spans.push(Span::styled(format!(" {}", moment.position), strong));
-                spans.push(Span::raw(format!(" of {} steps", moment.end)));
+                let position = &cx.view.position;
+                spans.push(Span::styled(format!(" {}", position.index), strong));
+                spans.push(Span::raw(format!(" of {} steps", position.end)));
             }
         }
-        if let Some(replay) = &cx.view.known.replay {
+        if let Some(replay) = &cx.view.replay {
             let dot = cx.glyphs.dot;
             if replay.divergence.is_some() {
                 spans.push(Span::styled(format!(" {dot} replay diverges here"), cx.theme.style(Role::Error)));
             }
             match &replay.ending {
                 Ending::Complete(_) => {}
-                Ending::Cut(_) => {
+                Ending::Truncated(_) => {
                     spans.push(Span::styled(format!(" {dot} truncated"), cx.theme.style(Role::Warning)));
                 }
-                Ending::Damaged(_) => {
+                Ending::Corrupt(_) => {
                     spans.push(Span::styled(
                         format!(" {dot} damaged at the end"),
                         cx.theme.style(Role::Warning),
@@ -348,7 +348,7 @@ impl Pane for TimelinePane {
     }
 
     fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let n = cx.view.known.timeline.marks.len();
+        let n = cx.view.timeline.marks.len();
         if n == 0 { String::new() } else { n.to_string() }
     }
 
@@ -357,7 +357,7 @@ impl Pane for TimelinePane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let timeline = std::sync::Arc::clone(&cx.view.known.timeline);
+        let timeline = std::sync::Arc::clone(&cx.view.timeline);
         let marks = self.marks(&timeline);
         let key_at = |index: usize| marks.get(index).map_or(0, |mark| mark.position);
         self.cursor.sync(marks.len(), key_at);
@@ -369,7 +369,7 @@ impl Pane for TimelinePane {
                 return match mark {
                     Some(mark) => {
                         let to = SeekTo::Position(mark.position);
-                        Outcome::Request(Request::Session(SessionCommand::Seek(to)))
+                        Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(to))))
                     }
                     None => Outcome::Ignored,
                 };
@@ -397,7 +397,7 @@ impl Pane for TimelinePane {
         if inside.width == 0 {
             return;
         }
-        if cx.view.known.timeline.n == 0 {
+        if cx.view.timeline.n_operations == 0 {
             let step = cx.key(Action::StepCycle);
             let why = format!("Nothing has happened yet: press {step} to run the first cycle.");
             frame::empty(area, buf, &why, cx);
@@ -414,16 +414,16 @@ impl Pane for TimelinePane {
     }
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
-        if self.strip.contains(position) && self.axis(&cx.view.known.timeline) == Axis::Order {
+        if self.strip.contains(position) && self.axis(&cx.view.timeline) == Axis::Order {
             let column = usize::from(position.x - self.strip.x) + 1;
-            let to = cx.view.moment.end * column / usize::from(self.strip.width.max(1));
-            return Outcome::Request(Request::Session(SessionCommand::Seek(SeekTo::Position(to))));
+            let to = cx.view.position.end * column / usize::from(self.strip.width.max(1));
+            return Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(to)))));
         }
         let row = usize::from(position.y.saturating_sub(self.list.y));
         let Some(index) = self.rows.get(row).copied().filter(|_| self.list.contains(position)) else {
             return Outcome::Ignored;
         };
-        let timeline = std::sync::Arc::clone(&cx.view.known.timeline);
+        let timeline = std::sync::Arc::clone(&cx.view.timeline);
         let marks = self.marks(&timeline);
         self.cursor.select(index, |index| marks.get(index).map_or(0, |mark| mark.position));
         Outcome::Changed

@@ -81,7 +81,7 @@ impl WaitingPane {
             .iter()
             .filter(|assumption| {
                 let (kind, key) = (assumption.kind.as_str(), assumption.object.to_string());
-                self.find.matches([kind, key.as_str(), assumption.what.as_str()])
+                self.find.matches([kind, key.as_str(), assumption.change.as_str()])
             })
             .collect();
         let n_shown = u16::try_from(shown.len()).unwrap_or(u16::MAX);
@@ -115,7 +115,7 @@ impl WaitingPane {
                         vec![Span::styled(format!("{} ", assumption.kind), cx.theme.style(Role::Label))];
                     let name = assumption.object.to_string();
                     spans.extend(self.find.spans(&name, cx.theme.style(Role::Name), cx));
-                    let what = format!("  {}", assumption.what);
+                    let what = format!("  {}", assumption.change);
                     spans.extend(self.find.spans(&what, cx.theme.style(Role::Text), cx));
                     spans
                 }

@@ -304,26 +304,10 @@ mod tests {
     use crate::widgets::glyphs::UNICODE;
     use schedscope_api::Str;
     use schedscope_scheduler::view::View;
-    use schedscope_session::{RunState, SessionView, Speed};
+    use schedscope_session::{SessionView, Speed};
 
     fn with_cx(test: impl FnOnce(&Cx<'_>)) {
-        let view = SessionView {
-            known: Default::default(),
-            moment: Default::default(),
-            live: None,
-            aside: None,
-            source: Str::from(""),
-            run_state: RunState::Paused,
-            speed: Speed::Max,
-            elapsed: Duration::ZERO,
-            next_timeout: None,
-            scheduler: Arc::new(View::default()),
-            notice: None,
-            debug: Default::default(),
-            branches: Default::default(),
-            comparison: None,
-            failure: None,
-        };
+        let view = SessionView { speed: Speed::Max, ..SessionView::new(Str::from(""), Arc::new(View::default())) };
         test(&Cx {
             view: &view,
             theme: &Theme::mono(),

@@ -21,7 +21,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn of(trace: Arc<CycleTrace>) -> Self {
+    pub(super) fn new(trace: Arc<CycleTrace>, decision: explain::Decision) -> Self {
         let rejections = trace.filter.iter().flat_map(|filter| {
             filter
                 .rejections()
@@ -33,7 +33,7 @@ impl Tally {
             .iter()
             .flat_map(|score| score.scores.plugins.iter().map(|scores| spread(score, scores)));
         Self {
-            verdict: explain::cycle_status_line(&trace),
+            verdict: explain::cycle_status_line(&trace, decision),
             rejections: rejections.collect(),
             spreads: spreads.collect(),
             trace,

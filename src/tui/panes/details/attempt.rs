@@ -1,7 +1,7 @@
 //! Details pages for a scheduling cycle: matrix cells, plugins, phases and past cycles.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{CellPoint, NodeOutcome};
+use schedscope_analysis::explain::{ResultPhase, NodeOutcome};
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::Code;
@@ -44,10 +44,10 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         return;
     };
     let point = match kind {
-        CellKind::Filter => CellPoint::Filter,
-        CellKind::Score => CellPoint::Score,
+        CellKind::Filter => ResultPhase::Filter,
+        CellKind::Score => ResultPhase::Score,
     };
-    let explanation = explain::cell(trace, point, node, plugin);
+    let explanation = explain::plugin_result(trace, point, node, plugin);
     let mut title = vec![
         (node.to_string(), Role::Strong),
         (format!(" {} ", cx.glyphs.times), Role::Muted),
@@ -90,7 +90,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
 /// Adds what would have to change for the node to be selected, omitting the line `said`. Adds nothing for the
 /// selected node.
 pub(super) fn to_win(page: &mut Page, trace: &CycleTrace, node: &str, said: &str) {
-    let Some(answer) = explain::to_win(trace, node).filter(|answer| *answer != NodeOutcome::Chosen) else {
+    let Some(answer) = explain::node_outcome(trace, node).filter(|answer| *answer != NodeOutcome::Chosen) else {
         return;
     };
     page.heading(format!("changes needed to schedule {} on {node}", trace.pod_key()));
@@ -259,7 +259,7 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
             page.item("nodes", trace.nodes().len().to_string());
         }
         Phase::Filter => {
-            page.text(predicted::of_attempt(explain::cycle_status_line(trace), trace.number, cx), Role::Text);
+            page.text(explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)), Role::Text);
             if let Some(filter) = &trace.filter {
                 page.heading("rejected by");
                 for (plugin, n, reason) in filter.rejections() {
@@ -329,20 +329,20 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
         return;
     };
     page.title(vec![(format!("attempt {number}  "), Role::Muted), (line.pod.to_string(), Role::Strong)]);
-    page.text(predicted::of_attempt(outcome_text(&line.outcome), line.number, cx), Role::Text);
+    page.text(outcome_text(&line.outcome, predicted::cycle_decision(line.number, cx)), Role::Text);
     page.heading("attempt");
     page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
     let known = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
     if let Some((attempt, before)) = known {
         let story = explain::describe_attempt(attempt, before);
         page.item("try", attempt.attempt.to_string());
-        page.item("trigger", story.why);
+        page.item("trigger", story.trigger);
         page.item("nodes", story.verdicts);
         if let Some(before) = before {
             page.heading(format!("changes since attempt {}", before.number));
             for difference in story.differences {
-                let role = if difference.ends_with("-> fits") { Role::Winner } else { Role::Accent };
-                page.text(difference, role);
+                let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
+                page.text(difference.text, role);
             }
         }
     }

@@ -4,7 +4,7 @@ use schedscope_analysis::explain;
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::metrics::plugin_latency::{Histogram, SAMPLE_EVERY, WARMUP_CYCLES};
-use schedscope_debugger::inspect::{Found, Inspect};
+use schedscope_debugger::inspect::{InspectResult, Inspect};
 use schedscope_scheduler::internals::{Differences, Internals};
 
 use super::object::points;
@@ -22,7 +22,7 @@ pub(super) fn internals(page: &mut Page, cx: &Cx<'_>) {
     page.title(vec![(String::from("internals"), Role::Strong)]);
     let inspected = answer(&Inspect::Internals, cx);
     staleness_notice(page, inspected, cx);
-    let Some(Found::Internals(inside)) = inspected.map(|inspected| &inspected.found) else { return };
+    let Some(InspectResult::Internals(inside)) = inspected.map(|inspected| &inspected.result) else { return };
     cache(page, inside);
     assumed(page, inside, cx);
     in_flight(page, inside);
@@ -84,7 +84,7 @@ fn assumed(page: &mut Page, inside: &Internals, cx: &Cx<'_>) {
     }
     for assumption in assumptions.iter().take(N_LISTED) {
         let by =
-            format!("{} {}: {} ({})", assumption.kind, assumption.object, assumption.what, assumption.plugin);
+            format!("{} {}: {} ({})", assumption.kind, assumption.object, assumption.change, assumption.plugin);
         page.text(by, Role::Text);
     }
     page.heading(format!("nominated pods {}", inside.nominated.len()));
@@ -162,7 +162,7 @@ fn speed(page: &mut Page, cx: &Cx<'_>) {
     } else {
         page.item("attempts", "none yet");
     }
-    let Some(latency) = &cx.view.known.latency else {
+    let Some(latency) = &cx.view.latency else {
         page.item("latency", not_measured(cx));
         return;
     };

@@ -9,7 +9,7 @@ use std::ops::Range;
 use ratatui::text::{Line, Span};
 
 use schedscope_analysis::explain::glossary::{first_phase, is_plugin};
-use schedscope_analysis::explain::place_of;
+use schedscope_analysis::explain::locate_pod;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
@@ -45,7 +45,7 @@ pub(super) fn links(
     // On a pending pod's page, a node link opens the evaluation of that pod on that node.
     let asked_about = match about {
         Subject::Reading(pod, None) => Some(pod),
-        Subject::Pod(pod) => place_of(view, pod).and_then(|place| place.queue_row()).map(|_| pod),
+        Subject::Pod(pod) => locate_pod(view, pod).and_then(|place| place.queue_row()).map(|_| pod),
         _ => None,
     };
     let paired = |to| match (to, asked_about) {

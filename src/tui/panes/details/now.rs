@@ -22,7 +22,7 @@ const N_EVICTABLE: usize = 15;
 /// Adds the pending pods that were rejected on a node and the pods that could be preempted from it.
 pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let refusals = explain::node_refusals(view, info.name());
+    let refusals = explain::node_rejections(view, info.name());
     page.heading("pending pods rejected here in their last attempt");
     if refusals.by_reason.is_empty() {
         let why = match (refusals.n_fit, refusals.n_unknown) {
@@ -142,15 +142,15 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
         let events = if events.is_empty() { String::from("no events") } else { events.join(", ") };
         page.item(profile.to_string(), events);
     }
-    if !now.answers.is_empty() {
+    if !now.hints.is_empty() {
         page.heading("recent queueing hints");
-        for (at, pod, answer) in &now.answers {
+        for (at, pod, answer) in &now.hints {
             let ago = format!("{} ago", human_duration(view.now.saturating_since(*at)));
             page.item(ago, format!("{pod}: {answer}"));
         }
     }
     page.heading("latency");
-    let Some(latency) = &cx.view.known.latency else {
+    let Some(latency) = &cx.view.latency else {
         page.text(format!("{}.", internals::not_measured(cx)), Role::Muted);
         return;
     };

@@ -4,7 +4,7 @@ use schedscope_analysis::explain;
 use schedscope_analysis::explain::RelatedObject;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_debugger::inspect::{Found, Inspect};
+use schedscope_debugger::inspect::{InspectResult, Inspect};
 use schedscope_scheduler::internals::ProfileView;
 
 use super::page::Page;
@@ -16,33 +16,33 @@ use crate::theme::Role;
 const N_LISTED: usize = 40;
 
 pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<'_>) {
-    let word = explain::kind_word(kind);
+    let word = explain::kind_label(kind);
     page.title(vec![(format!("{word} "), Role::Muted), (key.to_string(), Role::Strong)]);
     let inspected = answer(&Inspect::Object(kind, key.clone()), cx);
     staleness_notice(page, inspected, cx);
-    let store = match inspected.map(|inspected| &inspected.found) {
-        Some(Found::Object(store)) => store,
-        Some(Found::Nothing(why)) => return page.text(why.clone(), Role::Muted),
+    let store = match inspected.map(|inspected| &inspected.result) {
+        Some(InspectResult::Object(store)) => store,
+        Some(InspectResult::Unavailable(why)) => return page.text(why.clone(), Role::Muted),
         _ => return,
     };
     let Some(story) = explain::describe_object(store, kind, key) else { return };
     page.text(story.headline, Role::Text);
     page.heading(word);
-    for (label, value) in story.facts {
+    for (label, value) in story.fields {
         page.item(label, value);
     }
     let mut last = "";
     let mut n = 0;
-    for named in &story.named {
+    for named in &story.related {
         if named.label != last {
-            page.heading(heading(named, &story.named));
+            page.heading(heading(named, &story.related));
             (last, n) = (named.label, 0);
         }
         n += 1;
         if n <= N_LISTED {
             line(page, named);
         } else if n == N_LISTED + 1 {
-            let more = story.named.iter().filter(|other| other.label == last).count() - N_LISTED;
+            let more = story.related.iter().filter(|other| other.label == last).count() - N_LISTED;
             page.text(format!("{more} more"), Role::Muted);
         }
     }
@@ -81,7 +81,7 @@ pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
     page.title(vec![("profile ".to_owned(), Role::Muted), (name.to_string(), Role::Strong)]);
     let inspected = answer(&Inspect::Internals, cx);
     staleness_notice(page, inspected, cx);
-    let Some(Found::Internals(inside)) = inspected.map(|inspected| &inspected.found) else { return };
+    let Some(InspectResult::Internals(inside)) = inspected.map(|inspected| &inspected.result) else { return };
     let Some(profile) = inside.profiles.iter().find(|profile| profile.name == *name) else {
         let others: Vec<&str> = inside.profiles.iter().map(|profile| &*profile.name).collect();
         page.text(

@@ -7,7 +7,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_cluster::STRIPPED_FIELDS_NOTICE;
-use schedscope_debugger::inspect::{Found, Inspect};
+use schedscope_debugger::inspect::{InspectResult, Inspect};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
@@ -25,13 +25,13 @@ fn find_node<'v>(view: &'v View, name: &str) -> Option<&'v NodeInfo> {
 pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     page.title(vec![(String::from("node "), Role::Muted), (name.to_owned(), Role::Strong)]);
-    let (Some(info), Some(summary)) = (find_node(view, name), explain::node(view, name)) else {
+    let (Some(info), Some(summary)) = (find_node(view, name), explain::node_summary(view, name)) else {
         page.text("Node not found.", Role::Muted);
         return;
     };
     page.text(summary.headline, Role::Text);
-    for refusal in summary.refusals {
-        page.text(refusal, Role::Text);
+    for restriction in summary.restrictions {
+        page.text(restriction, Role::Text);
     }
     if let Some(trace) = &view.cycle {
         attempt::to_win(page, trace, name, "");
@@ -117,20 +117,20 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
         }
         return page;
     }
-    let pod = subject.pod().and_then(|key| explain::place_of(view, key));
+    let pod = subject.pod().and_then(|key| explain::locate_pod(view, key));
     let node = subject.node().and_then(|name| find_node(view, name)).and_then(NodeInfo::node);
     let written = match (pod, node) {
         (Some(place), _) => {
             let is_cut = cx.view.live.is_some() && place.pod().is_assigned();
             let not_kept = if is_cut { STRIPPED_FIELDS_NOTICE } else { &[] };
-            Some(write(place.pod().as_ref(), "Pod", not_kept))
+            Some(to_yaml(place.pod().as_ref(), "Pod", not_kept))
         }
-        (None, Some(node)) => Some(write(node.as_ref(), "Node", &[])),
+        (None, Some(node)) => Some(to_yaml(node.as_ref(), "Node", &[])),
         (None, None) => None,
     };
     match written {
         Some(Ok(text)) => page.code(&mask_urls(&text)),
-        Some(Err(why)) => page.text(why, Role::Error),
+        Some(Err(error)) => page.text(format!("Cannot serialize the object as YAML: {error}"), Role::Error),
         None => page.text("Only existing pods and nodes can be shown as YAML.", Role::Muted),
     }
     page
@@ -139,7 +139,7 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
 /// Returns the YAML of an object other than a pod or node, if it is the most recently inspected one.
 fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
     let inspected = answer(&Inspect::Object(kind, key.clone()), cx)?;
-    let Found::Object(store) = &inspected.found else { return None };
+    let InspectResult::Object(store) = &inspected.result else { return None };
     let object = store.get(kind, key)?;
     let mut fields = Vec::new();
     let mut writer = serde_json::Serializer::new(&mut fields);
@@ -150,14 +150,9 @@ fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
     Some(format!("# the fields that the scheduler reads\napiVersion: {version}\nkind: {kind}\n{text}"))
 }
 
-fn write(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, String> {
-    match serde_saphyr::to_string(object) {
-        Ok(text) => {
-            let remarks: String = remarks.iter().map(|remark| format!("# {remark}\n")).collect();
-            Ok(format!(
-                "# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}"
-            ))
-        }
-        Err(error) => Err(format!("Cannot serialize the object as YAML: {error}")),
-    }
+fn to_yaml(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, serde_saphyr::SerializeError> {
+    let remarks: String = remarks.iter().map(|remark| format!("# {remark}\n")).collect();
+    serde_saphyr::to_string(object).map(|text| {
+        format!("# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}")
+    })
 }

@@ -1,7 +1,7 @@
 //! The details page for a pod: what would requeue it, the events since its last attempt, and its attempts.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{GangMemberState, PodLocation};
+use schedscope_analysis::explain::{Decision, GangMemberState, PodLocation};
 use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::url::mask_urls;
@@ -38,16 +38,12 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.item("profiles", view.listeners.keys().map(AsRef::as_ref).collect::<Vec<&str>>().join(", "));
         return;
     }
-    let Some(place) = explain::place_of(view, key) else {
+    let Some(place) = explain::locate_pod(view, key) else {
         page.text(why_unschedulable(view, key), Role::Muted);
         events(page, key, cx);
         return;
     };
-    if let Some(mut story) = explain::pod_story(view, key) {
-        if matches!(place, PodLocation::Binding(_)) {
-            story.headline = predicted::as_prediction(story.headline, cx);
-            story.next = predicted::as_prediction(story.next, cx);
-        }
+    if let Some(story) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
         let role = match place {
             PodLocation::Unschedulable(row) if row.gated_by.is_none() => Role::StatusUnschedulable,
             PodLocation::Assigned(..) => Role::StatusSuccess,
@@ -64,7 +60,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     }
     let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key);
     if let Some(cycle) = cycle {
-        let verdict = predicted::of_attempt(explain::cycle_status_line(cycle), cycle.number, cx);
+        let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
         page.text(format!("Attempt {}: {verdict}.", cycle.number), Role::Text);
     }
     let pod = place.pod();
@@ -152,7 +148,7 @@ fn ago(view: &View, at: Time) -> String {
 fn binding(page: &mut Page, row: &BindingRow, view: &View) {
     for wait in &row.waits {
         page.heading(format!("{} waits for", wait.plugin));
-        for what in &wait.what {
+        for what in &wait.operations {
             page.text(what.clone(), Role::Text);
         }
         if let Some(until) = wait.until {
@@ -208,7 +204,7 @@ fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
     for line in lines {
         let role = if line.has_moved { Role::StatusSuccess } else { Role::Text };
         page.item_in(ago(view, line.at), line.text, role);
-        for (plugin, answer, reason) in line.answers {
+        for (plugin, answer, reason) in line.hints {
             let role = if answer == "Skip" { Role::Muted } else { Role::Text };
             page.note(format!("{plugin} {answer}: {reason}"), role);
         }
@@ -220,11 +216,11 @@ fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
 
 /// Adds the attempts, newest first, each with its differences from the previous one.
 fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
-    if log.attempts.is_empty() && log.under_way.is_none() {
+    if log.attempts.is_empty() && log.in_progress.is_none() {
         return;
     }
     page.heading("attempts and changes");
-    if let Some(wake) = &log.under_way {
+    if let Some(wake) = &log.in_progress {
         page.item_in("now", format!("triggered by {}", explain::triggered_by(wake)), Role::Accent);
     }
     for (index, attempt) in log.attempts.iter().enumerate().rev() {
@@ -237,15 +233,15 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
             (ago(view, attempt.started), Role::Text),
             (format!(" {} ", cx.glyphs.dot), Role::Muted),
             (
-                predicted::of_attempt(short_outcome(&attempt.outcome), attempt.number, cx),
+                short_outcome(&attempt.outcome, predicted::cycle_decision(attempt.number, cx)),
                 outcome_role(&attempt.outcome),
             ),
         ]);
-        page.note(format!("by {}", story.why), Role::Muted);
+        page.note(format!("by {}", story.trigger), Role::Muted);
         histogram(page, attempt);
         for difference in story.differences {
-            let role = if difference.ends_with("-> fits") { Role::Winner } else { Role::Accent };
-            page.note(format!("{} {difference}", cx.glyphs.next), role);
+            let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
+            page.note(format!("{} {}", cx.glyphs.next, difference.text), role);
         }
     }
     if log.n_older_attempts > 0 {
@@ -275,7 +271,7 @@ fn group(page: &mut Page, pod: &Pod, view: &View) {
     page.heading("pod group");
     page.text(explain::gang_headline(&gang), Role::Text);
     for member in gang.members.iter().take(N_MEMBERS) {
-        let (place, role) = match &member.place {
+        let (place, role) = match &member.state {
             GangMemberState::Bound(node) => (format!("bound to {node}"), Role::StatusSuccess),
             GangMemberState::Binding(node) => (format!("binding to {node}"), Role::StatusSuccess),
             GangMemberState::Waiting(node) => (format!("waiting at Permit, {node}"), Role::StatusWait),
@@ -290,12 +286,12 @@ fn group(page: &mut Page, pod: &Pod, view: &View) {
 }
 
 /// Returns a short description of a cycle's outcome.
-pub(super) fn short_outcome(outcome: &CycleOutcome) -> String {
+pub(super) fn short_outcome(outcome: &CycleOutcome, decision: Decision) -> String {
     match outcome {
         CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => format!("nominated to {node}"),
         CycleOutcome::Unschedulable { .. } => String::from("unschedulable"),
         CycleOutcome::Error { message } => format!("error: {message}"),
-        other => outcome_text(other),
+        other => outcome_text(other, decision),
     }
 }
 
@@ -311,9 +307,9 @@ pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
 
 /// Adds the simulated kubelet and controller events for an object.
 pub(super) fn lived(page: &mut Page, kind: &str, key: &NamespacedName, cx: &Cx<'_>) {
-    let Some(world) = &cx.view.known.world else { return };
+    let Some(world) = &cx.view.controllers else { return };
     let controller_events: Vec<_> = world
-        .controller_events
+        .events
         .iter()
         .rev()
         .filter(|event| event.kind == kind && event.object == *key)

@@ -20,7 +20,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
     if let Some(criterion) = evidence.criterion {
         page.heading("deciding criterion");
         for rule in explain::criterion_results(evidence) {
-            let (sign, role) = match rule.standing {
+            let (sign, role) = match rule.role {
                 CriterionRole::Inconclusive => ("tied", Role::Text),
                 CriterionRole::Decided => ("decided", Role::Winner),
                 CriterionRole::NotEvaluated => ("not reached", Role::Muted),
@@ -79,7 +79,7 @@ fn of_candidate(page: &mut Page, candidate: &Candidate, is_chosen: bool, cx: &Cx
     // Pods whose eviction would violate a PDB come first, then the highest-priority pods.
     let lines = explain::reprieves(candidate, &cx.view.scheduler.pdbs);
     for line in lines.iter().take(N_TRIED) {
-        page.note(line.text.clone(), if line.stays { Role::Muted } else { Role::Text });
+        page.note(line.text.clone(), if line.is_reprieved { Role::Muted } else { Role::Text });
     }
     if lines.len() > N_TRIED {
         page.note(format!("{} more", lines.len() - N_TRIED), Role::Muted);

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::OneChange;
+use schedscope_analysis::explain::{Decision, OneChange};
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_debugger::inspect::{Found, Inspect, Inspected};
+use schedscope_debugger::inspect::{InspectResult, Inspect, Inspected};
 use schedscope_scheduler::framework::Code;
-use schedscope_scheduler::reading::{PairScores, PodEvaluation};
+use schedscope_scheduler::full_evaluation::{PairScores, PodEvaluation};
 
 use super::attempt::code_parts;
 use super::page::Page;
@@ -23,7 +23,7 @@ const COLLAPSE_THRESHOLD: usize = 3;
 
 /// Returns the result of `question` if it was the session's most recent inspection.
 pub(super) fn answer<'c>(question: &Inspect, cx: &Cx<'c>) -> Option<&'c Arc<Inspected>> {
-    cx.view.known.inspected.as_ref().filter(|inspected| inspected.of == *question)
+    cx.view.inspected.as_ref().filter(|inspected| inspected.query == *question)
 }
 
 /// Returns the key bound to the open action.
@@ -73,14 +73,14 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
     let inspected = answer(&question, cx);
     staleness_notice(page, inspected, cx);
     // Filter plugins do not report scheduling gates or victims that are still terminating.
-    let row = explain::place_of(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
+    let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
     if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
-        && let Some(story) = explain::pod_story(&cx.view.scheduler, pod)
+        && let Some(story) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
     {
         page.text(story.headline, Role::Strong);
     }
-    match inspected.map(|inspected| &inspected.found) {
-        Some(Found::Reading(reading)) => {
+    match inspected.map(|inspected| &inspected.result) {
+        Some(InspectResult::Evaluation(reading)) => {
             if let Some(node) = &reading.assigned_to {
                 page.text(
                     format!("The pod is on {node}; it is evaluated as if it were pending."),
@@ -92,8 +92,8 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
                 Some(node) => pair(page, reading, node, cx),
             }
         }
-        Some(Found::Nothing(why)) => page.text(why.clone(), Role::Muted),
-        Some(Found::Internals(_) | Found::Object(_)) | None => {}
+        Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
+        Some(InspectResult::Internals(_) | InspectResult::Object(_)) | None => {}
     }
 }
 
@@ -114,7 +114,7 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
     if !away.is_empty() {
         page.heading(format!("one change away {}", away.len()));
         let mut n_left = away.len();
-        let alike = away.chunk_by(|a, b| (a.plugin, &a.what) == (b.plugin, &b.what));
+        let alike = away.chunk_by(|a, b| (a.plugin, &a.reason) == (b.plugin, &b.reason));
         let entries = alike
             .flat_map(|alike| alike.chunks(if alike.len() > COLLAPSE_THRESHOLD { alike.len() } else { 1 }));
         for entry in entries.take(N_LISTED) {
@@ -129,7 +129,7 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
         explain::nearest_node(reading).filter(|_| away.is_empty() && reading.n_feasible == 0)
     {
         page.heading(format!("closest match: {}", nearest.node));
-        for refusal in &nearest.refusals {
+        for refusal in &nearest.rejections {
             page.item(
                 refusal.plugin,
                 explain::explain_rejection(reading, &nearest.node, refusal.plugin).unwrap_or_default(),
@@ -158,7 +158,7 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
         }
     }
     page.heading("predicted result");
-    page.text(explain::cycle_status_line(&reading.trace), Role::Text);
+    page.text(explain::cycle_status_line(&reading.trace, Decision::Applied), Role::Text);
     for reason in explain::report::reasons(&reading.trace) {
         let what = format!("{} {} {} ({})", reason.plugin, cx.glyphs.dot, reason.reason, reason.code);
         page.count(reason.nodes, reading.nodes.len(), what, Role::Text);
@@ -169,7 +169,7 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
 /// Adds an entry for nodes that a single plugin rejects for the same reason.
 fn one_change(page: &mut Page, reading: &PodEvaluation, alike: &[OneChange], cx: &Cx<'_>) {
     let [first, others @ ..] = alike else { return };
-    page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.what), Role::Text);
+    page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.reason), Role::Text);
     page.note(
         explain::explain_rejection(reading, &first.node, first.plugin).unwrap_or_default(),
         Role::Muted,
@@ -184,14 +184,14 @@ fn one_change(page: &mut Page, reading: &PodEvaluation, alike: &[OneChange], cx:
 }
 
 fn pair(page: &mut Page, reading: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
-    let is_feasible = reading.nodes.first().is_some_and(|node| node.refusals.is_empty());
+    let is_feasible = reading.nodes.first().is_some_and(|node| node.rejections.is_empty());
     let role = if is_feasible { Role::StatusSuccess } else { Role::StatusUnschedulable };
-    page.text(explain::pair_headline(reading), role);
+    page.text(explain::node_headline(reading), role);
     if let Some(Ok(scores)) = &reading.scores {
         page.text(explain::score_comparison(scores, is_feasible), Role::Text);
     }
     page.heading("Filter");
-    for says in explain::pair(reading) {
+    for says in explain::plugin_verdicts(reading) {
         let explanation = says.explanation;
         let mut line = vec![];
         let code = explanation.code.unwrap_or(Code::Skip);
@@ -208,7 +208,7 @@ fn pair(page: &mut Page, reading: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
     page.heading("Score");
     match &reading.scores {
         Some(Ok(scores)) => points(page, scores),
-        Some(Err(why)) => page.text(format!("No scores: {why}."), Role::Muted),
+        Some(Err(status)) => page.text(format!("No scores: {}.", status.message()), Role::Muted),
         None => {}
     }
     if let Some(info) = reading.trace.snapshot.get(node) {

@@ -2,7 +2,7 @@
 //! scheduled.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{AffinityView, SpreadView};
+use schedscope_analysis::explain::{AffinityKind, AffinityView, SpreadView};
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::framework::PodInfo;
 
@@ -21,7 +21,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         (key.to_string(), Role::Strong),
         (String::from(", spread and affinity"), Role::Muted),
     ]);
-    let Some(place) = explain::place_of(view, key) else {
+    let Some(place) = explain::locate_pod(view, key) else {
         page.text(super::pod::why_unschedulable(view, key), Role::Muted);
         return page;
     };
@@ -34,7 +34,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
             Role::Muted,
         );
     }
-    if explain::is_on_node(&place) {
+    if place.is_on_node() {
         page.text("The pod is on a node and is counted there. For the next identical pod:", Role::Text);
     }
     for view in &spreads {
@@ -108,8 +108,8 @@ fn spread(page: &mut Page, view: &SpreadView) {
 
 fn affinity(page: &mut Page, view: &AffinityView) {
     page.heading(match view.kind {
-        "is excluded" => format!("excluded by the anti-affinity of {}, by {}", view.about, view.key),
-        kind => format!("{kind} pods with {}, by {}", view.about, view.key),
+        AffinityKind::ExistingAnti => format!("excluded by the anti-affinity of {}, by {}", view.pods, view.key),
+        kind => format!("{} pods with {}, by {}", kind.as_str(), view.pods, view.key),
     });
     if view.domains.is_empty() {
         page.text("No node has such a pod.", Role::Muted);
@@ -122,10 +122,10 @@ fn affinity(page: &mut Page, view: &AffinityView) {
     matching(page, &view.examples, view.domains.iter().map(|(_, n)| n).sum());
     let domains: Vec<&str> = view.domains.iter().map(|(domain, _)| &**domain).collect();
     let verb = match view.kind {
-        "requires" => "is only allowed in",
-        "prefers" => "scores higher in",
-        "prefers to avoid" => "scores lower in",
-        _ => "is not allowed in",
+        AffinityKind::Required => "is only allowed in",
+        AffinityKind::Preferred => "scores higher in",
+        AffinityKind::PreferredAnti => "scores lower in",
+        AffinityKind::RequiredAnti | AffinityKind::ExistingAnti => "is not allowed in",
     };
     if !domains.is_empty() {
         page.text(format!("The next pod {verb} {}.", explain::listed(&domains, 8)), Role::Strong);

@@ -477,14 +477,14 @@ impl Pane for MatrixPane {
         if area.is_empty() {
             return;
         }
-        let mistake = self
+        let error = self
             .choices
             .query
-            .mistake
+            .error
             .iter()
-            .flat_map(|mistake| text::wrap(mistake, usize::from(area.width.saturating_sub(2))));
+            .flat_map(|error| text::wrap(error, usize::from(area.width.saturating_sub(2))));
         let mut area = area;
-        for line in mistake.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
+        for line in error.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
             text::put(buf, area.x + 1, area.y, area.width - 1, &line, cx.theme.style(Role::Error), cx.glyphs);
             area = Rect { y: area.y + 1, height: area.height - 1, ..area };
         }
@@ -553,9 +553,9 @@ impl Pane for MatrixPane {
         let head = if look.kind == CellKind::Score {
             facts.choice.clone()
         } else {
-            explain::cycle_status_line(trace)
+            explain::cycle_status_line(trace, explain::Decision::Applied)
         };
-        Some(self.choices.query.mistake.clone().into_iter().chain([head]).chain(rows).collect())
+        Some(self.choices.query.error.clone().into_iter().chain([head]).chain(rows).collect())
     }
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {

@@ -63,7 +63,7 @@ impl Relation {
 
 /// The predicate of a term.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Question {
+enum Predicate {
     Text(Find),
     Name(Find),
     Verdict(&'static str),
@@ -84,8 +84,23 @@ enum Question {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Term {
-    is_not: bool,
-    question: Question,
+    is_negated: bool,
+    predicate: Predicate,
+}
+
+/// An invalid filter term.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum TermError {
+    #[error("{name}{sign} requires an integer")]
+    NotAnInteger { name: String, sign: &'static str },
+    #[error("expected score or a plugin name before {sign} {number}")]
+    MissingOperand { sign: &'static str, number: i64 },
+    #[error("{0}: unknown key; valid keys: {KEYS}")]
+    UnknownKey(String),
+    #[error("{key}: requires {expected}")]
+    MissingValue { key: String, expected: &'static str },
+    #[error("verdict:{value} is invalid; expected {expected}")]
+    UnknownVerdict { value: String, expected: &'static str },
 }
 
 /// A parsed filter.
@@ -95,7 +110,7 @@ pub(super) struct Query {
     /// The search text to highlight.
     pub(super) find: Find,
     /// The first parse error, if any.
-    pub(super) mistake: Option<String>,
+    pub(super) error: Option<String>,
 }
 
 impl Query {
@@ -103,23 +118,23 @@ impl Query {
     pub(super) fn parse(text: &str) -> Self {
         let mut query = Self::default();
         for word in words(text) {
-            let (is_not, rest) = match word.strip_prefix('!') {
+            let (is_negated, rest) = match word.strip_prefix('!') {
                 Some(rest) => (true, rest),
                 None => (false, word.as_str()),
             };
             if rest.is_empty() {
                 continue;
             }
-            match question(rest) {
-                Ok(question) => {
-                    if let (Question::Text(find) | Question::Name(find) | Question::Reason(find), false) =
-                        (&question, is_not)
+            match parse_term(rest) {
+                Ok(predicate) => {
+                    if let (Predicate::Text(find) | Predicate::Name(find) | Predicate::Reason(find), false) =
+                        (&predicate, is_negated)
                     {
                         query.find = find.clone();
                     }
-                    query.terms.push(Term { is_not, question });
+                    query.terms.push(Term { is_negated, predicate });
                 }
-                Err(mistake) => query.mistake = query.mistake.or(Some(mistake)),
+                Err(error) => query.error = query.error.or_else(|| Some(error.to_string())),
             }
         }
         query
@@ -154,28 +169,28 @@ fn words(text: &str) -> Vec<String> {
     words
 }
 
-fn question(word: &str) -> Result<Question, String> {
+fn parse_term(word: &str) -> Result<Predicate, TermError> {
     if let Some((key, value)) = word.split_once(':') {
-        return keyed(key, value);
+        return parse_keyed_term(key, value);
     }
     let relation = Relation::ALL
         .into_iter()
         .filter_map(|(sign, relation)| word.find(sign).map(|at| (at, sign, relation)))
         .min_by_key(|(at, sign, _)| (*at, std::cmp::Reverse(sign.len())));
-    let Some((at, sign, relation)) = relation else { return Ok(Question::Text(found(word))) };
+    let Some((at, sign, relation)) = relation else { return Ok(Predicate::Text(found(word))) };
     let (name, number) = (&word[..at], &word[at + sign.len()..]);
-    let number = number.parse().map_err(|_| format!("{name}{sign} requires an integer"))?;
+    let number = number.parse().map_err(|_| TermError::NotAnInteger { name: name.to_owned(), sign })?;
     let of = match name.to_lowercase().as_str() {
         "score" | "total" => None,
-        "" => return Err(format!("expected score or a plugin name before {sign} {number}")),
+        "" => return Err(TermError::MissingOperand { sign, number }),
         name => Some(name.to_owned()),
     };
-    Ok(Question::Points { of, relation, number })
+    Ok(Predicate::Points { of, relation, number })
 }
 
-fn keyed(key: &str, value: &str) -> Result<Question, String> {
+fn parse_keyed_term(key: &str, value: &str) -> Result<Predicate, TermError> {
     let key = key.to_lowercase();
-    let wanted = match key.as_str() {
+    let expected = match key.as_str() {
         "name" => "part of a name",
         "verdict" => {
             "one of fits rejected unschedulable unresolvable error excluded unseen scored winner tie"
@@ -184,24 +199,24 @@ fn keyed(key: &str, value: &str) -> Result<Question, String> {
         "plugin" => "part of a plugin name",
         "zone" => "a zone or zone prefix",
         "label" => "KEY or KEY=VALUE",
-        _ => return Err(format!("{key}: unknown key; valid keys: {KEYS}")),
+        _ => return Err(TermError::UnknownKey(key)),
     };
     if value.is_empty() {
-        return Err(format!("{key}: requires {wanted}"));
+        return Err(TermError::MissingValue { key, expected });
     }
     Ok(match key.as_str() {
-        "name" => Question::Name(found(value)),
-        "reason" => Question::Reason(found(value)),
-        "plugin" => Question::Plugin(value.to_lowercase()),
-        "zone" => Question::Zone(value.to_owned()),
+        "name" => Predicate::Name(found(value)),
+        "reason" => Predicate::Reason(found(value)),
+        "plugin" => Predicate::Plugin(value.to_lowercase()),
+        "zone" => Predicate::Zone(value.to_owned()),
         "label" => match value.split_once('=') {
-            Some((key, value)) => Question::Label { key: key.to_owned(), value: Some(value.to_owned()) },
-            None => Question::Label { key: value.to_owned(), value: None },
+            Some((key, value)) => Predicate::Label { key: key.to_owned(), value: Some(value.to_owned()) },
+            None => Predicate::Label { key: value.to_owned(), value: None },
         },
         _ => {
             let value = value.to_lowercase();
             let known = VERDICTS.into_iter().find(|verdict| verdict.starts_with(&value));
-            Question::Verdict(known.ok_or_else(|| format!("verdict:{value} is invalid; expected {wanted}"))?)
+            Predicate::Verdict(known.ok_or(TermError::UnknownVerdict { value, expected })?)
         }
     })
 }
@@ -234,12 +249,12 @@ impl<'t> Filter<'t> {
             let has =
                 |key: &str, value: &str| trace.nodes().iter().any(|node| label(node, key) == Some(value));
             let mut column = None;
-            match &term.question {
-                Question::Zone(value) if has(ZONE_LABEL, value) => drop(whole.insert(value.as_str())),
-                Question::Label { key, value: Some(value) } if has(key, value) => {
+            match &term.predicate {
+                Predicate::Zone(value) if has(ZONE_LABEL, value) => drop(whole.insert(value.as_str())),
+                Predicate::Label { key, value: Some(value) } if has(key, value) => {
                     whole.insert(value.as_str());
                 }
-                Question::Points { of: Some(name), .. } => {
+                Predicate::Points { of: Some(name), .. } => {
                     let plugins = trace.score.iter().flat_map(|score| &score.scores.plugins);
                     let names: Vec<&str> = plugins.map(|scores| scores.plugin).collect();
                     let is = |exactly: bool| names.iter().position(|plugin| is_named(plugin, name, exactly));
@@ -258,26 +273,26 @@ impl<'t> Filter<'t> {
             .terms
             .iter()
             .zip(&self.columns)
-            .all(|(term, column)| self.holds(&term.question, *column, row) != term.is_not)
+            .all(|(term, column)| self.holds(&term.predicate, *column, row) != term.is_negated)
     }
 
-    fn holds(&self, question: &Question, column: Option<usize>, row: RowData<'_>) -> bool {
+    fn holds(&self, predicate: &Predicate, column: Option<usize>, row: RowData<'_>) -> bool {
         let status = match row.verdict {
             Some(NodeVerdict::Rejected(status)) => Some(status),
             _ => None,
         };
         let reasons = |find: &Find| reasons(status).any(|reason| find.matches([reason]));
-        match question {
-            Question::Text(find) => {
+        match predicate {
+            Predicate::Text(find) => {
                 find.matches([row.name.as_ref(), status.map_or("", Status::plugin)]) || reasons(find)
             }
-            Question::Name(find) => find.matches([row.name.as_ref()]),
-            Question::Reason(find) => reasons(find),
-            Question::Plugin(name) => status.is_some_and(|status| is_named(status.plugin(), name, false)),
-            Question::Verdict(verdict) => self.is(verdict, status, row),
-            Question::Zone(value) => self.has(row, ZONE_LABEL, Some(value)),
-            Question::Label { key, value } => self.has(row, key, value.as_deref()),
-            Question::Points { of, relation, number } => {
+            Predicate::Name(find) => find.matches([row.name.as_ref()]),
+            Predicate::Reason(find) => reasons(find),
+            Predicate::Plugin(name) => status.is_some_and(|status| is_named(status.plugin(), name, false)),
+            Predicate::Verdict(verdict) => self.is(verdict, status, row),
+            Predicate::Zone(value) => self.has(row, ZONE_LABEL, Some(value)),
+            Predicate::Label { key, value } => self.has(row, key, value.as_deref()),
+            Predicate::Points { of, relation, number } => {
                 let points =
                     self.trace.score.as_ref().zip(row.scored).and_then(|(score, at)| match (of, column) {
                         (None, _) => score.scores.totals.get(at).copied(),
@@ -349,21 +364,21 @@ mod tests {
 
     #[test]
     fn invalid_terms_are_reported_and_ignored() {
-        let mistake = |text| Query::parse(text).mistake.unwrap_or_default();
-        assert!(mistake("colour:red").starts_with("colour: unknown key; valid keys: name"));
-        assert!(mistake("zone:").starts_with("zone: requires a zone"));
-        assert!(mistake("verdict:maybe").starts_with("verdict:maybe is invalid"));
-        assert_eq!(mistake("score>many"), "score> requires an integer");
-        assert!(mistake(">5").starts_with("expected score or a plugin name before > 5"));
+        let error = |text| Query::parse(text).error.unwrap_or_default();
+        assert!(error("colour:red").starts_with("colour: unknown key; valid keys: name"));
+        assert!(error("zone:").starts_with("zone: requires a zone"));
+        assert!(error("verdict:maybe").starts_with("verdict:maybe is invalid"));
+        assert_eq!(error("score>many"), "score> requires an integer");
+        assert!(error(">5").starts_with("expected score or a plugin name before > 5"));
         let query = Query::parse("colour:red a-1");
         assert_eq!(query.terms.len(), 1);
-        assert!(!Query::parse("!").is_on() && Query::parse("!").mistake.is_none());
+        assert!(!Query::parse("!").is_on() && Query::parse("!").error.is_none());
     }
 
     #[test]
     fn longest_comparison_operator_wins() {
-        let points = |text| match Query::parse(text).terms.remove(0).question {
-            Question::Points { of, relation, number } => (of, relation, number),
+        let points = |text| match Query::parse(text).terms.remove(0).predicate {
+            Predicate::Points { of, relation, number } => (of, relation, number),
             other => unreachable!("{other:?}"),
         };
         assert_eq!(points("score>=50"), (None, Relation::AtLeast, 50));

@@ -166,8 +166,8 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
             row("by requests only", &"fit", &"on nodes", &"fragmented"),
             style(Role::Heading),
         ));
-        for room in packing.room.iter().take(usize::from(area.height / 5)) {
-            let whose = if room.is_wanted { "  this pod" } else { "" };
+        for room in packing.capacity.iter().take(usize::from(area.height / 5)) {
+            let whose = if room.is_queried { "  this pod" } else { "" };
             let numbers =
                 row(&room.size, &room.n, &room.n_nodes, &room.n_if_consolidated.saturating_sub(room.n));
             lines.push(Line::from(vec![
