@@ -362,8 +362,7 @@ impl Course {
     /// # Errors
     /// Returns an error if the lesson does not exist or fails to run. The current lesson then stays open.
     pub fn go_to(&mut self, at: usize) -> Result<CourseStep, CourseError> {
-        let lesson =
-            self.lessons.get(at).ok_or(CourseError::OutOfRange(self.lessons.len()))?;
+        let lesson = self.lessons.get(at).ok_or(CourseError::OutOfRange(self.lessons.len()))?;
         self.played = Rc::new(play(lesson, &self.registry)?);
         self.at = at;
         Ok(self.again())

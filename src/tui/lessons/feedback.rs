@@ -1,7 +1,7 @@
 //! Explains why an answer is right or wrong, based on the trace of the relevant scheduling cycle.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{ResultPhase, NodeOutcome};
+use schedscope_analysis::explain::{NodeOutcome, ResultPhase};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 

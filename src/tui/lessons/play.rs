@@ -7,17 +7,17 @@ use std::sync::Arc;
 
 use schedscope_api::manifest::{ManifestErrors, load};
 use schedscope_api::{Duration, NamespacedName, Time};
-use schedscope_sandbox::controllers::Controllers;
 use schedscope_debugger::{Operation, OperationResult};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::run::{RunStep, run_with_observer};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::SandboxApi;
-use schedscope_scheduler::{SchedulerError, SchedulerOptions};
 use schedscope_scheduler::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::pod_group_trace::PlacementTrace;
 use schedscope_scheduler::trace::CycleTrace;
+use schedscope_scheduler::{SchedulerError, SchedulerOptions};
 
 use super::answer::Answer;
 use super::expression::Moment;
@@ -126,7 +126,7 @@ fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupErr
 
 /// Stores the trace of the latest cycle, and the traces of all members of a pod group that was scheduled
 /// together.
-fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox, ) {
+fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox) {
     let group = sandbox.scheduler().group_trace();
     let run = group.as_ref().and_then(|group| group.schedule_run());
     let placements = run.iter().flat_map(|run| {
@@ -290,7 +290,11 @@ impl Run {
         question: &Question,
     ) -> Result<PlayedQuestion, LessonError> {
         let error = |field: &str, reason: &dyn std::error::Error| {
-            lesson.diagnostic(question.answer_place, format!("question {number}, {field}"), reason.to_string())
+            lesson.diagnostic(
+                question.answer_place,
+                format!("question {number}, {field}"),
+                reason.to_string(),
+            )
         };
         for script_step in &question.script_steps {
             self.script_step(script_step).map_err(|reason| error("do", &reason))?;

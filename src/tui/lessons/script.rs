@@ -90,13 +90,11 @@ impl Until {
             ["rest"] => Self::Rest,
             ["settled"] => Self::Settled,
             ["now"] => Self::Now,
-            ["attempt", number] => Self::Attempt(
-                number.parse().map_err(|_| ScriptError::AttemptNumber((*number).to_owned()))?,
-            ),
+            ["attempt", number] => {
+                Self::Attempt(number.parse().map_err(|_| ScriptError::AttemptNumber((*number).to_owned()))?)
+            }
             ["tried", pod] => Self::Tried(object_name(pod)),
-            [time] => Self::Elapsed(
-                parse_duration(time).map_err(|_| ScriptError::Until(text.to_owned()))?,
-            ),
+            [time] => Self::Elapsed(parse_duration(time).map_err(|_| ScriptError::Until(text.to_owned()))?),
             _ => return Err(ScriptError::Until(text.to_owned())),
         })
     }

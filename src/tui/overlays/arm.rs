@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_cluster::view::LiveView;
-use schedscope_session::{LiveCommand, RunState, Command, SessionView};
+use schedscope_session::{Command, LiveCommand, RunState, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};

@@ -11,7 +11,7 @@ use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::view::{ConfirmRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
-use schedscope_session::{LiveCommand, Command, SessionView};
+use schedscope_session::{Command, LiveCommand, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};

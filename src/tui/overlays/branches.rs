@@ -7,7 +7,7 @@ use ratatui::text::Line;
 
 use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
-use schedscope_session::{AnalysisCommand, NavigateCommand, Command};
+use schedscope_session::{AnalysisCommand, Command, NavigateCommand};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -67,10 +67,12 @@ impl Overlay for BranchesOverlay {
         let key_at = |index: usize| rows.get(index).map_or(0, |(_, branch)| branch.number);
         match (action, self.cursor.key().copied()) {
             (Action::Close, _) => OverlayOutcome::Close,
-            (Action::Accept, Some(branch)) => OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch))),
-            (Action::CompareBranch, Some(branch)) if branch != here => {
-                OverlayOutcome::SendCommand(Command::Analyze(AnalysisCommand::Compare(here.min(branch), here.max(branch))))
+            (Action::Accept, Some(branch)) => {
+                OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch)))
             }
+            (Action::CompareBranch, Some(branch)) if branch != here => OverlayOutcome::SendCommand(
+                Command::Analyze(AnalysisCommand::Compare(here.min(branch), here.max(branch))),
+            ),
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }

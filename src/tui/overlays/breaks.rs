@@ -36,7 +36,8 @@ struct Entry<'v> {
 
 fn entries(view: &DebugView) -> Vec<Entry<'_>> {
     let breaks = view.breakpoints.iter().map(|breakpoint| {
-        let hits = if breakpoint.n_hits == 1 { "1 hit".to_owned() } else { format!("{} hits", breakpoint.n_hits) };
+        let hits =
+            if breakpoint.n_hits == 1 { "1 hit".to_owned() } else { format!("{} hits", breakpoint.n_hits) };
         let mut below = String::new();
         if breakpoint.is_once {
             below.push_str("once; ");
@@ -46,7 +47,14 @@ fn entries(view: &DebugView) -> Vec<Entry<'_>> {
         }
         below.push_str(breakpoint.last_hit.as_deref().unwrap_or("not hit yet"));
         let state = if breakpoint.is_enabled { "on" } else { "off" };
-        Entry { number: breakpoint.number, state, is_on: breakpoint.is_enabled, hits, what: &breakpoint.condition, below }
+        Entry {
+            number: breakpoint.number,
+            state,
+            is_on: breakpoint.is_enabled,
+            hits,
+            what: &breakpoint.condition,
+            below,
+        }
     });
     let watches = view.watches.iter().map(|watch| {
         let before = watch.previous.as_deref();

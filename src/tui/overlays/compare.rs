@@ -140,8 +140,11 @@ impl CompareOverlay {
             }
             put(buf, y, 0, &difference.pod.to_string(), Role::Name);
             for (column, end) in (1..).zip(&difference.ends) {
-                let role =
-                    if matches!(end, PodFinalState::Bound(_)) { Role::Text } else { Role::StatusUnschedulable };
+                let role = if matches!(end, PodFinalState::Bound(_)) {
+                    Role::Text
+                } else {
+                    Role::StatusUnschedulable
+                };
                 put(buf, y, column, &end_text(end), role);
             }
             put(buf, y, 3, &difference.attempt.to_string(), Role::Number);

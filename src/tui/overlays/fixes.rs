@@ -8,7 +8,7 @@ use ratatui::text::Line;
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::{Fix, FixReport};
 use schedscope_api::shell::ConnectionFlags;
-use schedscope_session::{AnalysisResult, AnalysisCommand, Command, SessionView};
+use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -45,7 +45,9 @@ impl Overlay for FixesOverlay {
         match (action, self.cursor.index()) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::CopyCommands, Some(index)) => copied(report, index, cx),
-            (Action::Accept, Some(index)) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::TryFix(index))),
+            (Action::Accept, Some(index)) => {
+                OverlayOutcome::Session(Command::Analyze(AnalysisCommand::TryFix(index)))
+            }
             _ if self.cursor.handle(action, |index| index) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }

@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use schedscope_analysis::whatif::{BlockedEviction, PodChange, RemovedPod, Totals, WhatIfReport};
 use schedscope_api::NamespacedName;
-use schedscope_session::{WhatIfStatus, WhatIfView, AnalysisCommand, Command, SessionView};
+use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -214,7 +214,9 @@ impl Overlay for WhatIfOverlay {
         let Some(view) = &cx.view.what_if else { return OverlayOutcome::Close };
         match (action, &view.status) {
             (Action::Close, _) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf)),
-            (Action::Accept, WhatIfStatus::Finished(_)) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf)),
+            (Action::Accept, WhatIfStatus::Finished(_)) => {
+                OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))
+            }
             (_, WhatIfStatus::Finished(report)) => {
                 let rows = rows(report);
                 self.sync(&rows);

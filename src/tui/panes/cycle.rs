@@ -253,7 +253,7 @@ impl Pane for CyclePane {
         let tally = self.tally.update(&(), cx.wanted(Freshness::Any), |_| {
             let trace = Arc::clone(trace);
             let decision = predicted::cycle_decision(trace.number, cx);
-move || Tally::new(trace, decision)
+            move || Tally::new(trace, decision)
         });
         let Some(tally) = tally.as_deref() else { return };
         let trace = &tally.trace;
@@ -589,7 +589,8 @@ impl TreeDrawer<'_> {
             Phase::PreBind => summed(trace.pre_bind.as_deref()?),
             Phase::Bind => match &trace.outcome {
                 CycleOutcome::Bound { .. } => {
-                    let text = log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
+                    let text =
+                        log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
                     Some((text, Role::StatusSuccess))
                 }
                 _ => summed(trace.bind.as_deref()?),

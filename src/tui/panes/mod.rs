@@ -14,7 +14,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{NoticeLevel, Command, SessionView};
+use schedscope_session::{Command, NoticeLevel, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;

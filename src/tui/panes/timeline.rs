@@ -13,7 +13,7 @@ use schedscope_api::time::human_duration;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{Bin, Timeline, TimelineMark};
-use schedscope_session::{NavigateCommand, Command};
+use schedscope_session::{Command, NavigateCommand};
 
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::action::{Action, Context};
@@ -269,7 +269,9 @@ impl Columns<'_> {
     fn of(&self, position: usize, elapsed: Duration) -> usize {
         match self.axis {
             // A position is just after the operation that produced it.
-            Axis::Order => self.scaled(position.saturating_sub(1) as u128, self.timeline.n_operations as u128),
+            Axis::Order => {
+                self.scaled(position.saturating_sub(1) as u128, self.timeline.n_operations as u128)
+            }
             Axis::Time => {
                 let begin = self.timeline.begin.min(elapsed);
                 self.scaled((elapsed - begin).as_nanos(), self.time())
@@ -417,7 +419,9 @@ impl Pane for TimelinePane {
         if self.strip.contains(position) && self.axis(&cx.view.timeline) == Axis::Order {
             let column = usize::from(position.x - self.strip.x) + 1;
             let to = cx.view.position.end * column / usize::from(self.strip.width.max(1));
-            return Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(to)))));
+            return Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(
+                SeekTo::Position(to),
+            ))));
         }
         let row = usize::from(position.y.saturating_sub(self.list.y));
         let Some(index) = self.rows.get(row).copied().filter(|_| self.list.contains(position)) else {

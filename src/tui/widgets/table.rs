@@ -307,7 +307,8 @@ mod tests {
     use schedscope_session::{SessionView, Speed};
 
     fn with_cx(test: impl FnOnce(&Cx<'_>)) {
-        let view = SessionView { speed: Speed::Max, ..SessionView::new(Str::from(""), Arc::new(View::default())) };
+        let view =
+            SessionView { speed: Speed::Max, ..SessionView::new(Str::from(""), Arc::new(View::default())) };
         test(&Cx {
             view: &view,
             theme: &Theme::mono(),

@@ -114,7 +114,12 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
     TreeItem::new(RowId::Group, drawer.line(spans, 0, false), children).ok()
 }
 
-fn placement_row(drawer: &TreeDrawer<'_>, group: &GroupTrace, index: usize, placement: &PlacementTrace) -> Option<Item> {
+fn placement_row(
+    drawer: &TreeDrawer<'_>,
+    group: &GroupTrace,
+    index: usize,
+    placement: &PlacementTrace,
+) -> Option<Item> {
     let children = member_rows(drawer, group, index, placement, 2);
     if drawer.find.is_on() && children.is_empty() && !drawer.find.matches([placement.name.as_ref()]) {
         return None;

@@ -18,7 +18,7 @@ use crate::widgets::text;
 const N_CANDIDATES: usize = 30;
 
 pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
-    let Some(post_filter) = drawer: &TreeDrawer<'_>.trace.post_filter else { return Vec::new() };
+    let Some(post_filter) = &drawer.trace.post_filter else { return Vec::new() };
     let mut items = drawer.verdicts(Phase::PostFilter, &post_filter.verdicts);
     let Some(evidence) = &post_filter.evidence else { return items };
     let found = evidence
@@ -50,7 +50,11 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
     items
 }
 
-fn candidate_row(drawer: &TreeDrawer<'_>, evidence: &Arc<PreemptionEvidence>, candidate: &Candidate) -> Option<Item> {
+fn candidate_row(
+    drawer: &TreeDrawer<'_>,
+    evidence: &Arc<PreemptionEvidence>,
+    candidate: &Candidate,
+) -> Option<Item> {
     let is_chosen = evidence.selected.as_ref() == Some(&candidate.node_name);
     let victims = &candidate.victims;
     let sign = if is_chosen { drawer.cx.glyphs.winner } else { " " };

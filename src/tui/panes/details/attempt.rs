@@ -1,7 +1,7 @@
 //! Details pages for a scheduling cycle: matrix cells, plugins, phases and past cycles.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{ResultPhase, NodeOutcome};
+use schedscope_analysis::explain::{NodeOutcome, ResultPhase};
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::Code;
@@ -90,7 +90,8 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
 /// Adds what would have to change for the node to be selected, omitting the line `said`. Adds nothing for the
 /// selected node.
 pub(super) fn to_win(page: &mut Page, trace: &CycleTrace, node: &str, said: &str) {
-    let Some(answer) = explain::node_outcome(trace, node).filter(|answer| *answer != NodeOutcome::Chosen) else {
+    let Some(answer) = explain::node_outcome(trace, node).filter(|answer| *answer != NodeOutcome::Chosen)
+    else {
         return;
     };
     page.heading(format!("changes needed to schedule {} on {node}", trace.pod_key()));
@@ -259,7 +260,10 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
             page.item("nodes", trace.nodes().len().to_string());
         }
         Phase::Filter => {
-            page.text(explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)), Role::Text);
+            page.text(
+                explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)),
+                Role::Text,
+            );
             if let Some(filter) = &trace.filter {
                 page.heading("rejected by");
                 for (plugin, n, reason) in filter.rejections() {

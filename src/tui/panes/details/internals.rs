@@ -4,7 +4,7 @@ use schedscope_analysis::explain;
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::metrics::plugin_latency::{Histogram, SAMPLE_EVERY, WARMUP_CYCLES};
-use schedscope_debugger::inspect::{InspectResult, Inspect};
+use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::{Differences, Internals};
 
 use super::object::points;
@@ -83,8 +83,10 @@ fn assumed(page: &mut Page, inside: &Internals, cx: &Cx<'_>) {
         page.text("nothing", Role::Muted);
     }
     for assumption in assumptions.iter().take(N_LISTED) {
-        let by =
-            format!("{} {}: {} ({})", assumption.kind, assumption.object, assumption.change, assumption.plugin);
+        let by = format!(
+            "{} {}: {} ({})",
+            assumption.kind, assumption.object, assumption.change, assumption.plugin
+        );
         page.text(by, Role::Text);
     }
     page.heading(format!("nominated pods {}", inside.nominated.len()));

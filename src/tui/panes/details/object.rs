@@ -4,7 +4,7 @@ use schedscope_analysis::explain;
 use schedscope_analysis::explain::RelatedObject;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_debugger::inspect::{InspectResult, Inspect};
+use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::ProfileView;
 
 use super::page::Page;

@@ -7,7 +7,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_cluster::STRIPPED_FIELDS_NOTICE;
-use schedscope_debugger::inspect::{InspectResult, Inspect};
+use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
@@ -150,7 +150,11 @@ fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
     Some(format!("# the fields that the scheduler reads\napiVersion: {version}\nkind: {kind}\n{text}"))
 }
 
-fn to_yaml(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, serde_saphyr::SerializeError> {
+fn to_yaml(
+    object: &impl Serialize,
+    kind: &str,
+    remarks: &[&str],
+) -> Result<String, serde_saphyr::SerializeError> {
     let remarks: String = remarks.iter().map(|remark| format!("# {remark}\n")).collect();
     serde_saphyr::to_string(object).map(|text| {
         format!("# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}")

@@ -6,7 +6,7 @@ use schedscope_analysis::explain;
 use schedscope_analysis::explain::{Decision, OneChange};
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_debugger::inspect::{InspectResult, Inspect, Inspected};
+use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::full_evaluation::{PairScores, PodEvaluation};
 

@@ -108,7 +108,9 @@ fn spread(page: &mut Page, view: &SpreadView) {
 
 fn affinity(page: &mut Page, view: &AffinityView) {
     page.heading(match view.kind {
-        AffinityKind::ExistingAnti => format!("excluded by the anti-affinity of {}, by {}", view.pods, view.key),
+        AffinityKind::ExistingAnti => {
+            format!("excluded by the anti-affinity of {}, by {}", view.pods, view.key)
+        }
         kind => format!("{} pods with {}, by {}", kind.as_str(), view.pods, view.key),
     });
     if view.domains.is_empty() {
