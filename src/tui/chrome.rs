@@ -63,8 +63,8 @@ pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeC
     buf.set_style(area, cx.theme.style(Role::StatusBar));
     let mut left = left_segments(cx);
     let mut right = right_segments(n_log_dropped, cx);
-    let room = usize::from(area.width).saturating_sub(2);
-    while width_of(&left) + GAP + width_of(&right) > room {
+    let available = usize::from(area.width).saturating_sub(2);
+    while width_of(&left) + GAP + width_of(&right) > available {
         let highest = left.iter().chain(&right).map(|segment| segment.rank).max().unwrap_or(0);
         if highest == 0 {
             break;
@@ -74,13 +74,13 @@ pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeC
     }
     let mut x = area.x + 1;
     for segment in &left {
-        let room = area.right().saturating_sub(x);
-        x = text::put_line(buf, x, area.y, room, &segment.line, cx.glyphs).saturating_add(GAP as u16);
+        let available = area.right().saturating_sub(x);
+        x = text::put_line(buf, x, area.y, available, &segment.line, cx.glyphs).saturating_add(GAP as u16);
     }
     let mut x = area.right().saturating_sub(u16::try_from(width_of(&right) + 1).unwrap_or(u16::MAX)).max(x);
     for segment in &right {
-        let room = area.right().saturating_sub(x);
-        x = text::put_line(buf, x, area.y, room, &segment.line, cx.glyphs).saturating_add(GAP as u16);
+        let available = area.right().saturating_sub(x);
+        x = text::put_line(buf, x, area.y, available, &segment.line, cx.glyphs).saturating_add(GAP as u16);
     }
 }
 
@@ -136,8 +136,8 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
             let n = live.to_confirm.len();
             segments.insert(3, labeled(2, "confirm binds", &n.to_string(), cx));
         }
-        if let Some(aside) = view.fork_view {
-            let text = match aside {
+        if let Some(fork_view) = view.fork_view {
+            let text = match fork_view {
                 ForkView::Past { ahead } => {
                     format!("{} behind", human_duration(whole_secs(ahead)))
                 }
@@ -316,13 +316,13 @@ pub fn tabs(
     };
     let width =
         |labels: &[String], gap: usize| labels.iter().map(|label| text::width(label) + gap).sum::<usize>();
-    let room = usize::from(area.width);
+    let available = usize::from(area.width);
     let whole = (0..=PANES_WITH_COUNTS.len())
         .rev()
         .map(|n| (labels(PANES_WITH_COUNTS.get(..n).unwrap_or_default(), Names::Whole), 2));
     let (labels, gap) = whole
         .chain([(labels(&[], Names::Short), 1)])
-        .find(|(labels, gap)| width(labels, *gap) <= room)
+        .find(|(labels, gap)| width(labels, *gap) <= available)
         .unwrap_or_else(|| (labels(&[], Names::None), 2));
     let mut places = Vec::new();
     let mut x = area.x + 1;
@@ -371,11 +371,11 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
         (format!("{glyph} {}", text::clean(first_line)), role)
     });
     let notice = footer.job.map(|job| (job_line(job, footer, cx), Role::Warning)).or(notice);
-    let room = usize::from(area.width).saturating_sub(2);
+    let available = usize::from(area.width).saturating_sub(2);
     // A notice takes precedence over all hints except the help key.
-    let help_room = 8.min(room / 3);
-    let notice_width = notice.as_ref().map_or(0, |(line, _)| text::width(line).min(room - help_room));
-    let mut hint_room = room.saturating_sub(if notice_width > 0 { notice_width + 2 } else { 0 });
+    let help_room = 8.min(available / 3);
+    let notice_width = notice.as_ref().map_or(0, |(line, _)| text::width(line).min(available - help_room));
+    let mut hint_room = available.saturating_sub(if notice_width > 0 { notice_width + 2 } else { 0 });
     let mut x = area.x + 1;
     if !footer.pending.is_empty() {
         let pending = format!("{}{}", chord_to_string(footer.pending), cx.glyphs.ellipsis);
@@ -430,8 +430,8 @@ fn job_line(job: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String
     format!("{}  {far}{stop}", text::clean(&job.label))
 }
 
-/// Returns the most important hints that fit in `room` columns, in table order.
-fn hints(keymap: &Keymap, contexts: &[Context], room: usize) -> Vec<(String, &'static str)> {
+/// Returns the most important hints that fit in `available` columns, in table order.
+fn hints(keymap: &Keymap, contexts: &[Context], available: usize) -> Vec<(String, &'static str)> {
     let mut all: Vec<(usize, u8, String, &'static str)> = Vec::new();
     for (place, info) in Action::TABLE.iter().enumerate() {
         let Some(hint) = info.hint else { continue };
@@ -446,7 +446,7 @@ fn hints(keymap: &Keymap, contexts: &[Context], room: usize) -> Vec<(String, &'s
         let needed = text::width(&hint.2) + 1 + text::width(hint.3);
         let gap = if shown.is_empty() { 0 } else { 2 };
         // Stop at the first hint that does not fit, so that a less important one never replaces it.
-        if used + gap + needed > room {
+        if used + gap + needed > available {
             break;
         }
         used += gap + needed;

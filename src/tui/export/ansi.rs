@@ -23,7 +23,7 @@ type CellStyle = (Color, Color, Modifier);
 /// how they clear them.
 pub fn difference(before: &Buffer, after: &Buffer) -> String {
     let mut out = String::new();
-    let mut look: Option<CellStyle> = None;
+    let mut cell_style: Option<CellStyle> = None;
     let mut cursor = None;
     for y in 0..after.area.height {
         // Cells before `stale_to` are rewritten unconditionally. Cells before `covered_to` are covered by a
@@ -47,9 +47,9 @@ pub fn difference(before: &Buffer, after: &Buffer) -> String {
                 let _ = write!(out, "\x1b[{};{}H", y + 1, x + 1);
             }
             let wanted = (cell.fg, cell.bg, cell.modifier);
-            if look != Some(wanted) {
+            if cell_style != Some(wanted) {
                 select(&mut out, wanted);
-                look = Some(wanted);
+                cell_style = Some(wanted);
             }
             out.push_str(cell.symbol());
             cursor = Some((covered_to, y));

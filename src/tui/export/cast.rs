@@ -19,7 +19,7 @@ use schedscope_session::{RunState, Speed};
 
 use super::picture::{OffscreenConsole, RenderOptions};
 use super::{ExportError, Range, ansi, attempts_since, millis, outcome_text, play_range, session_view};
-use crate::export::playback::{Mark, Moment, Outline};
+use crate::export::playback::{Mark, Outline, PlaybackPoint};
 use crate::widgets::text::clean;
 
 /// The version of the format.
@@ -70,7 +70,9 @@ pub fn cast(
         last_cycle: None,
     };
     asciicast.header(outline)?;
-    play_range(outline, reader, registry, &options.range, &mut |moment| asciicast.moment(moment))?;
+    play_range(outline, reader, registry, &options.range, &mut |playback_point| {
+        asciicast.playback_point(playback_point)
+    })?;
     asciicast.event("o", ansi::END)?;
     if options.version == CastVersion::V3 {
         asciicast.event("x", "0")?;
@@ -140,14 +142,14 @@ impl Asciicast<'_> {
         Ok(())
     }
 
-    fn moment(&mut self, moment: &Moment<'_>) -> Result<(), ExportError> {
+    fn playback_point(&mut self, playback_point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
         let view = session_view(
-            moment,
+            playback_point,
             RunState::Running,
             Speed::Times(self.options.speed.max(1)),
             &mut self.n_notices,
         );
-        let marks: Vec<String> = moment
+        let marks: Vec<String> = playback_point
             .marks
             .iter()
             .map(|mark| match mark {
@@ -180,7 +182,7 @@ impl Asciicast<'_> {
             self.event("m", &label)?;
         }
         self.draw()?;
-        self.stand(moment)
+        self.stand(playback_point)
     }
 
     /// Draws a frame and writes its difference from the previous one.
@@ -193,8 +195,8 @@ impl Asciicast<'_> {
     }
 
     /// Holds the frame for its duration, redrawing when highlights or notices expire.
-    fn stand(&mut self, moment: &Moment<'_>) -> Result<(), ExportError> {
-        let lasts = moment.next_at.map_or(0, |next| millis(next - moment.now()));
+    fn stand(&mut self, playback_point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
+        let lasts = playback_point.next_at.map_or(0, |next| millis(next - playback_point.now()));
         let least = millis(self.options.frame_min);
         let most = millis(self.options.frame_max).max(least);
         let until = self.at + (lasts / u64::from(self.options.speed.max(1))).clamp(least, most);

@@ -19,7 +19,7 @@ use schedscope_scheduler::view::{ObjectEvent, View};
 use schedscope_session::{RunState, Speed};
 
 use super::{ExportError, Range, outcome_text, play_range};
-use crate::export::playback::{Mark, Moment, Outline};
+use crate::export::playback::{Mark, Outline, PlaybackPoint};
 use crate::widgets::text::clean;
 
 /// Options for the Markdown export.
@@ -47,13 +47,13 @@ pub fn markdown(
         Report { options, out, start: outline.header.start, in_progress: None, seen: 0, summary: Vec::new() };
     report.header(outline)?;
     let mut cycles = None;
-    play_range(outline, reader, registry, &options.range, &mut |moment| {
-        let now = moment.scheduler().counts().cycles;
+    play_range(outline, reader, registry, &options.range, &mut |playback_point| {
+        let now = playback_point.scheduler().counts().cycles;
         // Building a view is expensive, so do it only if there is something new.
-        let is_new = cycles != Some(now) || !moment.marks.is_empty() || report.in_progress.is_some();
+        let is_new = cycles != Some(now) || !playback_point.marks.is_empty() || report.in_progress.is_some();
         if is_new {
             let is_first = cycles.is_none();
-            report.moment(moment, is_first)?;
+            report.playback_point(playback_point, is_first)?;
         }
         cycles = Some(now);
         Ok(())
@@ -103,8 +103,12 @@ impl Report<'_> {
         Ok(())
     }
 
-    fn moment(&mut self, moment: &Moment<'_>, is_first: bool) -> Result<(), ExportError> {
-        let view = moment.view(RunState::Paused, Speed::Times(1), None);
+    fn playback_point(
+        &mut self,
+        playback_point: &PlaybackPoint<'_>,
+        is_first: bool,
+    ) -> Result<(), ExportError> {
+        let view = playback_point.view(RunState::Paused, Speed::Times(1), None);
         let view = &*view.scheduler;
         if let Some(trace) = &view.cycle {
             let number = trace.number;
@@ -121,8 +125,8 @@ impl Report<'_> {
                 self.end_attempt()?;
             }
         }
-        for mark in &moment.marks {
-            let at = human_duration(moment.elapsed());
+        for mark in &playback_point.marks {
+            let at = human_duration(playback_point.elapsed());
             match mark {
                 Mark::Marker(name) => writeln!(self.out, "> **Marker {}** at {at}\n", escape(name))?,
                 Mark::Note(text) => writeln!(self.out, "> {}\n", escape(text))?,

@@ -13,7 +13,7 @@ use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, View};
 use schedscope_session::{RunState, SessionView, Speed};
 
-use crate::export::playback::{Mark, Moment, Outline, Position};
+use crate::export::playback::{Mark, Outline, PlaybackPoint, Position};
 
 pub mod ansi;
 pub mod cast;
@@ -66,29 +66,29 @@ impl Default for Range {
     }
 }
 
-/// Replays a recording and calls `look` at each position in the range, including both ends.
+/// Replays a recording and calls `observer` at each position in the range, including both ends.
 fn play_range(
     outline: &Outline,
     reader: impl BufRead,
     registry: &Registry,
     range: &Range,
-    look: &mut dyn FnMut(&Moment<'_>) -> Result<(), ExportError>,
+    observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> Result<(), ExportError>,
 ) -> Result<(), ExportError> {
     let mut begun = false;
     let mut ended = false;
     let mut is_whole = false;
     let mut cycles = 0;
     let mut failure = None;
-    outline.play(reader, registry, &mut |moment| {
-        cycles = moment.scheduler().counts().cycles;
-        let is_last = range.to.is_reached(moment);
-        begun |= range.from.is_reached(moment);
-        if begun && let Err(error) = look(moment) {
+    outline.play(reader, registry, &mut |playback_point| {
+        cycles = playback_point.scheduler().counts().cycles;
+        let is_last = range.to.is_reached(playback_point);
+        begun |= range.from.is_reached(playback_point);
+        if begun && let Err(error) = observer(playback_point) {
             failure = Some(error);
             return ControlFlow::Break(());
         }
         ended |= is_last;
-        is_whole |= moment.next_at.is_none();
+        is_whole |= playback_point.next_at.is_none();
         if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     if let Some(error) = failure {
@@ -127,8 +127,13 @@ fn available_positions(outline: &Outline, position: &Position, cycles: u64) -> S
 }
 
 /// Builds the console's view of a position. Markers and notes become notices, which `number` counts.
-fn session_view(moment: &Moment<'_>, state: RunState, speed: Speed, number: &mut u64) -> SessionView {
-    let said: Vec<String> = moment
+fn session_view(
+    playback_point: &PlaybackPoint<'_>,
+    state: RunState,
+    speed: Speed,
+    number: &mut u64,
+) -> SessionView {
+    let message: Vec<String> = playback_point
         .marks
         .iter()
         .map(|mark| match mark {
@@ -136,9 +141,9 @@ fn session_view(moment: &Moment<'_>, state: RunState, speed: Speed, number: &mut
             Mark::Note(text) => text.clone(),
         })
         .collect();
-    *number += u64::from(!said.is_empty());
-    let notice = (!said.is_empty()).then(|| (*number, said.join("; ")));
-    moment.view(state, speed, notice)
+    *number += u64::from(!message.is_empty());
+    let notice = (!message.is_empty()).then(|| (*number, message.join("; ")));
+    playback_point.view(state, speed, notice)
 }
 
 /// Returns the summaries of the finished cycles after cycle `number`, in order.

@@ -4,7 +4,7 @@
 //! its rewinds and its end, and once to play it. If it contains rewinds, only the final branch is played.
 //! Every decision is compared with the recorded one.
 //!
-//! The observer receives a `Moment`: the state after all inputs that share a timestamp and do not start a new
+//! The observer receives a `PlaybackPoint`: the state after all inputs that share a timestamp and do not start a new
 //! step.
 
 use std::collections::BTreeMap;
@@ -145,7 +145,7 @@ impl Outline {
         &self,
         reader: impl BufRead,
         registry: &Registry,
-        observer: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
+        observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> ControlFlow<()>,
     ) -> Result<(), ReplayError> {
         let mut reader = RecordingReader::new(reader)?;
         let mut replay = Replayer::new(reader.header(), registry, true)?;
@@ -207,13 +207,13 @@ impl Player<'_> {
         &mut self,
         replay: &Replayer,
         next: Option<(Time, bool)>,
-        observer: &mut dyn FnMut(&Moment<'_>) -> ControlFlow<()>,
+        observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let from = self.last_observed.map_or(0, |input| input + 1);
         let marks: Vec<&Mark> =
             self.outline.marks.range(from..=self.at).flat_map(|(_, marks)| marks).collect();
         let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
-        let moment = Moment {
+        let playback_point = PlaybackPoint {
             outline: self.outline,
             replay,
             input: self.at,
@@ -224,13 +224,13 @@ impl Player<'_> {
         };
         self.last_observed = Some(self.at);
         self.has_started |= is_first_step;
-        observer(&moment)
+        observer(&playback_point)
     }
 }
 
 /// The state of a replay at one position.
 #[derive(Debug)]
-pub struct Moment<'a> {
+pub struct PlaybackPoint<'a> {
     outline: &'a Outline,
     replay: &'a Replayer,
     /// The number of the last input.
@@ -245,7 +245,7 @@ pub struct Moment<'a> {
     pub is_setup: bool,
 }
 
-impl Moment<'_> {
+impl PlaybackPoint<'_> {
     /// Returns the scheduler.
     pub fn scheduler(&self) -> &Scheduler {
         self.replay.scheduler()
@@ -294,21 +294,22 @@ pub enum Position {
 }
 
 impl Position {
-    /// Whether `moment` is at or after this position.
-    pub fn is_reached(&self, moment: &Moment<'_>) -> bool {
+    /// Whether `playback_point` is at or after this position.
+    pub fn is_reached(&self, playback_point: &PlaybackPoint<'_>) -> bool {
         match self {
-            Self::Start => !moment.is_setup,
-            Self::End => moment.next_at.is_none(),
+            Self::Start => !playback_point.is_setup,
+            Self::End => playback_point.next_at.is_none(),
             Self::Cycle(number) => {
-                moment.scheduler().counts().cycles >= *number && !moment.scheduler().is_in_cycle()
+                playback_point.scheduler().counts().cycles >= *number
+                    && !playback_point.scheduler().is_in_cycle()
             }
-            Self::Input(number) => moment.input >= *number,
+            Self::Input(number) => playback_point.input >= *number,
             Self::Marker(name) => {
-                moment.marks.iter().any(|mark| matches!(mark, Mark::Marker(marker) if marker == name))
+                playback_point.marks.iter().any(|mark| matches!(mark, Mark::Marker(marker) if marker == name))
             }
-            Self::Elapsed(elapsed) => {
-                moment.next_at.is_none_or(|next| next > moment.outline.header.start + *elapsed)
-            }
+            Self::Elapsed(elapsed) => playback_point
+                .next_at
+                .is_none_or(|next| next > playback_point.outline.header.start + *elapsed),
         }
     }
 }

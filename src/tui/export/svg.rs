@@ -62,8 +62,8 @@ pub fn svg(
 ) -> Result<String, ExportError> {
     let range = Range { from: at.clone(), to: at.clone() };
     let mut view = None;
-    play_range(outline, reader, registry, &range, &mut |moment| {
-        view = Some(session_view(moment, RunState::Paused, Speed::Times(1), &mut 0));
+    play_range(outline, reader, registry, &range, &mut |playback_point| {
+        view = Some(session_view(playback_point, RunState::Paused, Speed::Times(1), &mut 0));
         Ok(())
     })?;
     let Some(view) = view else {

@@ -232,7 +232,8 @@ impl fmt::Display for Key {
             Code::Char(c) if c != ' ' => write!(f, "{c}"),
             Code::Function(number) => write!(f, "f{number}"),
             code => {
-                let name = NAMES.iter().find(|(_, known)| *known == code).map_or("", |(name, _)| *name);
+                let name =
+                    NAMES.iter().find(|(_, candidate)| *candidate == code).map_or("", |(name, _)| *name);
                 f.write_str(name)
             }
         }

@@ -92,10 +92,10 @@ mod tests {
 
     #[test]
     fn errors_include_the_line_number() {
-        let mistake = |text| SavedLayout::parse("layout.toml", text).unwrap_err().to_string();
-        assert!(mistake("preset = \"teech\"\n").starts_with("layout.toml:1:"));
-        assert!(mistake("preset = \"teech\"\n").contains("did you mean \"teach\"?"));
-        assert!(mistake("preset = \"teach\"\n[width]\nqueue = 3\n").contains("unknown pane \"queue\""));
-        assert!(mistake("preset = \"teach\"\n[width]\nqueues = 300\n").starts_with("layout.toml:3:"));
+        let invalid = |text| SavedLayout::parse("layout.toml", text).unwrap_err().to_string();
+        assert!(invalid("preset = \"teech\"\n").starts_with("layout.toml:1:"));
+        assert!(invalid("preset = \"teech\"\n").contains("did you mean \"teach\"?"));
+        assert!(invalid("preset = \"teach\"\n[width]\nqueue = 3\n").contains("unknown pane \"queue\""));
+        assert!(invalid("preset = \"teach\"\n[width]\nqueues = 300\n").starts_with("layout.toml:3:"));
     }
 }

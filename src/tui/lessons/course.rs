@@ -93,7 +93,7 @@ pub enum Block {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CourseStep {
     /// The sandbox state to load into the session.
-    pub stage: Option<Preset>,
+    pub preset: Option<Preset>,
     /// The pane to focus.
     pub look: Option<String>,
     /// The pod that the question is about.
@@ -214,7 +214,7 @@ impl Course {
     pub fn step(&self) -> CourseStep {
         let n_ops = self.played_question().map_or(0, |question| question.asked_at);
         let look = self.lesson().and_then(|lesson| lesson.look.clone());
-        CourseStep { stage: Some(self.preset(n_ops)), look, ..CourseStep::default() }
+        CourseStep { preset: Some(self.preset(n_ops)), look, ..CourseStep::default() }
     }
 
     fn preset(&self, n_ops: usize) -> Preset {
@@ -228,7 +228,7 @@ impl Course {
         };
         let pod = question.answer.call().argument("POD").map(object_name);
         let look = question.look.clone().or_else(|| self.lesson()?.look.clone());
-        CourseStep { stage: Some(self.preset(played.answered_at)), look, pod, notice: None }
+        CourseStep { preset: Some(self.preset(played.answered_at)), look, pod, notice: None }
     }
 
     /// Submits an answer: a choice, by letter or text, or free text.
@@ -258,7 +258,7 @@ impl Course {
                 Ok(self.finish_question(true, is_first))
             }
             Some(false) => {
-                let against = feedback::against(&question.answer, &played.moment, &typed);
+                let against = feedback::against(&question.answer, &played.lesson_state, &typed);
                 let notice = Some(format!("{typed} is incorrect"));
                 self.state.wrong.retain(|before| before.typed != typed);
                 self.state.wrong.push(Wrong { typed, against, n_hints: self.state.n_hints });
@@ -350,7 +350,7 @@ impl Course {
     }
 
     /// Restarts the current lesson.
-    pub fn again(&mut self) -> CourseStep {
+    pub fn restart(&mut self) -> CourseStep {
         self.question = 0;
         self.state = QuestionState::default();
         self.n_correct = 0;
@@ -365,7 +365,7 @@ impl Course {
         let lesson = self.lessons.get(at).ok_or(CourseError::OutOfRange(self.lessons.len()))?;
         self.played = Rc::new(play(lesson, &self.registry)?);
         self.at = at;
-        Ok(self.again())
+        Ok(self.restart())
     }
 
     /// Returns the index of the lesson with this one-based number or ID.
@@ -399,7 +399,7 @@ impl Course {
         let explain_correct = self
             .state
             .revealed
-            .map(|is_found| (is_found, feedback::explain_correct(&question.answer, &played.moment)));
+            .map(|is_found| (is_found, feedback::explain_correct(&question.answer, &played.lesson_state)));
         // Hints and feedback are listed in chronological order.
         let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
         if let Some(wrong) = self.state.wrong.last() {

@@ -14,7 +14,7 @@ use super::functions::{EvalError, FUNCTIONS, Function};
 
 /// The state of the run against which a question is evaluated.
 #[derive(Clone, Debug)]
-pub struct Moment {
+pub struct LessonState {
     /// The start time of the lesson.
     pub start: Time,
     /// The scheduler view.
@@ -25,7 +25,7 @@ pub struct Moment {
     pub attempts: Vec<Arc<CycleTrace>>,
 }
 
-impl Moment {
+impl LessonState {
     /// Returns the trace of the pod's latest scheduling cycle.
     pub fn last_attempt(&self, pod: &NamespacedName) -> Option<&Arc<CycleTrace>> {
         self.attempts.iter().rev().find(|trace| trace.pod_key() == *pod)
@@ -145,11 +145,11 @@ impl Expression {
     /// # Errors
     /// Returns an error if evaluation fails, for example because a name is unknown or a cycle
     /// did not run.
-    pub fn evaluate(&self, moment: &Moment) -> Result<Answer, EvalError> {
-        let left = self.left.evaluate(moment)?;
+    pub fn evaluate(&self, lesson_state: &LessonState) -> Result<Answer, EvalError> {
+        let left = self.left.evaluate(lesson_state)?;
         let Some((comparison, right)) = &self.compared else { return Ok(left) };
         let right = match right {
-            Operand::Call(call) => call.evaluate(moment)?.to_string(),
+            Operand::Call(call) => call.evaluate(lesson_state)?.to_string(),
             Operand::Literal(literal) => literal.clone(),
         };
         let is_equal = || left.is(&right).ok_or_else(|| EvalError::TypeMismatch(right.clone(), left.kind()));
@@ -194,13 +194,13 @@ fn call(text: &str) -> Result<Call, ExpressionError> {
 }
 
 impl Call {
-    fn evaluate(&self, moment: &Moment) -> Result<Answer, EvalError> {
-        (self.function.evaluate)(moment, &self.arguments)
+    fn evaluate(&self, lesson_state: &LessonState) -> Result<Answer, EvalError> {
+        (self.function.evaluate)(lesson_state, &self.arguments)
     }
 
     /// Returns the argument for the named parameter.
     pub fn argument(&self, name: &str) -> Option<&str> {
-        let at = self.function.arguments.iter().position(|known| *known == name)?;
+        let at = self.function.arguments.iter().position(|candidate| *candidate == name)?;
         self.arguments.get(at).map(String::as_str)
     }
 }

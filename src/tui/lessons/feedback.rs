@@ -6,19 +6,19 @@ use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
 use super::answer::folded;
-use super::expression::{Call, Expression, Moment};
+use super::expression::{Call, Expression, LessonState};
 use super::script::object_name;
 
 /// Maximum number of nodes listed individually.
 const NODES_MAX: usize = 5;
 
 /// Returns the evidence against a wrong answer. Empty if any evidence would give away the correct answer.
-pub fn against(expression: &Expression, moment: &Moment, typed: &str) -> Vec<String> {
+pub fn against(expression: &Expression, lesson_state: &LessonState, typed: &str) -> Vec<String> {
     if expression.is_comparison() {
         return Vec::new();
     }
     let call = expression.call();
-    match (call.function.name, attempt(call, moment)) {
+    match (call.function.name, attempt(call, lesson_state)) {
         ("chosen" | "node", Some(trace)) => not_chosen(trace, typed),
         ("plugin", Some(trace)) => cell_of(call, trace, typed),
         ("plugins", Some(trace)) => non_rejecting_plugins(trace, typed),
@@ -38,20 +38,20 @@ fn one_node(trace: &CycleTrace, typed: &str) -> Option<String> {
         false => *verdict == NodeVerdict::Feasible,
     };
     let position = filter.verdicts.iter().position(is_wanted)?;
-    refusal(trace, trace.nodes().get(position)?.name())
+    rejection(trace, trace.nodes().get(position)?.name())
 }
 
 /// Returns the explanation of the correct answer.
-pub fn explain_correct(expression: &Expression, moment: &Moment) -> Vec<String> {
+pub fn explain_correct(expression: &Expression, lesson_state: &LessonState) -> Vec<String> {
     let call = expression.call();
     if matches!(call.function.name, "queue" | "gate" | "attempts" | "backoff" | "tried-at" | "woken-by") {
-        return describe_pod_state(call, moment);
+        return describe_pod_state(call, lesson_state);
     }
-    let Some(trace) = attempt(call, moment) else { return Vec::new() };
+    let Some(trace) = attempt(call, lesson_state) else { return Vec::new() };
     match call.function.name {
         "chosen" | "node" | "domain" => chosen(trace),
         "plugin" | "code" => {
-            call.argument("NODE").and_then(|node| refusal(trace, node)).into_iter().collect()
+            call.argument("NODE").and_then(|node| rejection(trace, node)).into_iter().collect()
         }
         "permit" => trace
             .permit
@@ -60,7 +60,7 @@ pub fn explain_correct(expression: &Expression, moment: &Moment) -> Vec<String> 
             .filter(|verdict| !verdict.status.is_success())
             .map(verdict_line)
             .collect(),
-        "plugins" | "feasible" | "rejected" | "evaluated" | "message" => refusals(trace),
+        "plugins" | "feasible" | "rejected" | "evaluated" | "message" => rejection_summary(trace),
         "raw" | "score" | "weighted" => match (call.argument("PLUGIN"), call.argument("NODE")) {
             (Some(plugin), Some(node)) => {
                 let cell = explain::plugin_result(trace, ResultPhase::Score, node, plugin);
@@ -81,8 +81,8 @@ fn verdict_line(verdict: &PluginVerdict) -> String {
     format!("{}: {code}: {reasons}", verdict.plugin)
 }
 
-fn attempt<'a>(call: &Call, moment: &'a Moment) -> Option<&'a CycleTrace> {
-    moment.last_attempt(&object_name(call.argument("POD")?)).map(|trace| &**trace)
+fn attempt<'a>(call: &Call, lesson_state: &'a LessonState) -> Option<&'a CycleTrace> {
+    lesson_state.last_attempt(&object_name(call.argument("POD")?)).map(|trace| &**trace)
 }
 
 fn sentence(text: &str) -> String {
@@ -168,12 +168,12 @@ fn chosen(trace: &CycleTrace) -> Vec<String> {
             .map(|(plugin, points)| format!("{plugin}: {points:+} compared with the runner-up")),
     );
     if lines.is_empty() {
-        lines = refusals(trace);
+        lines = rejection_summary(trace);
     }
     lines
 }
 
-fn refusal(trace: &CycleTrace, node: &str) -> Option<String> {
+fn rejection(trace: &CycleTrace, node: &str) -> Option<String> {
     let position = trace.snapshot.position(node)?;
     match trace.filter.as_ref()?.verdicts.get(position)? {
         NodeVerdict::Rejected(status) => {
@@ -186,10 +186,10 @@ fn refusal(trace: &CycleTrace, node: &str) -> Option<String> {
 }
 
 /// Lists the Filter result of each node, with the rejecting plugin.
-fn refusals(trace: &CycleTrace) -> Vec<String> {
+fn rejection_summary(trace: &CycleTrace) -> Vec<String> {
     let Some(_) = &trace.filter else { return vec![explain::no_filter(trace)] };
     let mut lines: Vec<String> =
-        trace.nodes().iter().filter_map(|node| refusal(trace, node.name())).collect();
+        trace.nodes().iter().filter_map(|node| rejection(trace, node.name())).collect();
     if lines.len() > NODES_MAX {
         let n_more = lines.len() - NODES_MAX;
         lines.truncate(NODES_MAX);
@@ -216,12 +216,13 @@ fn costs(trace: &CycleTrace) -> Vec<String> {
 }
 
 /// Describes the pod's current state and the event that triggered its latest attempt.
-fn describe_pod_state(call: &Call, moment: &Moment) -> Vec<String> {
+fn describe_pod_state(call: &Call, lesson_state: &LessonState) -> Vec<String> {
     let Some(pod) = call.argument("POD") else { return Vec::new() };
     let key = object_name(pod);
-    let story = explain::describe_pod(&moment.view, &key, explain::Decision::Applied);
-    let mut lines: Vec<String> = story.iter().map(|story| sentence(&story.headline)).collect();
-    let log = moment.view.pod_logs.get(&key);
+    let description = explain::describe_pod(&lesson_state.view, &key, explain::Decision::Applied);
+    let mut lines: Vec<String> =
+        description.iter().map(|description| sentence(&description.headline)).collect();
+    let log = lesson_state.view.pod_logs.get(&key);
     let wake = log.and_then(|log| log.attempts.back()).and_then(|attempt| attempt.triggered_by.as_ref());
     if let Some(wake) = wake {
         lines.push(format!("Its last attempt was triggered by {}.", explain::triggered_by(wake)));

@@ -20,7 +20,7 @@ use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::{SchedulerError, SchedulerOptions};
 
 use super::answer::Answer;
-use super::expression::Moment;
+use super::expression::LessonState;
 use super::file::{Lesson, LessonError, Question, Setup};
 use super::script::{ScriptStep, Until};
 
@@ -99,7 +99,7 @@ pub struct PlayedQuestion {
     /// The correct answer.
     pub answer: Answer,
     /// The state against which the answer was evaluated.
-    pub moment: Moment,
+    pub lesson_state: LessonState,
 }
 
 /// Builds the sandbox of a lesson.
@@ -267,7 +267,7 @@ impl Run {
         if has_ended { Ok(()) } else { Err(RunError::TooManyOperations) }
     }
 
-    fn state(&self) -> Moment {
+    fn state(&self) -> LessonState {
         let view = self.sandbox.scheduler().view();
         let mut attempts = self.attempts.clone();
         if let Some(trace) = &view.cycle
@@ -275,7 +275,7 @@ impl Run {
         {
             attempts[at] = Arc::clone(trace);
         }
-        Moment {
+        LessonState {
             start: self.sandbox.start(),
             view: Arc::new(view),
             objects: self.sandbox.api().objects().clone(),
@@ -301,9 +301,9 @@ impl Run {
         }
         let asked_at = self.ops.len();
         self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
-        let moment = self.state();
-        let answer = question.answer.evaluate(&moment).map_err(|reason| error("answer", &reason))?;
-        Ok(PlayedQuestion { asked_at, answered_at: self.ops.len(), answer, moment })
+        let lesson_state = self.state();
+        let answer = question.answer.evaluate(&lesson_state).map_err(|reason| error("answer", &reason))?;
+        Ok(PlayedQuestion { asked_at, answered_at: self.ops.len(), answer, lesson_state })
     }
 }
 

@@ -115,8 +115,9 @@ impl ScriptStep {
             ["delete", "pod", pod] => Edit::DeletePod(object_name(pod)),
             ["delete", "node", node] => Edit::DeleteNode(Str::from(*node)),
             ["delete", kind, name] => {
-                let known = Kind::ALL.iter().find(|known| known.as_str().eq_ignore_ascii_case(kind));
-                let kind = *known.ok_or_else(|| ScriptError::UnknownKind((*kind).to_owned()))?;
+                let candidate =
+                    Kind::ALL.iter().find(|candidate| candidate.as_str().eq_ignore_ascii_case(kind));
+                let kind = *candidate.ok_or_else(|| ScriptError::UnknownKind((*kind).to_owned()))?;
                 Edit::Delete { kind, key: object_name(name) }
             }
             ["cordon", node] => Edit::Cordon(Str::from(*node)),

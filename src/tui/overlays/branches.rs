@@ -32,8 +32,9 @@ fn rows(branches: &[BranchView]) -> Vec<(usize, &BranchView)> {
     let mut rows: Vec<(usize, &BranchView)> = Vec::new();
     // A branch is created after its parent, so the parent's row already exists.
     for branch in branches {
-        let parent =
-            branch.parent.and_then(|parent| rows.iter().position(|(_, known)| known.number == parent));
+        let parent = branch
+            .parent
+            .and_then(|parent| rows.iter().position(|(_, candidate)| candidate.number == parent));
         let Some(at) = parent else {
             rows.push((0, branch));
             continue;
@@ -121,23 +122,23 @@ fn put_branch(
     let ops = if branch.n_ops == 1 { "1 step".to_owned() } else { format!("{} steps", branch.n_ops) };
     let end = format!("{ops}, {bound} bound, {failed} failed");
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);
-    let room = |x: u16| area.right().saturating_sub(x + end_width + 2);
+    let available = |x: u16| area.right().saturating_sub(x + end_width + 2);
     let lead = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
     let arm = if depth == 0 {
         String::new()
     } else {
         format!("{lead}{} ", if cx.glyphs.is_ascii { "`-" } else { "└─" })
     };
-    let x = text::put(buf, area.x, area.y, room(area.x), &arm, style(Role::Muted), cx.glyphs);
+    let x = text::put(buf, area.x, area.y, available(area.x), &arm, style(Role::Muted), cx.glyphs);
     let role = if is_here { Role::Accent } else { Role::Number };
     let number = format!("{} ", branch.number);
-    let x = text::put(buf, x, area.y, room(x), &number, style(role), cx.glyphs);
+    let x = text::put(buf, x, area.y, available(x), &number, style(role), cx.glyphs);
     let what = if is_here { format!("{} (here)", branch.change) } else { branch.change.clone() };
     let role = if is_here { Role::Strong } else { Role::Text };
-    let mut x = text::put(buf, x, area.y, room(x), &what, style(role), cx.glyphs);
+    let mut x = text::put(buf, x, area.y, available(x), &what, style(role), cx.glyphs);
     if branch.parent.is_some() {
         let left = format!("  at step {}, {}", branch.from, human_duration(branch.from_elapsed));
-        x = text::put(buf, x, area.y, room(x), &left, style(Role::Muted), cx.glyphs);
+        x = text::put(buf, x, area.y, available(x), &left, style(Role::Muted), cx.glyphs);
     }
     let start = area.right().saturating_sub(end_width).max(x);
     text::put(buf, start, area.y, area.right().saturating_sub(start), &end, style(Role::Muted), cx.glyphs);

@@ -82,9 +82,9 @@ impl Overlay for CompareOverlay {
         let top = u16::try_from(n).unwrap_or(1).min(2) + 1;
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(hints, buf, &[(Action::Close, "close")], CONTEXTS, cx);
-        let Some(room) = inner.height.checked_sub(top + 2) else { return };
-        let n_reasons = REASONS.min(room / 2);
-        let table = Rect { y: inner.y + top, height: room - n_reasons, ..inner };
+        let Some(available) = inner.height.checked_sub(top + 2) else { return };
+        let n_reasons = REASONS.min(available / 2);
+        let table = Rect { y: inner.y + top, height: available - n_reasons, ..inner };
         self.put_table(table, buf, comparison, cx);
         let selected = self.cursor.index().and_then(|index| comparison.differences.get(index));
         if let Some(difference) = selected {

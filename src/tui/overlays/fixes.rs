@@ -75,10 +75,10 @@ impl Overlay for FixesOverlay {
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         let hint = [(Action::Accept, "apply here"), (Action::CopyCommands, "copy"), (Action::Close, "close")];
         put_hints(hints, buf, &hint, CONTEXTS, cx);
-        let Some(room) = inner.height.checked_sub(top + 2) else { return };
+        let Some(available) = inner.height.checked_sub(top + 2) else { return };
         // The details get the rows that the list does not need.
-        let n_list = n_rows.min(room - DETAILS.min(room / 2));
-        let n_details = room - n_list;
+        let n_list = n_rows.min(available - DETAILS.min(available / 2));
+        let n_details = available - n_list;
         let list = Rect { y: inner.y + top, height: n_list, ..inner };
         self.put_list(list, buf, report, cx);
         let Some(fix) = self.cursor.index().and_then(|index| report.fixes.get(index)) else { return };
@@ -101,9 +101,9 @@ impl FixesOverlay {
             let x = text::put(buf, row.x, y, row.width, &cost, style(Role::Number), cx.glyphs);
             let node = format!("  {} {}", cx.glyphs.arrow, fix.node);
             let node_width = u16::try_from(text::width(&node)).unwrap_or(0).min(row.width / 3);
-            let room = row.right().saturating_sub(x + node_width);
+            let available = row.right().saturating_sub(x + node_width);
             let title = fix.title();
-            let x = text::put(buf, x, y, room, &title, style(Role::Text), cx.glyphs);
+            let x = text::put(buf, x, y, available, &title, style(Role::Text), cx.glyphs);
             text::put(buf, x, y, row.right().saturating_sub(x), &node, style(Role::Name), cx.glyphs);
         }
     }
@@ -142,12 +142,12 @@ fn copied(report: &FixReport, index: usize, cx: &OverlayCx<'_>) -> OverlayOutcom
     let Ok(commands) = fix.commands(&pod, &ConnectionFlags::default()) else {
         return OverlayOutcome::Ignored;
     };
-    let said = match commands.as_slice() {
+    let message = match commands.as_slice() {
         [] => return OverlayOutcome::Ignored,
         [only] => format!("copied {only}"),
         several => format!("copied {} commands", several.len()),
     };
-    OverlayOutcome::Copy(commands.join("\n"), said)
+    OverlayOutcome::Copy(commands.join("\n"), message)
 }
 
 /// Returns the report's pod from the current view.

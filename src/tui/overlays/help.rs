@@ -21,7 +21,6 @@ use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::text;
-use crate::words;
 
 const WIDTH: u16 = 92;
 const KEYS_WIDTH: u16 = 18;
@@ -51,12 +50,12 @@ struct HelpLine {
 
 impl Help {
     fn lines(&mut self, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
-        let wanted = self.filter.text().trim().to_lowercase();
-        let lines = self.lines.update(&(wanted.clone(), width), cx.wanted(Freshness::Any), |_| {
+        let query = self.filter.text().trim().to_lowercase();
+        let lines = self.lines.update(&(query.clone(), width), cx.query(Freshness::Any), |_| {
             let (keys, view, selected) =
-                (Self::keys(&wanted, cx), Arc::clone(&cx.view.scheduler), cx.selected.cloned());
+                (Self::keys(&query, cx), Arc::clone(&cx.view.scheduler), cx.selected.cloned());
             move || {
-                let mut lines = words(&wanted, width, &view, selected.as_ref());
+                let mut lines = glossary_lines(&query, width, &view, selected.as_ref());
                 lines.extend((!lines.is_empty() && !keys.is_empty()).then(HelpLine::default));
                 lines.extend(keys);
                 if lines.is_empty() {
@@ -70,12 +69,12 @@ impl Help {
     }
 
     /// Returns the keys, symbols and commands that match the query.
-    fn keys(wanted: &str, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
+    fn keys(query: &str, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
         let mut lines = Vec::new();
         let mut section = |title: String, entries: Vec<(String, String)>| {
             let entries: Vec<_> = entries
                 .into_iter()
-                .filter(|(keys, text)| keys.contains(wanted) || text.to_lowercase().contains(wanted))
+                .filter(|(keys, text)| keys.contains(query) || text.to_lowercase().contains(query))
                 .collect();
             if entries.is_empty() {
                 return;
@@ -114,13 +113,13 @@ impl Help {
 }
 
 /// Returns the glossary entries that match the query, or those for the selection if the query is empty.
-fn words(wanted: &str, width: usize, view: &View, selected: Option<&Subject>) -> Vec<HelpLine> {
-    let found: Vec<(String, String)> = if wanted.is_empty() {
-        words::of_subject(view, selected).into_iter().take(MAX_GLOSSARY_TERMS).collect()
+fn glossary_lines(query: &str, width: usize, view: &View, selected: Option<&Subject>) -> Vec<HelpLine> {
+    let found: Vec<(String, String)> = if query.is_empty() {
+        crate::glossary::of_subject(view, selected).into_iter().take(MAX_GLOSSARY_TERMS).collect()
     } else {
         let entries = glossary::entries_of(view);
-        let is_like = |entry: &glossary::Entry| {
-            entry.term.to_lowercase().contains(wanted) || names::is_short_for(wanted, entry.term)
+        let is_like = |entry: &glossary::GlossaryEntry| {
+            entry.term.to_lowercase().contains(query) || names::is_short_for(query, entry.term)
         };
         entries.filter(is_like).map(|entry| (entry.term.to_owned(), entry.body())).collect()
     };
@@ -182,10 +181,10 @@ fn entries(bindings: &[&Binding]) -> Vec<(String, String)> {
         let keys = chord_to_string(&binding.keys);
         let description =
             || binding.description.clone().unwrap_or_else(|| action.info().description.to_owned());
-        match entries.iter_mut().find(|(known, _, _)| *known == action) {
-            Some((_, known, _)) => {
-                known.push_str("  ");
-                known.push_str(&keys);
+        match entries.iter_mut().find(|(candidate, _, _)| *candidate == action) {
+            Some((_, candidate, _)) => {
+                candidate.push_str("  ");
+                candidate.push_str(&keys);
             }
             None => entries.push((action, keys, description())),
         }
@@ -276,8 +275,8 @@ impl Overlay for Help {
                 continue;
             }
             if line.is_prose {
-                let room = body.width.saturating_sub(1);
-                text::put(buf, body.x + 1, y, room, &line.text, style(Role::Text), cx.glyphs);
+                let available = body.width.saturating_sub(1);
+                text::put(buf, body.x + 1, y, available, &line.text, style(Role::Text), cx.glyphs);
                 continue;
             }
             let end = text::put(

@@ -62,8 +62,8 @@ impl Overlay for Card {
         self.n_lines = lines.len();
         let height = u16::try_from(lines.len() + 2).unwrap_or(u16::MAX);
         let inner = boxed(screen, (width + 2, height), 38, &Line::from("lesson"), buf, cx);
-        let Some(room) = inner.height.checked_sub(2) else { return };
-        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: room, ..inner };
+        let Some(available) = inner.height.checked_sub(2) else { return };
+        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: available, ..inner };
         self.height = usize::from(area.height).max(1);
         if self.is_at_end {
             self.offset = self.n_lines.saturating_sub(self.height);
@@ -139,9 +139,9 @@ impl Overlay for AnswerPrompt {
         }
         let height = u16::try_from(lines.len() + 4).unwrap_or(u16::MAX);
         let inner = boxed(screen, (width + 2, height), 38, &Line::from("answer"), buf, cx);
-        let Some(room) = inner.height.checked_sub(4) else { return };
-        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: room, ..inner };
-        let offset = lines.len().saturating_sub(usize::from(room));
+        let Some(available) = inner.height.checked_sub(4) else { return };
+        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: available, ..inner };
+        let offset = lines.len().saturating_sub(usize::from(available));
         put_lines(area, buf, &lines, offset, cx.theme, cx.glyphs);
         let line = Rect { y: inner.bottom().saturating_sub(3), height: 1, ..area };
         let prompt = format!("{} ", cx.glyphs.prompt);
@@ -202,9 +202,9 @@ impl Overlay for LessonList {
         let n_done = self.lessons.iter().filter(|lesson| lesson.done.is_some()).count();
         let title = Line::from(format!("lessons {} {n_done} of {} done", cx.glyphs.dot, self.lessons.len()));
         let inner = boxed(screen, (width + 2, height), 30, &title, buf, cx);
-        let Some(room) = inner.height.checked_sub(2) else { return };
-        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: room, ..inner };
-        self.height = usize::from(room).max(1);
+        let Some(available) = inner.height.checked_sub(2) else { return };
+        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: available, ..inner };
+        self.height = usize::from(available).max(1);
         let offset = (self.at + 1).saturating_sub(self.height);
         for ((i, lesson), y) in self.lessons.iter().enumerate().skip(offset).zip(area.y..area.bottom()) {
             if i == self.at {
@@ -218,8 +218,8 @@ impl Overlay for LessonList {
             let number = format!(" {:>2}  ", i + 1);
             let x = text::put(buf, x.max(area.x + 1), y, 5, &number, cx.theme.style(Role::Number), cx.glyphs);
             let score = lesson.done.map(|(right, of)| format!("{right}/{of}")).unwrap_or_default();
-            let room = area.right().saturating_sub(x + 6);
-            text::put(buf, x, y, room, &lesson.title, cx.theme.style(Role::Text), cx.glyphs);
+            let available = area.right().saturating_sub(x + 6);
+            text::put(buf, x, y, available, &lesson.title, cx.theme.style(Role::Text), cx.glyphs);
             let at = area.right().saturating_sub(u16::try_from(score.len()).unwrap_or(0));
             text::put(buf, at, y, 6, &score, cx.theme.style(Role::Muted), cx.glyphs);
         }

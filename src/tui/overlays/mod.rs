@@ -19,9 +19,9 @@ use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 
 pub mod arm;
-pub mod ask_bind;
+pub mod bind_prompt;
 pub mod branches;
-pub mod breaks;
+pub mod breakpoints;
 pub mod compare;
 pub mod confirm;
 pub mod filter;

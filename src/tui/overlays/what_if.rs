@@ -300,8 +300,8 @@ impl WhatIfOverlay {
             put_wrapped(area, buf, &budgets, 0, Role::StatusError, cx);
         }
         let n_said = MESSAGE_ROWS.min(inner.height / 4);
-        let room = inner.height.saturating_sub(n_budgets + n_said + 2);
-        let body = Rect { y: inner.y + n_budgets, height: room, ..inner };
+        let available = inner.height.saturating_sub(n_budgets + n_said + 2);
+        let body = Rect { y: inner.y + n_budgets, height: available, ..inner };
         let (pods, numbers_area) = if is_wide {
             let left = body.width.saturating_sub(NUMBERS + 2);
             (

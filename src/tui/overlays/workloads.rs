@@ -37,13 +37,13 @@ pub struct WorkloadsOverlay {
     pods: Cursor<Option<NamespacedName>>,
 }
 
-fn world(view: &SessionView) -> Option<&ControllersView> {
+fn controllers(view: &SessionView) -> Option<&ControllersView> {
     view.controllers.as_deref()
 }
 
 /// Returns the workloads with their depth, each followed by the workloads that it owns.
 fn rows(view: &SessionView) -> Vec<(usize, &WorkloadRow)> {
-    let all = world(view).map(|world| world.workloads.as_slice()).unwrap_or_default();
+    let all = controllers(view).map(|controllers| controllers.workloads.as_slice()).unwrap_or_default();
     let is_owner = |owner: &WorkloadRow, row: &WorkloadRow| {
         row.key.namespace == owner.key.namespace
             && row
@@ -62,7 +62,7 @@ fn rows(view: &SessionView) -> Vec<(usize, &WorkloadRow)> {
 impl WorkloadsOverlay {
     fn opened<'v>(&self, view: &'v SessionView) -> Option<&'v WorkloadRow> {
         let open = self.open.as_ref()?;
-        world(view)?.workloads.iter().find(|row| (row.kind, &row.key) == (open.0, &open.1))
+        controllers(view)?.workloads.iter().find(|row| (row.kind, &row.key) == (open.0, &open.1))
     }
 }
 
@@ -160,7 +160,7 @@ impl Overlay for WorkloadsOverlay {
 
 /// Returns a workload's most recent events, oldest first.
 fn controller_events_of<'v>(view: &'v SessionView, row: &WorkloadRow) -> Vec<&'v ControllerEvent> {
-    let all = world(view).map(|world| world.events.as_slice()).unwrap_or_default();
+    let all = controllers(view).map(|controllers| controllers.events.as_slice()).unwrap_or_default();
     let is_of = |event: &&ControllerEvent| event.kind == row.kind.as_str() && event.object == row.key;
     let mut controller_events: Vec<&ControllerEvent> =
         all.iter().rev().filter(is_of).take(EVENTS_MAX).collect();
@@ -194,9 +194,9 @@ fn put_events(
 
 /// Returns the footer lines: node groups and controller status.
 fn footer(view: &SessionView, dot: &str) -> Vec<String> {
-    let Some(world) = world(view) else { return Vec::new() };
+    let Some(controllers) = controllers(view) else { return Vec::new() };
     let off: Vec<&str> =
-        world.controllers.iter().filter(|(_, is_on)| !is_on).map(|(part, _)| part.as_str()).collect();
+        controllers.controllers.iter().filter(|(_, is_on)| !is_on).map(|(part, _)| part.as_str()).collect();
     let parts = if off.is_empty() {
         "all controllers are on; disable one with `:controllers NAME off`".to_owned()
     } else {
@@ -209,7 +209,7 @@ fn footer(view: &SessionView, dot: &str) -> Vec<String> {
             row.name, row.size, row.bounds.0, row.bounds.1
         )
     };
-    world.groups.iter().map(group).chain([parts]).collect()
+    controllers.groups.iter().map(group).chain([parts]).collect()
 }
 
 /// Draws the frame with its title and hints, and returns the inner area.
@@ -297,7 +297,7 @@ fn put_pod(area: Rect, buf: &mut Buffer, pod: &NamespacedName, cx: &OverlayCx<'_
     let view = &cx.view.scheduler;
     let x =
         text::put(buf, area.x, area.y, area.width, &pod.to_string(), cx.theme.style(Role::Text), cx.glyphs);
-    let on = view.nodes.iter().find(|node| node.pods().iter().any(|known| known.pod.key() == *pod));
+    let on = view.nodes.iter().find(|node| node.pods().iter().any(|candidate| candidate.pod.key() == *pod));
     let place = match on {
         Some(node) => format!("  on {}", node.name()),
         None => "  not scheduled".to_owned(),

@@ -412,12 +412,12 @@ fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'
             Width::AtLeast(_) => 0,
         })
         .sum();
-    let room = usize::from(width).saturating_sub(fixed);
+    let available = usize::from(width).saturating_sub(fixed);
     let text_style = cx.theme.style(Role::Text);
     let mut cells = vec![Line::default()];
     let (how, role, age) = match entry {
         Entry::Comparison(row) => {
-            cells.push(spans(names::pod(&row.pod, room, find, cx)));
+            cells.push(spans(names::pod(&row.pod, available, find, cx)));
             let ours = row.ours.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
             let nodes = match row.agreement {
                 Agreement::Same => ours,
@@ -427,7 +427,7 @@ fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'
             (row.agreement.as_str(), role_of(row.agreement), now.saturating_since(row.at))
         }
         Entry::Open((pod, decision, age)) => {
-            cells.push(spans(names::pod(pod, room, find, cx)));
+            cells.push(spans(names::pod(pod, available, find, cx)));
             cells.push(cell(would(decision), text_style));
             ("open", Role::StatusWait, *age)
         }

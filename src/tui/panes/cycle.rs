@@ -160,16 +160,16 @@ impl Pane for CyclePane {
         // and the pane number.
         let others: usize = [&number, &priority, &attempt].iter().map(|part| text::width(part)).sum();
         let others = others + 3 * text::width(&dot) + 6;
-        let room = match usize::from(self.area.width) {
+        let available = match usize::from(self.area.width) {
             0 => POD_WIDTH,
             width => width.saturating_sub(others).max(POD_WIDTH_MIN),
         };
         let pod = text::clean(&trace.pod_key().to_string()).into_owned();
-        let pod = text::truncate(&pod, room, cx.glyphs).into_owned();
+        let pod = text::truncate(&pod, available, cx.glyphs).into_owned();
         // Show the profile if it fits in the remaining space, ignoring the pane number.
         let profile = trace.profile.to_string();
         let with_profile = text::width(&pod) + text::width(&dot) + text::width(&profile);
-        let has_profile = self.area.width == 0 || with_profile <= room + NUMBER_WIDTH;
+        let has_profile = self.area.width == 0 || with_profile <= available + NUMBER_WIDTH;
         let mut spans = vec![
             Span::raw(number),
             Span::styled(dot.clone(), muted),
@@ -388,14 +388,14 @@ fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
         Some(phase) => format!("{} next: {phase}", cx.glyphs.next),
         None => String::new(),
     };
-    let mut room = area.width.saturating_sub(2);
+    let mut available = area.width.saturating_sub(2);
     let next_width = u16::try_from(text::width(&next)).unwrap_or(u16::MAX);
-    if !next.is_empty() && next_width + 20 <= room {
+    if !next.is_empty() && next_width + 20 <= available {
         let x = area.right() - 1 - next_width;
         text::put(buf, x, area.y, next_width, &next, cx.theme.style(Role::Accent), cx.glyphs);
-        room -= next_width + 1;
+        available -= next_width + 1;
     }
-    text::put(buf, area.x + 1, area.y, room, &tally.verdict, cx.theme.style(role), cx.glyphs);
+    text::put(buf, area.x + 1, area.y, available, &tally.verdict, cx.theme.style(role), cx.glyphs);
 }
 
 /// Scrolls as little as possible to show the rows of a phase and the row after them.
@@ -507,13 +507,13 @@ impl TreeDrawer<'_> {
     /// Builds a tree line, truncated to the width at `depth`. `is_highlighted` highlights the whole line as a result
     /// of the last step.
     fn line(&self, spans: Vec<Span<'static>>, depth: usize, is_highlighted: bool) -> Line<'static> {
-        let room = self.width.saturating_sub(depth * 2 + 2);
+        let available = self.width.saturating_sub(depth * 2 + 2);
         let mut out: Vec<Span<'static>> = Vec::with_capacity(spans.len());
-        let mut left = room;
+        let mut left = available;
         let whole: usize = spans.iter().map(|span| text::width(&span.content)).sum();
         for span in spans {
             let width = text::width(&span.content);
-            if whole > room && width >= left {
+            if whole > available && width >= left {
                 let cut = text::truncate(&span.content, left, self.cx.glyphs);
                 let mut cut = cut.into_owned();
                 if !cut.ends_with(self.cx.glyphs.ellipsis) && left > 0 {
@@ -630,13 +630,13 @@ impl TreeDrawer<'_> {
             |row: &Item| matches!(row.identifier(), RowId::Plugin(_, plugin) if skipped.contains(&&**plugin));
         let (folded, mut rows): (Vec<Item>, Vec<Item>) = rows.into_iter().partition(is_skipped);
         let names = names::plugins(&skipped, self.width.saturating_sub(16));
-        let said = text::span(
+        let label = text::span(
             format!("{} {} skip: {names}", self.cx.glyphs.skip, skipped.len()),
             self.style(Role::Muted),
         );
         rows.extend(TreeItem::new(
             RowId::Skipped(phase),
-            self.line(vec![said], 1, self.cx.is_phase_highlighted(phase)),
+            self.line(vec![label], 1, self.cx.is_phase_highlighted(phase)),
             folded,
         ));
         rows

@@ -139,11 +139,11 @@ impl Haystack {
         let mut next = 0;
         let mut batch = Vec::new();
         for (mark, row) in rows {
-            let known = |at: usize| {
-                before.rows.get(at).filter(|(known, _)| *known == mark).map(|(_, line)| (at, line))
+            let candidate = |at: usize| {
+                before.rows.get(at).filter(|(candidate, _)| *candidate == mark).map(|(_, line)| (at, line))
             };
             // Most rows have the same predecessor as before.
-            if let Some((at, line)) = known(next).or_else(|| known(*places.get(&mark.row)?)) {
+            if let Some((at, line)) = candidate(next).or_else(|| candidate(*places.get(&mark.row)?)) {
                 haystack.read(&mut batch, &texts);
                 let start = haystack.text.len();
                 haystack.text.push_str(&before.text[line.clone()]);

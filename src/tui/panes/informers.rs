@@ -125,8 +125,10 @@ pub(super) fn put_details(area: Rect, buf: &mut Buffer, lines: &[(String, Role)]
         .flat_map(|(line, role)| {
             let indent = line.len() - line.trim_start().len();
             let head = line.get(..indent).unwrap_or_default().to_owned();
-            let room = usize::from(width).saturating_sub(indent);
-            text::wrap(line.trim_start(), room).into_iter().map(move |part| (format!("{head}{part}"), *role))
+            let available = usize::from(width).saturating_sub(indent);
+            text::wrap(line.trim_start(), available)
+                .into_iter()
+                .map(move |part| (format!("{head}{part}"), *role))
         })
         .collect();
     let n_lines = usize::from(area.height);

@@ -193,7 +193,7 @@ pub enum Subject {
     /// A Kubernetes Event.
     Event(Box<ObjectEvent>),
     /// The full evaluation of a pod by every plugin, on all nodes or on one.
-    Reading(NamespacedName, Option<Str>),
+    Evaluation(NamespacedName, Option<Str>),
     /// The scheduler's internal state.
     Internals,
     /// An object of another kind, such as a claim.
@@ -219,8 +219,8 @@ impl Subject {
             Self::Phase(phase) => phase.to_string(),
             Self::Attempt(number) => format!("attempt {number}"),
             Self::Event(event) => format!("event {}", event.reason),
-            Self::Reading(pod, None) => format!("why {pod}"),
-            Self::Reading(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
+            Self::Evaluation(pod, None) => format!("why {pod}"),
+            Self::Evaluation(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
             Self::Internals => String::from("internals"),
             Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Profile(name) => format!("profile {name}"),
@@ -230,7 +230,7 @@ impl Subject {
     /// Returns the pod that commands on this subject apply to.
     pub fn pod(&self) -> Option<&NamespacedName> {
         match self {
-            Self::Pod(pod) | Self::Reading(pod, _) => Some(pod),
+            Self::Pod(pod) | Self::Evaluation(pod, _) => Some(pod),
             Self::Event(event) => Some(&event.regarding),
             Self::Node(_)
             | Self::Cell { .. }
@@ -246,9 +246,9 @@ impl Subject {
     /// Returns the node that commands on this subject apply to.
     pub fn node(&self) -> Option<&Str> {
         match self {
-            Self::Node(node) | Self::Cell { node, .. } | Self::Reading(_, Some(node)) => Some(node),
+            Self::Node(node) | Self::Cell { node, .. } | Self::Evaluation(_, Some(node)) => Some(node),
             Self::Pod(_)
-            | Self::Reading(_, None)
+            | Self::Evaluation(_, None)
             | Self::Plugin { .. }
             | Self::Phase(_)
             | Self::Attempt(_)
@@ -262,8 +262,8 @@ impl Subject {
     /// Returns the session query that must run before the subject can be shown, if any.
     pub fn inspect(&self) -> Option<Inspect> {
         match self {
-            Self::Reading(pod, None) => Some(Inspect::Pod(pod.clone())),
-            Self::Reading(pod, Some(node)) => Some(Inspect::Pair(pod.clone(), node.clone())),
+            Self::Evaluation(pod, None) => Some(Inspect::Pod(pod.clone())),
+            Self::Evaluation(pod, Some(node)) => Some(Inspect::Pair(pod.clone(), node.clone())),
             Self::Internals | Self::Profile(_) => Some(Inspect::Internals),
             Self::Object(kind, key) => Some(Inspect::Object(*kind, key.clone())),
             _ => None,

@@ -90,12 +90,12 @@ pub fn middle<'t>(name: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, str
     if width <= columns {
         return Cow::Borrowed(name);
     }
-    let room = columns.saturating_sub(text::width(glyphs.ellipsis));
-    let head = text::prefix(name, room - room / 2);
+    let available = columns.saturating_sub(text::width(glyphs.ellipsis));
+    let head = text::prefix(name, available - available / 2);
     let tail = name
         .char_indices()
         .map(|(at, _)| &name[at..])
-        .find(|tail| text::width(tail) <= room / 2)
+        .find(|tail| text::width(tail) <= available / 2)
         .unwrap_or_default();
     if columns == 0 { Cow::Borrowed("") } else { Cow::Owned(format!("{head}{}{tail}", glyphs.ellipsis)) }
 }

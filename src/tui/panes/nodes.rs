@@ -92,27 +92,27 @@ impl NodeSummaries {
     /// Updates the data for `nodes`. Returns the number of nodes that were recomputed.
     fn update(&mut self, nodes: &[Arc<NodeInfo>]) -> usize {
         let before = std::mem::take(&mut self.nodes);
-        let mut known = before.into_iter().peekable();
+        let mut candidate = before.into_iter().peekable();
         let mut n_new = 0;
         self.nodes.reserve(nodes.len());
         for (at, node) in nodes.iter().enumerate() {
             // Added or removed nodes shift the positions of the others.
-            if known.len() > nodes.len() - at {
-                known.next_if(|fact| !Arc::ptr_eq(&fact.node, node));
+            if candidate.len() > nodes.len() - at {
+                candidate.next_if(|summary| !Arc::ptr_eq(&summary.node, node));
             }
-            let is_here = known.peek().is_some_and(|fact| Arc::ptr_eq(&fact.node, node));
-            let is_known = is_here || known.len() >= nodes.len() - at;
-            let fact = if is_known { known.next().filter(|_| is_here) } else { None };
-            let fact = fact.unwrap_or_else(|| {
+            let is_here = candidate.peek().is_some_and(|summary| Arc::ptr_eq(&summary.node, node));
+            let is_known = is_here || candidate.len() >= nodes.len() - at;
+            let summary = if is_known { candidate.next().filter(|_| is_here) } else { None };
+            let summary = summary.unwrap_or_else(|| {
                 n_new += 1;
-                self.fact(node)
+                self.summary(node)
             });
-            self.nodes.push(fact);
+            self.nodes.push(summary);
         }
         n_new
     }
 
-    fn fact(&mut self, node: &Arc<NodeInfo>) -> NodeSummary {
+    fn summary(&mut self, node: &Arc<NodeInfo>) -> NodeSummary {
         let zone = node.node().and_then(|node| node.metadata.labels.get(ZONE_LABEL)).cloned();
         let zone = zone.unwrap_or_else(|| Str::from(""));
         let n_zones = self.zones.len();
@@ -137,7 +137,7 @@ impl NodeSummaries {
 /// The rows, built once per view.
 #[derive(Clone, Debug)]
 struct Model {
-    look: ViewOptions,
+    options: ViewOptions,
     /// The nodes, in view order.
     nodes: Vec<(Arc<NodeInfo>, Block)>,
     /// The summary above the packing view, if that view is shown.
@@ -151,11 +151,11 @@ struct Model {
 /// The nodes pane.
 #[derive(Debug, Default)]
 pub struct NodesPane {
-    look: ViewOptions,
+    options: ViewOptions,
     cursor: Cursor<RowKey>,
     area: Rect,
     model: Prepared<ViewOptions, Model>,
-    facts: Arc<Mutex<NodeSummaries>>,
+    summaries: Arc<Mutex<NodeSummaries>>,
     /// The block positions in the packing view.
     picture: BlockMap,
 }
@@ -167,13 +167,13 @@ impl NodesPane {
     }
 
     fn sync(&mut self, need: Freshness, cx: &Cx<'_>) {
-        let model = self.model.update(&self.look, cx.wanted(need), |_| {
-            let (view, facts, look) =
-                (Arc::clone(&cx.view.scheduler), Arc::clone(&self.facts), self.look.clone());
+        let model = self.model.update(&self.options, cx.wanted(need), |_| {
+            let (view, summaries, options) =
+                (Arc::clone(&cx.view.scheduler), Arc::clone(&self.summaries), self.options.clone());
             move || {
-                let mut facts = facts.lock().unwrap_or_else(PoisonError::into_inner);
-                facts.update(&view.nodes);
-                Model::new(&view, &facts, look)
+                let mut summaries = summaries.lock().unwrap_or_else(PoisonError::into_inner);
+                summaries.update(&view.nodes);
+                Model::new(&view, &summaries, options)
             }
         });
         if let Some(model) = model {
@@ -183,8 +183,8 @@ impl NodesPane {
 
     /// Cycles through the grouped, flat and packing views.
     fn next_mode(&mut self) {
-        let look = &mut self.look;
-        (look.is_flat, look.is_block_map) = match (look.is_flat, look.is_block_map) {
+        let options = &mut self.options;
+        (options.is_flat, options.is_block_map) = match (options.is_flat, options.is_block_map) {
             (false, false) => (true, false),
             (true, false) => (false, true),
             (_, true) => (false, false),
@@ -210,27 +210,27 @@ impl NodesPane {
 
     fn fold(&mut self, fold: impl Fn(bool) -> bool) {
         let Some(zone) = self.selected_zone() else { return };
-        if fold(self.look.folded.contains(&zone)) {
-            self.look.folded.insert(zone.clone());
+        if fold(self.options.folded.contains(&zone)) {
+            self.options.folded.insert(zone.clone());
         } else {
-            self.look.folded.remove(&zone);
+            self.options.folded.remove(&zone);
         }
-        if let Some(model) = self.model.get().filter(|_| self.look.folded.contains(&zone)) {
+        if let Some(model) = self.model.get().filter(|_| self.options.folded.contains(&zone)) {
             self.cursor.select_key(&RowKey::Zone(zone), |index| model.key(index));
         }
     }
 }
 
 impl Model {
-    fn new(view: &View, facts: &NodeSummaries, look: ViewOptions) -> Self {
-        let mut zones: Vec<Vec<usize>> = vec![Vec::new(); facts.zones.len()];
-        for (index, fact) in facts.nodes.iter().enumerate() {
-            let is_shown = look.find.matches([&*fact.texts]);
-            if let Some(zone) = zones.get_mut(fact.zone).filter(|_| is_shown) {
+    fn new(view: &View, summaries: &NodeSummaries, options: ViewOptions) -> Self {
+        let mut zones: Vec<Vec<usize>> = vec![Vec::new(); summaries.zones.len()];
+        for (index, summary) in summaries.nodes.iter().enumerate() {
+            let is_shown = options.find.matches([&*summary.texts]);
+            if let Some(zone) = zones.get_mut(summary.zone).filter(|_| is_shown) {
                 zone.push(index);
             }
         }
-        let names = facts.zones.iter().map(|(zone, at)| (zone, *at));
+        let names = summaries.zones.iter().map(|(zone, at)| (zone, *at));
         let zones: Vec<(&Str, Vec<usize>)> = names
             .map(|(name, at)| (name, zones.get_mut(at).map(std::mem::take).unwrap_or_default()))
             .filter(|(_, nodes)| !nodes.is_empty())
@@ -238,34 +238,36 @@ impl Model {
         let has_zones = zones.iter().any(|(zone, _)| !zone.is_empty());
         let n_shown = zones.iter().map(|(_, nodes)| nodes.len()).sum();
         let mut rows = Vec::with_capacity(n_shown + zones.len());
-        let fact = |index: &usize| facts.nodes.get(*index);
+        let summary = |index: &usize| summaries.nodes.get(*index);
         let sorted = |mut indexes: Vec<usize>| {
-            if look.by_scarcity {
-                indexes
-                    .sort_by_key(|index| std::cmp::Reverse(fact(index).map_or(0, |fact| fact.block.percent)));
+            if options.by_scarcity {
+                indexes.sort_by_key(|index| {
+                    std::cmp::Reverse(summary(index).map_or(0, |summary| summary.block.percent))
+                });
             }
             indexes
         };
-        if look.is_flat || !has_zones {
+        if options.is_flat || !has_zones {
             let mut all: Vec<usize> = zones.into_iter().flat_map(|(_, nodes)| nodes).collect();
             all.sort_unstable();
             rows.extend(sorted(all).into_iter().map(NodeRow::Node));
         } else {
             for (name, indexes) in zones {
-                let is_folded = look.folded.contains(name) && !look.is_block_map;
-                let sums = sums(indexes.iter().filter_map(fact));
+                let is_folded = options.folded.contains(name) && !options.is_block_map;
+                let sums = sums(indexes.iter().filter_map(summary));
                 rows.push(NodeRow::Zone(Box::new(Zone { name: name.clone(), n_nodes: indexes.len(), sums })));
                 if !is_folded {
                     rows.extend(sorted(indexes).into_iter().map(NodeRow::Node));
                 }
             }
         }
-        debug_assert_eq!(view.nodes.len(), facts.nodes.len());
-        let name_width = facts.nodes.iter().map(|fact| fact.name_width).max().unwrap_or_default();
+        debug_assert_eq!(view.nodes.len(), summaries.nodes.len());
+        let name_width = summaries.nodes.iter().map(|summary| summary.name_width).max().unwrap_or_default();
         let wanted = view.cycle.as_ref().map(|cycle| &cycle.pod_info.resources.requests);
-        let packing = look.is_block_map.then(|| explain::packing(view, wanted));
-        let nodes = facts.nodes.iter().map(|fact| (Arc::clone(&fact.node), fact.block)).collect();
-        Self { look, nodes, packing, rows, name_width, n_shown }
+        let packing = options.is_block_map.then(|| explain::packing(view, wanted));
+        let nodes =
+            summaries.nodes.iter().map(|summary| (Arc::clone(&summary.node), summary.block)).collect();
+        Self { options, nodes, packing, rows, name_width, n_shown }
     }
 
     fn row_of(&self, key: &RowKey) -> Option<usize> {
@@ -307,8 +309,8 @@ fn nothing(resource: &'static str) -> ResourceUse {
 
 fn sums<'n>(nodes: impl Iterator<Item = &'n NodeSummary>) -> [ResourceUse; 3] {
     let mut sums = [resources::CPU, resources::MEMORY, resources::PODS].map(nothing);
-    for fact in nodes {
-        for (sum, (requested, allocatable)) in sums.iter_mut().zip(fact.uses) {
+    for summary in nodes {
+        for (sum, (requested, allocatable)) in sums.iter_mut().zip(summary.uses) {
             sum.requested = sum.requested.saturating_add(requested);
             sum.allocatable = sum.allocatable.saturating_add(allocatable);
         }
@@ -331,10 +333,10 @@ impl Pane for NodesPane {
             format!(" {}", nodes.len())
         };
         let mut spans = vec![Span::raw("nodes"), Span::styled(count, cx.theme.style(Role::Strong))];
-        if model.look.is_block_map {
+        if model.options.is_block_map {
             spans.push(Span::styled(format!(" {} packing", cx.glyphs.dot), muted));
         }
-        if model.look.by_scarcity {
+        if model.options.by_scarcity {
             spans.push(Span::styled(format!(" {} fullest first", cx.glyphs.dot), muted));
         }
         Line::from(spans)
@@ -357,23 +359,23 @@ impl Pane for NodesPane {
                 self.next_mode();
                 self.next_mode();
             }
-            Action::ScrollLeft if self.look.is_block_map => self.step_by(Action::SelectPrevious, 1),
-            Action::ScrollRight if self.look.is_block_map => self.step_by(Action::SelectNext, 1),
-            Action::SelectNext | Action::SelectPrevious if self.look.is_block_map => {
+            Action::ScrollLeft if self.options.is_block_map => self.step_by(Action::SelectPrevious, 1),
+            Action::ScrollRight if self.options.is_block_map => self.step_by(Action::SelectNext, 1),
+            Action::SelectNext | Action::SelectPrevious if self.options.is_block_map => {
                 self.step_by(action, self.picture.per_line());
             }
-            Action::NextSort => self.look.by_scarcity = !self.look.by_scarcity,
+            Action::NextSort => self.options.by_scarcity = !self.options.by_scarcity,
             Action::Fold | Action::ScrollLeft => self.fold(|_| true),
             Action::Unfold | Action::ScrollRight => self.fold(|_| false),
             Action::ToggleFold => self.fold(|is_folded| !is_folded),
             Action::FoldAll => {
                 let Some(model) = self.model.get() else { return Outcome::Ignored };
-                self.look.folded.extend(model.rows.iter().filter_map(|row| match row {
+                self.options.folded.extend(model.rows.iter().filter_map(|row| match row {
                     NodeRow::Zone(zone) => Some(zone.name.clone()),
                     NodeRow::Node(_) => None,
                 }));
             }
-            Action::UnfoldAll => self.look.folded.clear(),
+            Action::UnfoldAll => self.options.folded.clear(),
             Action::Open => match self.cursor.key() {
                 Some(RowKey::Node(node)) => {
                     return Outcome::Request(Request::OpenDetails(Subject::Node(node.clone())));
@@ -396,9 +398,9 @@ impl Pane for NodesPane {
         self.area = area.intersection(buf.area);
         self.sync(Freshness::Any, cx);
         let Some(model) = self.model.get() else { return };
-        let look = &model.look;
+        let options = &model.options;
         if model.rows.is_empty() {
-            let why = if look.find.is_on() {
+            let why = if options.find.is_on() {
                 "No node matches: esc clears the filter."
             } else {
                 &format!(
@@ -413,9 +415,9 @@ impl Pane for NodesPane {
             self.picture = packing::render(self.area, buf, (model, sums), self.cursor.index(), cx);
             return;
         }
-        let shape = Shape::of(self.area.width, model, look);
+        let shape = Shape::of(self.area.width, model, options);
         let columns = shape.columns();
-        let drawer = NodeDrawer { shape, look, cx };
+        let drawer = NodeDrawer { shape, options, cx };
         table(&columns).render(self.area, buf, &mut self.cursor, cx, |index| match model.rows.get(index) {
             Some(NodeRow::Zone(zone)) => drawer.zone(zone),
             Some(NodeRow::Node(index)) => match model.nodes.get(*index) {
@@ -428,9 +430,9 @@ impl Pane for NodesPane {
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
         let Some(model) = self.model.get() else { return Outcome::Ignored };
-        let look = &model.look;
-        let columns = Shape::of(self.area.width, model, look).columns();
-        let index = if look.is_block_map {
+        let options = &model.options;
+        let columns = Shape::of(self.area.width, model, options).columns();
+        let index = if options.is_block_map {
             self.picture.row_at(position)
         } else {
             table(&columns).row_at(self.area, position, &self.cursor)
@@ -449,7 +451,7 @@ impl Pane for NodesPane {
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
-        self.look.find.set(filter);
+        self.options.find.set(filter);
     }
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
@@ -509,8 +511,8 @@ const CPU_AMOUNTS: u16 = 11;
 const MEMORY_AMOUNTS: u16 = 13;
 
 impl Shape {
-    fn of(width: u16, model: &Model, look: &ViewOptions) -> Self {
-        let indent = if look.is_flat { 0 } else { 2 };
+    fn of(width: u16, model: &Model, options: &ViewOptions) -> Self {
+        let indent = if options.is_flat { 0 } else { 2 };
         let longest = u16::try_from(model.name_width).unwrap_or(u16::MAX).saturating_add(indent);
         let (gauge, has_pods, has_rest) = match width {
             0..36 => (Gauge::Percent, false, false),
@@ -569,7 +571,7 @@ fn thousands(n: i64) -> String {
 
 struct NodeDrawer<'a> {
     shape: Shape,
-    look: &'a ViewOptions,
+    options: &'a ViewOptions,
     cx: &'a Cx<'a>,
 }
 
@@ -580,13 +582,13 @@ impl NodeDrawer<'_> {
 
     fn zone(&self, zone: &Zone) -> Row {
         let glyphs = self.cx.glyphs;
-        let sign = if self.look.folded.contains(&zone.name) { glyphs.folded } else { glyphs.unfolded };
+        let sign = if self.options.folded.contains(&zone.name) { glyphs.folded } else { glyphs.unfolded };
         let name = if zone.name.is_empty() { "no zone" } else { &zone.name };
-        let room = usize::from(self.shape.name_width).saturating_sub(2);
+        let available = usize::from(self.shape.name_width).saturating_sub(2);
         let heading = self.style(Role::Heading);
         let mut title = vec![Span::styled(format!("{sign} "), heading)];
         let clean = text::clean(name).into_owned();
-        title.extend(self.look.find.spans(&names::middle(&clean, room, glyphs), heading, self.cx));
+        title.extend(self.options.find.spans(&names::middle(&clean, available, glyphs), heading, self.cx));
         let mut cells = vec![Line::default(), spans(title)];
         cells.extend(self.gauges(&zone.sums));
         if self.shape.has_rest {
@@ -601,11 +603,15 @@ impl NodeDrawer<'_> {
     fn node(&self, info: &NodeInfo) -> Row {
         let is_cordoned = info.node().is_some_and(|node| node.spec.unschedulable);
         let name_style = self.style(if is_cordoned { Role::Muted } else { Role::Name });
-        let indent = if self.look.is_flat { "" } else { "  " };
-        let room = usize::from(self.shape.name_width).saturating_sub(indent.len());
+        let indent = if self.options.is_flat { "" } else { "  " };
+        let available = usize::from(self.shape.name_width).saturating_sub(indent.len());
         let clean = text::clean(info.name()).into_owned();
         let mut name = vec![Span::raw(indent)];
-        name.extend(self.look.find.spans(&names::middle(&clean, room, self.cx.glyphs), name_style, self.cx));
+        name.extend(self.options.find.spans(
+            &names::middle(&clean, available, self.cx.glyphs),
+            name_style,
+            self.cx,
+        ));
         let mut cells = vec![Line::default(), spans(name)];
         cells.extend(self.gauges(&explain::main_uses(info)));
         if self.shape.has_rest {
@@ -722,22 +728,22 @@ mod tests {
     fn only_changed_nodes_are_recomputed() {
         let mut nodes: Vec<_> =
             (0..100).map(|i| node(&format!("n-{i:03}"), &format!("z-{}", i % 3))).collect();
-        let mut facts = NodeSummaries::default();
-        assert_eq!(facts.update(&nodes), 100);
-        assert_eq!(facts.update(&nodes), 0);
+        let mut summaries = NodeSummaries::default();
+        assert_eq!(summaries.update(&nodes), 100);
+        assert_eq!(summaries.update(&nodes), 0);
         nodes[7] = node("n-007", "z-9");
-        assert_eq!(facts.update(&nodes), 1);
+        assert_eq!(summaries.update(&nodes), 1);
         nodes.remove(50);
-        assert_eq!(facts.update(&nodes), 0);
+        assert_eq!(summaries.update(&nodes), 0);
         nodes.insert(20, node("n-019a", "z-1"));
-        assert_eq!(facts.update(&nodes), 1);
-        let names: Vec<_> = facts.nodes.iter().map(|fact| fact.node.name().clone()).collect();
+        assert_eq!(summaries.update(&nodes), 1);
+        let names: Vec<_> = summaries.nodes.iter().map(|summary| summary.node.name().clone()).collect();
         let wanted: Vec<_> = nodes.iter().map(|node| node.name().clone()).collect();
         assert_eq!(names, wanted);
-        assert_eq!(facts.nodes[7].zone, facts.zones["z-9"]);
+        assert_eq!(summaries.nodes[7].zone, summaries.zones["z-9"]);
         // Simulate a completely different cluster.
         nodes.reverse();
-        facts.update(&nodes);
-        assert!(facts.nodes.iter().zip(&nodes).all(|(fact, node)| Arc::ptr_eq(&fact.node, node)));
+        summaries.update(&nodes);
+        assert!(summaries.nodes.iter().zip(&nodes).all(|(summary, node)| Arc::ptr_eq(&summary.node, node)));
     }
 }

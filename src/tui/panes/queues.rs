@@ -89,12 +89,12 @@ struct Rows {
 
 impl Rows {
     fn new(view: Arc<View>, find: &Find, has_pane: bool, before: Option<&Self>) -> Self {
-        let known = before.and_then(|before| before.haystacks.clone());
+        let candidate = before.and_then(|before| before.haystacks.clone());
         let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
-        let haystacks = if is_newer || known.is_none() && find.is_on() {
-            Some(Arc::new(Self::haystacks(&view, &known.unwrap_or_default())))
+        let haystacks = if is_newer || candidate.is_none() && find.is_on() {
+            Some(Arc::new(Self::haystacks(&view, &candidate.unwrap_or_default())))
         } else {
-            known
+            candidate
         };
         let mut shown = match &haystacks {
             Some(haystacks) if find.is_on() => haystacks.each_ref().map(|haystack| Shown::of(find, haystack)),
@@ -462,9 +462,9 @@ impl Layout {
     /// needs more takes spare lines from the others and keeps them until another section needs them.
     fn adapted(self, area: Rect, n_sections: usize, needs: [u16; N_SECTIONS]) -> Self {
         let n_dividers = u16::try_from(n_sections - 1).unwrap_or(0);
-        let room = area.height.saturating_sub(n_dividers);
+        let available = area.height.saturating_sub(n_dividers);
         let is_same = self.area.height == area.height && self.n_sections == n_sections;
-        let heights = if is_same { self.heights } else { Self::shares(room, n_sections) };
+        let heights = if is_same { self.heights } else { Self::shares(available, n_sections) };
         let mut layout = Self { area, n_sections, heights };
         for section in 0..n_sections {
             while layout.heights[section] < needs[section] {
@@ -482,14 +482,14 @@ impl Layout {
     }
 
     /// Divides the lines among the sections by share, with at least one each while lines remain.
-    fn shares(room: u16, n_sections: usize) -> [u16; N_SECTIONS] {
+    fn shares(available: u16, n_sections: usize) -> [u16; N_SECTIONS] {
         let mut heights = [0; N_SECTIONS];
         let sections = &Section::ALL[..n_sections];
         let whole: u16 = sections.iter().map(|section| section.share()).sum();
-        let mut left = room;
+        let mut left = available;
         for section in sections {
-            let wanted = u32::from(room) * u32::from(section.share()) / u32::from(whole);
-            let height = u16::try_from(wanted).unwrap_or(room).max(1).min(left);
+            let wanted = u32::from(available) * u32::from(section.share()) / u32::from(whole);
+            let height = u16::try_from(wanted).unwrap_or(available).max(1).min(left);
             heights[*section as usize] = height;
             left -= height;
         }

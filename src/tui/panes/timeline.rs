@@ -139,7 +139,7 @@ impl TimelinePane {
         let width = usize::from(area.width).saturating_sub(2);
         for (i, mark) in marks.iter().enumerate() {
             let at = text::right(&human_duration(mark.elapsed), 9, cx.glyphs);
-            let said = text::clean(&mark.text).into_owned();
+            let message = text::clean(&mark.text).into_owned();
             let indent = if mark.is_note { 12 } else { 10 };
             let sign = match (mark.position == here, cx.glyphs.is_ascii) {
                 (true, false) => "▲",
@@ -147,7 +147,7 @@ impl TimelinePane {
                 (false, _) => " ",
             };
             for (n, part) in
-                text::wrap(&said, width.saturating_sub(indent + 2).max(8)).into_iter().enumerate()
+                text::wrap(&message, width.saturating_sub(indent + 2).max(8)).into_iter().enumerate()
             {
                 let head = match (n, mark.is_note) {
                     (0, false) => format!("{at} {sign} "),
@@ -203,24 +203,24 @@ impl TimelinePane {
         // If space is short, do not put the name on a line of its own.
         if lines.len() > usize::from(area.height) {
             lines.clear();
-            let mut said = String::new();
+            let mut message = String::new();
             for mark in timeline.marks.iter().filter(|mark| mark.position == place) {
                 // A name starts a new line; a note continues after its name.
-                if !mark.is_note && !said.is_empty() {
-                    lines.extend(text::wrap(&said, width).into_iter().map(|line| (line, Role::Text)));
-                    said.clear();
+                if !mark.is_note && !message.is_empty() {
+                    lines.extend(text::wrap(&message, width).into_iter().map(|line| (line, Role::Text)));
+                    message.clear();
                 }
-                let gap = if said.is_empty() {
+                let gap = if message.is_empty() {
                     ""
-                } else if said.ends_with('.') {
+                } else if message.ends_with('.') {
                     " "
                 } else {
                     ": "
                 };
-                said.push_str(gap);
-                said.push_str(&mark.text);
+                message.push_str(gap);
+                message.push_str(&mark.text);
             }
-            lines.extend(text::wrap(&said, width).into_iter().map(|line| (line, Role::Text)));
+            lines.extend(text::wrap(&message, width).into_iter().map(|line| (line, Role::Text)));
         }
         for (row, (line, role)) in (0..area.height).zip(lines) {
             text::put(buf, area.x, area.y + row, area.width, &line, cx.theme.style(role), cx.glyphs);

@@ -87,11 +87,11 @@ impl WaitingPane {
         let n_shown = u16::try_from(shown.len()).unwrap_or(u16::MAX);
         // Pods have priority: they keep up to two thirds of the height.
         let needed = u16::try_from(n_entries).unwrap_or(u16::MAX).saturating_add(1);
-        let room = area.height.saturating_sub(needed.min(area.height * 2 / 3));
-        if n_shown == 0 || room < 2 || area.width < 12 {
+        let available = area.height.saturating_sub(needed.min(area.height * 2 / 3));
+        if n_shown == 0 || available < 2 || area.width < 12 {
             return area;
         }
-        let height = n_shown.saturating_add(1).min(room);
+        let height = n_shown.saturating_add(1).min(available);
         let y = area.bottom() - height;
         let title = Line::from(vec![
             Span::styled("assumed", cx.theme.style(Role::StatusWait)),
@@ -350,8 +350,8 @@ fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_
             let place = match plugins.as_slice() {
                 [] => bind_status(&key, phase, cx),
                 plugins => {
-                    let room = place_width.saturating_sub(phase.len() + 1);
-                    format!("{phase} {}", names::plugins(plugins, room))
+                    let available = place_width.saturating_sub(phase.len() + 1);
+                    format!("{phase} {}", names::plugins(plugins, available))
                 }
             };
             match first_pre_bind_deadline(row) {
@@ -367,11 +367,11 @@ fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_
             }
         }
     };
-    let mut room = usize::from(width).saturating_sub(others);
+    let mut available = usize::from(width).saturating_sub(others);
     let to = format!(" {}{node}", cx.glyphs.arrow);
-    let fits = text::width(&to) + 10 <= room;
-    room -= if fits { text::width(&to) } else { 0 };
-    let mut pod = names::pod(&key, room, find, cx);
+    let fits = text::width(&to) + 10 <= available;
+    available -= if fits { text::width(&to) } else { 0 };
+    let mut pod = names::pod(&key, available, find, cx);
     if fits {
         pod.push(text::span(to, cx.theme.style(Role::Tie)));
     }

@@ -95,7 +95,7 @@ pub fn parse_ansi(name: &str) -> Option<Color> {
     if name == "reset" {
         return Some(Color::Reset);
     }
-    ANSI16.iter().find(|(known, _, _)| *known == name).map(|(_, color, _)| *color)
+    ANSI16.iter().find(|(candidate, _, _)| *candidate == name).map(|(_, color, _)| *color)
 }
 
 /// Parses a `#rrggbb` color.
@@ -118,7 +118,7 @@ fn distance(a: (u8, u8, u8), b: (u8, u8, u8)) -> u32 {
 fn nearest_ansi16(rgb: (u8, u8, u8)) -> Color {
     ANSI16
         .iter()
-        .min_by_key(|(_, _, known)| distance(*known, rgb))
+        .min_by_key(|(_, _, candidate)| distance(*candidate, rgb))
         .map_or(Color::Reset, |(_, color, _)| *color)
 }
 

@@ -127,13 +127,13 @@ impl RawTheme {
                 let (name, line) = named.as_ref()?;
                 let found = self.color(name);
                 if found.is_none() {
-                    let mut known: Vec<&str> = self.palette.keys().map(String::as_str).collect();
+                    let mut candidate: Vec<&str> = self.palette.keys().map(String::as_str).collect();
                     for name in color::ansi_names() {
-                        known.push(name);
+                        candidate.push(name);
                     }
                     let message = format!(
                         "{name:?} is not a palette entry, #rrggbb or an ANSI colour{}",
-                        nearest(name, known)
+                        nearest(name, candidate)
                     );
                     warnings.push(ThemeWarning { theme: theme.clone(), line: *line, message });
                 }
@@ -211,8 +211,8 @@ impl Reader<'_> {
                 "palette" => self.read_palette(value, &mut raw),
                 "roles" => self.read_roles(value, &mut raw),
                 other => {
-                    let known = ["name", "variant", "inherits", "palette", "roles"];
-                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, known)));
+                    let candidate = ["name", "variant", "inherits", "palette", "roles"];
+                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, candidate)));
                 }
             }
         }
@@ -311,8 +311,8 @@ impl Reader<'_> {
                 "underline" => Modifier::UNDERLINED,
                 "reverse" => Modifier::REVERSED,
                 other => {
-                    let known = ["fg", "bg", "bold", "dim", "italic", "underline", "reverse"];
-                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, known)));
+                    let candidate = ["fg", "bg", "bold", "dim", "italic", "underline", "reverse"];
+                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, candidate)));
                     continue;
                 }
             };

@@ -87,16 +87,16 @@ impl LineEditor {
         let at = &self.text[self.cursor..self.after()];
         let at = if at.is_empty() { " ".to_owned() } else { text::clean(at).into_owned() };
         let rest = text::clean(&self.text[self.after()..]).into_owned();
-        let room = usize::from(area.width);
+        let available = usize::from(area.width);
         let mut start = before.as_str();
         // Scroll off the text far to the left of the cursor.
-        while text::width(start) + text::width(&at) > room {
+        while text::width(start) + text::width(&at) > available {
             match start.graphemes(true).next() {
                 Some(first) => start = &start[first.len()..],
                 None => break,
             }
         }
-        let (x, _) = buf.set_stringn(area.x, area.y, start, room, style);
+        let (x, _) = buf.set_stringn(area.x, area.y, start, available, style);
         let room_at = usize::from(area.right().saturating_sub(x));
         let (x, _) = buf.set_stringn(x, area.y, &at, room_at, theme.style(Role::Cursor));
         text::put(buf, x, area.y, area.right().saturating_sub(x), &rest, style, glyphs);

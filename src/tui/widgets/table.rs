@@ -229,10 +229,12 @@ impl<'a> Table<'a> {
         for column in visible {
             let wanted = widths[column];
             // A zero-width column needs no space; it only pads its neighbor away from the frame.
-            let Some(room) = area.right().checked_sub(x).filter(|room| *room > 0 || wanted == 0) else {
+            let Some(available) =
+                area.right().checked_sub(x).filter(|available| *available > 0 || wanted == 0)
+            else {
                 break;
             };
-            slots.push(Slot { column, x, width: wanted.min(room), is_cut: wanted > room });
+            slots.push(Slot { column, x, width: wanted.min(available), is_cut: wanted > available });
             x = x.saturating_add(wanted).saturating_add(1);
         }
         slots
@@ -274,11 +276,11 @@ struct Slot {
 }
 
 fn put_cell(buf: &mut Buffer, slot: &Slot, y: u16, cell: &Line<'_>, align: Align, cx: &Cx<'_>) {
-    let room = usize::from(slot.width).saturating_sub(text::line_width(cell));
+    let available = usize::from(slot.width).saturating_sub(text::line_width(cell));
     let indent = match align {
         Align::Left => 0,
-        Align::Right => room,
-        Align::Center => room / 2,
+        Align::Right => available,
+        Align::Center => available / 2,
     };
     let indent = u16::try_from(indent).unwrap_or(0);
     text::put_line(buf, slot.x + indent, y, slot.width - indent, cell, cx.glyphs);

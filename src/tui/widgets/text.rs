@@ -102,9 +102,9 @@ pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, s
     if columns == 0 {
         return Cow::Borrowed("");
     }
-    let room = columns - glyphs.ellipsis.width().min(columns);
+    let available = columns - glyphs.ellipsis.width().min(columns);
     let mut out = String::new();
-    out.push_str(prefix(text, room));
+    out.push_str(prefix(text, available));
     out.push_str(glyphs.ellipsis);
     Cow::Owned(out)
 }
@@ -206,21 +206,24 @@ pub fn put(
     style: Style,
     glyphs: &Glyphs,
 ) -> u16 {
-    let room = room(buf, x, y, max_width);
-    if room == 0 {
+    let available = available(buf, x, y, max_width);
+    if available == 0 {
         return x;
     }
     let text = clean(text);
-    let cut = truncate(&text, usize::from(room), glyphs);
+    let cut = truncate(&text, usize::from(available), glyphs);
     write_cells(buf, x, y, &cut, style)
 }
 
 /// Writes a line of already sanitized spans, truncated to `max_width` columns. Returns the column after it.
 pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_>, glyphs: &Glyphs) -> u16 {
-    let room = room(buf, x, y, max_width);
-    let is_cut = line_width(line) > usize::from(room);
-    let mut rest =
-        if is_cut { usize::from(room).saturating_sub(glyphs.ellipsis.width()) } else { usize::from(room) };
+    let available = available(buf, x, y, max_width);
+    let is_cut = line_width(line) > usize::from(available);
+    let mut rest = if is_cut {
+        usize::from(available).saturating_sub(glyphs.ellipsis.width())
+    } else {
+        usize::from(available)
+    };
     let mut at = x;
     for span in &line.spans {
         let style = line.style.patch(span.style);
@@ -228,13 +231,13 @@ pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_
         at = write_cells(buf, at, y, head, style);
         rest -= width(head).min(rest);
         if head.len() < span.content.len() {
-            return buf.set_stringn(at, y, glyphs.ellipsis, usize::from(room), style).0;
+            return buf.set_stringn(at, y, glyphs.ellipsis, usize::from(available), style).0;
         }
     }
     at
 }
 
-fn room(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {
+fn available(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {
     let area = buf.area.intersection(Rect::new(x, y, max_width, 1));
     if area.is_empty() || area.x != x { 0 } else { area.width }
 }

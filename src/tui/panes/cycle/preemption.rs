@@ -34,10 +34,10 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
         }
     }
     if n_more > 0 {
-        let said = format!("  {n_more} more candidates: {} to search", drawer.cx.key(Action::StartFilter));
+        let message = format!("  {n_more} more candidates: {} to search", drawer.cx.key(Action::StartFilter));
         items.push(TreeItem::new_leaf(
             RowId::MoreCandidates,
-            drawer.line(vec![Span::styled(said, drawer.style(Role::Muted))], 1, false),
+            drawer.line(vec![Span::styled(message, drawer.style(Role::Muted))], 1, false),
         ));
     }
     if let Some(criterion) = evidence.criterion {

@@ -9,7 +9,7 @@ use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, Phase};
 
 use super::page::Page;
-use super::{devices, now, preemption};
+use super::{blocked_pods, devices, preemption};
 use crate::panes::log::outcome_text;
 use crate::panes::{CellKind, Cx, predicted};
 use crate::theme::Role;
@@ -58,8 +58,8 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         title.push(code_parts(code, cx));
     }
     page.title(title);
-    let said = explanation.text();
-    page.text(said.as_str(), Role::Text);
+    let label = explanation.text();
+    page.text(label.as_str(), Role::Text);
     if !explanation.arithmetic.is_empty() {
         page.heading("calculation");
         for line in explanation.arithmetic {
@@ -72,7 +72,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
     {
         devices::table(page, trace, info, cx);
     }
-    to_win(page, trace, node, &said);
+    node_outcome(page, trace, node, &label);
     page.heading("the pod");
     page.item("name", trace.pod_key().to_string());
     page.item("requests", explain::requests(&trace.pod_info).join(", "));
@@ -87,15 +87,15 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
     }
 }
 
-/// Adds what would have to change for the node to be selected, omitting the line `said`. Adds nothing for the
+/// Adds what would have to change for the node to be selected, omitting the line `label`. Adds nothing for the
 /// selected node.
-pub(super) fn to_win(page: &mut Page, trace: &CycleTrace, node: &str, said: &str) {
+pub(super) fn node_outcome(page: &mut Page, trace: &CycleTrace, node: &str, label: &str) {
     let Some(answer) = explain::node_outcome(trace, node).filter(|answer| *answer != NodeOutcome::Chosen)
     else {
         return;
     };
     page.heading(format!("changes needed to schedule {} on {node}", trace.pod_key()));
-    let lines = answer.lines().into_iter().filter(|line| line != said);
+    let lines = answer.lines().into_iter().filter(|line| line != label);
     for (i, line) in lines.enumerate() {
         page.text(line, if i == 0 { Role::Accent } else { Role::Text });
     }
@@ -105,7 +105,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
     let Some(trace) = &cx.view.scheduler.cycle else {
         page.title(vec![(plugin.to_string(), Role::Strong)]);
         page.text(NO_ATTEMPT, Role::Muted);
-        now::plugin(page, plugin, cx);
+        blocked_pods::plugin(page, plugin, cx);
         return;
     };
     let verdict = verdicts(trace, phase).iter().find(|verdict| *verdict.plugin == **plugin);
@@ -137,7 +137,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
             page.code(&contents);
         }
     }
-    now::plugin(page, plugin, cx);
+    blocked_pods::plugin(page, plugin, cx);
 }
 
 fn verdicts(trace: &CycleTrace, phase: Phase) -> &[PluginVerdict] {
@@ -191,7 +191,7 @@ fn filter_answers(page: &mut Page, trace: &CycleTrace, plugin: &str) {
             continue;
         }
         let reason = status.message();
-        match by_reason.iter_mut().find(|(known, ..)| *known == reason) {
+        match by_reason.iter_mut().find(|(candidate, ..)| *candidate == reason) {
             Some((.., nodes)) => nodes.push(node.name()),
             None => by_reason.push((reason, status.code(), vec![node.name()])),
         }
@@ -296,11 +296,11 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
         page.heading("results");
         for verdict in answers {
             let code = verdict.status.code();
-            let said = match verdict.status.message() {
+            let label = match verdict.status.message() {
                 message if message.is_empty() => code.to_string(),
                 message => format!("{code}: {message}"),
             };
-            page.item_in(verdict.plugin, said, code_role(code));
+            page.item_in(verdict.plugin, label, code_role(code));
         }
     }
 }
@@ -336,15 +336,15 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
     page.text(outcome_text(&line.outcome, predicted::cycle_decision(line.number, cx)), Role::Text);
     page.heading("attempt");
     page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
-    let known = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
-    if let Some((attempt, before)) = known {
-        let story = explain::describe_attempt(attempt, before);
+    let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
+    if let Some((attempt, before)) = candidate {
+        let description = explain::describe_attempt(attempt, before);
         page.item("try", attempt.attempt.to_string());
-        page.item("trigger", story.trigger);
-        page.item("nodes", story.verdicts);
+        page.item("trigger", description.trigger);
+        page.item("nodes", description.verdicts);
         if let Some(before) = before {
             page.heading(format!("changes since attempt {}", before.number));
-            for difference in story.differences {
+            for difference in description.differences {
                 let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
                 page.text(difference.text, role);
             }

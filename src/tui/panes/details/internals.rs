@@ -7,9 +7,9 @@ use schedscope_cluster::metrics::plugin_latency::{Histogram, SAMPLE_EVERY, WARMU
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::{Differences, Internals};
 
+use super::evaluation::{answer, staleness_notice};
 use super::object::points;
 use super::page::Page;
-use super::reading::{answer, staleness_notice};
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
 

@@ -44,12 +44,12 @@ pub(super) fn links(
     let view = &cx.view.scheduler;
     // On a pending pod's page, a node link opens the evaluation of that pod on that node.
     let asked_about = match about {
-        Subject::Reading(pod, None) => Some(pod),
+        Subject::Evaluation(pod, None) => Some(pod),
         Subject::Pod(pod) => locate_pod(view, pod).and_then(|place| place.queue_row()).map(|_| pod),
         _ => None,
     };
     let paired = |to| match (to, asked_about) {
-        (Subject::Node(node), Some(pod)) => Subject::Reading(pod.clone(), Some(node)),
+        (Subject::Node(node), Some(pod)) => Subject::Evaluation(pod.clone(), Some(node)),
         (to, _) => to,
     };
     let mut links = Vec::new();
@@ -61,8 +61,8 @@ pub(super) fn links(
             // In `claims default/a, default/b`, the kind applies to the whole list.
             kind = parse_kind_word(before).or(kind.filter(|_| is_key(word)));
             let named = || names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
-            let said = || kind.and_then(|kind| object(kind, word, view));
-            let to = named().or_else(said).or_else(|| target(word, before, view));
+            let message = || kind.and_then(|kind| object(kind, word, view));
+            let to = named().or_else(message).or_else(|| target(word, before, view));
             if let Some(to) = to.map(paired).filter(|to| to != about) {
                 let column = width(&text[..start]);
                 links.push(Link {
@@ -176,11 +176,11 @@ fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
     if view.nodes.binary_search_by(|node| node.name().as_ref().cmp(word)).is_ok() {
         return Some(Subject::Node(Str::from(word)));
     }
-    let asked = |trace: &CycleTrace| {
+    let requested = |trace: &CycleTrace| {
         let filter = trace.filter.as_ref().is_some_and(|filter| filter.plugins.contains(&word));
         filter || trace.pre_filter.iter().flatten().any(|verdict| verdict.plugin == word)
     };
-    let is_known = is_plugin(view, word) || view.cycle.as_ref().is_some_and(|trace| asked(trace));
+    let is_known = is_plugin(view, word) || view.cycle.as_ref().is_some_and(|trace| requested(trace));
     is_known.then(|| Subject::Plugin { plugin: Str::from(word), phase: first_phase(view, word) })
 }
 

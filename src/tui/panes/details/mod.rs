@@ -3,17 +3,17 @@
 //! The pane follows the console's selection unless it is pinned.
 
 mod attempt;
+mod blocked_pods;
 mod devices;
+mod evaluation;
 mod internals;
 mod links;
-mod now;
 mod object;
 mod objects;
 mod page;
 mod pod;
 mod preemption;
-mod reading;
-mod rules;
+mod topology;
 
 use std::mem::discriminant;
 
@@ -104,7 +104,7 @@ impl Sheet {
     fn new(PageKey { subject, mode, find, width, .. }: &PageKey, cx: &Cx<'_>) -> Self {
         let page = match (mode, subject) {
             (Mode::Yaml, _) => objects::yaml(subject, cx),
-            (Mode::Rules, Subject::Pod(key)) => rules::rules(key, cx),
+            (Mode::Rules, Subject::Pod(key)) => topology::rules(key, cx),
             (Mode::Page | Mode::Rules, _) => page_of(subject, cx),
         };
         let lines = page.lines(*width, find, cx);
@@ -141,7 +141,7 @@ impl DetailsPane {
             self.sheet = Prepared::default();
             return;
         };
-        let asked = PageKey {
+        let requested = PageKey {
             subject,
             mode: self.mode,
             find: self.find.clone(),
@@ -151,9 +151,9 @@ impl DetailsPane {
             is_ascii: cx.glyphs.is_ascii,
         };
         let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
-        self.sheet.update(&asked, cx.wanted(need), |_| {
-            let asked = asked.clone();
-            cx.job(move |cx| Sheet::new(&asked, cx))
+        self.sheet.update(&requested, cx.wanted(need), |_| {
+            let requested = requested.clone();
+            cx.job(move |cx| Sheet::new(&requested, cx))
         });
         // Keep the same link selected when the page is rebuilt.
         let same = self.links().iter().enumerate().filter(|(_, link)| Some(&link.to) == chosen.as_ref());
@@ -260,7 +260,7 @@ impl Pane for DetailsPane {
                 return Outcome::Changed;
             }
             Action::Open if self.link.is_none() => {
-                return match self.subject(cx).and_then(|subject| full_reading(subject, cx)) {
+                return match self.subject(cx).and_then(|subject| full_evaluation_subject(subject, cx)) {
                     Some(subject) => Outcome::Request(Request::OpenDetails(subject)),
                     None => self.follow_link(cx),
                 };
@@ -339,14 +339,14 @@ impl Pane for DetailsPane {
 }
 
 /// Returns the subject for a full evaluation of `subject` by all plugins.
-fn full_reading(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
+fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
     let tried = || cx.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
     match subject {
-        Subject::Pod(pod) => Some(Subject::Reading(pod.clone(), None)),
+        Subject::Pod(pod) => Some(Subject::Evaluation(pod.clone(), None)),
         Subject::Node(node) | Subject::Cell { node, .. } => {
-            Some(Subject::Reading(tried()?, Some(node.clone())))
+            Some(Subject::Evaluation(tried()?, Some(node.clone())))
         }
-        Subject::Reading(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
+        Subject::Evaluation(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
             Some(subject.clone())
         }
         Subject::Plugin { .. } | Subject::Phase(_) | Subject::Attempt(_) | Subject::Event(_) => None,
@@ -359,14 +359,19 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Pod(key) => pod::pod(&mut page, key, cx),
         Subject::Node(name) => {
             objects::node(&mut page, name, cx);
-            pod::lived(&mut page, "Node", &schedscope_api::NamespacedName::cluster(name.clone()), cx);
+            pod::controller_events(
+                &mut page,
+                "Node",
+                &schedscope_api::NamespacedName::cluster(name.clone()),
+                cx,
+            );
         }
         Subject::Event(event) => objects::event(&mut page, event, cx),
         Subject::Cell { node, plugin, kind } => attempt::cell(&mut page, node, plugin, *kind, cx),
         Subject::Plugin { plugin, phase } => attempt::plugin(&mut page, plugin, *phase, cx),
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
         Subject::Attempt(number) => attempt::past(&mut page, *number, cx),
-        Subject::Reading(pod, node) => reading::reading(&mut page, pod, node.as_ref(), cx),
+        Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
         Subject::Internals => internals::internals(&mut page, cx),
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),
         Subject::Profile(name) => object::profile(&mut page, name, cx),

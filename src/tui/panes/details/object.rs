@@ -7,8 +7,8 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::ProfileView;
 
+use super::evaluation::{answer, staleness_notice};
 use super::page::Page;
-use super::reading::{answer, staleness_notice};
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
 
@@ -25,24 +25,24 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
         Some(InspectResult::Unavailable(why)) => return page.text(why.clone(), Role::Muted),
         _ => return,
     };
-    let Some(story) = explain::describe_object(store, kind, key) else { return };
-    page.text(story.headline, Role::Text);
+    let Some(description) = explain::describe_object(store, kind, key) else { return };
+    page.text(description.headline, Role::Text);
     page.heading(word);
-    for (label, value) in story.fields {
+    for (label, value) in description.fields {
         page.item(label, value);
     }
     let mut last = "";
     let mut n = 0;
-    for named in &story.related {
+    for named in &description.related {
         if named.label != last {
-            page.heading(heading(named, &story.related));
+            page.heading(heading(named, &description.related));
             (last, n) = (named.label, 0);
         }
         n += 1;
         if n <= N_LISTED {
             line(page, named);
         } else if n == N_LISTED + 1 {
-            let more = story.related.iter().filter(|other| other.label == last).count() - N_LISTED;
+            let more = description.related.iter().filter(|other| other.label == last).count() - N_LISTED;
             page.text(format!("{more} more"), Role::Muted);
         }
     }

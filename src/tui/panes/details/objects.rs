@@ -11,9 +11,9 @@ use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
+use super::evaluation::answer;
 use super::page::Page;
-use super::reading::answer;
-use super::{attempt, now};
+use super::{attempt, blocked_pods};
 use crate::panes::{Cx, Subject, names, predicted};
 use crate::theme::Role;
 
@@ -34,14 +34,14 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
         page.text(restriction, Role::Text);
     }
     if let Some(trace) = &view.cycle {
-        attempt::to_win(page, trace, name, "");
+        attempt::node_outcome(page, trace, name, "");
     }
     page.heading("requested");
     for used in explain::resource_uses(info) {
         page.used(used);
     }
     free(page, info);
-    now::node(page, info, cx);
+    blocked_pods::node(page, info, cx);
     let mut pods: Vec<&PodInfo> = info.pods().iter().map(AsRef::as_ref).collect();
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.pod.priority()));
     page.heading(format!("pods {}, highest priority first", pods.len()));

@@ -236,11 +236,11 @@ impl PageDrawer<'_> {
         let percent = used.percent().map(|percent| format!("  {percent}%")).unwrap_or_default();
         let amounts = format!("{} of {}{percent}", short(used.requested), short(used.allocatable));
         let level = bar::level(used.requested, used.allocatable);
-        let room = self.width.saturating_sub(self.label_width + 2);
-        let bar_width = room.saturating_sub(22).clamp(6, 24);
+        let available = self.width.saturating_sub(self.label_width + 2);
+        let bar_width = available.saturating_sub(22).clamp(6, 24);
         let label = text::left(&text::clean(&used.resource), self.label_width, self.cx.glyphs);
         let mut spans = vec![Span::styled(format!("{label}  "), self.style(Role::Label))];
-        if room >= bar_width + 16 {
+        if available >= bar_width + 16 {
             let bar_width = u16::try_from(bar_width).unwrap_or(u16::MAX);
             spans.extend(bar::spans(bar_width, used.requested, used.allocatable, level, self.cx));
             spans.push(Span::raw("  "));
@@ -279,8 +279,8 @@ impl PageDrawer<'_> {
         let indent = line.len() - line.trim_start_matches(' ').len();
         let indent = indent.min(self.width / 2);
         let body = line.trim_start_matches(' ');
-        let room = self.width.saturating_sub(indent);
-        for (i, part) in text::wrap(body, room).into_iter().enumerate() {
+        let available = self.width.saturating_sub(indent);
+        for (i, part) in text::wrap(body, available).into_iter().enumerate() {
             let mut spans = vec![Span::raw(" ".repeat(indent))];
             let split = (i == 0).then(|| key_end(&part)).flatten();
             if let Some(end) = split {

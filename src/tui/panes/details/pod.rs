@@ -11,9 +11,9 @@ use schedscope_scheduler::pod_log::{Attempt, PodLog, VerdictClass};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{BindingRow, QueueRow, View};
 
+use super::evaluation::open_key;
 use super::object;
 use super::page::Page;
-use super::reading::open_key;
 use crate::action::Action;
 use crate::panes::log::outcome_text;
 use crate::panes::{Cx, predicted};
@@ -43,20 +43,20 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         events(page, key, cx);
         return;
     };
-    if let Some(story) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
+    if let Some(description) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
         let role = match place {
             PodLocation::Unschedulable(row) if row.gated_by.is_none() => Role::StatusUnschedulable,
             PodLocation::Assigned(..) => Role::StatusSuccess,
             PodLocation::Waiting(_) => Role::StatusWait,
             _ => Role::Text,
         };
-        page.text(story.headline, role);
+        page.text(description.headline, role);
         // Show why the pod is pending before what would unblock it.
         let last = view.pod_logs.get(key).and_then(|log| log.attempts.back());
         if let (PodLocation::Unschedulable(_), Some(attempt)) = (place, last) {
             histogram(page, attempt);
         }
-        page.text(story.next, Role::Text);
+        page.text(description.next, Role::Text);
     }
     let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key);
     if let Some(cycle) = cycle {
@@ -225,7 +225,7 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
     }
     for (index, attempt) in log.attempts.iter().enumerate().rev() {
         let before = index.checked_sub(1).and_then(|before| log.attempts.get(before));
-        let story = explain::describe_attempt(attempt, before.map(AsRef::as_ref));
+        let description = explain::describe_attempt(attempt, before.map(AsRef::as_ref));
         page.title(vec![
             (format!("#{}", attempt.number), Role::Strong),
             (format!(" try {}", attempt.attempt), Role::Text),
@@ -237,9 +237,9 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
                 outcome_role(&attempt.outcome),
             ),
         ]);
-        page.note(format!("by {}", story.trigger), Role::Muted);
+        page.note(format!("by {}", description.trigger), Role::Muted);
         histogram(page, attempt);
-        for difference in story.differences {
+        for difference in description.differences {
             let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
             page.note(format!("{} {}", cx.glyphs.next, difference.text), role);
         }
@@ -306,9 +306,9 @@ pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
 }
 
 /// Adds the simulated kubelet and controller events for an object.
-pub(super) fn lived(page: &mut Page, kind: &str, key: &NamespacedName, cx: &Cx<'_>) {
-    let Some(world) = &cx.view.controllers else { return };
-    let controller_events: Vec<_> = world
+pub(super) fn controller_events(page: &mut Page, kind: &str, key: &NamespacedName, cx: &Cx<'_>) {
+    let Some(controllers) = &cx.view.controllers else { return };
+    let controller_events: Vec<_> = controllers
         .events
         .iter()
         .rev()
@@ -326,7 +326,7 @@ pub(super) fn lived(page: &mut Page, kind: &str, key: &NamespacedName, cx: &Cx<'
 /// Adds the pod's controller events and the Events that the scheduler emitted for it.
 fn events(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    lived(page, "Pod", key, cx);
+    controller_events(page, "Pod", key, cx);
     let events: Vec<_> =
         view.events.iter().rev().filter(|event| event.regarding == *key).take(N_EVENTS).collect();
     if !events.is_empty() {

@@ -42,16 +42,16 @@ struct Class {
 
 impl Classes {
     pub(super) fn of_verdicts(trace: &CycleTrace) -> Self {
-        let mut known: BTreeMap<Verdict<'_>, usize> = BTreeMap::new();
+        let mut candidate: BTreeMap<Verdict<'_>, usize> = BTreeMap::new();
         let mut classes = Self::default();
         let mut last = None;
         for (at, verdict) in verdicts(trace).iter().map(class).enumerate() {
             // Adjacent nodes often have the same verdict.
             let class = match last {
-                Some((known, class)) if known == verdict => class,
+                Some((candidate, class)) if candidate == verdict => class,
                 _ => {
                     let n_unfolded = if verdict.0 == FEASIBLE { N_FEASIBLE_UNFOLDED } else { 0 };
-                    *known.entry(verdict).or_insert_with(|| classes.begin(at, n_unfolded))
+                    *candidate.entry(verdict).or_insert_with(|| classes.begin(at, n_unfolded))
                 }
             };
             last = Some((verdict, class));
@@ -65,7 +65,7 @@ impl Classes {
         let Some(score) = &trace.score else { return Self::default() };
         let chosen = chosen(trace, score);
         // There can be as many classes as nodes, so compare scores by hash instead of copying them.
-        let mut known: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
+        let mut candidate: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
         let mut classes = Self { chosen, ..Self::default() };
         for at in 0..score.nodes.len() {
             if chosen == Some(at) {
@@ -75,7 +75,7 @@ impl Classes {
             }
             let mut hasher = FxHasher::default();
             scores(score, at).for_each(|points| hasher.write_i64(points));
-            let alike = known.entry(hasher.finish()).or_default();
+            let alike = candidate.entry(hasher.finish()).or_default();
             let is_same = |class: &&usize| {
                 classes.all.get(**class).is_some_and(|class| scores(score, class.first).eq(scores(score, at)))
             };

@@ -10,8 +10,8 @@ use schedscope_scheduler::framework::{Code, MAX_NODE_SCORE};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase, ScoreTrace, SelectionReason};
 
 use super::Points;
-use super::facts::CycleStats;
 use super::model::{MatrixRow, Model, RowKey, ViewOptions, node_name, verdict_text};
+use super::stats::CycleStats;
 use crate::panes::{CellKind, Cx, names};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -77,8 +77,8 @@ impl Geometry {
 /// The inputs for rendering the matrix.
 pub(super) struct Drawer<'a> {
     pub(super) trace: &'a CycleTrace,
-    pub(super) look: &'a ViewOptions,
-    pub(super) facts: &'a CycleStats,
+    pub(super) options: &'a ViewOptions,
+    pub(super) stats: &'a CycleStats,
     pub(super) model: &'a Model,
     pub(super) points: Points,
     /// Whether the deciding columns come first, or `None` to choose automatically.
@@ -93,7 +93,7 @@ impl Drawer<'_> {
 
     /// Returns the column headers, abbreviated by `form`.
     fn headers(&self, form: Shorten) -> Vec<String> {
-        match self.look.kind {
+        match self.options.kind {
             CellKind::Filter => self
                 .trace
                 .filter
@@ -126,13 +126,13 @@ impl Drawer<'_> {
         selected: Option<usize>,
         first: usize,
     ) -> Geometry {
-        let widest = u16::try_from(self.facts.name_width(self.trace, self.look.kind)).unwrap_or(u16::MAX);
+        let widest = u16::try_from(self.stats.name_width(self.trace, self.options.kind)).unwrap_or(u16::MAX);
         let name_width = widest.max(4).min((area.width / 3).max(8)).min(area.width.saturating_sub(GUTTER));
         let start = area.x + GUTTER + name_width + 1;
-        let room = area.right().saturating_sub(start);
-        let (least_tail, good_tail) = match self.look.kind {
+        let available = area.right().saturating_sub(start);
+        let (least_tail, good_tail) = match self.options.kind {
             CellKind::Filter => (18, 28),
-            CellKind::Score if room < 40 => (TOTAL, TOTALS),
+            CellKind::Score if available < 40 => (TOTAL, TOTALS),
             CellKind::Score => (TOTALS, TOTALS),
         };
         let forms: [(Shorten, u16); 3] =
@@ -143,29 +143,29 @@ impl Drawer<'_> {
             shown.map(|(_, header)| self.column_width(header) + 1).sum()
         };
         // Skipped plugins have no per-node results, so they get columns only if there is spare width.
-        let has_skipped = width_of(&self.headers(names::medium), true) + RULE + good_tail <= room;
+        let has_skipped = width_of(&self.headers(names::medium), true) + RULE + good_tail <= available;
         let mut headers = Vec::new();
         let mut tail_width = 0;
         for (form, tail) in forms {
             headers = self.headers(form);
             tail_width = tail;
             let is_whole = headers.iter().all(|header| text::width(header) <= usize::from(HEADER_MAX));
-            if is_whole && width_of(&headers, has_skipped) + RULE + tail <= room {
+            if is_whole && width_of(&headers, has_skipped) + RULE + tail <= available {
                 break;
             }
         }
         let widths: Vec<u16> = headers.iter().map(|header| self.column_width(header)).collect();
         let needed = width_of(&headers, has_skipped);
         // When space is tight, columns take priority over the verdict but not over the total.
-        let for_both = match self.look.kind {
+        let for_both = match self.options.kind {
             CellKind::Filter => RULE + tail_width + 8,
             CellKind::Score => RULE + tail_width,
         };
-        let has_tail = room >= for_both || needed + RULE + tail_width <= room;
-        let for_columns = if has_tail { room - RULE - tail_width } else { room };
+        let has_tail = available >= for_both || needed + RULE + tail_width <= available;
+        let for_columns = if has_tail { available - RULE - tail_width } else { available };
         let is_rearranged = self.deciding_first.unwrap_or(needed > for_columns + 1);
         let mut order = match is_rearranged {
-            true => self.facts.deciding(self.trace, self.look.kind).to_vec(),
+            true => self.stats.deciding(self.trace, self.options.kind).to_vec(),
             false => (0..widths.len()).collect(),
         };
         order.retain(|column| has_skipped || !self.is_skipped(*column));
@@ -199,14 +199,14 @@ impl Drawer<'_> {
     }
 
     fn is_skipped(&self, column: usize) -> bool {
-        let filter = self.trace.filter.as_ref().filter(|_| self.look.kind == CellKind::Filter);
+        let filter = self.trace.filter.as_ref().filter(|_| self.options.kind == CellKind::Filter);
         filter.is_some_and(|filter| {
             filter.plugins.get(column).is_some_and(|plugin| filter.skipped.contains(plugin))
         })
     }
 
     fn column_width(&self, header: &str) -> u16 {
-        let least = match self.look.kind {
+        let least = match self.options.kind {
             CellKind::Filter => 3,
             CellKind::Score => 4,
         };
@@ -253,12 +253,12 @@ impl Drawer<'_> {
     /// Returns a row's node name and verdict if the verdict is truncated in the row.
     fn cut_verdict(&self, row: usize, geometry: &Geometry) -> Option<String> {
         let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = *self.model.rows.get(row)?;
-        let filter = self.trace.filter.as_ref().filter(|_| self.look.kind == CellKind::Filter)?;
+        let filter = self.trace.filter.as_ref().filter(|_| self.options.kind == CellKind::Filter)?;
         let verdict = verdict_text(filter.verdicts.get(index)?);
         // The status symbol takes two columns.
-        let room = geometry.tail.map_or(0, |(_, width)| usize::from(width).saturating_sub(2));
-        let node = node_name(self.trace, self.look.kind, index);
-        (text::width(&verdict) > room).then(|| format!("{node}: {verdict}"))
+        let available = geometry.tail.map_or(0, |(_, width)| usize::from(width).saturating_sub(2));
+        let node = node_name(self.trace, self.options.kind, index);
+        (text::width(&verdict) > available).then(|| format!("{node}: {verdict}"))
     }
 
     /// Highlights the selected cell within its row.
@@ -282,7 +282,7 @@ impl Drawer<'_> {
         for (column, x, width) in &geometry.columns {
             let style = if Some(*column) == selected { self.style(Role::Accent) } else { heading };
             let header = geometry.headers.get(*column).map_or("", String::as_str);
-            let shown = match self.look.kind {
+            let shown = match self.options.kind {
                 CellKind::Filter => centered(header, *width),
                 CellKind::Score => text::right(header, usize::from(*width), glyphs),
             };
@@ -298,7 +298,7 @@ impl Drawer<'_> {
         }
         self.rule(y, buf, geometry);
         if let Some((x, width)) = geometry.tail {
-            let title = match self.look.kind {
+            let title = match self.options.kind {
                 CellKind::Filter => "verdict",
                 CellKind::Score if width < TOTALS => "total",
                 CellKind::Score => "total behind",
@@ -326,16 +326,16 @@ impl Drawer<'_> {
     }
 
     fn render_node(&self, index: usize, line: Rect, buf: &mut Buffer, geometry: &Geometry) {
-        let name = node_name(self.trace, self.look.kind, index);
+        let name = node_name(self.trace, self.options.kind, index);
         let (sign, name_style) = self.mark(&name);
         let glyphs = self.cx.glyphs;
         text::put(buf, line.x, line.y, 1, sign, name_style, glyphs);
         let width = geometry.name_width;
         let cut = names::middle(&text::clean(&name), usize::from(width), glyphs).into_owned();
-        let spans = self.look.query.find.spans(&cut, name_style, self.cx);
+        let spans = self.options.query.find.spans(&cut, name_style, self.cx);
         text::put_line(buf, line.x + GUTTER, line.y, width, &Line::from(spans), glyphs);
         self.rule(line.y, buf, geometry);
-        match self.look.kind {
+        match self.options.kind {
             CellKind::Filter => {
                 if let Some(filter) = &self.trace.filter {
                     self.verdict_cells(filter, index, line, buf, geometry);
@@ -415,7 +415,7 @@ impl Drawer<'_> {
             NodeVerdict::Excluded | NodeVerdict::NotEvaluated => " ",
         };
         let mut spans = vec![Span::styled(format!("{sign} "), style)];
-        spans.extend(self.look.query.find.spans(&verdict_text(verdict), style, self.cx));
+        spans.extend(self.options.query.find.spans(&verdict_text(verdict), style, self.cx));
         text::put_line(buf, x, line.y, width, &Line::from(spans), self.cx.glyphs);
     }
 
@@ -439,7 +439,7 @@ impl Drawer<'_> {
             text::put(buf, *x, line.y, *width, &value, style, self.cx.glyphs);
         }
         let (Some((x, width)), Some(total)) = (geometry.tail, score.scores.totals.get(index)) else { return };
-        let best = self.facts.best.unwrap_or(*total);
+        let best = self.stats.best.unwrap_or(*total);
         let behind = match best.saturating_sub(*total) {
             0 => String::new(),
             gap => format!("-{gap}"),
@@ -473,13 +473,13 @@ impl Drawer<'_> {
     ) {
         let glyphs = self.cx.glyphs;
         let sign = if is_open { glyphs.unfolded } else { glyphs.folded };
-        let name = node_name(self.trace, self.look.kind, index);
+        let name = node_name(self.trace, self.options.kind, index);
         let muted = self.style(Role::Muted);
         let words = format!("{sign} {n} more like {}", text::clean(&name));
         let columns_end = geometry.tail.map_or(line.right(), |(x, _)| x.saturating_sub(2));
         text::put(buf, line.x, line.y, columns_end.saturating_sub(line.x), &words, muted, glyphs);
         self.rule(line.y, buf, geometry);
-        let said = match self.look.kind {
+        let message = match self.options.kind {
             CellKind::Filter => {
                 let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
                 verdict.map(|verdict| format!("  {}", verdict_text(verdict)))
@@ -489,8 +489,8 @@ impl Drawer<'_> {
                 total.map(|total| format!("{total:>5}"))
             }
         };
-        if let (Some((x, width)), Some(said)) = (geometry.tail, said) {
-            text::put(buf, x, line.y, width, &said, muted, glyphs);
+        if let (Some((x, width)), Some(message)) = (geometry.tail, message) {
+            text::put(buf, x, line.y, width, &message, muted, glyphs);
         }
     }
 
@@ -499,7 +499,7 @@ impl Drawer<'_> {
         let muted = self.style(Role::Muted);
         let dot = format!(" {} ", self.cx.glyphs.dot);
         let mut spans = Vec::new();
-        let n_unevaluated = self.facts.n_unevaluated;
+        let n_unevaluated = self.stats.n_unevaluated;
         let unseen =
             (n_unevaluated > 0).then(|| Span::styled(format!("{dot}{n_unevaluated} not evaluated"), muted));
         let Model { n_shown, n_nodes, .. } = self.model;
@@ -507,16 +507,16 @@ impl Drawer<'_> {
             spans.push(Span::styled(format!("{n_shown} of {n_nodes} shown"), self.style(Role::Match)));
             spans.push(Span::styled(dot.clone(), muted));
         }
-        match self.look.kind {
+        match self.options.kind {
             CellKind::Filter => {
                 let Some(filter) = &self.trace.filter else { return Line::default() };
-                let n_feasible = self.facts.n_feasible;
+                let n_feasible = self.stats.n_feasible;
                 let role = if n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
                 let verb = if n_feasible == 1 { "fits" } else { "fit" };
                 let counts = format!("{n_feasible} of {} {verb}", filter.verdicts.len());
                 spans.push(Span::styled(counts, self.style(role)));
                 spans.extend(unseen);
-                for (plugin, n) in &self.facts.rejections {
+                for (plugin, n) in &self.stats.rejections {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
                     spans.push(Span::styled(format!(" {n}"), self.style(Role::StatusUnschedulable)));
@@ -524,9 +524,9 @@ impl Drawer<'_> {
             }
             CellKind::Score => {
                 let role = if self.trace.selection.is_some() { Role::Winner } else { Role::Strong };
-                spans.push(text::span(&self.facts.choice, self.style(role)));
+                spans.push(text::span(&self.stats.choice, self.style(role)));
                 spans.extend(unseen);
-                for (plugin, margin) in &self.facts.margins {
+                for (plugin, margin) in &self.stats.margins {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
                     spans.push(Span::styled(format!(" {margin:+}"), muted));
@@ -543,9 +543,9 @@ fn centered(text: &str, width: u16) -> String {
 }
 
 /// Returns the first column to show so that the selected one is visible, scrolling as little as possible.
-fn first_visible(widths: &[u16], room: u16, selected: Option<usize>, first: usize) -> usize {
+fn first_visible(widths: &[u16], available: u16, selected: Option<usize>, first: usize) -> usize {
     let whole: u32 = widths.iter().map(|width| u32::from(*width) + 1).sum();
-    if whole <= u32::from(room) + 1 {
+    if whole <= u32::from(available) + 1 {
         return 0;
     }
     let mut first = first.min(widths.len().saturating_sub(1));
@@ -556,7 +556,7 @@ fn first_visible(widths: &[u16], room: u16, selected: Option<usize>, first: usiz
     let span = |from: usize| -> u32 {
         widths.iter().take(selected + 1).skip(from).map(|width| u32::from(*width) + 1).sum()
     };
-    while first < selected && span(first) > u32::from(room) + 1 {
+    while first < selected && span(first) > u32::from(available) + 1 {
         first += 1;
     }
     first

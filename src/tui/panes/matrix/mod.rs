@@ -5,9 +5,9 @@
 
 mod classes;
 mod draw;
-mod facts;
 mod model;
 mod query;
+mod stats;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,9 +29,9 @@ use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
 use crate::widgets::{frame, text};
 use draw::{Drawer, Geometry};
-use facts::CycleStats;
 use model::{MatrixRow, Model, Order, RowKey, ViewOptions, node_name};
 use query::Query;
+use stats::CycleStats;
 
 /// The plugin whose cell is selected when no plugin was decisive.
 const FIT: &str = "NodeResourcesFit";
@@ -113,26 +113,26 @@ struct PendingSelection {
 #[derive(Debug)]
 struct Cache {
     trace: Arc<CycleTrace>,
-    look: ViewOptions,
-    facts: Arc<CycleStats>,
+    options: ViewOptions,
+    stats: Arc<CycleStats>,
     model: Model,
     /// The row index of each node that has its own row.
     rows_of_nodes: FxHashMap<Str, usize>,
 }
 
 impl Cache {
-    fn new(trace: Arc<CycleTrace>, look: ViewOptions, before: Option<&Self>) -> Self {
-        let facts = match before {
-            Some(before) if Arc::ptr_eq(&before.trace, &trace) => Arc::clone(&before.facts),
-            _ => Arc::new(CycleStats::new(&trace, before.map(|cache| (&*cache.trace, &*cache.facts)))),
+    fn new(trace: Arc<CycleTrace>, options: ViewOptions, before: Option<&Self>) -> Self {
+        let stats = match before {
+            Some(before) if Arc::ptr_eq(&before.trace, &trace) => Arc::clone(&before.stats),
+            _ => Arc::new(CycleStats::new(&trace, before.map(|cache| (&*cache.trace, &*cache.stats)))),
         };
-        facts.count_for_drawing(&trace, look.kind);
-        let model = Model::new(&trace, &look, &facts);
+        stats.count_for_drawing(&trace, options.kind);
+        let model = Model::new(&trace, &options, &stats);
         let rows = model.rows.iter().enumerate().filter_map(|(at, row)| match row {
-            MatrixRow::Node(node) => Some((node_name(&trace, look.kind, *node), at)),
+            MatrixRow::Node(node) => Some((node_name(&trace, options.kind, *node), at)),
             MatrixRow::Class { .. } => None,
         });
-        Self { rows_of_nodes: rows.collect(), trace, look, facts, model }
+        Self { rows_of_nodes: rows.collect(), trace, options, stats, model }
     }
 
     fn row_of(&self, key: &RowKey) -> Option<usize> {
@@ -147,18 +147,18 @@ impl Cache {
 
     /// Returns the class that a node can be folded into, if any.
     fn class_of(&self, node: &Str) -> Option<String> {
-        let (trace, kind) = (&self.trace, self.look.kind);
+        let (trace, kind) = (&self.trace, self.options.kind);
         let at = match kind {
             CellKind::Filter => trace.snapshot.position(node)?,
             CellKind::Score => trace.score.as_ref()?.nodes.iter().position(|name| name == node)?,
         };
-        let classes = self.facts.classes(trace, kind);
+        let classes = self.stats.classes(trace, kind);
         classes.can_fold(at).then(|| classes.name_of(at, trace, kind))
     }
 
     /// Returns the plugin name of each column.
     fn plugins(&self) -> Vec<&'static str> {
-        match self.look.kind {
+        match self.options.kind {
             CellKind::Filter => self.trace.filter.iter().flat_map(|filter| filter.plugins.clone()).collect(),
             CellKind::Score => self
                 .trace
@@ -171,7 +171,7 @@ impl Cache {
     }
 
     fn key(&self, index: usize) -> RowKey {
-        self.model.key(index, &self.trace, self.look.kind, &self.facts)
+        self.model.key(index, &self.trace, self.options.kind, &self.stats)
     }
 }
 
@@ -190,7 +190,7 @@ impl MatrixPane {
         }
     }
 
-    fn look(&self, trace: &CycleTrace) -> ViewOptions {
+    fn options(&self, trace: &CycleTrace) -> ViewOptions {
         let kind = self.kind(trace);
         let order = match kind {
             CellKind::Filter => self.choices.verdict_order.clone().unwrap_or(Order::Visit),
@@ -217,11 +217,11 @@ impl MatrixPane {
             self.cache = Prepared::default();
             return None;
         };
-        let look = self.look(trace);
-        // The cache key is `choices`, not `look`: a newer cycle can change the look without any user input.
+        let options = self.options(trace);
+        // The cache key is `choices`, not `options`: a newer cycle can change the view options without any user input.
         let cache = self.cache.update(&self.choices, cx.wanted(need), |before| {
             let trace = Arc::clone(trace);
-            move || Cache::new(trace, look, before.as_deref())
+            move || Cache::new(trace, options, before.as_deref())
         })?;
         // A cursor on the first row stays there, whichever node is first now.
         let is_on_top = self.cursor.index() == Some(0);
@@ -268,7 +268,7 @@ impl MatrixPane {
         if let Some(column) = self.column.as_ref().and_then(|column| position(column)) {
             return Some((column, true));
         }
-        let decided = match self.cache.get()?.look.kind {
+        let decided = match self.cache.get()?.options.kind {
             CellKind::Filter => {
                 let verdict = trace.filter.as_ref()?.verdicts.get(self.selected_index()?)?;
                 match verdict {
@@ -277,8 +277,8 @@ impl MatrixPane {
                 }
             }
             CellKind::Score => {
-                let facts = &self.cache.get()?.facts;
-                facts.margins.first().and_then(|(plugin, _)| position(plugin))
+                let stats = &self.cache.get()?.stats;
+                stats.margins.first().and_then(|(plugin, _)| position(plugin))
             }
         };
         if let Some(column) = decided {
@@ -339,11 +339,11 @@ impl MatrixPane {
     /// Folds or unfolds the class of the selected row.
     fn toggle_class(&mut self) {
         let (Some(index), Some(cache)) = (self.selected_index(), self.cache.get()) else { return };
-        let classes = cache.facts.classes(&cache.trace, cache.look.kind);
+        let classes = cache.stats.classes(&cache.trace, cache.options.kind);
         if !classes.can_fold(index) {
             return;
         }
-        let class = classes.name_of(index, &cache.trace, cache.look.kind);
+        let class = classes.name_of(index, &cache.trace, cache.options.kind);
         if !self.choices.toggled.remove(&class) {
             self.choices.toggled.insert(class.clone());
         }
@@ -367,10 +367,10 @@ impl MatrixPane {
     }
 
     fn subject(&self) -> Option<Subject> {
-        let Cache { trace, look, .. } = &**self.cache.get()?;
-        let node = node_name(trace, look.kind, self.selected_index()?);
+        let Cache { trace, options, .. } = &**self.cache.get()?;
+        let node = node_name(trace, options.kind, self.selected_index()?);
         let plugin = self.plugins().get(self.selected_column(trace)?.0).map(|plugin| Str::from(*plugin))?;
-        Some(Subject::Cell { node, plugin, kind: look.kind })
+        Some(Subject::Cell { node, plugin, kind: options.kind })
     }
 }
 
@@ -383,12 +383,12 @@ impl Pane for MatrixPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("matrix")];
-        if let Some(Cache { trace, look, .. }) = self.cache.get().map(Arc::as_ref) {
+        if let Some(Cache { trace, options, .. }) = self.cache.get().map(Arc::as_ref) {
             // The pod name is redundant when the cycle pane is visible.
             if !cx.shown.contains(&PaneId::Cycle) {
                 spans.push(text::span(format!(" of {}", trace.pod_key()), cx.theme.style(Role::Name)));
             }
-            let mut parts = match look.kind {
+            let mut parts = match options.kind {
                 CellKind::Filter => {
                     let n = explain::counted(trace.nodes().len(), "node");
                     format!(" {dot} filter {dot} {n}")
@@ -399,7 +399,7 @@ impl Pane for MatrixPane {
                     format!(" {dot} score {dot} {} {dot} {n}", self.points.as_str())
                 }
             };
-            parts.push_str(&format!(" {dot} {}", look.order.text(look.is_reversed)));
+            parts.push_str(&format!(" {dot} {}", options.order.text(options.is_reversed)));
             spans.push(Span::styled(parts, muted));
         }
         Line::from(spans)
@@ -429,7 +429,7 @@ impl Pane for MatrixPane {
                 self.choices.chosen = Some((trace.number, other));
             }
             Action::NextSort => {
-                let next = self.look(&trace).order.next();
+                let next = self.options(&trace).order.next();
                 self.set_order(&trace, next);
             }
             Action::SortByColumn => {
@@ -438,7 +438,7 @@ impl Pane for MatrixPane {
                     return Outcome::Ignored;
                 };
                 let order = Order::Column(Str::from(*plugin));
-                if self.look(&trace).order == order {
+                if self.options(&trace).order == order {
                     self.choices.is_reversed = !self.choices.is_reversed;
                 } else {
                     self.set_order(&trace, order);
@@ -508,15 +508,15 @@ impl Pane for MatrixPane {
         // Scroll only to a user-selected column. Following each row's deciding column would make the matrix
         // jump.
         let wanted_column = selected_column.filter(|_| self.column.is_some());
-        let Some(Cache { look, facts, model, .. }) = self.cache.get().map(Arc::as_ref) else { return };
-        if let Some(why) = empty_message(&trace, look, model, cx) {
+        let Some(Cache { options, stats, model, .. }) = self.cache.get().map(Arc::as_ref) else { return };
+        if let Some(why) = empty_message(&trace, options, model, cx) {
             frame::empty(area, buf, &why, cx);
             return;
         }
         self.cursor.set_height(usize::from(self.area.height));
         let points = self.points;
         let drawer =
-            Drawer { trace: &trace, look, facts, model, points, deciding_first: self.deciding_first, cx };
+            Drawer { trace: &trace, options, stats, model, points, deciding_first: self.deciding_first, cx };
         let geometry = drawer.geometry(area, n_head, wanted_column, self.first_column);
         self.first_column = geometry.first_column();
         drawer.render(area, buf, &geometry, &self.cursor, selected_column);
@@ -525,8 +525,8 @@ impl Pane for MatrixPane {
 
     fn accessible_text(&self) -> Option<Vec<String>> {
         let cache = self.cache.get().filter(|cache| !cache.model.rows.is_empty())?;
-        let Cache { trace, look, facts, model, .. } = &**cache;
-        let said = |index: usize| match look.kind {
+        let Cache { trace, options, stats, model, .. } = &**cache;
+        let label = |index: usize| match options.kind {
             CellKind::Filter => Some(match trace.filter.as_ref()?.verdicts.get(index)? {
                 NodeVerdict::Rejected(status) => {
                     format!("{} by {}: {}", status.code(), status.plugin(), status.message())
@@ -544,14 +544,14 @@ impl Pane for MatrixPane {
         };
         let rows = model.rows.iter().map(|row| match *row {
             MatrixRow::Node(index) => {
-                format!("{}: {}", node_name(trace, look.kind, index), said(index).unwrap_or_default())
+                format!("{}: {}", node_name(trace, options.kind, index), label(index).unwrap_or_default())
             }
             MatrixRow::Class { index, n, .. } => {
-                format!("{n} more like {}", node_name(trace, look.kind, index))
+                format!("{n} more like {}", node_name(trace, options.kind, index))
             }
         });
-        let head = if look.kind == CellKind::Score {
-            facts.choice.clone()
+        let head = if options.kind == CellKind::Score {
+            stats.choice.clone()
         } else {
             explain::cycle_status_line(trace, explain::Decision::Applied)
         };
@@ -615,19 +615,19 @@ impl Pane for MatrixPane {
 }
 
 /// Returns the explanation for an empty matrix, or `None` if it has rows.
-fn empty_message(trace: &CycleTrace, look: &ViewOptions, model: &Model, cx: &Cx<'_>) -> Option<String> {
+fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &Cx<'_>) -> Option<String> {
     if !model.rows.is_empty() {
         return None;
     }
-    let why = match look.kind {
-        CellKind::Score if look.query.is_on() => {
+    let why = match options.kind {
+        CellKind::Score if options.query.is_on() => {
             let key = cx
                 .keymap
                 .key_for(Action::NextSection, &[Context::List])
                 .unwrap_or_else(|| ":next-section".to_owned());
             return Some(format!("No scored node matches: {key} shows the verdicts of all nodes."));
         }
-        _ if look.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),
+        _ if options.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),
         CellKind::Filter if trace.filter.is_none() => explain::no_filter(trace),
         CellKind::Score if trace.score.is_none() => explain::no_scores(trace),
         CellKind::Filter | CellKind::Score => return Some(String::from("There are no nodes.")),

@@ -12,8 +12,8 @@ use schedscope_scheduler::framework::{Code, NodeInfo, Status};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
 use super::classes::{Classes, FOLD_THRESHOLD, rank};
-use super::facts::CycleStats;
 use super::query::{Filter, Query, RowData, ZONE_LABEL, label, points};
+use super::stats::CycleStats;
 use crate::panes::{CellKind, names};
 
 /// The order of the rows.
@@ -98,52 +98,52 @@ pub(super) struct Model {
 
 impl Model {
     /// Builds the rows.
-    pub(super) fn new(trace: &CycleTrace, look: &ViewOptions, facts: &CycleStats) -> Self {
-        match look.kind {
-            CellKind::Filter => Self::of_verdicts(trace, look, facts),
-            CellKind::Score => Self::of_scores(trace, look, facts),
+    pub(super) fn new(trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Self {
+        match options.kind {
+            CellKind::Filter => Self::of_verdicts(trace, options, stats),
+            CellKind::Score => Self::of_scores(trace, options, stats),
         }
     }
 
-    fn of_verdicts(trace: &CycleTrace, look: &ViewOptions, facts: &CycleStats) -> Self {
+    fn of_verdicts(trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Self {
         let nodes = trace.nodes();
         let Some(filter) = &trace.filter else { return Self::default() };
         let verdicts = &filter.verdicts;
         let n_nodes = nodes.len().min(verdicts.len());
-        let asked = Filter::new(&look.query, trace);
+        let requested = Filter::new(&options.query, trace);
         let mut shown: Vec<usize> = (0..n_nodes)
             .map(|i| (i + filter.start_index) % n_nodes)
             .filter(|index| {
                 let node = &nodes[*index];
                 let scored =
-                    look.query.is_on().then(|| facts.scored(trace).get(node.name()).copied()).flatten();
+                    options.query.is_on().then(|| stats.scored(trace).get(node.name()).copied()).flatten();
                 let verdict = Some(&verdicts[*index]);
-                asked.admits(RowData { name: node.name(), node: Some(node), verdict, scored })
+                requested.admits(RowData { name: node.name(), node: Some(node), verdict, scored })
             })
             .collect();
-        match &look.order {
-            Order::Visit if look.is_reversed => shown.reverse(),
+        match &options.order {
+            Order::Visit if options.is_reversed => shown.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, look, |at| &**nodes[*at].name()),
-            Order::Zone => sort_by_zone(&mut shown, look.is_reversed, |at| {
+            Order::Name => sort(&mut shown, options, |at| &**nodes[*at].name()),
+            Order::Zone => sort_by_zone(&mut shown, options.is_reversed, |at| {
                 (zone(Some(&nodes[*at])), &**nodes[*at].name())
             }),
-            Order::Best => sort(&mut shown, look, |at| rank(&verdicts[*at])),
+            Order::Best => sort(&mut shown, options, |at| rank(&verdicts[*at])),
             Order::Column(plugin) => {
                 let column = filter.plugins.iter().position(|other| **other == **plugin);
                 let key = |index: &usize| result_sort_key(filter, &verdicts[*index], column);
-                sort(&mut shown, look, key);
+                sort(&mut shown, options, key);
             }
         }
         let n_shown = shown.len();
-        Self { rows: rows(shown, trace, look, facts), n_shown, n_nodes }
+        Self { rows: rows(shown, trace, options, stats), n_shown, n_nodes }
     }
 
-    fn of_scores(trace: &CycleTrace, look: &ViewOptions, facts: &CycleStats) -> Self {
+    fn of_scores(trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Self {
         let Some(score) = &trace.score else { return Self::default() };
-        let asked = Filter::new(&look.query, trace);
+        let requested = Filter::new(&options.query, trace);
         let n_nodes = score.nodes.len();
-        let needs_nodes = look.query.is_on() || look.order == Order::Zone;
+        let needs_nodes = options.query.is_on() || options.order == Order::Zone;
         let positions: Vec<Option<usize>> = if needs_nodes {
             score.nodes.iter().map(|name| trace.snapshot.position(name)).collect()
         } else {
@@ -161,44 +161,44 @@ impl Model {
             .filter(|index| {
                 let name = &score.nodes[*index];
                 let (node, verdict) = (node(*index), verdict(*index));
-                asked.admits(RowData { name, node, verdict, scored: Some(*index) })
+                requested.admits(RowData { name, node, verdict, scored: Some(*index) })
             })
             .collect();
         let total = |index: &usize| score.scores.totals.get(*index).copied().unwrap_or_default();
-        match &look.order {
-            Order::Visit if look.is_reversed => shown.reverse(),
+        match &options.order {
+            Order::Visit if options.is_reversed => shown.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, look, |at| &*score.nodes[*at]),
+            Order::Name => sort(&mut shown, options, |at| &*score.nodes[*at]),
             Order::Zone => {
-                sort_by_zone(&mut shown, look.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
+                sort_by_zone(&mut shown, options.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
             }
-            Order::Best => sort(&mut shown, look, |at| Reverse(total(at))),
+            Order::Best => sort(&mut shown, options, |at| Reverse(total(at))),
             Order::Column(plugin) => {
                 let column = score.scores.plugins.iter().position(|scores| *scores.plugin == **plugin);
                 let key = |index: &usize| column.and_then(|column| points(score, column, *index));
                 // Break ties by the higher total.
-                sort(&mut shown, look, |at| Reverse((key(at), total(at))));
+                sort(&mut shown, options, |at| Reverse((key(at), total(at))));
             }
         }
         let n_shown = shown.len();
-        Self { rows: rows(shown, trace, look, facts), n_shown, n_nodes }
+        Self { rows: rows(shown, trace, options, stats), n_shown, n_nodes }
     }
 
     /// Returns the key of the row at `index`.
-    pub(super) fn key(&self, index: usize, trace: &CycleTrace, kind: CellKind, facts: &CycleStats) -> RowKey {
+    pub(super) fn key(&self, index: usize, trace: &CycleTrace, kind: CellKind, stats: &CycleStats) -> RowKey {
         match self.rows.get(index) {
             Some(MatrixRow::Node(node)) => RowKey::Node(node_name(trace, kind, *node)),
             Some(MatrixRow::Class { index, .. }) => {
-                RowKey::Class(facts.classes(trace, kind).name_of(*index, trace, kind))
+                RowKey::Class(stats.classes(trace, kind).name_of(*index, trace, kind))
             }
             None => RowKey::Node(Str::from("")),
         }
     }
 }
 
-/// Sorts stably by `key`, reversed if the look requires it.
-fn sort<K: Ord>(shown: &mut [usize], look: &ViewOptions, key: impl Fn(&usize) -> K) {
-    if look.is_reversed {
+/// Sorts stably by `key`, reversed if the view options require it.
+fn sort<K: Ord>(shown: &mut [usize], options: &ViewOptions, key: impl Fn(&usize) -> K) {
+    if options.is_reversed {
         shown.sort_by_cached_key(|at| Reverse(key(at)));
     } else {
         shown.sort_by_cached_key(key);
@@ -267,16 +267,16 @@ pub(super) fn node_name(trace: &CycleTrace, kind: CellKind, index: usize) -> Str
     name.cloned().unwrap_or_else(|| Str::from(""))
 }
 
-fn rows(shown: Vec<usize>, trace: &CycleTrace, look: &ViewOptions, facts: &CycleStats) -> Vec<MatrixRow> {
-    if look.folds || !look.toggled.is_empty() {
-        folded(&shown, trace, facts.classes(trace, look.kind), look)
+fn rows(shown: Vec<usize>, trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Vec<MatrixRow> {
+    if options.folds || !options.toggled.is_empty() {
+        folded(&shown, trace, stats.classes(trace, options.kind), options)
     } else {
         shown.into_iter().map(MatrixRow::Node).collect()
     }
 }
 
 /// Returns the rows with classes folded, each at the position of its first node.
-fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, look: &ViewOptions) -> Vec<MatrixRow> {
+fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, options: &ViewOptions) -> Vec<MatrixRow> {
     // Count first: a vector per class would mean one per node when all nodes differ.
     let mut n_shown = vec![0_usize; classes.len()];
     for index in shown {
@@ -286,9 +286,9 @@ fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, look: &ViewOpt
     }
     let mut has_started = vec![false; classes.len()];
     let is_turned = |(class, n): (usize, &usize)| {
-        *n >= FOLD_THRESHOLD && look.toggled.contains(&classes.name(class, trace, look.kind))
+        *n >= FOLD_THRESHOLD && options.toggled.contains(&classes.name(class, trace, options.kind))
     };
-    let is_turned: Vec<bool> = if look.toggled.is_empty() {
+    let is_turned: Vec<bool> = if options.toggled.is_empty() {
         Vec::new()
     } else {
         n_shown.iter().enumerate().map(is_turned).collect()
@@ -298,7 +298,7 @@ fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, look: &ViewOpt
         let class = classes.of(*index);
         let n = n_shown.get(class).copied().unwrap_or_default();
         let is_turned = is_turned.get(class) == Some(&true);
-        let folds = look.folds && !classes.stays_unfolded(class, n);
+        let folds = options.folds && !classes.stays_unfolded(class, n);
         if n < FOLD_THRESHOLD || !folds && !is_turned {
             rows.push(MatrixRow::Node(*index));
         } else if let Some(has_started) = has_started.get_mut(class).filter(|has_started| !**has_started) {
@@ -319,13 +319,13 @@ fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, look: &ViewOpt
 pub(super) fn verdict_text(verdict: &NodeVerdict) -> String {
     match verdict {
         NodeVerdict::Feasible => String::from("fits"),
-        NodeVerdict::Rejected(status) => said(status),
+        NodeVerdict::Rejected(status) => message(status),
         NodeVerdict::Excluded => String::from("excluded by PreFilter"),
         NodeVerdict::NotEvaluated => String::from("not evaluated"),
     }
 }
 
-fn said(status: &Status) -> String {
+fn message(status: &Status) -> String {
     const INSUFFICIENT: &str = "Insufficient ";
     let mut text = String::new();
     for reason in status.reasons() {

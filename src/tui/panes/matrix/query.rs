@@ -215,8 +215,8 @@ fn parse_keyed_term(key: &str, value: &str) -> Result<Predicate, TermError> {
         },
         _ => {
             let value = value.to_lowercase();
-            let known = VERDICTS.into_iter().find(|verdict| verdict.starts_with(&value));
-            Predicate::Verdict(known.ok_or(TermError::UnknownVerdict { value, expected })?)
+            let candidate = VERDICTS.into_iter().find(|verdict| verdict.starts_with(&value));
+            Predicate::Verdict(candidate.ok_or(TermError::UnknownVerdict { value, expected })?)
         }
     })
 }

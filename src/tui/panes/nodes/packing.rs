@@ -149,14 +149,14 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
         lines.push(Line::from(spans));
     }
     if let Some((cpu, memory)) = packing.largest {
-        let said = format!(
+        let message = format!(
             "largest free: cpu {} with memory {}\nstranded: cpu {}, memory {}",
             amount::cpu_short(cpu),
             amount::bytes_short(memory),
             amount::cpu_short(packing.stranded.0),
             amount::bytes_short(packing.stranded.1)
         );
-        lines.extend(wrapped(&said, area.width, style(Role::Text)));
+        lines.extend(wrapped(&message, area.width, style(Role::Text)));
     }
     if area.height >= CAPACITY_MIN_HEIGHT {
         let row = |size: &str, n: &dyn Display, nodes: &dyn Display, lost: &dyn Display| {
@@ -166,10 +166,14 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
             row("by requests only", &"fit", &"on nodes", &"fragmented"),
             style(Role::Heading),
         ));
-        for room in packing.capacity.iter().take(usize::from(area.height / 5)) {
-            let whose = if room.is_queried { "  this pod" } else { "" };
-            let numbers =
-                row(&room.size, &room.n, &room.n_nodes, &room.n_if_consolidated.saturating_sub(room.n));
+        for available in packing.capacity.iter().take(usize::from(area.height / 5)) {
+            let whose = if available.is_queried { "  this pod" } else { "" };
+            let numbers = row(
+                &available.size,
+                &available.n,
+                &available.n_nodes,
+                &available.n_if_consolidated.saturating_sub(available.n),
+            );
             lines.push(Line::from(vec![
                 Span::styled(numbers, style(Role::Number)),
                 Span::styled(whose, style(Role::Muted)),
@@ -181,8 +185,8 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
     lines
 }
 
-fn wrapped(said: &str, width: u16, style: Style) -> Vec<Line<'static>> {
-    text::wrap(said, usize::from(width))
+fn wrapped(message: &str, width: u16, style: Style) -> Vec<Line<'static>> {
+    text::wrap(message, usize::from(width))
         .into_iter()
         .map(|line| Line::from(Span::styled(line, style)))
         .collect()

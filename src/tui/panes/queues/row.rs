@@ -112,11 +112,11 @@ impl RowDrawer<'_> {
     }
 
     fn pod(&self, pod: &Pod, nominated: Option<&str>) -> Cell {
-        let mut room = self.pod_width();
+        let mut available = self.pod_width();
         let nomination = nominated.map(|node| format!(" {}{node}", self.cx.glyphs.arrow));
-        let nomination = nomination.filter(|text| text::width(text) + 10 <= room);
-        room -= nomination.as_deref().map_or(0, text::width);
-        let mut parts = names::pod(&pod.key(), room, self.find, self.cx);
+        let nomination = nomination.filter(|text| text::width(text) + 10 <= available);
+        available -= nomination.as_deref().map_or(0, text::width);
+        let mut parts = names::pod(&pod.key(), available, self.find, self.cx);
         if let Some(nomination) = nomination {
             parts.push(text::span(nomination, self.style(Role::Tie)));
         }
@@ -182,17 +182,17 @@ impl RowDrawer<'_> {
 
     pub(super) fn unschedulable(&self, row: &QueueRow) -> Vec<Cell> {
         let since = self.cx.view.scheduler.now.saturating_since(row.since);
-        let room = self.fixed_width("why");
+        let available = self.fixed_width("why");
         let why = match &row.gated_by {
             Some(plugin) => {
                 let text =
-                    format!("{} {}", self.cx.glyphs.gate, names::plugin(plugin, room.saturating_sub(3)));
+                    format!("{} {}", self.cx.glyphs.gate, names::plugin(plugin, available.saturating_sub(3)));
                 cell(text, self.style(Role::QueueGated))
             }
             None => {
                 let plugins: Vec<&str> =
                     row.unschedulable_plugins.iter().chain(&row.pending_plugins).map(AsRef::as_ref).collect();
-                let text = text::clean(&names::plugins(&plugins, room)).into_owned();
+                let text = text::clean(&names::plugins(&plugins, available)).into_owned();
                 spans(self.find.spans(&text, self.style(Role::StatusUnschedulable), self.cx))
             }
         };
@@ -208,9 +208,9 @@ impl RowDrawer<'_> {
         let deadline = row.plugins.iter().map(|(_, deadline)| *deadline).min();
         let left = deadline.map(|at| human_duration(at.saturating_since(self.cx.view.scheduler.now)));
         let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
-        let room = self.fixed_width("where");
-        let place = match names::plugins(&plugins, room.saturating_sub(7)) {
-            held if text::width(&held) + 7 <= room => format!("Permit {held}"),
+        let available = self.fixed_width("where");
+        let place = match names::plugins(&plugins, available.saturating_sub(7)) {
+            held if text::width(&held) + 7 <= available => format!("Permit {held}"),
             held => held,
         };
         self.row(vec![

@@ -115,10 +115,10 @@ impl CycleStats {
 /// Returns the previous cycle's name width if the node names are unchanged.
 fn known_width(
     trace: &CycleTrace,
-    (before, facts): (&CycleTrace, &CycleStats),
+    (before, stats): (&CycleTrace, &CycleStats),
     kind: CellKind,
 ) -> Option<usize> {
-    let width = facts.of_kind[kind as usize].width.get().copied()?;
+    let width = stats.of_kind[kind as usize].width.get().copied()?;
     let is_same = match kind {
         CellKind::Filter => {
             let (new, old) = (trace.nodes(), before.nodes());

@@ -48,7 +48,7 @@ pub fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String, String
             Subject::Object(..)
             | Subject::Node(_)
             | Subject::Event(_)
-            | Subject::Reading(..)
+            | Subject::Evaluation(..)
             | Subject::Internals,
         )
         | None => Vec::new(),

@@ -20,7 +20,7 @@ const LINES: u16 = 2;
 
 /// The breakpoint list overlay.
 #[derive(Default)]
-pub struct BreaksOverlay {
+pub struct BreakpointsOverlay {
     cursor: Cursor<u32>,
 }
 
@@ -72,7 +72,7 @@ fn entries(view: &DebugView) -> Vec<Entry<'_>> {
     breaks.chain(watches).collect()
 }
 
-impl Overlay for BreaksOverlay {
+impl Overlay for BreakpointsOverlay {
     fn contexts(&self) -> &'static [Context] {
         CONTEXTS
     }
@@ -125,15 +125,23 @@ impl Overlay for BreaksOverlay {
 fn put_entry(area: Rect, buf: &mut Buffer, entry: &Entry<'_>, cx: &OverlayCx<'_>) {
     let style = |role| cx.theme.style(role);
     let number = format!("{:>3} ", entry.number);
-    let room = |x: u16| area.right().saturating_sub(x);
+    let available = |x: u16| area.right().saturating_sub(x);
     let x = text::put(buf, area.x, area.y, area.width, &number, style(Role::Number), cx.glyphs);
     let state = if entry.is_on { Role::StatusSuccess } else { Role::Muted };
-    text::put(buf, x, area.y, room(x).min(5), entry.state, style(state), cx.glyphs);
+    text::put(buf, x, area.y, available(x).min(5), entry.state, style(state), cx.glyphs);
     let hits = u16::try_from(text::width(&entry.hits)).unwrap_or(0);
     let what = area.x + 11;
     let role = if entry.is_on { Role::Strong } else { Role::Muted };
-    text::put(buf, what, area.y, room(what).saturating_sub(hits + 2), entry.what, style(role), cx.glyphs);
+    text::put(
+        buf,
+        what,
+        area.y,
+        available(what).saturating_sub(hits + 2),
+        entry.what,
+        style(role),
+        cx.glyphs,
+    );
     let x = area.right().saturating_sub(hits);
     text::put(buf, x, area.y, hits, &entry.hits, style(Role::Number), cx.glyphs);
-    text::put(buf, what, area.y + 1, room(what), &entry.below, style(Role::Muted), cx.glyphs);
+    text::put(buf, what, area.y + 1, available(what), &entry.below, style(Role::Muted), cx.glyphs);
 }

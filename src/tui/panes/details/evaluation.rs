@@ -55,7 +55,7 @@ pub(super) fn staleness_notice(page: &mut Page, inspected: Option<&Arc<Inspected
     }
 }
 
-pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>, cx: &Cx<'_>) {
+pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&Str>, cx: &Cx<'_>) {
     let mut title = vec![(String::from("pod "), Role::Muted), (pod.to_string(), Role::Strong)];
     let question = match node {
         None => {
@@ -75,21 +75,21 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
     // Filter plugins do not report scheduling gates or victims that are still terminating.
     let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
     if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
-        && let Some(story) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
+        && let Some(description) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
     {
-        page.text(story.headline, Role::Strong);
+        page.text(description.headline, Role::Strong);
     }
     match inspected.map(|inspected| &inspected.result) {
-        Some(InspectResult::Evaluation(reading)) => {
-            if let Some(node) = &reading.assigned_to {
+        Some(InspectResult::Evaluation(evaluation)) => {
+            if let Some(node) = &evaluation.assigned_to {
                 page.text(
                     format!("The pod is on {node}; it is evaluated as if it were pending."),
                     Role::Muted,
                 );
             }
             match node {
-                None => all_nodes(page, reading, cx),
-                Some(node) => pair(page, reading, node, cx),
+                None => all_nodes(page, evaluation, cx),
+                Some(node) => pair(page, evaluation, node, cx),
             }
         }
         Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
@@ -97,20 +97,20 @@ pub(super) fn reading(page: &mut Page, pod: &NamespacedName, node: Option<&Str>,
     }
 }
 
-fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
+fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
     for answer in
-        reading.pre_filter.iter().filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
+        evaluation.pre_filter.iter().filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
     {
-        let said = format!(
+        let label = format!(
             "{} rejects it at PreFilter, for every node: {}.",
             answer.plugin,
             answer.status.message()
         );
-        page.text(said, Role::StatusUnresolvable);
+        page.text(label, Role::StatusUnresolvable);
     }
-    let role = if reading.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
-    page.text(explain::evaluation_headline(reading), role);
-    let away = explain::one_change_away(reading);
+    let role = if evaluation.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
+    page.text(explain::evaluation_headline(evaluation), role);
+    let away = explain::one_change_away(evaluation);
     if !away.is_empty() {
         page.heading(format!("one change away {}", away.len()));
         let mut n_left = away.len();
@@ -118,7 +118,7 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
         let entries = alike
             .flat_map(|alike| alike.chunks(if alike.len() > COLLAPSE_THRESHOLD { alike.len() } else { 1 }));
         for entry in entries.take(N_LISTED) {
-            one_change(page, reading, entry, cx);
+            one_change(page, evaluation, entry, cx);
             n_left -= entry.len();
         }
         if n_left > 0 {
@@ -126,17 +126,17 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
         }
     }
     if let Some(nearest) =
-        explain::nearest_node(reading).filter(|_| away.is_empty() && reading.n_feasible == 0)
+        explain::nearest_node(evaluation).filter(|_| away.is_empty() && evaluation.n_feasible == 0)
     {
         page.heading(format!("closest match: {}", nearest.node));
-        for refusal in &nearest.rejections {
+        for rejection in &nearest.rejections {
             page.item(
-                refusal.plugin,
-                explain::explain_rejection(reading, &nearest.node, refusal.plugin).unwrap_or_default(),
+                rejection.plugin,
+                explain::explain_rejection(evaluation, &nearest.node, rejection.plugin).unwrap_or_default(),
             );
         }
     }
-    let counts = explain::rejection_counts(reading);
+    let counts = explain::rejection_counts(evaluation);
     if !counts.is_empty() {
         page.heading("nodes rejected by each plugin, evaluated independently");
         for count in counts {
@@ -145,33 +145,33 @@ fn all_nodes(page: &mut Page, reading: &PodEvaluation, cx: &Cx<'_>) {
                 n => format!("only cause on {n}"),
             };
             let what = format!("{} {} {}: {}", count.plugin, cx.glyphs.dot, alone, count.reason);
-            page.count(count.n, reading.nodes.len(), what, Role::Text);
+            page.count(count.n, evaluation.nodes.len(), what, Role::Text);
         }
         page.heading("nodes by number of rejecting plugins");
-        for (n, nodes) in explain::nodes_by_rejections(reading) {
+        for (n, nodes) in explain::nodes_by_rejections(evaluation) {
             let what = match n {
                 0 => String::from("none: the pod fits"),
                 1 => String::from("1 plugin"),
                 n => format!("{n} plugins"),
             };
-            page.count(nodes, reading.nodes.len(), what, Role::Text);
+            page.count(nodes, evaluation.nodes.len(), what, Role::Text);
         }
     }
     page.heading("predicted result");
-    page.text(explain::cycle_status_line(&reading.trace, Decision::Applied), Role::Text);
-    for reason in explain::report::reasons(&reading.trace) {
+    page.text(explain::cycle_status_line(&evaluation.trace, Decision::Applied), Role::Text);
+    for reason in explain::report::reasons(&evaluation.trace) {
         let what = format!("{} {} {} ({})", reason.plugin, cx.glyphs.dot, reason.reason, reason.code);
-        page.count(reason.nodes, reading.nodes.len(), what, Role::Text);
+        page.count(reason.nodes, evaluation.nodes.len(), what, Role::Text);
     }
     page.text("A real attempt stops at a node's first rejection; here all plugins were run.", Role::Muted);
 }
 
 /// Adds an entry for nodes that a single plugin rejects for the same reason.
-fn one_change(page: &mut Page, reading: &PodEvaluation, alike: &[OneChange], cx: &Cx<'_>) {
+fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange], cx: &Cx<'_>) {
     let [first, others @ ..] = alike else { return };
     page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.reason), Role::Text);
     page.note(
-        explain::explain_rejection(reading, &first.node, first.plugin).unwrap_or_default(),
+        explain::explain_rejection(evaluation, &first.node, first.plugin).unwrap_or_default(),
         Role::Muted,
     );
     if !others.is_empty() {
@@ -183,21 +183,21 @@ fn one_change(page: &mut Page, reading: &PodEvaluation, alike: &[OneChange], cx:
     }
 }
 
-fn pair(page: &mut Page, reading: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
-    let is_feasible = reading.nodes.first().is_some_and(|node| node.rejections.is_empty());
+fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
+    let is_feasible = evaluation.nodes.first().is_some_and(|node| node.rejections.is_empty());
     let role = if is_feasible { Role::StatusSuccess } else { Role::StatusUnschedulable };
-    page.text(explain::node_headline(reading), role);
-    if let Some(Ok(scores)) = &reading.scores {
+    page.text(explain::node_headline(evaluation), role);
+    if let Some(Ok(scores)) = &evaluation.scores {
         page.text(explain::score_comparison(scores, is_feasible), Role::Text);
     }
     page.heading("Filter");
-    for says in explain::plugin_verdicts(reading) {
-        let explanation = says.explanation;
+    for verdict in explain::plugin_verdicts(evaluation) {
+        let explanation = verdict.explanation;
         let mut line = vec![];
         let code = explanation.code.unwrap_or(Code::Skip);
         let (sign, role) = code_parts(code, cx);
         line.push((sign, role));
-        line.push((format!("  {}", says.plugin), Role::Strong));
+        line.push((format!("  {}", verdict.plugin), Role::Strong));
         page.title(line);
         let is_refusal = !matches!(code, Code::Success | Code::Skip);
         page.note(explanation.text(), if is_refusal { Role::Text } else { Role::Muted });
@@ -206,12 +206,12 @@ fn pair(page: &mut Page, reading: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
         }
     }
     page.heading("Score");
-    match &reading.scores {
+    match &evaluation.scores {
         Some(Ok(scores)) => points(page, scores),
         Some(Err(status)) => page.text(format!("No scores: {}.", status.message()), Role::Muted),
         None => {}
     }
-    if let Some(info) = reading.trace.snapshot.get(node) {
+    if let Some(info) = evaluation.trace.snapshot.get(node) {
         page.heading("node resources and requests");
         for used in explain::resource_uses(info) {
             page.used(used);
