@@ -14,7 +14,7 @@ pub fn meaning(view: &View, word: &str) -> Option<(String, String)> {
         return Some((format!("{}: {}", entry.term, entry.kind.as_str()), entry.body()));
     }
     let field = Field::ALL.iter().find(|field| field.name() == word)?;
-    Some((format!("{word}: breakpoint and watch field"), field.meaning().to_owned()))
+    Some((format!("{word}: breakpoint and watch field"), field.description().to_owned()))
 }
 
 /// Returns the terms related to a subject with their explanations, most specific first.

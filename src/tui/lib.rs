@@ -44,7 +44,7 @@ pub mod suggest;
 pub mod terminal;
 pub mod theme;
 pub mod widgets;
-mod words;
+mod glossary;
 
 pub use exit::{ExitReason, TuiError};
 use log_lines::LogRing;

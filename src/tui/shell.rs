@@ -14,7 +14,7 @@ use std::time::Duration;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use schedscope_analysis::explain::glossary;
+use schedscope_analysis::explain::glossary::entries_of;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::Edit;
@@ -31,9 +31,9 @@ use crate::layout::{Axis, SavedLayout, Splits};
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
-use crate::overlays::ask_bind::BindPrompt;
+use crate::overlays::bind_prompt::BindPrompt;
 use crate::overlays::branches::BranchesOverlay;
-use crate::overlays::breaks::BreaksOverlay;
+use crate::overlays::breakpoints::BreakpointsOverlay;
 use crate::overlays::confirm::Confirm;
 use crate::overlays::filter::Filter;
 use crate::overlays::finder::Finder;
@@ -46,7 +46,7 @@ use crate::prepared::{Job, Jobs};
 use crate::settings::Appearance;
 use crate::suggest::nearest;
 use crate::widgets::text::clean;
-use crate::{commands, file_error, panes, words};
+use crate::{commands, file_error, panes, glossary};
 
 mod actions;
 mod appearance;
@@ -637,7 +637,7 @@ impl Shell {
             }
 
             Action::Branches => self.overlays.open(BranchesOverlay::default()),
-            Action::Breakpoints => self.overlays.open(BreaksOverlay::default()),
+            Action::Breakpoints => self.overlays.open(BreakpointsOverlay::default()),
             Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
             Action::OpenPalette => self.overlays.open(Palette::new("")),
             Action::OpenFinder => {
@@ -759,15 +759,15 @@ impl Shell {
 
     fn explain_term(&mut self, term: &str) {
         let view = &self.model.view.scheduler;
-        if let Some((title, body)) = words::meaning(view, term) {
+        if let Some((title, body)) = glossary::meaning(view, term) {
             return self.overlays.open_message(title, body);
         }
-        let hint = nearest(term, glossary::entries_of(view).map(|entry| entry.term));
+        let hint = nearest(term, entries_of(view).map(|entry| entry.term));
         self.notify(NoticeLevel::Warning, format!("{term:?} is not in the glossary{hint}"));
     }
 
     fn explain_selection(&mut self) {
-        let terms = words::of_subject(&self.model.view.scheduler, self.selected());
+        let terms = glossary::of_subject(&self.model.view.scheduler, self.selected());
         if terms.is_empty() {
             return self.notify(NoticeLevel::Info, "No glossary entry for the selection: use :explain WORD.");
         }
@@ -841,8 +841,8 @@ impl Shell {
                 if let Some(notice) = step.notice {
                     self.notify(NoticeLevel::Warning, notice);
                 }
-                if let Some(stage) = step.stage {
-                    self.send(Command::LoadPreset(stage));
+                if let Some(preset) = step.preset {
+                    self.send(Command::LoadPreset(preset));
                 }
             }
         }

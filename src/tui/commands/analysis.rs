@@ -63,7 +63,7 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn why(call: &Invocation<'_>) -> ParseResult {
     let (pod, node) = pod_and_node(call)?;
     let node = if call.args.is_empty() { call.selected.and_then(Subject::node).cloned() } else { node };
-    Ok(ParsedCommand::Open(Subject::Reading(pod, node)))
+    Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)))
 }
 
 pub(super) fn plugin(call: &Invocation<'_>) -> ParseResult {

@@ -35,7 +35,7 @@ impl Arm {
     }
 
     /// Returns the text that the user must type.
-    fn wanted(live: &LiveView) -> &str {
+    fn expected_text(live: &LiveView) -> &str {
         if live.target.context.is_empty() { "arm" } else { &live.target.context }
     }
 
@@ -102,7 +102,7 @@ impl Overlay for Arm {
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let Some(live) = &cx.view.live else { return OverlayOutcome::Close };
         match action {
-            Action::Accept if self.editor.text().trim() == Self::wanted(live) => {
+            Action::Accept if self.editor.text().trim() == Self::expected_text(live) => {
                 let command = if self.anyway { LiveCommand::ForceArm } else { LiveCommand::Arm };
                 OverlayOutcome::Session(Command::Live(command))
             }
@@ -153,13 +153,13 @@ impl Overlay for Arm {
         if area.is_empty() {
             return;
         }
-        let wanted = Self::wanted(live);
+        let expected_text = Self::expected_text(live);
         let ask = match self.is_mismatch {
             false => (
-                format!("Type {wanted} to arm. Once armed, {} disarms immediately.", disarm_key(cx)),
+                format!("Type {expected_text} to arm. Once armed, {} disarms immediately.", disarm_key(cx)),
                 Role::Text,
             ),
-            true => (format!("Input does not match {wanted}: not armed."), Role::Warning),
+            true => (format!("Input does not match {expected_text}: not armed."), Role::Warning),
         };
         let n = put_wrapped(area, buf, &ask.0, 0, ask.1, cx);
         area = below(area, n);

@@ -288,7 +288,7 @@ impl Finder {
 
     fn search(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
         let typed = self.editor.text().trim().to_owned();
-        self.search.update(&typed, cx.wanted(freshness), |_| {
+        self.search.update(&typed, cx.job_request(freshness), |_| {
             let (items, typed) = (Arc::clone(&self.items), typed.clone());
             move || Search::new(&items, &typed, None)
         })

@@ -51,7 +51,7 @@ struct HelpLine {
 impl Help {
     fn lines(&mut self, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
         let query = self.filter.text().trim().to_lowercase();
-        let lines = self.lines.update(&(query.clone(), width), cx.query(Freshness::Any), |_| {
+        let lines = self.lines.update(&(query.clone(), width), cx.job_request(Freshness::Any), |_| {
             let (keys, view, selected) =
                 (Self::keys(&query, cx), Arc::clone(&cx.view.scheduler), cx.selected.cloned());
             move || {

@@ -65,8 +65,8 @@ pub struct OverlayCx<'a> {
 
 impl OverlayCx<'_> {
     /// Requests a result that is not recomputed for newer views, so it stays stable while the user navigates.
-    fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { freshness: need, stamp: ViewStamp::default(), jobs: self.jobs }
+    fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
+        JobRequest { freshness, stamp: ViewStamp::default(), jobs: self.jobs }
     }
 }
 

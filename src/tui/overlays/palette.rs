@@ -39,7 +39,7 @@ impl Palette {
 
     fn sync(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) {
         let typed = self.editor.text().to_owned();
-        self.candidates.update(&typed, cx.wanted(freshness), |_| {
+        self.candidates.update(&typed, cx.job_request(freshness), |_| {
             let (typed, view, selected, themes) =
                 (typed.clone(), cx.view.clone(), cx.selected.cloned(), cx.themes.clone());
             move || complete(&typed, &CommandCx { view: &view, selected: selected.as_ref(), themes: &themes })

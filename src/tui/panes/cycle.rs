@@ -250,7 +250,7 @@ impl Pane for CyclePane {
             frame::empty(area, buf, &no_cycle_message(cx), cx);
             return;
         };
-        let tally = self.tally.update(&(), cx.wanted(Freshness::Any), |_| {
+        let tally = self.tally.update(&(), cx.job_request(Freshness::Any), |_| {
             let trace = Arc::clone(trace);
             let decision = predicted::cycle_decision(trace.number, cx);
             move || Tally::new(trace, decision)

@@ -332,8 +332,8 @@ pub struct Cx<'a> {
 
 impl Cx<'_> {
     /// Requests a result based on the latest view.
-    pub fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { freshness: need, stamp: ViewStamp::of(self.view), jobs: self.jobs }
+    pub fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
+        JobRequest { freshness, stamp: ViewStamp::of(self.view), jobs: self.jobs }
     }
 
     /// Wraps `work` to run on another thread with a snapshot of the view, theme and keymap. Its context has

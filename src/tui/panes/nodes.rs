@@ -167,7 +167,7 @@ impl NodesPane {
     }
 
     fn sync(&mut self, need: Freshness, cx: &Cx<'_>) {
-        let model = self.model.update(&self.options, cx.wanted(need), |_| {
+        let model = self.model.update(&self.options, cx.job_request(need), |_| {
             let (view, summaries, options) =
                 (Arc::clone(&cx.view.scheduler), Arc::clone(&self.summaries), self.options.clone());
             move || {

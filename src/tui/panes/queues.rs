@@ -248,7 +248,7 @@ impl QueuesPane {
     fn sync(&mut self, need: Freshness, cx: &Cx<'_>) -> Option<Arc<Rows>> {
         let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
         // While the user types, filter the cached view first; the latest view follows.
-        let rows = self.rows.update_quickly(&question, cx.wanted(need), |before, is_of_before| {
+        let rows = self.rows.update_quickly(&question, cx.job_request(need), |before, is_of_before| {
             let ((find, has_pane), selected) = (question.clone(), self.cursor.key().cloned());
             let view = Arc::clone(
                 before.as_ref().filter(|_| is_of_before).map_or(&cx.view.scheduler, |rows| &rows.view),

@@ -62,7 +62,7 @@ pub(super) fn draw(
             contexts: &contexts,
             pending: model.chord.keys(),
             notice: model.notice(),
-            work: model.job_progress.as_ref(),
+            job: model.job_progress.as_ref(),
         };
         let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };
         chrome::footer(footer, buf, &contents, &model.chrome_cx());

@@ -86,7 +86,7 @@ impl LessonPanel {
             LessonCommand::Reveal => course.reveal(),
             LessonCommand::Next => course.next_lesson(),
             LessonCommand::Previous => course.previous_lesson(),
-            LessonCommand::Restart => Ok(course.again()),
+            LessonCommand::Restart => Ok(course.restart()),
             LessonCommand::GoTo(name) => match course.find(&name) {
                 Some(index) => course.go_to(index),
                 None => {

@@ -10,7 +10,7 @@ use schedscope_session::SessionView;
 use super::appearance::ActiveAppearance;
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
-use crate::overlays::ask_bind::question;
+use crate::overlays::bind_prompt::question;
 use crate::theme::Role;
 use crate::widgets::text;
 

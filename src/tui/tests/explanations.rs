@@ -85,15 +85,15 @@ fn check_page(simulator: &Sandbox, name: &str, subject: &Subject, actions: &[Act
 #[test]
 fn explanation_pages_match_snapshots() {
     let simulator = cluster();
-    check_page(&simulator, "pod", &Subject::Reading(key("huge"), None), &[]);
-    check_page(&simulator, "pair", &Subject::Reading(key("huge"), Some(Str::from("b-1"))), &[]);
+    check_page(&simulator, "pod", &Subject::Evaluation(key("huge"), None), &[]);
+    check_page(&simulator, "pair", &Subject::Evaluation(key("huge"), Some(Str::from("b-1"))), &[]);
     check_page(&simulator, "rules", &Subject::Pod(key("web-0")), &[NextMode]);
     check_page(&simulator, "internals", &Subject::Internals, &[]);
     check_page(&simulator, "node", &Subject::Node(Str::from("a-2")), &[]);
     let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
     check_page(&simulator, "plugin", &plugin, &[]);
     check_page(&simulator, "preemption", &Subject::Phase(Phase::PostFilter), &[]);
-    let mut light = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
+    let mut light = details(&simulator, Subject::Evaluation(key("huge"), None), 80, 21);
     light.theme = Theme::light(ColorDepth::TrueColor);
     check!("why_pod_light", light);
 }
@@ -117,20 +117,20 @@ fn packing_view_matches_snapshots() {
 fn enter_opens_a_full_evaluation() {
     let simulator = cluster();
     let mut screen = details(&simulator, Subject::Pod(key("huge")), 80, 21);
-    let evaluation = Subject::Reading(key("huge"), None);
+    let evaluation = Subject::Evaluation(key("huge"), None);
     assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(evaluation)));
     let mut screen = details(&simulator, Subject::Node(Str::from("a-1")), 80, 21);
-    let pair = Subject::Reading(key("huge"), Some(Str::from("a-1")));
+    let pair = Subject::Evaluation(key("huge"), Some(Str::from("a-1")));
     assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(pair)));
 }
 
 #[test]
 fn page_without_a_result_shows_a_hint() {
     let simulator = cluster();
-    let mut screen = details(&simulator, Subject::Reading(key("huge"), None), 80, 21);
+    let mut screen = details(&simulator, Subject::Evaluation(key("huge"), None), 80, 21);
     screen.view.inspected = None;
     assert!(screen.text().contains("Press enter here to run it again."), "{}", screen.text());
-    let mut missing = details(&simulator, Subject::Reading(key("missing"), None), 80, 21);
+    let mut missing = details(&simulator, Subject::Evaluation(key("missing"), None), 80, 21);
     assert!(missing.text().contains("Pod default/missing not found."), "{}", missing.text());
     let missing = inspect(simulator.scheduler(), &Inspect::Pair(key("huge"), Str::from("z-9")));
     assert!(format!("{:?}", missing.result).contains("Node z-9 not found"));

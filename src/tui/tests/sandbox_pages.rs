@@ -87,7 +87,7 @@ fn clicking_a_node_on_a_pod_page_evaluates_the_pair() {
     let y = u16::try_from(page.lines().position(|line| line.starts_with("│ small")).unwrap()).unwrap();
     console.shell.on_mouse(MouseInput::Click, 3, y);
     console.shell.on_mouse(MouseInput::Click, 3, y);
-    let pair = Subject::Reading(NamespacedName::new("default", "big"), Some("small".into()));
+    let pair = Subject::Evaluation(NamespacedName::new("default", "big"), Some("small".into()));
     assert_eq!(console.shell.selected(), Some(&pair));
 }
 

@@ -151,7 +151,7 @@ impl DetailsPane {
             is_ascii: cx.glyphs.is_ascii,
         };
         let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
-        self.sheet.update(&requested, cx.wanted(need), |_| {
+        self.sheet.update(&requested, cx.job_request(need), |_| {
             let requested = requested.clone();
             cx.job(move |cx| Sheet::new(&requested, cx))
         });

@@ -219,7 +219,7 @@ impl MatrixPane {
         };
         let options = self.options(trace);
         // The cache key is `choices`, not `options`: a newer cycle can change the view options without any user input.
-        let cache = self.cache.update(&self.choices, cx.wanted(need), |before| {
+        let cache = self.cache.update(&self.choices, cx.job_request(need), |before| {
             let trace = Arc::clone(trace);
             move || Cache::new(trace, options, before.as_deref())
         })?;

@@ -19,7 +19,7 @@ fn course() -> Vec<Lesson> {
 }
 
 fn read(text: &str) -> Lesson {
-    let no_file = |name: &str| Err(format!("{name}: no such file"));
+    let no_file = |name: &str| Err(format!("{name}: no such file").into());
     Lesson::read("lesson.toml", "lesson", text, &no_file).unwrap_or_else(|errors| panic!("{errors:#?}"))
 }
 
@@ -156,7 +156,7 @@ fn choices_have_exactly_one_right_answer() {
 struct MemoryStore(Mutex<Vec<Progress>>);
 
 impl ProgressStore for MemoryStore {
-    fn keep(&self, progress: &Progress) -> Result<(), String> {
+    fn save(&self, progress: &Progress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
         self.0.lock().unwrap().push(progress.clone());
         Ok(())
     }
@@ -177,7 +177,7 @@ fn open_with(text: &str, registry: Registry) -> (Course, Arc<MemoryStore>) {
 fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     let (mut course, saved) = open(SMALL);
     let step = course.answer("a").unwrap();
-    assert_eq!(step.stage, None, "the session does not move");
+    assert_eq!(step.preset, None, "the session does not move");
     let wrong = course.blocks().into_iter().find_map(|block| match block {
         Block::Wrong(typed, evidence) => Some((typed, evidence)),
         _ => None,
@@ -188,12 +188,12 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
         evidence[0].starts_with("NodeResourcesFit rejects small. cpu 2000m requested, 1000m free"),
         "{evidence:?}"
     );
-    assert!(course.answer("c").unwrap_err().contains("a letter from a to b"));
+    assert!(course.answer("c").unwrap_err().to_string().contains("a letter from a to b"));
     let step = course.answer("LARGE").unwrap();
-    assert!(step.stage.is_some() && step.pod.is_some());
+    assert!(step.preset.is_some() && step.pod.is_some());
     assert!(course.is_revealed() && !course.is_done());
     course.advance().unwrap();
-    assert!(course.answer("many").unwrap_err().contains("not a whole number"));
+    assert!(course.answer("many").unwrap_err().to_string().contains("not a whole number"));
     course.answer("1").unwrap();
     assert!(course.is_done());
     assert!(course.blocks().contains(&Block::Done(1, 2)));
@@ -209,8 +209,8 @@ fn hints_are_given_one_at_a_time_and_the_answer_can_be_revealed() {
     let (mut course, _) = open(SMALL);
     course.hint().unwrap();
     assert!(course.blocks().contains(&Block::Hint("Count.".to_owned())));
-    assert!(course.hint().unwrap_err().contains("last hint"));
-    assert!(course.advance().unwrap_err().contains("answer the question first"));
+    assert!(course.hint().unwrap_err().to_string().contains("last hint"));
+    assert!(course.advance().unwrap_err().to_string().contains("answer the question first"));
     course.reveal().unwrap();
     assert!(
         course
@@ -218,10 +218,10 @@ fn hints_are_given_one_at_a_time_and_the_answer_can_be_revealed() {
             .iter()
             .any(|block| matches!(block, Block::Right(answer, false, _) if answer == "large"))
     );
-    course.again();
+    course.restart();
     assert!(!course.is_revealed());
-    assert!(course.next_lesson().unwrap_err().contains("the last lesson"));
-    assert!(course.previous_lesson().unwrap_err().contains("the first lesson"));
+    assert!(course.next_lesson().unwrap_err().to_string().contains("the last lesson"));
+    assert!(course.previous_lesson().unwrap_err().to_string().contains("the first lesson"));
 }
 
 #[test]
