@@ -26,6 +26,7 @@ pub mod event_loop;
 mod exit;
 pub mod export;
 pub mod file_error;
+mod glossary;
 pub mod keymap;
 pub mod layout;
 pub mod lesson_text;
@@ -44,7 +45,6 @@ pub mod suggest;
 pub mod terminal;
 pub mod theme;
 pub mod widgets;
-mod glossary;
 
 pub use exit::{ExitReason, TuiError};
 use log_lines::LogRing;

@@ -399,7 +399,12 @@ impl Printed {
         for past in
             view.scheduler.history.iter().filter(|past| past.number > last && past.number < cycle.number)
         {
-            lines.push(format!("Attempt {}, {}: {}.", past.number, past.pod, outcome_text(&past.outcome, Decision::Applied)));
+            lines.push(format!(
+                "Attempt {}, {}: {}.",
+                past.number,
+                past.pod,
+                outcome_text(&past.outcome, Decision::Applied)
+            ));
         }
         let current = format!(
             "Attempt {}, {}: {}.",

@@ -46,7 +46,7 @@ use crate::prepared::{Job, Jobs};
 use crate::settings::Appearance;
 use crate::suggest::nearest;
 use crate::widgets::text::clean;
-use crate::{commands, file_error, panes, glossary};
+use crate::{commands, file_error, glossary, panes};
 
 mod actions;
 mod appearance;

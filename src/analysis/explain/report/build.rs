@@ -239,7 +239,7 @@ fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
 }
 
 /// Counts rejections by plugin and reason as `FitError.Error` does, most frequent first.
-fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
+pub fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
     let mut counts: BTreeMap<(String, String), ReasonCount> = BTreeMap::new();
     let mut add = |node: &Str, plugin: &str, code: Code, reason: &str| {
         let count = counts.entry((plugin.to_owned(), reason.to_owned())).or_insert_with(|| ReasonCount {

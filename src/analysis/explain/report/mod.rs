@@ -11,6 +11,6 @@ mod comparison;
 mod model;
 mod render;
 
-pub use build::explain;
+pub use build::{explain, reasons};
 pub use model::*;
 pub use render::{TextFormat, escape_markdown, render};
