@@ -7,7 +7,7 @@ use ratatui::text::Line;
 
 use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
-use schedscope_session::SessionCommand;
+use schedscope_session::{AnalysisCommand, Command, NavigateCommand};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -32,8 +32,9 @@ fn rows(branches: &[BranchView]) -> Vec<(usize, &BranchView)> {
     let mut rows: Vec<(usize, &BranchView)> = Vec::new();
     // A branch is created after its parent, so the parent's row already exists.
     for branch in branches {
-        let parent =
-            branch.parent.and_then(|parent| rows.iter().position(|(_, known)| known.number == parent));
+        let parent = branch
+            .parent
+            .and_then(|parent| rows.iter().position(|(_, candidate)| candidate.number == parent));
         let Some(at) = parent else {
             rows.push((0, branch));
             continue;
@@ -62,15 +63,17 @@ impl Overlay for BranchesOverlay {
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.moment.branch;
+        let here = cx.view.position.branch;
         self.sync(&rows, here);
         let key_at = |index: usize| rows.get(index).map_or(0, |(_, branch)| branch.number);
         match (action, self.cursor.key().copied()) {
             (Action::Close, _) => OverlayOutcome::Close,
-            (Action::Accept, Some(branch)) => OverlayOutcome::Session(SessionCommand::ToBranch(branch)),
-            (Action::CompareBranch, Some(branch)) if branch != here => {
-                OverlayOutcome::SendCommand(SessionCommand::Compare(here.min(branch), here.max(branch)))
+            (Action::Accept, Some(branch)) => {
+                OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch)))
             }
+            (Action::CompareBranch, Some(branch)) if branch != here => OverlayOutcome::SendCommand(
+                Command::Analyze(AnalysisCommand::Compare(here.min(branch), here.max(branch))),
+            ),
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }
@@ -78,7 +81,7 @@ impl Overlay for BranchesOverlay {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.moment.branch;
+        let here = cx.view.position.branch;
         self.sync(&rows, here);
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(3);
@@ -119,23 +122,23 @@ fn put_branch(
     let ops = if branch.n_ops == 1 { "1 step".to_owned() } else { format!("{} steps", branch.n_ops) };
     let end = format!("{ops}, {bound} bound, {failed} failed");
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);
-    let room = |x: u16| area.right().saturating_sub(x + end_width + 2);
+    let available = |x: u16| area.right().saturating_sub(x + end_width + 2);
     let lead = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
     let arm = if depth == 0 {
         String::new()
     } else {
         format!("{lead}{} ", if cx.glyphs.is_ascii { "`-" } else { "└─" })
     };
-    let x = text::put(buf, area.x, area.y, room(area.x), &arm, style(Role::Muted), cx.glyphs);
+    let x = text::put(buf, area.x, area.y, available(area.x), &arm, style(Role::Muted), cx.glyphs);
     let role = if is_here { Role::Accent } else { Role::Number };
     let number = format!("{} ", branch.number);
-    let x = text::put(buf, x, area.y, room(x), &number, style(role), cx.glyphs);
+    let x = text::put(buf, x, area.y, available(x), &number, style(role), cx.glyphs);
     let what = if is_here { format!("{} (here)", branch.change) } else { branch.change.clone() };
     let role = if is_here { Role::Strong } else { Role::Text };
-    let mut x = text::put(buf, x, area.y, room(x), &what, style(role), cx.glyphs);
+    let mut x = text::put(buf, x, area.y, available(x), &what, style(role), cx.glyphs);
     if branch.parent.is_some() {
         let left = format!("  at step {}, {}", branch.from, human_duration(branch.from_elapsed));
-        x = text::put(buf, x, area.y, room(x), &left, style(Role::Muted), cx.glyphs);
+        x = text::put(buf, x, area.y, available(x), &left, style(Role::Muted), cx.glyphs);
     }
     let start = area.right().saturating_sub(end_width).max(x);
     text::put(buf, start, area.y, area.right().saturating_sub(start), &end, style(Role::Muted), cx.glyphs);

@@ -37,9 +37,9 @@ fn key_at(differences: &[Difference], index: usize) -> NamespacedName {
 
 fn end_text(end: &PodFinalState) -> String {
     match end {
-        PodFinalState::On(node) => node.to_string(),
+        PodFinalState::Bound(node) => node.to_string(),
         PodFinalState::Pending => "pending".to_owned(),
-        PodFinalState::Gone => "absent".to_owned(),
+        PodFinalState::Deleted => "absent".to_owned(),
     }
 }
 
@@ -82,14 +82,14 @@ impl Overlay for CompareOverlay {
         let top = u16::try_from(n).unwrap_or(1).min(2) + 1;
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(hints, buf, &[(Action::Close, "close")], CONTEXTS, cx);
-        let Some(room) = inner.height.checked_sub(top + 2) else { return };
-        let n_reasons = REASONS.min(room / 2);
-        let table = Rect { y: inner.y + top, height: room - n_reasons, ..inner };
+        let Some(available) = inner.height.checked_sub(top + 2) else { return };
+        let n_reasons = REASONS.min(available / 2);
+        let table = Rect { y: inner.y + top, height: available - n_reasons, ..inner };
         self.put_table(table, buf, comparison, cx);
         let selected = self.cursor.index().and_then(|index| comparison.differences.get(index));
         if let Some(difference) = selected {
             let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
-            let lines = difference.why([&names[0], &names[1]]);
+            let lines = difference.causes([&names[0], &names[1]]);
             let attempt = format!("{}, attempt {}", difference.pod, difference.attempt);
             let body = if lines.is_empty() {
                 format!(
@@ -140,8 +140,11 @@ impl CompareOverlay {
             }
             put(buf, y, 0, &difference.pod.to_string(), Role::Name);
             for (column, end) in (1..).zip(&difference.ends) {
-                let role =
-                    if matches!(end, PodFinalState::On(_)) { Role::Text } else { Role::StatusUnschedulable };
+                let role = if matches!(end, PodFinalState::Bound(_)) {
+                    Role::Text
+                } else {
+                    Role::StatusUnschedulable
+                };
                 put(buf, y, column, &end_text(end), role);
             }
             put(buf, y, 3, &difference.attempt.to_string(), Role::Number);
