@@ -9,7 +9,7 @@ use std::fmt;
 
 use schedscope::api::NamespacedName;
 use schedscope::api::manifest::Source;
-use schedscope::cli::conformance::{Answer, Case, CaseSources, Decision};
+use schedscope::cli::conformance::{Case, CaseSources, Decision, PluginStatus};
 
 use super::Files;
 use super::ties::VictimTies;
@@ -115,7 +115,7 @@ pub fn case(name: &str, files: &Files, tally: &mut Tally) {
         let key = NamespacedName::new(namespace, pod_name);
         let mut ours = case.decide(&key).expect("a decision");
         if VictimTies::victims_differ(&ours, &golden) {
-            let ties = VictimTies::new(case.untried(&key).expect("a scheduler").objects(), &key);
+            let ties = VictimTies::new(case.scheduler_for(&key).expect("a scheduler").objects(), &key);
             ties.canonicalize(&mut ours);
             ties.canonicalize(&mut golden);
             tally.ties.push(compared.place.clone());
@@ -151,9 +151,9 @@ impl Comparison {
 
 /// Sorts all reasons in `decision` for comparison.
 fn sorted(mut decision: Decision) -> Decision {
-    let sort = |answer: &mut Answer| answer.reasons.sort();
+    let sort = |status: &mut PluginStatus| status.reasons.sort();
     decision.pre_enqueue.iter_mut().for_each(sort);
-    decision.pre_filter.iter_mut().for_each(|answer| answer.reasons.sort());
+    decision.pre_filter.iter_mut().for_each(|status| status.reasons.sort());
     decision.filter.values_mut().flat_map(|row| row.values_mut()).for_each(sort);
     decision.verdict.values_mut().for_each(sort);
     decision.preemption_by_node.values_mut().for_each(|found| found.reasons.sort());

@@ -10,7 +10,7 @@ use schedscope::analysis::explain::report::{
 };
 use schedscope::api::NamespacedName;
 use schedscope::api::manifest::Source;
-use schedscope::cli::conformance::{Answer, Case, CaseSources, Decision};
+use schedscope::cli::conformance::{Case, CaseSources, Decision, PluginStatus};
 
 use super::archive;
 
@@ -47,17 +47,18 @@ fn validator() -> jsonschema::Validator {
     jsonschema::validator_for(&serde_json::from_str(text).unwrap()).unwrap()
 }
 
-fn answer_of(rejection: &RejectionReport) -> Answer {
+fn status_of(rejection: &RejectionReport) -> PluginStatus {
     let mut reasons = rejection.reasons.clone();
     reasons.sort();
-    Answer { code: rejection.status.to_owned(), reasons, plugin: rejection.plugin.clone() }
+    PluginStatus { code: rejection.status.to_owned(), reasons, plugin: rejection.plugin.clone() }
 }
 
-fn sorted(answer: &Answer, plugin: &str) -> Answer {
-    let mut reasons = answer.reasons.clone();
+fn sorted(plugin_status: &PluginStatus, plugin: &str) -> PluginStatus {
+    let mut reasons = plugin_status.reasons.clone();
     reasons.sort();
-    let plugin = if answer.plugin.is_empty() { plugin.to_owned() } else { answer.plugin.clone() };
-    Answer { code: answer.code.clone(), reasons, plugin }
+    let plugin =
+        if plugin_status.plugin.is_empty() { plugin.to_owned() } else { plugin_status.plugin.clone() };
+    PluginStatus { code: plugin_status.code.clone(), reasons, plugin }
 }
 
 /// Compares an explanation with the golden decision and returns one line per difference.
@@ -130,11 +131,11 @@ fn differences(explanation: &Explanation, golden: &Decision) -> Vec<String> {
     }
     for node in &explanation.nodes {
         let verdict = golden.verdict.get(&node.node);
-        let ours = node.refused_by.as_ref().filter(|_| node.verdict == "refused").map(answer_of);
+        let ours = node.refused_by.as_ref().filter(|_| node.verdict == "refused").map(status_of);
         if golden.pre_filter.is_empty()
             && (golden.outcome == "unschedulable" || golden.outcome == "fits" && ours.is_some())
         {
-            let theirs = verdict.map(|answer| sorted(answer, ""));
+            let theirs = verdict.map(|plugin_status| sorted(plugin_status, ""));
             check(
                 &format!("verdict of {}", node.node),
                 ours == theirs,
@@ -143,10 +144,10 @@ fn differences(explanation: &Explanation, golden: &Decision) -> Vec<String> {
             );
         }
         if let Some(filter) = golden.filter.get(&node.node) {
-            for (plugin, answer) in filter {
+            for (plugin, plugin_status) in filter {
                 let ours =
-                    node.all_refusals.iter().find(|rejection| rejection.plugin == *plugin).map(answer_of);
-                let theirs = Some(sorted(answer, plugin));
+                    node.all_refusals.iter().find(|rejection| rejection.plugin == *plugin).map(status_of);
+                let theirs = Some(sorted(plugin_status, plugin));
                 check(
                     &format!("{plugin} of {}", node.node),
                     ours == theirs,
@@ -179,7 +180,7 @@ fn explanations_agree_with_every_golden_decision() {
             }
             let (namespace, pod) = golden.pod.split_once('/').unwrap();
             let key = NamespacedName::new(namespace, pod);
-            let scheduler = case.untried(&key).unwrap();
+            let scheduler = case.scheduler_for(&key).unwrap();
             let explanation = explain(&scheduler, &key, None).unwrap();
             n_pods += 1;
             wrong.extend(
