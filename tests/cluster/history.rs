@@ -1,4 +1,4 @@
-//! Tests that rewinding and forking a live session leave the real cluster unchanged.
+//! Tests that rewinding, forking and disarming a live session leave the real cluster unchanged.
 
 use std::sync::Arc;
 
@@ -200,4 +200,20 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
         .output()
         .unwrap();
     assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn disarming_cancels_a_request_to_arm_whose_preflight_check_is_running() {
+    let cluster = ControlPlane::start(Options::default());
+    let (session, thread) = session(&cluster);
+    session.send(LiveCommand::Arm);
+    session.send(LiveCommand::Disarm);
+    let view = until(&session, "the pre-flight check has finished", |view| {
+        let is_checked = view.live.as_ref().is_some_and(|live| live.operator.preflight.is_some());
+        is_checked && view.n_processed == session.n_sent()
+    });
+    assert_eq!(view.live.as_ref().unwrap().mode, Mode::Observe);
+    drop(session);
+    assert!(thread.wait());
 }
