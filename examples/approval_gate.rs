@@ -24,7 +24,7 @@ const APPROVED_BY: &str = "example.com/approved-by";
 #[derive(Clone, Copy, Debug)]
 struct ApprovalGate;
 
-fn is_free(pod: &Pod) -> bool {
+fn is_allowed(pod: &Pod) -> bool {
     let labels = &pod.metadata.labels;
     !labels.contains_key(NEEDS_APPROVAL) || labels.get(APPROVED_BY).is_some_and(|name| !name.is_empty())
 }
@@ -46,7 +46,7 @@ impl Plugin for ApprovalGate {
 
 impl PreEnqueuePlugin for ApprovalGate {
     fn pre_enqueue(&self, _: &Handle<'_>, pod: &Arc<Pod>) -> Status {
-        if is_free(pod) {
+        if is_allowed(pod) {
             Status::SUCCESS
         } else {
             Status::unresolvable(format!("waiting for the label {APPROVED_BY}"))
@@ -58,7 +58,8 @@ impl EnqueueExtensions for ApprovalGate {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let event = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_LABEL);
         vec![ClusterEventWithHint::hinted(event, |_, pod, _, new| {
-            let is_approved = matches!(new, Some(Object::Pod(new)) if new.uid() == pod.uid() && is_free(new));
+            let is_approved =
+                matches!(new, Some(Object::Pod(new)) if new.uid() == pod.uid() && is_allowed(new));
             Ok(if is_approved { QueueingHint::Queue } else { QueueingHint::QueueSkip })
         })]
     }
@@ -89,7 +90,7 @@ fn main() -> ExitCode {
 #[cfg(test)]
 mod tests {
     use schedscope::framework::runtime::PluginDefinition;
-    use schedscope::testkit::{Rig, World, node, pod};
+    use schedscope::testkit::{Rig, TestCluster, node, pod};
 
     use super::*;
 
@@ -102,7 +103,7 @@ mod tests {
             (needs, "UnschedulableAndUnresolvable: waiting for the label example.com/approved-by"),
         ];
         for (pod, expected) in table {
-            assert_eq!(World::new().pre_enqueue(&ApprovalGate, &pod), expected);
+            assert_eq!(TestCluster::new().pre_enqueue(&ApprovalGate, &pod), expected);
         }
     }
 

@@ -24,18 +24,18 @@ const GANG_SIZE: &str = "example.com/gang-size";
 #[derive(Clone, Copy, Debug)]
 struct LabelGang {
     /// Maximum time a pod waits at Permit for the rest of its gang.
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl LabelGang {
     fn from_args(args: Option<&serde_json::Value>) -> Result<Self, PluginError> {
         let seconds = match args.and_then(|args| args.get("patienceSeconds")) {
             None => 60,
-            Some(value) => {
-                value.as_u64().ok_or_else(|| format!("patienceSeconds: {value} is no whole number"))?
-            }
+            Some(value) => value
+                .as_u64()
+                .ok_or_else(|| format!("patienceSeconds: {value} is not a non-negative integer"))?,
         };
-        Ok(Self { patience: Duration::from_secs(seconds) })
+        Ok(Self { timeout: Duration::from_secs(seconds) })
     }
 }
 
@@ -46,7 +46,7 @@ fn gang(pod: &Pod) -> Option<(&Str, usize)> {
 }
 
 /// Returns whether two pods belong to the same gang.
-fn are_together(a: &Pod, b: &Pod) -> bool {
+fn is_same_gang(a: &Pod, b: &Pod) -> bool {
     a.metadata.namespace == b.metadata.namespace && a.metadata.labels.get(GANG) == b.metadata.labels.get(GANG)
 }
 
@@ -75,15 +75,15 @@ impl PermitPlugin for LabelGang {
             .waiting_pods
             .iter()
             .filter(|waiting| {
-                are_together(&waiting.pod_info.pod, &pod.pod) && waiting.pod_info.uid() != pod.uid()
+                is_same_gang(&waiting.pod_info.pod, &pod.pod) && waiting.pod_info.uid() != pod.uid()
             })
             .collect();
         let bound = handle.objects.pods.values();
-        let n_bound = bound.filter(|other| other.is_assigned() && are_together(other, &pod.pod)).count();
+        let n_bound = bound.filter(|other| other.is_assigned() && is_same_gang(other, &pod.pod)).count();
         let n_placed = n_bound + waiting.len() + 1;
         if n_placed < size {
             let text = format!("gang {name}: {n_placed} of {size} pods reserved");
-            return (Status::new(Code::Wait, text), self.patience);
+            return (Status::new(Code::Wait, text), self.timeout);
         }
         for other in waiting {
             let uid = other.pod_info.uid().clone();
@@ -103,11 +103,11 @@ impl ReservePlugin for LabelGang {
             return;
         }
         for other in handle.waiting_pods.iter() {
-            if other.pod_info.uid() != pod.uid() && are_together(&other.pod_info.pod, &pod.pod) {
+            if other.pod_info.uid() != pod.uid() && is_same_gang(&other.pod_info.pod, &pod.pod) {
                 handle.request(HandleRequest::RejectWaitingPod {
                     uid: other.pod_info.uid().clone(),
                     plugin: Str::from(NAME),
-                    message: format!("pod {} of the gang has given up its place", pod.pod.metadata.name),
+                    message: format!("pod {} of the gang was unreserved", pod.pod.metadata.name),
                 });
             }
         }
@@ -118,8 +118,8 @@ impl EnqueueExtensions for LabelGang {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let event = ClusterEvent::new(EventResource::Pod, ActionType::ADD);
         vec![ClusterEventWithHint::hinted(event, |_, pod, _, new| {
-            let comes = matches!(new, Some(Object::Pod(new)) if are_together(new, pod));
-            Ok(if comes { QueueingHint::Queue } else { QueueingHint::QueueSkip })
+            let is_member = matches!(new, Some(Object::Pod(new)) if is_same_gang(new, pod));
+            Ok(if is_member { QueueingHint::Queue } else { QueueingHint::QueueSkip })
         })]
     }
 }
@@ -127,8 +127,8 @@ impl EnqueueExtensions for LabelGang {
 impl ExplainPlugin for LabelGang {
     fn about(&self) -> About {
         About {
-            text: "It holds the pods of a gang at Permit until as many have a place as the gang needs. If one gives up, \
-                   the others give up, too.",
+            text: "Holds the pods of a gang at Permit until the minimum number is reserved. If one is unreserved, \
+                   the others are rejected.",
             see: "examples/label_gang.rs",
         }
     }
@@ -154,7 +154,7 @@ fn main() -> ExitCode {
 #[cfg(test)]
 mod tests {
     use schedscope::framework::runtime::PluginDefinition;
-    use schedscope::testkit::{PodBuilder, Rig, World, node, pod};
+    use schedscope::testkit::{PodBuilder, Rig, TestCluster, node, pod};
 
     use super::*;
 
@@ -169,13 +169,13 @@ mod tests {
 
     #[test]
     fn pod_waits_unless_it_completes_the_gang() {
-        let plugin = LabelGang { patience: Duration::from_secs(30) };
+        let plugin = LabelGang { timeout: Duration::from_secs(30) };
         let wait = |text: &str| (format!("Wait: {text}"), Duration::from_secs(30));
         let at_once = (String::new(), Duration::ZERO);
-        assert_eq!(World::new().permit(&plugin, &pod("web"), "a"), at_once);
-        let alone = World::new().node(node("a"), &[]);
+        assert_eq!(TestCluster::new().permit(&plugin, &pod("web"), "a"), at_once);
+        let alone = TestCluster::new().node(node("a"), &[]);
         assert_eq!(alone.permit(&plugin, &member("m-0"), "a"), wait("gang ring: 1 of 3 pods reserved"));
-        let two_run = World::new().node(node("a"), &[member("m-1"), member("m-2")]);
+        let two_run = TestCluster::new().node(node("a"), &[member("m-1"), member("m-2")]);
         assert_eq!(two_run.permit(&plugin, &member("m-0"), "a"), at_once);
     }
 
@@ -185,8 +185,8 @@ mod tests {
         rig.add_node(node("a")).add_pod(member("m-0")).add_pod(member("m-1")).settle();
         assert_eq!(rig.waiting(), ["m-0", "m-1"]);
         rig.add_pod(member("m-2")).run();
-        let places = ["m-0", "m-1", "m-2"].map(|pod| rig.node_of(pod));
-        assert_eq!(places, ["a", "a", "a"].map(|node| Some(node.to_owned())));
+        let nodes = ["m-0", "m-1", "m-2"].map(|pod| rig.node_of(pod));
+        assert_eq!(nodes, ["a", "a", "a"].map(|node| Some(node.to_owned())));
     }
 
     #[test]

@@ -14,9 +14,9 @@ use schedscope::api::{Duration, Object, Time};
 use schedscope::cli::Main;
 use schedscope::framework::runtime::PluginDefinition;
 use schedscope::framework::{
-    About, ActionType, Asked, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions,
-    EventResource, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginError,
-    PluginWords, PodInfo, QueueingHint, ScorePlugin, Status,
+    About, ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
+    ExplainContext, ExplainPlugin, FilterPlugin, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginError,
+    PluginExplanation, PodInfo, QueueingHint, ScorePlugin, Status,
 };
 
 const NAME: &str = "MaintenanceWindow";
@@ -39,7 +39,7 @@ impl MaintenanceWindow {
         let margin_secs = match margin {
             None => 300,
             Some(value) => {
-                value.as_i64().ok_or_else(|| format!("marginSeconds: {value} is no whole number"))?
+                value.as_i64().ok_or_else(|| format!("marginSeconds: {value} is not an integer"))?
             }
         };
         Ok(Self { margin_secs })
@@ -119,25 +119,29 @@ impl ExplainPlugin for MaintenanceWindow {
         }
     }
 
-    fn explain_filter(&self, asked: &Asked<'_>, refusal: Option<&Status>) -> Option<PluginWords> {
-        let node = asked.node.node()?;
-        let Some(spare) = self.spare_secs(asked.now, &asked.pod.pod, node) else {
+    fn explain_filter(
+        &self,
+        context: &ExplainContext<'_>,
+        rejection: Option<&Status>,
+    ) -> Option<PluginExplanation> {
+        let node = context.node.node()?;
+        let Some(spare) = self.spare_secs(context.now, &context.pod.pod, node) else {
             let sentence = "The node has no maintenance ahead.".to_owned();
-            return Some(PluginWords { sentence, ..PluginWords::default() });
+            return Some(PluginExplanation { sentence, ..PluginExplanation::default() });
         };
         let time = human_duration(Duration::from_secs(spare.unsigned_abs()));
-        Some(PluginWords {
-            sentence: match refusal {
+        Some(PluginExplanation {
+            sentence: match rejection {
                 Some(_) => format!("The pod would be done {time} too late."),
                 None => format!("There are {time} to spare before the maintenance."),
             },
             arithmetic: vec![format!("until maintenance - running time - {}s = {spare}s", self.margin_secs)],
-            hint: refusal.map(|_| "Only another time of maintenance helps.".to_owned()),
+            hint: rejection.map(|_| "Only another time of maintenance helps.".to_owned()),
         })
     }
 
-    fn explain_score(&self, asked: &Asked<'_>, raw: i64) -> Vec<String> {
-        let spare = asked.node.node().and_then(|node| self.spare_secs(asked.now, &asked.pod.pod, node));
+    fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
+        let spare = context.node.node().and_then(|node| self.spare_secs(context.now, &context.pod.pod, node));
         spare.map(|spare| format!("{spare}s to spare of {AMPLE_SECS}s: {raw}")).into_iter().collect()
     }
 }
@@ -170,7 +174,7 @@ fn main() -> ExitCode {
 
 #[cfg(test)]
 mod tests {
-    use schedscope::testkit::{PodBuilder, Rig, World, node, pod};
+    use schedscope::testkit::{PodBuilder, Rig, TestCluster, node, pod};
 
     use super::*;
 
@@ -180,9 +184,9 @@ mod tests {
         pod(name).annotation(RUNS_FOR, secs)
     }
 
-    fn world() -> World {
+    fn cluster() -> TestCluster {
         let begins = |name: &str, at: &str| node(name).annotation(MAINTENANCE_AT, at);
-        World::new()
+        TestCluster::new()
             .at("2026-01-01T00:00:00Z")
             .node(node("free"), &[])
             .node(begins("soon", "2026-01-01T01:00:00Z"), &[])
@@ -192,14 +196,14 @@ mod tests {
     #[test]
     fn filter_rejects_node_if_pod_would_not_finish_in_time() {
         let late = "UnschedulableAndUnresolvable: node(s) had maintenance before the pod would be done";
-        let (world, an_hour) = (world(), runs_for("job", "3600"));
-        assert_eq!(world.filter(&PLUGIN, &an_hour), [("free", ""), ("soon", late), ("later", "")]);
-        assert_eq!(world.filter(&PLUGIN, &pod("service")), [("free", ""), ("soon", ""), ("later", "")]);
+        let (cluster, an_hour) = (cluster(), runs_for("job", "3600"));
+        assert_eq!(cluster.filter(&PLUGIN, &an_hour), [("free", ""), ("soon", late), ("later", "")]);
+        assert_eq!(cluster.filter(&PLUGIN, &pod("service")), [("free", ""), ("soon", ""), ("later", "")]);
     }
 
     #[test]
     fn score_increases_with_spare_time_up_to_a_day() {
-        assert_eq!(world().scores(&PLUGIN, &pod("service")), [("free", 100), ("soon", 3), ("later", 50)]);
+        assert_eq!(cluster().scores(&PLUGIN, &pod("service")), [("free", 100), ("soon", 3), ("later", 50)]);
     }
 
     #[test]
@@ -207,7 +211,7 @@ mod tests {
         let event = ClusterEvent::new(EventResource::Node, ActionType::UPDATE_NODE_ANNOTATION);
         let job = runs_for("job", "3600").build();
         let at = |time: &str| Object::Node(node("soon").annotation(MAINTENANCE_AT, time).build());
-        let hint = |time: &str| world().hint(&PLUGIN, event, &job, None, Some(&at(time)));
+        let hint = |time: &str| cluster().hint(&PLUGIN, event, &job, None, Some(&at(time)));
         assert_eq!(hint("2026-01-01T02:00:00Z"), Some(QueueingHint::Queue));
         assert_eq!(hint("2026-01-01T01:00:00Z"), Some(QueueingHint::QueueSkip));
     }
@@ -222,9 +226,9 @@ mod tests {
     fn pods_are_scheduled_on_nodes_with_enough_time() {
         let mut rig = Rig::with_plugins([plugin()], CONFIGURATION);
         rig.apply(include_str!("maintenance_window.yaml")).run();
-        let places = ["a-service", "b-half-an-hour", "c-six-hours", "d-one-day"].map(|pod| rig.node_of(pod));
+        let nodes = ["a-service", "b-half-an-hour", "c-six-hours", "d-one-day"].map(|pod| rig.node_of(pod));
         let expected = [Some("free"), Some("later"), Some("later"), None];
-        assert_eq!(places, expected.map(|node| node.map(str::to_owned)));
+        assert_eq!(nodes, expected.map(|node| node.map(str::to_owned)));
         assert!(
             rig.message_of("d-one-day").contains("1 node(s) had maintenance"),
             "{}",
@@ -239,19 +243,21 @@ mod tests {
         rig.add_node(node("soon").annotation(MAINTENANCE_AT, "2026-01-01T01:00:01Z"));
         rig.add_pod(runs_for("job", "3600"));
         let trace = rig.attempt();
-        let cell = trace.map(|trace| {
-            schedscope::analysis::explain::cell(
+        let explanation = trace.map(|trace| {
+            schedscope::analysis::explain::plugin_result(
                 &trace,
-                schedscope::analysis::explain::CellPoint::Filter,
+                schedscope::analysis::explain::ResultPhase::Filter,
                 "soon",
                 NAME,
             )
             .text()
         });
         assert_eq!(
-            cell.as_deref(),
+            explanation.as_deref(),
             Some("The pod would be done 10m00s too late. Only another time of maintenance helps.")
         );
-        assert!(rig.view().out_of_tree_plugins.iter().any(|own| own.name == NAME && own.about.is_some()));
+        assert!(
+            rig.view().out_of_tree_plugins.iter().any(|plugin| plugin.name == NAME && plugin.about.is_some())
+        );
     }
 }

@@ -13,10 +13,10 @@ use std::io::BufReader;
 use std::time::{Duration, Instant};
 
 use schedscope::api::Rng;
-use schedscope::debugger::cursor::Rewind;
+use schedscope::debugger::Debugger;
 use schedscope::debugger::history::HistoryLimits;
-use schedscope::debugger::replay::RecordedSession;
-use schedscope::debugger::replay::scan::{Scan, ScanResult};
+use schedscope::debugger::recorded::RecordedSession;
+use schedscope::debugger::recorded::scan::{Scan, ScanResult};
 use schedscope::debugger::search::SeekTo;
 use schedscope::plugins::registry::in_tree_registry;
 
@@ -29,37 +29,38 @@ fn memory(field: &str) -> u64 {
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut arguments = std::env::args().skip(1);
-    let file = arguments.next().ok_or("which recording?")?;
+    let file = arguments.next().ok_or("usage: seeks RECORDING [SEEKS]")?;
     let n: usize = arguments.next().map_or(Ok(200), |n| n.parse())?;
     let started = Instant::now();
     let recorded = RecordedSession::read(BufReader::new(File::open(&file)?))?;
     println!("read: {} inputs in {:?}", recorded.n_inputs, started.elapsed());
     let registry = in_tree_registry();
-    let mut rewind = Rewind::of_recording(&recorded, &registry, HistoryLimits::default())?;
+    let mut debugger = Debugger::of_recording(&recorded, &registry, HistoryLimits::default())?;
     println!("opened after {:?}, {} MiB", started.elapsed(), memory("VmRSS:") >> 10);
-    let fresh = recorded.history(&registry, HistoryLimits::default())?.machine().clone();
-    let scan = Scan::start(fresh, recorded.ways)?;
+
+    let scan = Scan::start(&recorded, &registry)?;
     let mut n_diverged = 0;
-    while let Some(news) = scan.next() {
-        n_diverged += usize::from(matches!(news, ScanResult::Diverged { .. }));
-        rewind.apply_scan_results(news);
+    while let Some(result) = scan.recv() {
+        n_diverged += usize::from(matches!(result, ScanResult::Diverged { .. }));
+        debugger.apply_scan_result(result);
     }
     println!("indexed after {:?}, {} MiB", started.elapsed(), memory("VmRSS:") >> 10);
-    let (checkpoints, bytes) = rewind.checkpoints();
+    let (checkpoints, bytes) = (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes());
     println!("{checkpoints} checkpoints, estimated at {} MiB; {n_diverged} differences", bytes >> 20);
-    let last = rewind.end();
+    let last = debugger.position().end;
     let mut rng = Rng::new(7);
-    let mut took: Vec<Duration> = Vec::new();
+    let mut durations: Vec<Duration> = Vec::new();
     for _ in 0..n {
         let to = rng.below(last + 1);
         let started = Instant::now();
-        rewind.seek_to(&SeekTo::Position(to));
-        let view = rewind.simulator().scheduler().view();
-        took.push(started.elapsed());
+        debugger.seek(&SeekTo::Position(to));
+        let view = debugger.target().scheduler().view();
+        durations.push(started.elapsed());
         drop(view);
     }
-    took.sort_unstable();
-    let at = |percent: usize| took.get((took.len() * percent).div_ceil(100).saturating_sub(1)).copied();
+    durations.sort_unstable();
+    let at =
+        |percent: usize| durations.get((durations.len() * percent).div_ceil(100).saturating_sub(1)).copied();
     println!(
         "{n} seeks over {last} steps: median {:?}, 95 of 100 {:?}, longest {:?}",
         at(50),

@@ -1,92 +1,14 @@
-//! Subcommands and flags.
+//! Flags that several subcommands share, and the arguments of the subcommands that use them.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
-use crate::cli::capacity::CapacityArgs;
-use crate::cli::compare::CompareArgs;
-use crate::cli::explain::ExplainArgs;
-use crate::cli::fix::FixArgs;
-use crate::cli::generate::GenerateArgs;
-use crate::cli::scenario::ScenarioArgs;
-use crate::cli::serve_api::ServeApiArgs;
-use crate::cli::serve_args::{AttachArgs, ServeArgs};
-use crate::cli::trust::TrustArgs;
-use crate::cli::whatif::WhatIfArgs;
-use crate::cli::world::ControllerArgs;
-use crate::recording::files::DEFAULT_MAX_INPUT_MIB;
+use crate::cli::controllers::ControllerArgs;
+use crate::cli::embedded_config::TrustArgs;
 use crate::sandbox::store::object_limit::ObjectLimit;
-
-/// A terminal console with a complete Kubernetes scheduler inside it.
-///
-/// Without a subcommand, opens the console on a paused, built-in sample cluster. No real cluster is
-/// contacted.
-#[derive(Debug, Parser)]
-#[command(name = "schedscope", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
-#[command(
-    after_help = "Exit codes: 0 success; 1 some pods are still pending (run); 2 invalid input or usage."
-)]
-pub struct Cli {
-    /// The subcommand, or `None` to open the console on the sample cluster.
-    #[command(subcommand)]
-    pub command: Option<Command>,
-    /// Maximum size of the input that is loaded into memory, in MiB
-    #[arg(long, global = true, value_name = "MIB", default_value_t = DEFAULT_MAX_INPUT_MIB, help_heading = "Limits")]
-    pub max_input_size: u64,
-    /// Console flags.
-    #[command(flatten)]
-    pub console: ConsoleArgs,
-}
-
-/// The subcommands.
-#[derive(Debug, Subcommand)]
-pub enum Command {
-    /// Open the console on a paused, simulated cluster loaded from files
-    Sandbox(SandboxArgs),
-    /// Open the console on a live cluster to watch and predict placements; read-only until armed
-    Live(Box<LiveArgs>),
-    /// Run as a headless scheduler, with leader election, health and metrics endpoints like kube-scheduler
-    Serve(Box<ServeArgs>),
-    /// Attach the console to a headless scheduler running on this machine
-    Attach(AttachArgs),
-    /// Schedule a cluster from files until it is idle, and print the placement of each pod
-    Run(RunArgs),
-    /// Explain, node by node, why a pod is pending or where it was placed, and which single changes would
-    /// help
-    Explain(Box<ExplainArgs>),
-    /// Find changes that make a pod schedulable, each verified by simulation
-    Fix(Box<FixArgs>),
-    /// Count how many more copies of a pod fit, and show the limiting constraint
-    Capacity(Box<CapacityArgs>),
-    /// Simulate a change to the cluster, such as a drain, more nodes or another configuration
-    Whatif(Box<WhatIfArgs>),
-    /// Compare configurations on a cluster, recording or scenario by balance, fragmentation and wait time
-    Compare(Box<CompareArgs>),
-    /// Generate manifests for a cluster of a given size and workload mix
-    Generate(GenerateArgs),
-    /// Open the console on a recording, or replay it headless and verify every decision
-    Replay(ReplayArgs),
-    /// Compare two recordings: pods placed differently and why, node load, and wait times
-    Diff(DiffArgs),
-    /// Replace the names in a recording with pseudonyms, and verify that no decision changes
-    Redact(RedactArgs),
-    /// Export a recording as asciicast, Markdown or SVG
-    Export(ExportArgs),
-    /// Convert a kube-scheduler-simulator record or snapshot into a recording
-    Import(ImportArgs),
-    /// Learn scheduling in short interactive lessons, with questions that are checked against the scheduler
-    Learn(crate::cli::learn::LearnArgs),
-    /// View, diff or validate a KubeSchedulerConfiguration
-    Config(ConfigArgs),
-    /// Print a shell completion script
-    Completions(CompletionsArgs),
-    /// Print the manual page of the program or of a subcommand
-    Man(ManArgs),
-    /// Run conformance comparisons with kube-scheduler
-    #[command(subcommand, hide = true)]
-    Conformance(ConformanceCommand),
-}
+use crate::tui::commands::{DurationError, parse_duration};
 
 /// Flags that load and configure a simulated cluster.
 #[derive(Clone, Debug, Default, Args)]
@@ -104,7 +26,7 @@ pub struct InputArgs {
     pub device_drivers: Option<PathBuf>,
     /// Flags for the simulated controllers.
     #[command(flatten)]
-    pub world: ControllerArgs,
+    pub controllers: ControllerArgs,
     /// Use this KubeSchedulerConfiguration (profiles, plugins, extenders, backoff) instead of the default
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
@@ -150,6 +72,46 @@ pub struct SandboxArgs {
     /// Console flags.
     #[command(flatten)]
     pub console: ConsoleArgs,
+}
+
+/// Flags that select a scenario or a script.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ScenarioArgs {
+    /// Run a scenario, which defines its own cluster: a TOML or YAML file, or the name of a bundled scenario
+    #[arg(long, value_name = "FILE|NAME", conflicts_with = "filenames")]
+    pub scenario: Option<String>,
+    /// Run a script of commands such as apply, delete, wait and cycle; -f must name one directory with
+    /// cluster.yaml, pending.yaml and config.yaml
+    #[arg(long, value_name = "FILE", requires = "filenames", conflicts_with = "scenario")]
+    pub script: Option<PathBuf>,
+}
+
+/// Flags for serving the sandbox as a Kubernetes API.
+#[derive(Clone, Debug, Default, Args)]
+#[command(next_help_heading = "Serving the sandbox as a Kubernetes API")]
+pub struct ServeApiArgs {
+    /// Serve the sandbox as a Kubernetes API for kubectl and other clients on this loopback address, or on a
+    /// free port if ADDR is omitted; simulated time starts at the current time and advances automatically
+    #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:0",
+          conflicts_with_all = ["scenario", "script"])]
+    pub serve_api: Option<SocketAddr>,
+    /// Write the clients' kubeconfig to this file, readable only by you; defaults to
+    /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME
+    #[arg(long, value_name = "FILE", requires = "serve_api")]
+    pub kubeconfig_out: Option<PathBuf>,
+    /// Serve without the console until interrupted
+    #[arg(long, requires = "serve_api")]
+    pub no_console: bool,
+    /// Disable the built-in scheduler and leave scheduling to a client, such as a real kube-scheduler
+    #[arg(long, requires = "serve_api")]
+    pub no_scheduler: bool,
+    /// Start with simulated time and the built-in scheduler paused until resumed from the console
+    #[arg(long, requires = "serve_api", conflicts_with = "no_console")]
+    pub paused: bool,
+    /// Speed of simulated time, as a multiple of real time; ten scheduling cycles run per simulated second
+    #[arg(long, value_name = "N", requires = "serve_api", default_value_t = 1,
+          value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub speed: u32,
 }
 
 /// Arguments of `schedscope live`.
@@ -261,15 +223,15 @@ impl std::fmt::Debug for ConnectionArgs {
     }
 }
 
-fn key_and_value(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+fn key_and_value(text: &str) -> anyhow::Result<(String, String)> {
+    let (key, value) = text.split_once('=').ok_or_else(|| anyhow::anyhow!("expected KEY=VALUE"))?;
     Ok((key.to_owned(), value.to_owned()))
 }
 
-fn request_timeout(text: &str) -> Result<std::time::Duration, String> {
+fn request_timeout(text: &str) -> Result<std::time::Duration, DurationError> {
     match text.parse::<u64>() {
         Ok(seconds) => Ok(std::time::Duration::from_secs(seconds)),
-        Err(_) => crate::tui::commands::parse_duration(text),
+        Err(_) => parse_duration(text),
     }
 }
 
@@ -350,20 +312,20 @@ pub struct RedactArgs {
 /// Arguments of `schedscope export`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    group(ArgGroup::new("what").required(true)),
+    group(ArgGroup::new("format").required(true)),
     after_help = "Positions: `12` or `cycle:12` (after a scheduling cycle), `input:345`, `marker:NAME`, `2m14s` (time since the start), `start` (before the first cycle), `end`.\n\n\
                   Exit codes: 0 written; 1 written up to where the recording is truncated; 2 the file cannot be read, \
                   or has no such position; 3 the replay differs; 4 the recording is damaged."
 )]
 pub struct ExportArgs {
     /// Export an asciicast for asciinema players, with a marker at each scheduling cycle
-    #[arg(long, group = "what")]
+    #[arg(long, group = "format")]
     pub cast: bool,
     /// Export a Markdown report with the filter results, scores and outcome of each scheduling cycle
-    #[arg(long, group = "what")]
+    #[arg(long, group = "format")]
     pub markdown: bool,
     /// Export an SVG screenshot of the console
-    #[arg(long, group = "what")]
+    #[arg(long, group = "format")]
     pub svg: bool,
     /// Start the asciicast or report at this position
     #[arg(long, value_name = "PLACE", default_value = "start", conflicts_with = "svg")]

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 
+use crate::cli::output::print_notice;
 use crate::cli::serve_args::AttachArgs;
-use crate::cli::{console, exit, tell};
-use crate::tui::remote::guest::{Detached, attach};
+use crate::cli::{console, exit};
+use crate::tui::remote::client::{Detached, attach};
 use crate::tui::remote::{Hello, PROTOCOL};
 use crate::tui::theme::ColorDepth;
-use crate::tui::{ExitReason, TuiError, terminal};
+use crate::tui::{TuiError, terminal};
 
 /// Runs the attached console and returns the exit code.
 pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
@@ -23,7 +24,7 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
         name: format!("{user} (process {})", std::process::id()),
         size: (0, 0),
         theme: options.appearance.theme.name().to_owned(),
-        depth: match options.depth {
+        depth: match options.appearance.depth {
             ColorDepth::None => "none",
             ColorDepth::Ansi16 => "16",
             ColorDepth::Ansi256 => "256",
@@ -34,7 +35,7 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
         is_motion_reduced: options.appearance.is_motion_reduced,
         themes: options.appearance.themes,
         keymap: options.appearance.keymap_source,
-        wants_controls: args.operate,
+        requests_control: args.operate,
     };
     let detached = attach(&path, hello, options.has_mouse).map_err(|error| match error {
         TuiError::Io(error) => anyhow::anyhow!(
@@ -44,12 +45,9 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
         other => anyhow::anyhow!("{other}"),
     })?;
     Ok(match detached {
-        Detached::Here(ExitReason::Quit | ExitReason::TerminalGone) => exit::OK,
-        Detached::Here(ExitReason::Signal(number)) => {
-            exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0))
-        }
-        Detached::There(why) => {
-            tell(&why);
+        Detached::ByClient(reason) => exit::from_console(reason),
+        Detached::ByServer(reason) => {
+            print_notice(&reason);
             exit::DETACHED
         }
     })

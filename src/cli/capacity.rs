@@ -6,14 +6,16 @@ use std::sync::Arc;
 use clap::Args;
 use serde::Serialize;
 
-use crate::analysis::capacity::{CapacityQuery, CapacityReport, capacity};
+use crate::analysis::Analysis as _;
+use crate::analysis::capacity::{CapacityQuery, CapacityReport};
 use crate::analysis::explain::report::codes::code_of;
 use crate::api::objects::Pod;
-use crate::cli::asked::{AnalysisArgs, AnalysisTarget, AnswerFormat};
-use crate::cli::run::{json_text, print, visible_lines};
-use crate::cli::{Main, exit};
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
+use crate::cli::exit;
+use crate::cli::output::{json_text, print, visible_lines};
+use crate::cli::program::Program;
 use crate::sandbox::edit::Edit;
-use crate::session::analysis::WallClockBudget;
+use crate::sandbox::job::JobHandle;
 use crate::tui::commands::parse_duration;
 
 /// The schema identifier of the JSON output.
@@ -42,28 +44,28 @@ pub struct CapacityArgs {
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub budget: std::time::Duration,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = AnswerFormat::Text)]
-    pub output: AnswerFormat,
+    #[arg(short = 'o', long, value_enum, default_value_t = TextOrJson::Text)]
+    pub output: TextOrJson,
     /// The cluster to analyze.
     #[command(flatten)]
-    pub asked: AnalysisArgs,
+    pub target: AnalysisArgs,
 }
 
 /// Runs the capacity analysis, prints the report and returns the exit code.
-pub(super) fn run(args: &CapacityArgs, program: &Main) -> anyhow::Result<u8> {
-    let mut asked = AnalysisTarget::find(&args.asked, program)?;
-    let key = asked.subject(args.pod.as_deref(), args.pod_file.as_deref(), &args.asked)?;
-    let pod: Arc<Pod> = asked.simulator.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
+pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> {
+    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let key = target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target)?;
+    let pod: Arc<Pod> = target.cluster.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
     if args.pod_file.is_some() {
         // Only the copies count, not the template pod.
-        asked.simulator.edit(&Edit::DeletePod(key)).map_err(anyhow::Error::msg)?;
+        target.cluster.fork().edit(&Edit::DeletePod(key))?;
     }
-    let question = CapacityQuery { pod, may_preempt: args.preempt, n_max: args.max };
-    let patience = WallClockBudget::from_now(Some(args.budget));
-    let report = capacity(&asked.simulator, &question, &mut |_| patience.goes_on())?;
+    let query = CapacityQuery { pod, may_preempt: args.preempt, max_replicas: args.max };
+    let job = JobHandle::with_time_limit(Some(args.budget));
+    let report = query.run(&target.cluster.to_sandbox(), &job)?;
     let text = match args.output {
-        AnswerFormat::Text => visible_lines(&report.text()),
-        AnswerFormat::Json => json_text(&Report::of(&report))?,
+        TextOrJson::Text => visible_lines(&report.text()),
+        TextOrJson::Json => json_text(&Report::new(&report))?,
     };
     print(&text)?;
     Ok(if report.n > 0 { exit::OK } else { exit::PENDING })
@@ -110,7 +112,7 @@ struct StoppedBy<'a> {
 }
 
 impl<'a> Report<'a> {
-    fn of(report: &'a CapacityReport) -> Self {
+    fn new(report: &'a CapacityReport) -> Self {
         let reasons = report.reasons.iter().map(|reason| Reason {
             code: code_of(&reason.plugin, &reason.reason),
             plugin: &reason.plugin,
@@ -131,7 +133,7 @@ impl<'a> Report<'a> {
             schema: SCHEMA,
             pod: report.pod.to_string(),
             fits: report.n,
-            ended_early: report.is_cut,
+            ended_early: report.stopped_early.map(|reason| reason.as_str()),
             message: &report.message,
             pending_before: report.n_pending_before,
             evicted: report.evicted.iter().map(ToString::to_string).collect(),

@@ -8,25 +8,27 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use crate::analysis::explain::report::Form;
-use crate::analysis::whatif::diff::Totals;
-use crate::analysis::whatif::reconfigured_replay::{recorded_gates, what_if};
+use crate::analysis::Analysis as _;
+use crate::analysis::explain::report::TextFormat;
+use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
 use crate::analysis::whatif::recorded::totals_of;
-use crate::analysis::whatif::run::{Progress, run_to_completion};
+use crate::analysis::whatif::{Simulation, Totals};
 use crate::api::time::human_duration;
 use crate::api::{Duration, Object};
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::args::RecordArgs;
-use crate::cli::asked::{AnalysisArgs, AnalysisTarget};
-use crate::cli::replay::Recorded;
-use crate::cli::run::{json_text, print};
-use crate::cli::setup::Purpose;
+use crate::cli::output::{json_text, print, print_notice};
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::cli::setup::RunMode;
 use crate::cli::tables::{bars, percent, table};
-use crate::cli::whatif::{ReportFormat, totals_document};
-use crate::cli::{Main, config, exit, scenario, setup, tell, whatif_text};
+use crate::cli::whatif_report::totals_document;
+use crate::cli::{config_file, exit, scenario, setup, whatif_report};
 use crate::config::SchedulerConfig;
 use crate::recording::ReadError;
 use crate::sandbox::controllers::Controllers;
 use crate::sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
+use crate::sandbox::job::JobHandle;
 use crate::sandbox::store::SandboxApi;
 
 /// The schema identifier of the JSON output.
@@ -53,86 +55,86 @@ pub struct CompareArgs {
     pub output: ReportFormat,
     /// The cluster to analyze.
     #[command(flatten)]
-    pub asked: AnalysisArgs,
+    pub target: AnalysisArgs,
 }
 
 /// The result of one configuration.
-struct Compared {
+struct ConfigResult {
     name: String,
     totals: Totals,
 }
 
 /// Runs the comparison, prints it and returns the exit code.
-pub(super) fn run(args: &CompareArgs, program: &Main) -> anyhow::Result<u8> {
-    if args.asked.input.config.is_some() {
+pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
+    if args.target.input.config.is_some() {
         bail!("--config: specify the configurations with --configs");
     }
-    let whole = args.asked.rec.as_ref().filter(|place| !args.reschedule && is_whole(place));
-    let compared = match (&args.scenario, whole) {
-        (Some(name), _) => of_scenario(args, name, program)?,
-        (None, Some(file)) => of_recording(args, Path::new(file), program)?,
-        (None, None) => of_cluster(args, program)?,
+    let whole = args.target.rec.as_ref().filter(|location| !args.reschedule && is_whole_recording(location));
+    let results = match (&args.scenario, whole) {
+        (Some(name), _) => compare_scenario(args, name, program)?,
+        (None, Some(file)) => compare_recording(args, Path::new(file), program)?,
+        (None, None) => compare_cluster(args, program)?,
     };
     let text = match args.output {
-        ReportFormat::Text => render(&compared, Form::Text),
-        ReportFormat::Markdown => render(&compared, Form::Markdown),
-        ReportFormat::Json => json_text(&document(&compared))?,
+        ReportFormat::Text => render(&results, TextFormat::Text),
+        ReportFormat::Markdown => render(&results, TextFormat::Markdown),
+        ReportFormat::Json => json_text(&document(&results))?,
     };
     print(&text)?;
     Ok(exit::OK)
 }
 
 /// Returns whether a `--rec` value names a whole recording rather than a position in it.
-fn is_whole(place: &str) -> bool {
-    Path::new(place).exists() || !place.contains('@')
+fn is_whole_recording(location: &str) -> bool {
+    Path::new(location).exists() || !location.contains('@')
 }
 
 /// Loads the configurations of `--configs`, each with its display name.
 fn configurations(
     args: &CompareArgs,
     gates: &str,
-    program: &Main,
+    program: &Program,
 ) -> anyhow::Result<Vec<(String, SchedulerConfig)>> {
-    let one = |path: &PathBuf| {
+    let load = |path: &PathBuf| {
         let is_default = path.as_os_str() == "default" && !path.exists();
         let file = (!is_default).then_some(path.as_path());
-        let mut configuration = config::load(file, gates, program)?.map_err(anyhow::Error::msg)?;
-        configuration.drop_unavailable_plugins(&|name| program.registry().contains(name));
+        let mut configuration = config_file::load(file, gates, program)?;
+        configuration.drop_unavailable_plugins(&|name| program.registry.contains(name));
         for note in setup::configuration_notes(&configuration) {
-            tell(&format!("{}: {note}", path.display()));
+            print_notice(&format!("{}: {note}", path.display()));
         }
         Ok((path.display().to_string(), configuration))
     };
-    args.configs.iter().map(one).collect()
+    args.configs.iter().map(load).collect()
 }
 
-fn of_cluster(args: &CompareArgs, program: &Main) -> anyhow::Result<Vec<Compared>> {
-    let input = &args.asked.input;
+fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<Vec<ConfigResult>> {
+    let input = &args.target.input;
     let configurations = configurations(args, &input.gates.list, program)?;
-    let mut asked = AnalysisTarget::find(&args.asked, program)?;
-    asked.simulator.fork_recording();
-    let now = asked.simulator.now();
-    let mut objects: Vec<Object> = asked.simulator.api().objects().iter().collect();
+    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let base = target.cluster.fork();
+    let now = base.now();
+    let mut objects: Vec<Object> = base.api().objects().iter().collect();
     if args.reschedule {
-        objects.iter_mut().for_each(take_off);
+        objects.iter_mut().for_each(unbind);
     }
-    let mut compared = Vec::new();
+    let mut results = Vec::new();
     for (name, configuration) in configurations {
-        let options = setup::options(&configuration, input.seed, Purpose::Result);
+        let options = setup::options(&configuration, input.seed, RunMode::Headless);
         let mut api = SandboxApi::new(objects.clone(), now)?;
         api.quota.limit = input.limit.max_objects;
-        let mut simulator = setup::simulator(&configuration, options, api, now, None, program)?;
-        if !input.world.is_scheduler_only() {
-            simulator = simulator.with_controllers(Controllers::new(input.seed));
+        let mut sandbox = setup::new_sandbox(&configuration, options, api, now, None, program)?;
+        if !input.controllers.is_scheduler_only() {
+            sandbox = sandbox.with_controllers(Controllers::new(input.seed));
         }
-        let outcome = run_to_completion(&mut simulator, &[], Duration::ZERO, &Progress::default())?;
-        compared.push(Compared { name, totals: Totals::of(&outcome) });
+        let totals = Simulation { cycle_time: Duration::ZERO }.run(&sandbox, &JobHandle::default())?;
+        results.push(ConfigResult { name, totals });
     }
-    Ok(compared)
+    Ok(results)
 }
 
 /// Unbinds a pod, unless it is terminating or tied to its node.
-fn take_off(object: &mut Object) {
+fn unbind(object: &mut Object) {
     let Object::Pod(pod) = object else { return };
     if !pod.is_assigned() || pod.is_terminating() || eviction_outcome(pod) == EvictionOutcome::NodeBound {
         return;
@@ -142,47 +144,51 @@ fn take_off(object: &mut Object) {
     pod.status = crate::api::objects::PodStatus::default();
 }
 
-fn of_scenario(args: &CompareArgs, name: &str, program: &Main) -> anyhow::Result<Vec<Compared>> {
-    let scenario = scenario::load(name, &args.asked.input)?;
-    let mut compared = Vec::new();
+fn compare_scenario(args: &CompareArgs, name: &str, program: &Program) -> anyhow::Result<Vec<ConfigResult>> {
+    let scenario = scenario::load(name, &args.target.input)?;
+    let mut results = Vec::new();
     for path in &args.configs {
-        let mut input = args.asked.input.clone();
+        let mut input = args.target.input.clone();
         let is_default = path.as_os_str() == "default" && !path.exists();
         input.config = (!is_default).then(|| path.clone());
-        let setup = scenario::build(&scenario, &input, &RecordArgs::default(), Purpose::Result, program)?;
-        let mut simulator = setup.simulator;
-        let outcome =
-            run_to_completion(&mut simulator, &[], scenario.file.plan.attempt, &Progress::default())?;
-        compared.push(Compared { name: path.display().to_string(), totals: Totals::of(&outcome) });
+        let setup = scenario::build(&scenario, &input, &RecordArgs::default(), RunMode::Headless, program)?;
+        let totals = Simulation { cycle_time: scenario.file.plan.attempt }
+            .run(&setup.sandbox, &JobHandle::default())?;
+        results.push(ConfigResult { name: path.display().to_string(), totals });
     }
-    Ok(compared)
+    Ok(results)
 }
 
-fn of_recording(args: &CompareArgs, file: &Path, program: &Main) -> anyhow::Result<Vec<Compared>> {
-    let recorded = Recorded::find(file).map_err(anyhow::Error::msg)?;
-    let reading = || format!("playing {}", recorded.name());
-    let registry = program.registry();
-    let gates = match args.asked.input.gates.list.as_str() {
-        "" => recorded_gates(&mut || recorded.open()).with_context(reading)?,
+fn compare_recording(
+    args: &CompareArgs,
+    file: &Path,
+    program: &Program,
+) -> anyhow::Result<Vec<ConfigResult>> {
+    let recorded = RecordingSource::find(file)?;
+    let context = || format!("playing {}", recorded.name());
+    let registry = &program.registry;
+    let gates = match args.target.input.gates.list.as_str() {
+        "" => recorded_gates(&mut || recorded.open()).with_context(context)?,
         list => list.to_owned(),
     };
-    let totals = totals_of(&mut || recorded.open(), registry).with_context(reading)?;
-    let mut compared = vec![Compared { name: "as recorded".to_owned(), totals }];
+    let totals = totals_of(&mut || recorded.open(), registry).with_context(context)?;
+    let mut results = vec![ConfigResult { name: "as recorded".to_owned(), totals }];
     for (name, configuration) in configurations(args, &gates, program)? {
-        let other = what_if(&mut || recorded.open(), &configuration, registry).with_context(reading)?;
+        let other =
+            replay_with_config(&mut || recorded.open(), &configuration, registry).with_context(context)?;
         for note in &other.notes {
-            tell(&format!("{name}: {note}"));
+            print_notice(&format!("{name}: {note}"));
         }
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
         let totals = totals_of(&mut open, registry).with_context(|| name.clone())?;
-        compared.push(Compared { name, totals });
+        results.push(ConfigResult { name, totals });
     }
-    Ok(compared)
+    Ok(results)
 }
 
-fn render(compared: &[Compared], form: Form) -> String {
+fn render(results: &[ConfigResult], format: TextFormat) -> String {
     let header = [
         "CONFIGURATION",
         "PLACED",
@@ -199,13 +205,13 @@ fn render(compared: &[Compared], form: Form) -> String {
         "P90",
         "P99",
     ];
-    let rows: Vec<Vec<String>> = compared
+    let rows: Vec<Vec<String>> = results
         .iter()
-        .map(|Compared { name, totals }| {
-            let of = |resource: &str| {
+        .map(|ConfigResult { name, totals }| {
+            let utilization = |resource: &str| {
                 let measure = totals.measures.resource(resource);
-                let message = |value: Option<u64>| value.map_or_else(|| "-".to_owned(), percent);
-                [message(measure.map(|it| it.mean)), message(measure.map(|it| it.deviation))]
+                let format_value = |value: Option<u64>| value.map_or_else(|| "-".to_owned(), percent);
+                [format_value(measure.map(|it| it.mean)), format_value(measure.map(|it| it.deviation))]
             };
             let mut row = vec![
                 name.clone(),
@@ -214,15 +220,15 @@ fn render(compared: &[Compared], form: Form) -> String {
                 totals.preempted.to_string(),
                 totals.attempts.0.to_string(),
             ];
-            row.extend(of("cpu"));
-            row.extend(of("memory"));
+            row.extend(utilization("cpu"));
+            row.extend(utilization("memory"));
             row.push(format!("{}/{}", totals.measures.empty_nodes, totals.measures.nodes));
-            row.push(whatif_text::largest_free_text(totals));
-            row.extend(whatif_text::waits(totals));
+            row.push(whatif_report::largest_free_text(totals));
+            row.extend(whatif_report::waits(totals));
             row
         })
         .collect();
-    let mut text = table(form, &header, &rows, 1);
+    let mut text = table(format, &header, &rows, 1);
     let mut charts = String::new();
     let deviation =
         |totals: &Totals, name: &str| totals.measures.resource(name).map_or(0, |measure| measure.deviation);
@@ -248,27 +254,27 @@ fn render(compared: &[Compared], form: Form) -> String {
         ("Scheduling wait time, p90", Box::new(millis), |n| human_duration(Duration::from_millis(n))),
         ("Pending pods", Box::new((|it| it.pending as u64) as Number), |n| n.to_string()),
     ];
-    for (title, number, message) in &kinds {
-        let values: Vec<(String, u64, String)> = compared
+    for (title, number, format_value) in &kinds {
+        let values: Vec<(String, u64, String)> = results
             .iter()
-            .map(|Compared { name, totals }| (name.clone(), number(totals), message(number(totals))))
+            .map(|ConfigResult { name, totals }| (name.clone(), number(totals), format_value(number(totals))))
             .collect();
         charts.push_str(&format!("\n{}", bars(title, &values)));
     }
-    match form {
-        Form::Text => text.push_str(&charts),
-        Form::Markdown => text.push_str(&format!("\n```text{charts}```\n")),
+    match format {
+        TextFormat::Text => text.push_str(&charts),
+        TextFormat::Markdown => text.push_str(&format!("\n```text{charts}```\n")),
     }
     text
 }
 
-fn document(compared: &[Compared]) -> Value {
-    let configurations = compared.iter().map(|Compared { name, totals }| {
-        let mut of = totals_document(totals);
-        if let Some(map) = of.as_object_mut() {
+fn document(results: &[ConfigResult]) -> Value {
+    let configurations = results.iter().map(|ConfigResult { name, totals }| {
+        let mut entry = totals_document(totals);
+        if let Some(map) = entry.as_object_mut() {
             map.insert("name".to_owned(), name.as_str().into());
         }
-        of
+        entry
     });
     json!({"schema": SCHEMA, "configurations": configurations.collect::<Vec<_>>()})
 }

@@ -2,15 +2,13 @@
 
 use std::io::Write as _;
 
-use clap::CommandFactory as _;
-
-use crate::cli::args::{Cli, CompletionsArgs};
+use crate::cli::args::CompletionsArgs;
 use crate::cli::exit;
 
 /// Prints the completion script for a shell and returns the exit code.
-pub(super) fn run(args: &CompletionsArgs) -> anyhow::Result<u8> {
+pub(super) fn run(args: &CompletionsArgs, mut command: clap::Command) -> anyhow::Result<u8> {
     let mut text = Vec::new();
-    clap_complete::generate(args.shell, &mut Cli::command(), "schedscope", &mut text);
+    clap_complete::generate(args.shell, &mut command, "schedscope", &mut text);
     std::io::stdout().write_all(&text)?;
     Ok(exit::OK)
 }

@@ -19,14 +19,12 @@ use crate::tui::{TuiError, TuiOptions};
 /// Builds the console options from the arguments and the environment. All of them are validated here, before
 /// the terminal is initialized.
 pub(super) fn options(args: &ConsoleArgs) -> anyhow::Result<TuiOptions> {
-    let (files, fixed) =
-        SettingsFiles::new(args, &crate::cli::directories::environment).map_err(anyhow::Error::msg)?;
-    let appearance = files.read().map_err(anyhow::Error::msg)?;
+    let files = SettingsFiles::new(args, &crate::cli::directories::environment)?;
+    let appearance = files.read().map_err(|error| anyhow::anyhow!(error))?;
     Ok(TuiOptions {
         appearance,
+        has_mouse: files.has_mouse,
         source: Some(Arc::new(files)),
-        depth: fixed.depth,
-        has_mouse: fixed.has_mouse,
         is_plain: args.plain,
         log: LogRing::default(),
     })
@@ -79,7 +77,7 @@ impl Write for CleanLines {
 }
 
 /// Adds a hint for the user to a console error.
-pub(super) fn explain(error: &TuiError) -> anyhow::Error {
+pub(super) fn with_hint(error: &TuiError) -> anyhow::Error {
     let hint = match error {
         TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             "; `--plain` prints lines of text instead of a screen, and `schedscope run` does not require a terminal"

@@ -10,15 +10,17 @@ use anyhow::{Context as _, bail};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::analysis::whatif::reconfigured_replay::{recorded_gates, what_if};
+use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
 use crate::api::Duration;
 use crate::api::time::human_duration;
 use crate::cli::args::{DiffArgs, OutputFormat};
-use crate::cli::run::print;
-use crate::cli::{Main, config, exit, tell};
+use crate::cli::output::{print, print_notice};
+use crate::cli::program::Program;
+use crate::cli::{config_file, exit};
 use crate::recording::recorder::new_file;
 use crate::recording::{
-    Comparison, Ending, Moved, NodeLoad, NodeScoreSummary, ReadError, Reason, Standing, Waits, compare,
+    Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, ReadError,
+    WaitStats, compare,
 };
 use crate::scheduler::trace::SelectionReason;
 use crate::tui::widgets::text::clean;
@@ -27,11 +29,11 @@ use crate::tui::widgets::text::clean;
 const SCHEMA: &str = "schedscope.dev/diff/v1";
 
 /// Runs the comparison, prints it and returns the exit code.
-pub(super) fn run(args: &DiffArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     if args.config.is_none() && (args.record.is_some() || !args.feature_gates.is_empty()) {
         bail!("--record and --feature-gates require --config");
     }
-    let registry = program.registry();
+    let registry = &program.registry;
     let comparison = match (&args.config, &args.b) {
         (Some(config), _) => with_config(args, config, program)?,
         (None, Some(b)) => compare(&mut || open(&args.a), &mut || open(b), registry)
@@ -56,22 +58,22 @@ fn open(path: &Path) -> Result<Source, ReadError> {
 }
 
 /// Compares the recording with its simulation under another configuration.
-fn with_config(args: &DiffArgs, config: &Path, program: &Main) -> anyhow::Result<Comparison> {
-    let registry = program.registry();
-    let reading = || format!("playing {}", args.a.display());
+fn with_config(args: &DiffArgs, config: &Path, program: &Program) -> anyhow::Result<Comparison> {
+    let registry = &program.registry;
+    let context = || format!("playing {}", args.a.display());
     let gates = if args.feature_gates.is_empty() {
-        recorded_gates(&mut || open(&args.a)).with_context(reading)?
+        recorded_gates(&mut || open(&args.a)).with_context(context)?
     } else {
         args.feature_gates.clone()
     };
-    let mut configuration = config::load(Some(config), &gates, program)?.map_err(anyhow::Error::msg)?;
+    let mut configuration = config_file::load(Some(config), &gates, program)?;
     configuration.drop_unavailable_plugins(&|name| registry.contains(name));
     if !configuration.warnings.is_empty() {
-        tell(&configuration.warnings.to_string());
+        print_notice(&configuration.warnings.to_string());
     }
-    let other = what_if(&mut || open(&args.a), &configuration, registry).with_context(reading)?;
+    let other = replay_with_config(&mut || open(&args.a), &configuration, registry).with_context(context)?;
     for note in &other.notes {
-        tell(note);
+        print_notice(note);
     }
     if let Some(path) = &args.record {
         let mut file = new_file(path).with_context(|| path.display().to_string())?;
@@ -86,12 +88,12 @@ fn table(comparison: &Comparison) -> String {
     let mut text = String::new();
     for moved in &comparison.moved {
         text.push_str(&format!("{}\n", clean(&moved.pod.to_string())));
-        for (name, ending, reason, other) in
-            [("A", &moved.a, &moved.why_a, &moved.b), ("B", &moved.b, &moved.why_b, &moved.a)]
+        for (name, outcome, reason, other) in
+            [("A", &moved.a, &moved.cycle_a, &moved.b), ("B", &moved.b, &moved.cycle_b, &moved.a)]
         {
-            text.push_str(&format!("  {name}: {}\n", clean(&ending_text(ending.as_ref()))));
+            text.push_str(&format!("  {name}: {}\n", clean(&outcome_text(outcome.as_ref()))));
             if let Some(reason) = reason {
-                let node = other.as_ref().and_then(|ending| ending.node.as_deref());
+                let node = other.as_ref().and_then(|outcome| outcome.node.as_deref());
                 for line in reason_lines(reason, node) {
                     text.push_str(&format!("     {}\n", clean(&line)));
                 }
@@ -111,56 +113,56 @@ fn table(comparison: &Comparison) -> String {
     text
 }
 
-fn ending_text(ending: Option<&Ending>) -> String {
-    let Some(ending) = ending else { return "not present".to_owned() };
-    let waited = human_duration(ending.waited);
-    match &ending.node {
+fn outcome_text(outcome: Option<&PodOutcome>) -> String {
+    let Some(outcome) = outcome else { return "not present".to_owned() };
+    let waited = human_duration(outcome.waited);
+    match &outcome.node {
         Some(node) => format!("{node} after {waited}"),
-        None if ending.is_gone => format!("deleted after {waited}"),
-        None if ending.message.is_empty() => format!("pending for {waited}"),
-        None => format!("pending for {waited}: {}", ending.message),
+        None if outcome.is_deleted => format!("deleted after {waited}"),
+        None if outcome.message.is_empty() => format!("pending for {waited}"),
+        None => format!("pending for {waited}: {}", outcome.message),
     }
 }
 
 /// Describes why the pod's node was selected, and how this run evaluated the node selected in the other run.
-fn reason_lines(reason: &Reason, other: Option<&str>) -> Vec<String> {
+fn reason_lines(reason: &CycleResult, other: Option<&str>) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(selection) = reason.selection {
         lines.push(format!("attempt {}: {}", reason.cycle, selection_text(selection)));
     }
     let Some(other) = other else { return lines };
-    let standing = match (&reason.here, &reason.there) {
+    let result = match (&reason.own_node, &reason.other_node) {
         (_, None) => return lines,
-        (Some(Standing::Feasible(here)), Some(Standing::Feasible(there))) => score_diff_text(here, there),
-        (_, Some(Standing::Feasible(_))) => "feasible".to_owned(),
-        (_, Some(Standing::Rejected { plugin, reason })) => format!("rejected by {plugin}: {reason}"),
-        (_, Some(Standing::NotLookedAt)) => {
+        (Some(NodeResult::Feasible(own)), Some(NodeResult::Feasible(other))) => score_diff_text(own, other),
+        (_, Some(NodeResult::Feasible(_))) => "feasible".to_owned(),
+        (_, Some(NodeResult::Rejected { plugin, reason })) => format!("rejected by {plugin}: {reason}"),
+        (_, Some(NodeResult::NotEvaluated)) => {
             "not evaluated: enough feasible nodes were already found".to_owned()
         }
-        (_, Some(Standing::Excluded)) => "excluded by PreFilter".to_owned(),
-        (_, Some(Standing::NodeAbsent)) => "the node did not exist".to_owned(),
+        (_, Some(NodeResult::Excluded)) => "excluded by PreFilter".to_owned(),
+        (_, Some(NodeResult::NodeAbsent)) => "the node did not exist".to_owned(),
     };
-    lines.push(format!("{other}: {standing}"));
+    lines.push(format!("{other}: {result}"));
     lines
 }
 
 /// Formats the total scores of two nodes and the per-plugin differences, largest first.
-fn score_diff_text(here: &NodeScoreSummary, there: &NodeScoreSummary) -> String {
-    let (Some(mine), Some(theirs)) = (here.total, there.total) else {
+fn score_diff_text(own: &NodeScoreSummary, other: &NodeScoreSummary) -> String {
+    let (Some(own_score), Some(other_score)) = (own.total, other.total) else {
         return "feasible, but nodes were not scored".to_owned();
     };
-    let mut differences: Vec<(&str, i64)> = here
+    let mut differences: Vec<(&str, i64)> = own
         .plugins
         .iter()
-        .zip(&there.plugins)
-        .map(|((plugin, mine), (_, theirs))| (plugin.as_str(), theirs - mine))
+        .zip(&other.plugins)
+        .map(|((plugin, own_score), (_, other_score))| (plugin.as_str(), other_score - own_score))
         .filter(|(_, difference)| *difference != 0)
         .collect();
     differences.sort_by_key(|(plugin, difference)| (-difference.abs(), *plugin));
     let differences: Vec<String> =
         differences.iter().map(|(plugin, difference)| format!("{plugin} {difference:+}")).collect();
     let why = if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) };
-    format!("score {theirs} vs. {mine}{why}")
+    format!("score {other_score} vs. {own_score}{why}")
 }
 
 const fn selection_text(selection: SelectionReason) -> &'static str {
@@ -178,9 +180,9 @@ fn load_text(load: &NodeLoad) -> String {
     format!("{} pods, {}m, {mebibytes}Mi", load.pods, load.milli_cpu)
 }
 
-fn waits_text(waits: &Waits) -> String {
+fn waits_text(waits: &WaitStats) -> String {
     let [median, p95, max] = [waits.median, waits.p95, waits.max].map(human_duration);
-    format!("{} pods, median {median}, 95% {p95}, longest {max}; {} without a node", waits.n, waits.n_without)
+    format!("{} pods, median {median}, 95% {p95}, longest {max}; {} without a node", waits.n, waits.n_pending)
 }
 
 fn document(comparison: &Comparison) -> Value {
@@ -200,13 +202,13 @@ fn milliseconds(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn waits_document(waits: &Waits) -> Value {
+fn waits_document(waits: &WaitStats) -> Value {
     json!({
         "pods": waits.n,
         "medianMilliseconds": milliseconds(waits.median),
         "p95Milliseconds": milliseconds(waits.p95),
         "maxMilliseconds": milliseconds(waits.max),
-        "withoutNode": waits.n_without,
+        "withoutNode": waits.n_pending,
     })
 }
 
@@ -216,7 +218,7 @@ fn load_document(load: &NodeLoad) -> Value {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct EndingDocument<'a> {
+struct OutcomeDocument<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     node: Option<&'a str>,
     deleted: bool,
@@ -227,42 +229,42 @@ struct EndingDocument<'a> {
     why: Option<Value>,
 }
 
-fn moved_document(moved: &Moved) -> Value {
-    let ending = |ending: &Option<Ending>, reason: &Option<Reason>| {
-        let document = ending.as_ref().map(|ending| EndingDocument {
-            node: ending.node.as_deref(),
-            deleted: ending.is_gone,
-            waited_milliseconds: milliseconds(ending.waited),
-            message: &ending.message,
+fn moved_document(moved: &MovedPod) -> Value {
+    let outcome = |outcome: &Option<PodOutcome>, reason: &Option<CycleResult>| {
+        let document = outcome.as_ref().map(|outcome| OutcomeDocument {
+            node: outcome.node.as_deref(),
+            deleted: outcome.is_deleted,
+            waited_milliseconds: milliseconds(outcome.waited),
+            message: &outcome.message,
             why: reason.as_ref().map(reason_document),
         });
         serde_json::to_value(document).unwrap_or_default()
     };
     json!({
         "pod": moved.pod.to_string(),
-        "a": ending(&moved.a, &moved.why_a),
-        "b": ending(&moved.b, &moved.why_b),
+        "a": outcome(&moved.a, &moved.cycle_a),
+        "b": outcome(&moved.b, &moved.cycle_b),
     })
 }
 
-fn reason_document(reason: &Reason) -> Value {
-    let standing = |standing: &Standing| match standing {
-        Standing::Feasible(points) => {
+fn reason_document(reason: &CycleResult) -> Value {
+    let result = |result: &NodeResult| match result {
+        NodeResult::Feasible(scores) => {
             let plugins: serde_json::Map<String, Value> =
-                points.plugins.iter().map(|(plugin, points)| (plugin.clone(), (*points).into())).collect();
-            json!({"standing": "feasible", "total": points.total, "points": plugins})
+                scores.plugins.iter().map(|(plugin, scores)| (plugin.clone(), (*scores).into())).collect();
+            json!({"standing": "feasible", "total": scores.total, "points": plugins})
         }
-        Standing::Rejected { plugin, reason } => {
+        NodeResult::Rejected { plugin, reason } => {
             json!({"standing": "rejected", "plugin": plugin, "reason": reason})
         }
-        Standing::NotLookedAt => json!({"standing": "notLookedAt"}),
-        Standing::Excluded => json!({"standing": "excluded"}),
-        Standing::NodeAbsent => json!({"standing": "notThere"}),
+        NodeResult::NotEvaluated => json!({"standing": "notLookedAt"}),
+        NodeResult::Excluded => json!({"standing": "excluded"}),
+        NodeResult::NodeAbsent => json!({"standing": "notThere"}),
     };
     json!({
         "attempt": reason.cycle,
         "selection": reason.selection.map(selection_text),
-        "here": reason.here.as_ref().map(standing),
-        "there": reason.there.as_ref().map(standing),
+        "here": reason.own_node.as_ref().map(result),
+        "there": reason.other_node.as_ref().map(result),
     })
 }

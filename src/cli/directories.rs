@@ -23,10 +23,10 @@ pub(super) fn state_file(name: &str, var: Var<'_>) -> Option<PathBuf> {
 
 /// Returns the program's directory under the first variable that holds an absolute path. Relative paths must
 /// be ignored.
-fn first_of(places: [(&str, &str); 3], var: Var<'_>) -> Option<PathBuf> {
-    places.into_iter().find_map(|(name, below)| {
+fn first_of(candidates: [(&str, &str); 3], var: Var<'_>) -> Option<PathBuf> {
+    candidates.into_iter().find_map(|(name, subdirectory)| {
         let base = PathBuf::from(var(name)?);
-        base.is_absolute().then(|| base.join(below).join("schedscope"))
+        base.is_absolute().then(|| base.join(subdirectory).join("schedscope"))
     })
 }
 
@@ -36,18 +36,18 @@ mod tests {
 
     #[test]
     fn first_variable_with_an_absolute_path_is_used() {
-        let of = |set: &[(&str, &str)]| {
+        let resolve = |set: &[(&str, &str)]| {
             state_file("f", &|name| {
                 set.iter().find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned())
             })
         };
         let home = ("HOME", "/home/ann");
-        assert_eq!(of(&[("XDG_STATE_HOME", "/state"), home]), Some("/state/schedscope/f".into()));
+        assert_eq!(resolve(&[("XDG_STATE_HOME", "/state"), home]), Some("/state/schedscope/f".into()));
         assert_eq!(
-            of(&[("XDG_STATE_HOME", "state"), home]),
+            resolve(&[("XDG_STATE_HOME", "state"), home]),
             Some("/home/ann/.local/state/schedscope/f".into())
         );
-        assert_eq!(of(&[("LOCALAPPDATA", "/local")]), Some("/local/schedscope/f".into()));
-        assert_eq!(of(&[]), None);
+        assert_eq!(resolve(&[("LOCALAPPDATA", "/local")]), Some("/local/schedscope/f".into()));
+        assert_eq!(resolve(&[]), None);
     }
 }

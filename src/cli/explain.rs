@@ -5,11 +5,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::analysis::explain::report::{Form, explain, render};
-use crate::cli::asked::{AnalysisArgs, AnalysisTarget};
-use crate::cli::run::{json_text, print, visible_lines};
-use crate::cli::whatif::ReportFormat;
-use crate::cli::{Main, exit};
+use crate::analysis::explain::report::{TextFormat, explain, render};
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::output::{json_text, print, visible_lines};
+
+use crate::cli::exit;
+use crate::cli::program::Program;
 
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
@@ -31,15 +32,15 @@ pub struct ExplainArgs {
     pub output: ReportFormat,
     /// The cluster to analyze.
     #[command(flatten)]
-    pub asked: AnalysisArgs,
+    pub target: AnalysisArgs,
 }
 
 /// Prints the explanation and returns the exit code.
-pub(super) fn run(args: &ExplainArgs, program: &Main) -> anyhow::Result<u8> {
-    let mut asked = AnalysisTarget::find(&args.asked, program)?;
-    let pod = asked.subject(args.pod.as_deref(), args.pod_file.as_deref(), &args.asked)?;
-    let against = args.against.as_deref().map(|node| asked.node(node)).transpose()?;
-    let mut explanation = explain(asked.simulator.scheduler(), &pod, against.as_ref())?;
+pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
+    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let pod = target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target)?;
+    let against = args.against.as_deref().map(|node| target.node(node)).transpose()?;
+    let mut explanation = explain(target.cluster.scheduler(), &pod, against.as_ref())?;
     if args.pod_file.is_some() {
         explanation.is_hypothetical = true;
         explanation
@@ -47,8 +48,8 @@ pub(super) fn run(args: &ExplainArgs, program: &Main) -> anyhow::Result<u8> {
             .push("The pod does not exist in the cluster: this is the predicted result.".to_owned());
     }
     let text = match args.output {
-        ReportFormat::Text => visible_lines(&render(&explanation, Form::Text)),
-        ReportFormat::Markdown => visible_lines(&render(&explanation, Form::Markdown)),
+        ReportFormat::Text => visible_lines(&render(&explanation, TextFormat::Text)),
+        ReportFormat::Markdown => visible_lines(&render(&explanation, TextFormat::Markdown)),
         ReportFormat::Json => json_text(&explanation)?,
     };
     print(&text)?;

@@ -6,7 +6,9 @@ use std::io::{BufReader, BufWriter, ErrorKind, Write, stdout};
 use anyhow::{Context as _, bail};
 
 use crate::cli::args::ExportArgs;
-use crate::cli::{Main, exit, tell};
+use crate::cli::exit;
+use crate::cli::output::print_notice;
+use crate::cli::program::Program;
 use crate::recording::recorder::new_file;
 use crate::recording::{ReadError, ReplayError};
 use crate::tui::commands::parse_duration;
@@ -25,35 +27,35 @@ use crate::tui::theme::{ColorDepth, Theme};
 const SIZE_MAX: u16 = 1000;
 
 /// The export format and its options.
-enum What {
+enum Export {
     Cast(CastOptions),
     Markdown(MarkdownOptions),
     Svg(Position, RenderOptions),
 }
 
 /// Exports the recording and returns the exit code.
-pub(super) fn run(args: &ExportArgs, program: &Main) -> anyhow::Result<u8> {
-    let what = what(args)?;
+pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
+    let export = parse_export(args)?;
     let file = args.file.display();
     let open = || Ok(BufReader::new(File::open(&args.file)?));
     let outline = match open().and_then(Outline::read) {
         Ok(outline) => outline,
         Err(error) => {
             let error = ReplayError::Read(error);
-            tell(&format!("{file}: {error}"));
-            return Ok(code_of(&error));
+            print_notice(&format!("{file}: {error}"));
+            return Ok(exit_code(&error));
         }
     };
     let mut sink: Box<dyn Write> = match &args.output {
         None => Box::new(BufWriter::new(stdout().lock())),
         Some(path) => Box::new(BufWriter::new(new_file(path).with_context(|| path.display().to_string())?)),
     };
-    let registry = program.registry();
+    let registry = &program.registry;
     let outcome = open().map_err(ReplayError::Read).map_err(ExportError::Replay).and_then(|reader| {
-        match &what {
-            What::Cast(options) => cast(&outline, reader, registry, options, &mut sink)?,
-            What::Markdown(options) => markdown(&outline, reader, registry, options, &mut sink)?,
-            What::Svg(at, options) => {
+        match &export {
+            Export::Cast(options) => cast(&outline, reader, registry, options, &mut sink)?,
+            Export::Markdown(options) => markdown(&outline, reader, registry, options, &mut sink)?,
+            Export::Svg(at, options) => {
                 sink.write_all(svg(&outline, reader, registry, at, options)?.as_bytes())?;
             }
         }
@@ -68,7 +70,7 @@ pub(super) fn run(args: &ExportArgs, program: &Main) -> anyhow::Result<u8> {
     };
     let Some(error) = error else {
         if let Some(cut) = &outline.cut {
-            tell(&format!("{file}: {cut}"));
+            print_notice(&format!("{file}: {cut}"));
             return Ok(exit::TRUNCATED);
         }
         return Ok(exit::OK);
@@ -77,9 +79,9 @@ pub(super) fn run(args: &ExportArgs, program: &Main) -> anyhow::Result<u8> {
         // Remove the incomplete output file.
         std::fs::remove_file(path).with_context(|| path.display().to_string())?;
     }
-    tell(&format!("{file}: {error}"));
+    print_notice(&format!("{file}: {error}"));
     Ok(match &error {
-        ExportError::Replay(error) => code_of(error),
+        ExportError::Replay(error) => exit_code(error),
         ExportError::PositionNotFound { .. } | ExportError::Backwards { .. } | ExportError::Write(_) => {
             exit::INVALID_INPUT
         }
@@ -87,30 +89,30 @@ pub(super) fn run(args: &ExportArgs, program: &Main) -> anyhow::Result<u8> {
 }
 
 /// Returns the exit code for a replay error. The codes match those of `replay --check`.
-fn code_of(error: &ReplayError) -> u8 {
+fn exit_code(error: &ReplayError) -> u8 {
     match error {
-        ReplayError::Read(ReadError::Cut { .. }) => exit::TRUNCATED,
+        ReplayError::Read(ReadError::Truncated { .. }) => exit::TRUNCATED,
         ReplayError::Diverged(_) | ReplayError::RewindAhead { .. } => exit::DIVERGED,
-        ReplayError::Read(ReadError::Damaged { .. }) => exit::CORRUPT,
+        ReplayError::Read(ReadError::Corrupt { .. }) => exit::CORRUPT,
         ReplayError::Header(_) | ReplayError::Read(_) => exit::INVALID_INPUT,
     }
 }
 
 /// Builds the export options from the arguments.
-fn what(args: &ExportArgs) -> anyhow::Result<What> {
+fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
     let range = || -> anyhow::Result<Range> {
         Ok(Range { from: position("--from", &args.from)?, to: position("--to", &args.to)? })
     };
     if args.markdown {
-        return Ok(What::Markdown(MarkdownOptions { range: range()?, nodes_max: args.nodes.max(1) }));
+        return Ok(Export::Markdown(MarkdownOptions { range: range()?, nodes_max: args.nodes.max(1) }));
     }
     let picture = picture(args)?;
     if args.svg {
-        return Ok(What::Svg(position("--at", &args.at)?, picture));
+        return Ok(Export::Svg(position("--at", &args.at)?, picture));
     }
     let duration =
         |flag: &str, text: &str| parse_duration(text).map_err(|error| anyhow::anyhow!("{flag}: {error}"));
-    Ok(What::Cast(CastOptions {
+    Ok(Export::Cast(CastOptions {
         picture,
         range: range()?,
         version: if args.cast_version == 2 { CastVersion::V2 } else { CastVersion::V3 },

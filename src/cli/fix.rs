@@ -5,14 +5,16 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Serialize;
 
+use crate::analysis::Analysis as _;
 use crate::analysis::explain::counted;
-use crate::analysis::fix::{Fix, FixQuery, FixReport, find};
+use crate::analysis::fix::{Fix, FixQuery, FixReport, PatchOp};
 use crate::api::objects::Pod;
 use crate::api::shell::ConnectionFlags;
-use crate::cli::asked::{AnalysisArgs, AnalysisTarget, AnswerFormat};
-use crate::cli::run::{json_text, print, visible};
-use crate::cli::{Main, exit};
-use crate::session::analysis::WallClockBudget;
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
+use crate::cli::exit;
+use crate::cli::output::{json_text, print, visible};
+use crate::cli::program::Program;
+use crate::sandbox::job::JobHandle;
 use crate::tui::commands::parse_duration;
 
 /// The schema identifier of the JSON output.
@@ -41,11 +43,11 @@ pub struct FixArgs {
     #[arg(long, value_name = "N", default_value_t = 5)]
     pub max: usize,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = AnswerFormat::Text)]
-    pub output: AnswerFormat,
+    #[arg(short = 'o', long, value_enum, default_value_t = TextOrJson::Text)]
+    pub output: TextOrJson,
     /// The cluster to analyze.
     #[command(flatten)]
-    pub asked: AnalysisArgs,
+    pub target: AnalysisArgs,
 }
 
 /// The limit on a search.
@@ -57,51 +59,53 @@ pub enum Budget {
     Runs(usize),
 }
 
-fn budget(text: &str) -> Result<Budget, String> {
+fn budget(text: &str) -> anyhow::Result<Budget> {
     if let Some(runs) = text.strip_suffix("runs").or_else(|| text.strip_suffix("run")) {
-        let runs =
-            runs.trim().parse().map_err(|_| format!("{text:?} is not a number of runs such as 20runs"))?;
+        let runs = runs
+            .trim()
+            .parse()
+            .map_err(|_| anyhow::anyhow!("{text:?} is not a number of runs such as 20runs"))?;
         return Ok(Budget::Runs(runs));
     }
-    parse_duration(text).map(Budget::Time)
+    Ok(Budget::Time(parse_duration(text)?))
 }
 
 /// Searches for fixes, prints them and returns the exit code.
-pub(super) fn run(args: &FixArgs, program: &Main) -> anyhow::Result<u8> {
-    let mut asked = AnalysisTarget::find(&args.asked, program)?;
-    let key = asked.subject(args.pod.as_deref(), args.pod_file.as_deref(), &args.asked)?;
-    let onto = args.onto.as_deref().map(|node| asked.node(node)).transpose()?;
-    let (time, n_runs_max) = match args.budget {
+pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
+    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let key = target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target)?;
+    let onto = args.onto.as_deref().map(|node| target.node(node)).transpose()?;
+    let (time, max_runs) = match args.budget {
         Budget::Time(time) => (Some(time), usize::MAX),
         Budget::Runs(runs) => (None, runs),
     };
-    let question = FixQuery { onto, max_fixes: args.max, n_runs_max, ..FixQuery::any(key.clone()) };
-    let patience = WallClockBudget::from_now(time);
-    let report = find(&asked.simulator, &question, &mut |_| patience.goes_on())?;
-    let pod = asked.simulator.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
+    let query = FixQuery { target_node: onto, max_fixes: args.max, max_runs, ..FixQuery::any(key.clone()) };
+    let job = JobHandle::with_time_limit(time);
+    let report = query.run(&target.cluster.to_sandbox(), &job)?;
+    let pod = target.cluster.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
     let text = match args.output {
-        AnswerFormat::Text => text(&report, &pod, &asked.kubectl),
-        AnswerFormat::Json => json_text(&Report::of(&report, &pod, &asked.kubectl))?,
+        TextOrJson::Text => text(&report, &pod, &target.kubectl),
+        TextOrJson::Json => json_text(&Report::new(&report, &pod, &target.kubectl))?,
     };
     print(&text)?;
-    let is_fine = report.already_fits_on.is_some() || !report.fixes.is_empty();
-    Ok(if is_fine { exit::OK } else { exit::PENDING })
+    let is_solved = report.already_fits_on.is_some() || !report.fixes.is_empty();
+    Ok(if is_solved { exit::OK } else { exit::PENDING })
 }
 
 /// Formats the report as text. Each line is escaped separately, so that a line break in a name cannot forge a
 /// line with a command.
 fn text(report: &FixReport, pod: &Pod, kubectl: &ConnectionFlags) -> String {
-    let key = &report.question.pod;
+    let key = &report.query.pod;
     let line = |text: String| visible(&text) + "\n";
     if let Some(node) = &report.already_fits_on {
         return line(format!("No fix is needed: pod {key} is scheduled on {node} without changes."));
     }
-    let mut text = line(match &report.question.onto {
+    let mut text = line(match &report.query.target_node {
         _ if !report.message.is_empty() => format!("Pod {key} is pending: {}", report.message),
         Some(node) => format!("Pod {key} is not scheduled on {node} without changes."),
         None => format!("Pod {key} is not scheduled."),
     });
-    let progress = &report.progress;
+    let counts = &report.counts;
     if report.fixes.is_empty() {
         text.push('\n');
         text.extend(report.not_found().into_iter().map(line));
@@ -110,7 +114,7 @@ fn text(report: &FixReport, pod: &Pod, kubectl: &ConnectionFlags) -> String {
     for (i, fix) in report.fixes.iter().enumerate() {
         text.push('\n');
         text.push_str(&line(format!("{}. {}", i + 1, fix.title())));
-        let alike = match fix.n_alike {
+        let alike = match fix.n_other_nodes {
             0 => String::new(),
             n => format!("; the same fix works for {n} more nodes"),
         };
@@ -122,11 +126,12 @@ fn text(report: &FixReport, pod: &Pod, kubectl: &ConnectionFlags) -> String {
             Err(error) => text.push_str(&line(format!("   No command: {error}"))),
         }
     }
-    let cut = report.cut.map(|why| format!(" The search ended early: {why}.")).unwrap_or_default();
+    let early_stop =
+        report.stopped_early.map(|reason| format!(" The search ended early: {reason}.")).unwrap_or_default();
     text.push_str(&format!(
-        "\nEach fix was verified by simulation: {} for {} of changes.{cut}\n",
-        counted(progress.n_runs, "run"),
-        counted(progress.n_candidates, "set")
+        "\nEach fix was verified by simulation: {} for {} of changes.{early_stop}\n",
+        counted(counts.n_runs, "run"),
+        counted(counts.n_candidates, "set")
     ));
     text
 }
@@ -149,19 +154,19 @@ struct Report<'a> {
     runs: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     ended_early: Option<&'static str>,
-    tried: Vec<Tried<'a>>,
-    unanswered: Vec<Unanswered<'a>>,
+    tried: Vec<CandidateKind<'a>>,
+    unanswered: Vec<Unfixable<'a>>,
     too_large: &'a [String],
 }
 
 #[derive(Serialize)]
-struct Tried<'a> {
+struct CandidateKind<'a> {
     changes: &'a str,
     sets: usize,
 }
 
 #[derive(Serialize)]
-struct Unanswered<'a> {
+struct Unfixable<'a> {
     what: &'a str,
     nodes: usize,
 }
@@ -190,7 +195,7 @@ struct ChangeJson {
     what: String,
     cost: u32,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pod_patch: Vec<crate::analysis::fix::patch::PatchOp>,
+    pod_patch: Vec<PatchOp>,
 }
 
 #[derive(Serialize)]
@@ -207,7 +212,7 @@ struct PlacedJson {
 }
 
 impl<'a> Report<'a> {
-    fn of(report: &'a FixReport, pod: &Pod, kubectl: &ConnectionFlags) -> Self {
+    fn new(report: &'a FixReport, pod: &Pod, kubectl: &ConnectionFlags) -> Self {
         let outcome = match (&report.already_fits_on, report.fixes.is_empty()) {
             (Some(_), _) => "fine",
             (None, false) => "found",
@@ -215,21 +220,25 @@ impl<'a> Report<'a> {
         };
         Self {
             schema: SCHEMA,
-            pod: report.question.pod.to_string(),
-            onto: report.question.onto.as_ref().map(ToString::to_string),
+            pod: report.query.pod.to_string(),
+            onto: report.query.target_node.as_ref().map(ToString::to_string),
             outcome,
             node: report.already_fits_on.as_ref().map(ToString::to_string),
             message: &report.message,
-            fixes: report.fixes.iter().map(|fix| FixJson::of(fix, pod, kubectl)).collect(),
-            candidates: report.progress.n_candidates,
-            asked: report.progress.n_asked,
-            runs: report.progress.n_runs,
-            ended_early: report.cut,
-            tried: report.tried.iter().map(|(changes, sets)| Tried { changes, sets: *sets }).collect(),
-            unanswered: report
-                .unanswered
+            fixes: report.fixes.iter().map(|fix| FixJson::new(fix, pod, kubectl)).collect(),
+            candidates: report.counts.n_candidates,
+            asked: report.counts.n_checked,
+            runs: report.counts.n_runs,
+            ended_early: report.stopped_early.map(|reason| reason.as_str()),
+            tried: report
+                .candidate_kinds
                 .iter()
-                .map(|(what, nodes)| Unanswered { what, nodes: *nodes })
+                .map(|(changes, sets)| CandidateKind { changes, sets: *sets })
+                .collect(),
+            unanswered: report
+                .unfixable
+                .iter()
+                .map(|(what, nodes)| Unfixable { what, nodes: *nodes })
                 .collect(),
             too_large: &report.too_large,
         }
@@ -237,12 +246,12 @@ impl<'a> Report<'a> {
 }
 
 impl FixJson {
-    fn of(fix: &Fix, pod: &Pod, kubectl: &ConnectionFlags) -> Self {
+    fn new(fix: &Fix, pod: &Pod, kubectl: &ConnectionFlags) -> Self {
         let names = |keys: &[crate::api::NamespacedName]| keys.iter().map(ToString::to_string).collect();
         let effects = &fix.effects;
         let changes = fix.changes.iter().map(|change| ChangeJson {
             kind: change.kind.code(),
-            what: change.what.clone(),
+            what: change.description.clone(),
             cost: change.cost,
             pod_patch: change.ops().to_vec(),
         });
@@ -266,7 +275,7 @@ impl FixJson {
             stuck: names(&effects.stuck),
             moved: moved.collect(),
             also_placed: placed.collect(),
-            alike: fix.n_alike,
+            alike: fix.n_other_nodes,
         }
     }
 }

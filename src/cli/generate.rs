@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 
 use crate::cli::args::ObjectLimitArgs;
-use crate::cli::run::print;
-use crate::cli::{exit, tell};
+use crate::cli::exit;
+use crate::cli::output::{print, print_notice};
 use crate::sandbox::generate::{GenerateOptions, WorkloadType, generate, parse_mix, parse_share};
 
 /// Arguments of `schedscope generate`.
@@ -49,8 +49,8 @@ pub struct GenerateArgs {
 }
 
 /// Parses a fraction or a percentage into thousandths.
-fn share(text: &str) -> Result<u32, String> {
-    parse_share(text).ok_or_else(|| "expected a fraction such as 0.6 or 60%".to_owned())
+fn share(text: &str) -> anyhow::Result<u32> {
+    parse_share(text).context("expected a fraction such as 0.6 or 60%")
 }
 
 /// Generates and writes the manifests, and returns the exit code.
@@ -75,27 +75,27 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
         pending,
     };
     options.check(args.limit.max_objects).map_err(|error| anyhow::anyhow!("--{error}"))?;
-    let made = generate(&options);
+    let generated = generate(&options);
     match &args.output {
         None => {
-            for part in &made.parts {
-                print(&part.text)?;
+            for manifest in &generated.files {
+                print(&manifest.text)?;
             }
         }
         Some(directory) => {
             fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
-            for part in &made.parts {
-                let path = directory.join(part.file);
+            for manifest in &generated.files {
+                let path = directory.join(manifest.file);
                 if path.exists() {
                     bail!("{}: the file already exists and is not overwritten", path.display());
                 }
             }
-            for part in &made.parts {
-                let path = directory.join(part.file);
-                fs::write(&path, &part.text).with_context(|| path.display().to_string())?;
+            for manifest in &generated.files {
+                let path = directory.join(manifest.file);
+                fs::write(&path, &manifest.text).with_context(|| path.display().to_string())?;
             }
         }
     }
-    tell(&format!("{} nodes, {made}", args.nodes));
+    print_notice(&format!("{} nodes, {generated}", args.nodes));
     Ok(exit::OK)
 }

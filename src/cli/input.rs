@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use crate::api::manifest::Source;
+use crate::recording::ReadError;
 use crate::recording::files::{BaseDirectory, InputBudget};
 
 /// The name of standard input in error messages.
@@ -49,6 +50,17 @@ pub enum InputError {
         /// The 0-based offset of the first byte that is not valid UTF-8.
         offset: usize,
     },
+    /// A directory was given where a file is required.
+    #[error("{}: is a directory, but a file is required", .0.display())]
+    IsDirectory(PathBuf),
+    /// A recording cannot be read.
+    #[error("{name}: {error}")]
+    Recording {
+        /// The name of the recording.
+        name: String,
+        /// The underlying error.
+        error: ReadError,
+    },
     /// `-` was given more than once.
     #[error("-: standard input is specified twice")]
     StdinTwice,
@@ -69,6 +81,17 @@ pub fn read_sources(paths: &[PathBuf]) -> Result<Vec<Source>, InputError> {
     read_sources_from(paths, &mut io::stdin().lock())
 }
 
+/// Reads one file, or standard input for `-`.
+///
+/// # Errors
+/// Returns an error if the path is a directory or cannot be read.
+pub fn read_file(path: &Path) -> Result<Source, InputError> {
+    if path.is_dir() {
+        return Err(InputError::IsDirectory(path.to_owned()));
+    }
+    read_sources(&[path.to_owned()])?.pop().ok_or_else(|| InputError::NotFound(path.to_owned()))
+}
+
 fn read_sources_from(paths: &[PathBuf], stdin: &mut impl Read) -> Result<Vec<Source>, InputError> {
     let mut sources = Vec::new();
     let mut stdin_read = false;
@@ -86,10 +109,10 @@ fn read_sources_from(paths: &[PathBuf], stdin: &mut impl Read) -> Result<Vec<Sou
             }
         } else if path.is_dir() {
             for file in manifests_in(path)? {
-                sources.push(read_file(&file, &budget)?);
+                sources.push(read_with_budget(&file, &budget)?);
             }
         } else {
-            sources.push(read_file(path, &budget)?);
+            sources.push(read_with_budget(path, &budget)?);
         }
     }
     Ok(sources)
@@ -124,7 +147,7 @@ impl ConfinedReader {
     }
 }
 
-fn read_file(path: &Path, budget: &InputBudget) -> Result<Source, InputError> {
+fn read_with_budget(path: &Path, budget: &InputBudget) -> Result<Source, InputError> {
     let name = path.display().to_string();
     match budget.read_file(path) {
         Ok(bytes) => Ok(Source { text: text(bytes, &name)?, name }),
@@ -140,8 +163,9 @@ fn manifests_in(directory: &Path) -> Result<Vec<PathBuf>, InputError> {
     let mut directories = Vec::new();
     for entry in fs::read_dir(directory).map_err(unreadable)? {
         let path = entry.map_err(unreadable)?.path();
-        let is_manifest =
-            path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known));
+        let is_manifest = path
+            .extension()
+            .is_some_and(|extension| EXTENSIONS.iter().any(|candidate| extension == *candidate));
         match (is_manifest, path.is_dir()) {
             (true, true) => return Err(InputError::NestedDirectory(path)),
             (true, false) => files.push(path),
@@ -205,7 +229,7 @@ mod tests {
         Ok(sources)
     }
 
-    fn message(sources: &[Source]) -> Vec<(&str, &str)> {
+    fn names_and_texts(sources: &[Source]) -> Vec<(&str, &str)> {
         sources.iter().map(|source| (source.name.as_str(), source.text.as_str())).collect()
     }
 
@@ -223,7 +247,7 @@ mod tests {
         ];
         let sources = read(files, &["one.txt", "-", "dir"], b"in").unwrap();
         assert_eq!(
-            message(&sources),
+            names_and_texts(&sources),
             [
                 ("one.txt", "1"),
                 ("standard input", "in"),
@@ -264,7 +288,7 @@ mod tests {
     #[test]
     fn utf16_with_byte_order_mark_is_decoded() {
         let bytes: Vec<u8> = "\u{feff}kind: \u{e9}".encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(message(&read(&[("a", &bytes)], &["a"], b"").unwrap()), [("a", "kind: \u{e9}")]);
+        assert_eq!(names_and_texts(&read(&[("a", &bytes)], &["a"], b"").unwrap()), [("a", "kind: \u{e9}")]);
         assert_eq!(
             read(&[], &["-"], b"\xfe\xff\xd8\x00").unwrap_err(),
             "standard input: not UTF-8 text, at byte 0"

@@ -46,7 +46,7 @@ impl Fields {
         format!("{file}:{}", self.origin.1.unwrap_or(line))
     }
 
-    fn put(&mut self, field: &Field, value: Value) {
+    fn insert(&mut self, field: &Field, value: Value) {
         match (field.name(), value) {
             ("message", Value::String(message)) => self.message = message,
             ("v", _) => {}
@@ -60,23 +60,23 @@ impl Fields {
 
 impl Visit for Fields {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        self.put(field, Value::String(format!("{value:?}")));
+        self.insert(field, Value::String(format!("{value:?}")));
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.put(field, Value::String(value.to_owned()));
+        self.insert(field, Value::String(value.to_owned()));
     }
 
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.put(field, value.into());
+        self.insert(field, value.into());
     }
 
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.put(field, value.into());
+        self.insert(field, value.into());
     }
 
     fn record_bool(&mut self, field: &Field, value: bool) {
-        self.put(field, value.into());
+        self.insert(field, value.into());
     }
 }
 
@@ -118,8 +118,8 @@ impl<S: Subscriber> Layer<S> for Klog {
         }
         let mut fields = Fields::default();
         event.record(&mut fields);
-        let own = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default().into());
-        let caller = fields.caller(own);
+        let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default().into());
+        let caller = fields.caller(location);
         #[expect(clippy::disallowed_methods, reason = "a log line has its time")]
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let line = match self.format {

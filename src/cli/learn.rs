@@ -8,13 +8,13 @@ use clap::Args;
 
 use crate::cli::args::ConsoleArgs;
 use crate::cli::input::ConfinedReader;
-use crate::cli::run::print;
-use crate::cli::{Main, config, console, directories, exit, tell};
+use crate::cli::output::{print, print_notice};
+use crate::cli::program::Program;
+use crate::cli::{console, directories, exit, input};
 use crate::recording::files;
 use crate::recording::files::BaseDirectory;
 use crate::session::spawn_sandbox;
 use crate::tui;
-use crate::tui::ExitReason;
 use crate::tui::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled, check};
 use crate::tui::widgets::text::clean;
 
@@ -46,21 +46,15 @@ pub struct LearnArgs {
 const LESSON_FILE: &str = "lesson.toml";
 
 /// Opens, lists or checks lessons, and returns the exit code.
-pub(super) fn run(args: &LearnArgs, program: &Main) -> anyhow::Result<u8> {
-    let store = Store::new();
+pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
+    let store = ProgressFile::new();
     if args.forget {
-        store.keep(&Progress::default()).map_err(anyhow::Error::msg)?;
+        store.keep(&Progress::default())?;
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
         return Ok(exit::OK);
     }
     let course = bundled::course().map_err(|errors| anyhow::anyhow!(lines(&errors)))?;
-    let (lessons, at) = match chosen(args, course) {
-        Ok(chosen) => chosen,
-        Err(said) => {
-            tell(&said);
-            return Ok(exit::INVALID_INPUT);
-        }
-    };
+    let (lessons, at) = select_lessons(args, course)?;
     if args.check {
         return check_all(&lessons, program);
     }
@@ -69,21 +63,21 @@ pub(super) fn run(args: &LearnArgs, program: &Main) -> anyhow::Result<u8> {
         print(&list(&lessons, &progress))?;
         return Ok(exit::OK);
     }
-    let at = at.unwrap_or_else(|| first_open(&lessons, &progress));
-    teach(args, lessons, at, progress, store, program)
+    let at = at.unwrap_or_else(|| first_incomplete(&lessons, &progress));
+    open_console(args, lessons, at, progress, store, program)
 }
 
 /// Returns the lessons that the arguments select, and the index of the lesson to open if one is named.
-fn chosen(args: &LearnArgs, course: Vec<Lesson>) -> Result<(Vec<Lesson>, Option<usize>), String> {
+fn select_lessons(args: &LearnArgs, course: Vec<Lesson>) -> anyhow::Result<(Vec<Lesson>, Option<usize>)> {
     match args.lessons.as_slice() {
         [] => Ok((course, None)),
         [one] if !one.exists() => {
-            let word = one.to_string_lossy();
-            let number = word.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
+            let name = one.to_string_lossy();
+            let number = name.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
             let at = number.filter(|at| *at < course.len());
-            let at = at.or_else(|| course.iter().position(|lesson| lesson.id == word));
-            let at = at.ok_or_else(|| {
-                format!("{word}: no such file or lesson (`schedscope learn --list` lists them)")
+            let at = at.or_else(|| course.iter().position(|lesson| lesson.id == name));
+            let at = at.with_context(|| {
+                format!("{name}: no such file or lesson (`schedscope learn --list` lists them)")
             })?;
             Ok(if args.check {
                 (course.into_iter().skip(at).take(1).collect(), None)
@@ -94,22 +88,22 @@ fn chosen(args: &LearnArgs, course: Vec<Lesson>) -> Result<(Vec<Lesson>, Option<
         paths => {
             let mut found = Vec::new();
             for path in paths {
-                find(path, &mut found).map_err(|error| format!("{error:#}"))?;
+                find(path, &mut found)?;
             }
             let (mut lessons, mut errors) = (Vec::new(), Vec::new());
             for file in &found {
                 match read(file) {
                     Ok(lesson) => lessons.push(lesson),
-                    Err(said) => errors.push(said),
+                    Err(error) => errors.push(error.to_string()),
                 }
             }
             match errors.is_empty() {
-                true if lessons.is_empty() => Err(format!(
+                true if lessons.is_empty() => Err(anyhow::anyhow!(
                     "no lessons (.toml files) found in {}",
                     paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
                 )),
                 true => Ok((lessons, None)),
-                false => Err(errors.join("\n")),
+                false => Err(anyhow::anyhow!(errors.join("\n"))),
             }
         }
     }
@@ -145,15 +139,15 @@ fn find(path: &Path, found: &mut Vec<PathBuf>) -> anyhow::Result<()> {
 }
 
 /// Reads a lesson and the files that it references.
-fn read(file: &Path) -> Result<Lesson, String> {
+fn read(file: &Path) -> anyhow::Result<Lesson> {
     let name = file.display().to_string();
-    let text = config::read_file(file).map_err(|error| error.to_string())?.text;
+    let text = input::read_file(file)?.text;
     let directory = file.parent().unwrap_or(Path::new(""));
     let named_by = if file.file_name().is_some_and(|name| name == LESSON_FILE) { directory } else { file };
     let id = named_by.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let reader = ConfinedReader::new(BaseDirectory::new(directory));
-    let read_file = |name: &str| reader.read(name).map_err(|error| error.to_string());
-    Lesson::read(&name, &id, &text, &read_file).map_err(|errors| lines(&errors))
+    let read_file = |name: &str| reader.read(name).map_err(Into::into);
+    Lesson::read(&name, &id, &text, &read_file).map_err(|errors| anyhow::anyhow!(lines(&errors)))
 }
 
 fn lines(errors: &[LessonError]) -> String {
@@ -161,7 +155,7 @@ fn lines(errors: &[LessonError]) -> String {
 }
 
 /// Returns the index of the first incomplete lesson, or 0 if all are completed.
-fn first_open(lessons: &[Lesson], progress: &Progress) -> usize {
+fn first_incomplete(lessons: &[Lesson], progress: &Progress) -> usize {
     lessons.iter().position(|lesson| progress.of(&lesson.id).is_none()).unwrap_or(0)
 }
 
@@ -184,26 +178,26 @@ fn list(lessons: &[Lesson], progress: &Progress) -> String {
 }
 
 /// Checks the expected answers of every lesson against the scheduler, and returns the exit code.
-fn check_all(lessons: &[Lesson], program: &Main) -> anyhow::Result<u8> {
-    let (mut n_questions, mut n_wrong) = (0, 0);
+fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
+    let (mut n_questions, mut n_failed) = (0, 0);
     let mut text = String::new();
     for lesson in lessons {
-        match check(lesson, program.registry()) {
+        match check(lesson, &program.registry) {
             Ok(answers) => {
                 n_questions += answers.len();
                 let answers: Vec<String> = answers.iter().map(ToString::to_string).collect();
                 text.push_str(&format!("{}: {}\n", clean(&lesson.id), clean(&answers.join(" | "))));
             }
             Err(found) => {
-                n_wrong += 1;
+                n_failed += 1;
                 for problem in found {
                     text.push_str(&format!("{}\n", clean(&problem.to_string().replace('\n', "; "))));
                 }
             }
         }
     }
-    if n_wrong > 0 {
-        text.push_str(&format!("{n_wrong} of {} lessons do not agree with the engine\n", lessons.len()));
+    if n_failed > 0 {
+        text.push_str(&format!("{n_failed} of {} lessons do not agree with the engine\n", lessons.len()));
         print(&text)?;
         return Ok(exit::DIFFERENT);
     }
@@ -219,35 +213,32 @@ fn check_all(lessons: &[Lesson], program: &Main) -> anyhow::Result<u8> {
 }
 
 /// Opens the console on the lesson at index `at`, and returns the exit code.
-fn teach(
+fn open_console(
     args: &LearnArgs,
     lessons: Vec<Lesson>,
     at: usize,
     progress: Progress,
-    store: Store,
-    program: &Main,
+    store: ProgressFile,
+    program: &Program,
 ) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(&args.console)?;
-    let course =
-        Course::open(lessons.into(), at, program.registry().clone(), progress, Some(Arc::new(store)))
-            .map_err(anyhow::Error::msg)?;
-    tui::check(options.is_plain).map_err(|error| console::explain(&error))?;
+    let course = Course::open(lessons.into(), at, program.registry.clone(), progress, Some(Arc::new(store)))?;
+    tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
     let session = spawn_sandbox(course.initial(), "lesson".into(), None).context("starting the session")?;
-    match tui::run_with(session, options, Some(course)).map_err(|error| console::explain(&error))? {
-        ExitReason::Quit | ExitReason::TerminalGone => Ok(exit::OK),
-        ExitReason::Signal(number) => Ok(exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0))),
-    }
+    Ok(exit::from_console(
+        tui::run_with(session, options, Some(course)).map_err(|error| console::with_hint(&error))?,
+    ))
 }
 
 /// The file with the learner's progress.
 #[derive(Clone, Debug)]
-struct Store {
+struct ProgressFile {
     path: PathBuf,
 }
 
-impl Store {
+impl ProgressFile {
     /// Uses `$XDG_STATE_HOME/schedscope/progress.json`, with `~/.local/state` as the fallback directory.
     fn new() -> Self {
         let path = directories::state_file("progress.json", &directories::environment);
@@ -268,7 +259,7 @@ impl Store {
     }
 }
 
-impl ProgressStore for Store {
+impl ProgressStore for ProgressFile {
     fn keep(&self, progress: &Progress) -> Result<(), String> {
         self.write(&progress.text()).map_err(|error| format!("{}: {error:#}", self.path.display()))
     }

@@ -2,55 +2,48 @@
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
 use serde_json::json;
 use tokio::runtime::Builder;
 
-use crate::api::shell::ConnectionFlags;
-use crate::api::{Kind, Url};
-use crate::cli::args::{ConnectionArgs, LiveArgs, OutputFormat};
-use crate::cli::setup::{Purpose, Recording};
-use crate::cli::stop::StopSignals;
-use crate::cli::{Main, config, console, directories, exit, setup};
-use crate::cluster::audit::Audit;
+use crate::cli::args::{LiveArgs, OutputFormat};
+use crate::cli::program::Program;
+use crate::cli::setup::{Recording, RunMode};
+use crate::cli::signals::StopSignals;
+use crate::cli::{config_file, connection, console, exit, setup};
+
 use crate::cluster::clock::now as live_now;
 use crate::cluster::connect;
-use crate::cluster::connect::{Connection, Target};
+use crate::cluster::connect::Connection;
 use crate::cluster::engine::{Engine, Mode};
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
-use crate::cluster::leader_election::LeaseName;
-use crate::cluster::lease::ElectionOptions;
-use crate::cluster::mutation_log::OperatorSettings;
-use crate::config::{Gate, SchedulerConfig};
-use crate::framework::Framework;
+use crate::config::SchedulerConfig;
+
 use crate::framework::extender::Extender;
-use crate::framework::runtime::build_profiles;
+
 use crate::recording::Header;
+use crate::session::RecordingControl;
 use crate::session::live::{LiveSetup, SessionThread, spawn, spawn_with_history};
-use crate::session::record::RecordingControl;
-use crate::session::{SessionCommand, SessionHandle, SessionView};
+use crate::session::{Command, SessionHandle, SessionView};
 use crate::tui;
-use crate::tui::ExitReason;
 use crate::tui::widgets::text::clean;
 
 /// Opens the console, or prints decisions with `--output`, and returns the exit code.
-pub(super) fn run(args: &LiveArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(&args.console)?;
-    let configuration =
-        config::load(args.config.as_deref(), &args.gates.list, program)?.map_err(anyhow::Error::msg)?;
+    let configuration = config_file::load(args.config.as_deref(), &args.gates.list, program)?;
     let runtime = Builder::new_multi_thread()
         .worker_threads(2)
         .thread_name("network")
         .enable_all()
         .build()
         .context("starting the network threads")?;
-    let connection = connection(&args.connection);
+    let connection = connection::from_args(&args.connection);
     let terminal = Terminal::default();
     let setup = runtime.block_on(prepare(args, &connection, &configuration, program, &terminal))?;
     if let Some(output) = args.output {
@@ -63,19 +56,16 @@ pub(super) fn run(args: &LiveArgs, program: &Main) -> anyhow::Result<u8> {
         recorder.map(Recording::finish).transpose()?;
         return Ok(code);
     }
-    tui::check(options.is_plain).map_err(|error| console::explain(&error))?;
+    tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
     let (setup, client, recorder, recording_control) = setup;
     terminal.take();
     let (session, thread) =
         spawn_with_history(setup, &client, runtime, recording_control).context("starting the session")?;
-    let reason = tui::run(session, options).map_err(|error| console::explain(&error));
+    let reason = tui::run(session, options).map_err(|error| console::with_hint(&error));
     wait_for(thread)?;
     recorder.map(Recording::finish).transpose()?;
-    match reason? {
-        ExitReason::Quit | ExitReason::TerminalGone => Ok(exit::OK),
-        ExitReason::Signal(number) => Ok(exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0))),
-    }
+    Ok(exit::from_console(reason?))
 }
 
 /// Waits until the session thread has released its resources and exited.
@@ -88,28 +78,28 @@ fn print(mut session: SessionHandle, output: OutputFormat) -> anyhow::Result<u8>
     let runtime = Builder::new_current_thread().enable_all().build().context("waiting for signals")?;
     runtime.block_on(async {
         let mut signals = StopSignals::new()?;
-        let mut printed = Printed::default();
+        let mut cursor = PrintCursor::default();
         loop {
-            printed.print(&session.view(), output)?;
+            cursor.print(&session.view(), output)?;
             tokio::select! {
                 () = signals.next() => break,
                 is_alive = session.changed() => if !is_alive { break },
             }
         }
-        session.send(SessionCommand::Quit);
+        session.send(Command::Quit);
         Ok(exit::OK)
     })
 }
 
 /// Tracks which updates have been printed.
 #[derive(Default)]
-struct Printed {
+struct PrintCursor {
     has_started: bool,
     comparison: u64,
     notice: u64,
 }
 
-impl Printed {
+impl PrintCursor {
     fn print(&mut self, view: &SessionView, output: OutputFormat) -> anyhow::Result<()> {
         let Some(live) = &view.live else { return Ok(()) };
         let mut out = std::io::stdout().lock();
@@ -145,7 +135,7 @@ impl Printed {
                         "ours": ours,
                         "theirs": comparison.theirs.to_string(),
                         "agreement": comparison.agreement.as_str(),
-                        "why": &*comparison.why,
+                        "why": &*comparison.explanation,
                     })
                 )?,
                 OutputFormat::Table => writeln!(
@@ -155,7 +145,7 @@ impl Printed {
                     clean(&comparison.pod.to_string()),
                     clean(ours.as_deref().unwrap_or("-")),
                     clean(&comparison.theirs.to_string()),
-                    clean(&comparison.why),
+                    clean(&comparison.explanation),
                 )?,
             }
             self.comparison = comparison.number;
@@ -170,30 +160,32 @@ async fn prepare(
     args: &LiveArgs,
     connection: &Connection,
     configuration: &SchedulerConfig,
-    program: &Main,
+    program: &Program,
     terminal: &Terminal,
 ) -> anyhow::Result<(LiveSetup, kube::Client, Option<Recording>, RecordingControl)> {
     let (config, target) = connect::configure(connection).await?;
     let client = connect::client(config, connection, terminal).await?;
-    connect::greet(&client, &target).await?;
+    connect::check_connection(&client, &target).await?;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
-    let options = setup::options(configuration, seed(), Purpose::Console);
-    let kinds = kinds(configuration);
+    let options = setup::options(configuration, connection::random_seed(), RunMode::Console);
+    let kinds = connection::watched_kinds(configuration);
     let header = Header::new(configuration, &options, live_now(), &target.context);
-    let (recorder, tap) = setup::start_recording(&args.record, &header, Purpose::Console, program)?.unzip();
+    let (recorder, input_log) =
+        setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let engine = {
-        let profiles = || profiles(configuration, program);
+        let profiles = || setup::profiles(configuration, program);
         Engine::new(profiles()?, profiles()?, options, &kinds, Mode::Observe)
     }
     .context("building the scheduler")?
-    .recorded(tap);
+    .recorded(input_log);
     let header = header.context("cannot store the session history")?;
     let recording_control =
-        RecordingControl::new(header, setup::slim(&args.record, program), args.record.file.as_deref());
+        RecordingControl::new(header, setup::masking(&args.record, program), args.record.file.as_deref());
     let recording_file = args.record.file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
-    let kubectl = kubectl(connection, &target);
-    let steering = steering(args.audit.as_deref(), args.serve_anyway, configuration, kubectl)?;
+    let kubectl = connection::kubectl_flags(connection, &target);
+    let operator =
+        connection::operator_settings(args.audit.as_deref(), args.serve_anyway, configuration, kubectl)?;
     let setup = LiveSetup {
         engine,
         kinds,
@@ -203,129 +195,11 @@ async fn prepare(
         host: connect::host_name(),
         transport,
         is_running: !args.paused,
-        election: election(args.leader_elect, configuration),
+        election: connection::election(args.leader_elect, configuration),
         is_armed: args.operate,
-        served: None,
+        headless: None,
         recording_file: recording_file.into(),
-        steering,
+        operator,
     };
-    Ok((setup, client, recorder, recording_control.nameless(args.record.redact)))
-}
-
-/// Builds the operator settings, including the audit log.
-pub(super) fn steering(
-    audit: Option<&Path>,
-    serves_anyway: bool,
-    configuration: &SchedulerConfig,
-    kubectl: ConnectionFlags,
-) -> anyhow::Result<OperatorSettings> {
-    let audit = match audit {
-        Some(path) => {
-            Some(Audit::open(path).with_context(|| format!("--audit: opening {}", path.display()))?)
-        }
-        None => None,
-    };
-    let operator = ["USER", "LOGNAME", "USERNAME"].into_iter().find_map(std::env::var_os);
-    let operator = operator.map(|name| name.to_string_lossy().into_owned()).filter(|name| !name.is_empty());
-    let operator = operator.unwrap_or_else(|| "unknown".to_owned());
-    Ok(OperatorSettings {
-        audit,
-        default_audit_path: directories::state_file("audit.jsonl", &directories::environment),
-        serves_anyway,
-        delays_caches: configuration.document.delay_cache_until_active,
-        operator: format!("{operator}@{}", connect::host_name()),
-        kubectl,
-    })
-}
-
-/// Returns the flags that make kubectl connect to the same cluster, without the token and the credentials of
-/// the server's URL.
-pub(super) fn kubectl(args: &Connection, target: &Target) -> ConnectionFlags {
-    let server = args.server.as_deref().map(|server| Url::from(server).without_credentials());
-    let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
-    let path = shown(&args.kubeconfig);
-    let (certificate, key) = (shown(&args.client_certificate), shown(&args.client_key));
-    let flags = [
-        ("--kubeconfig", path.as_ref()),
-        // The kubeconfig's current context may change before the user runs the command.
-        ("--context", target.is_from_kubeconfig.then_some(&target.context)),
-        ("--cluster", args.cluster.as_ref()),
-        ("--user", args.user.as_ref()),
-        ("--server", server.as_ref()),
-        ("--client-certificate", certificate.as_ref()),
-        ("--client-key", key.as_ref()),
-        ("--as", args.impersonate.as_ref()),
-        ("--as-uid", args.impersonate_uid.as_ref()),
-    ];
-    ConnectionFlags(flags.into_iter().filter_map(|(flag, value)| Some((flag, value?.clone()))).collect())
-}
-
-/// Returns the lease and options for leader election, or `None` if leader election is disabled.
-pub(super) fn election(
-    leader_elect: Option<bool>,
-    configuration: &SchedulerConfig,
-) -> Option<(LeaseName, ElectionOptions)> {
-    let leader = &configuration.document.leader_election;
-    if !leader_elect.unwrap_or(leader.leader_elect.unwrap_or(true)) {
-        return None;
-    }
-    let lease =
-        LeaseName { namespace: leader.resource_namespace.clone(), name: leader.resource_name.clone() };
-    let options = ElectionOptions {
-        identity: format!("{}_{:x}", connect::host_name(), seed()),
-        lease_duration: leader.lease_duration.to_std(),
-        renew_deadline: leader.renew_deadline.to_std(),
-        retry_period: leader.retry_period.to_std(),
-    };
-    Some((lease, options))
-}
-
-pub(super) fn profiles(configuration: &SchedulerConfig, program: &Main) -> anyhow::Result<Vec<Framework>> {
-    let profiles = build_profiles(&configuration.profiles, program.registry(), &configuration.gates);
-    Ok(profiles.context("building the profiles")?.into_values().collect())
-}
-
-/// Returns a seed from the clock. Tie-breaking in a live cluster is random; a recording stores the seed.
-pub(super) fn seed() -> u64 {
-    #[expect(clippy::disallowed_methods, reason = "the command line may look at the clock")]
-    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::from(since_epoch.subsec_nanos()) ^ since_epoch.as_secs().rotate_left(32)
-}
-
-/// Returns the kinds to watch: all that the scheduler reads, except those needed only for files and those
-/// behind a disabled feature gate.
-pub(super) fn kinds(configuration: &SchedulerConfig) -> Vec<Kind> {
-    Kind::ALL
-        .iter()
-        .copied()
-        .filter(|kind| match kind {
-            // Admission and controllers have resolved these before the scheduler sees a pod.
-            Kind::PriorityClass | Kind::ResourceClaimTemplate => false,
-            Kind::PodGroup => configuration.gates.is_enabled(Gate::GenericWorkload),
-            _ => true,
-        })
-        .collect()
-}
-
-pub(super) fn connection(args: &ConnectionArgs) -> Connection {
-    Connection {
-        kubeconfig: args.kubeconfig.clone(),
-        context: args.context.clone(),
-        cluster: args.cluster.clone(),
-        user: args.user.clone(),
-        server: args.server.clone(),
-        token: args.token.clone(),
-        impersonate: args.impersonate.clone(),
-        impersonate_groups: args.impersonate_groups.clone(),
-        impersonate_uid: args.impersonate_uid.clone(),
-        impersonate_extra: args.impersonate_extra.clone(),
-        client_certificate: args.client_certificate.clone(),
-        client_key: args.client_key.clone(),
-        username: args.username.clone(),
-        password: args.password.clone(),
-        certificate_authority: args.certificate_authority.clone(),
-        tls_server_name: args.tls_server_name.clone(),
-        is_insecure: args.insecure_skip_tls_verify,
-        request_timeout: args.request_timeout,
-    }
+    Ok((setup, client, recorder, recording_control.with_redaction(args.record.redact)))
 }

@@ -4,19 +4,18 @@ use std::fs;
 use std::io::Write as _;
 
 use anyhow::{Context as _, bail};
-use clap::{Command, CommandFactory as _};
+use clap::Command;
 use clap_mangen::Man;
 
-use crate::cli::args::{Cli, ManArgs};
+use crate::cli::args::ManArgs;
 use crate::cli::exit;
 
 /// Prints one page or writes all pages, and returns the exit code.
-pub(super) fn run(args: &ManArgs) -> anyhow::Result<u8> {
-    let mut program = Cli::command();
+pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
     program.build();
     if let Some(directory) = &args.out {
         fs::create_dir_all(directory).with_context(|| format!("--out: creating {}", directory.display()))?;
-        for command in shown(&program) {
+        for command in visible_commands(&program) {
             let page = Man::new(command.clone());
             let path = directory.join(page.get_filename());
             fs::write(&path, text(&page)?).with_context(|| format!("--out: writing {}", path.display()))?;
@@ -41,10 +40,10 @@ fn text(page: &Man) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Returns the command and all of its visible subcommands, recursively.
-fn shown(command: &Command) -> Vec<&Command> {
-    let below = command
+fn visible_commands(command: &Command) -> Vec<&Command> {
+    let subcommands = command
         .get_subcommands()
         .filter(|command| !command.is_hide_set() && command.get_name() != "help")
-        .flat_map(shown);
-    std::iter::once(command).chain(below).collect()
+        .flat_map(visible_commands);
+    std::iter::once(command).chain(subcommands).collect()
 }

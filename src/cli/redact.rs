@@ -6,22 +6,23 @@ use std::io::{BufReader, BufWriter};
 use anyhow::Context as _;
 
 use crate::cli::args::RedactArgs;
-use crate::cli::run::print;
-use crate::cli::{Main, exit, tell};
+use crate::cli::exit;
+use crate::cli::output::{print, print_notice};
+use crate::cli::program::Program;
 use crate::recording::recorder::new_file;
 use crate::recording::{Compression, REDACTION_NOTICE, redact};
 
 /// Redacts the recording, prints which information remains and returns the exit code.
-pub(super) fn run(args: &RedactArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
     let (input, output) = (args.input.display(), args.output.display());
     let mut open = || Ok(BufReader::new(File::open(&args.input)?));
     let file = new_file(&args.output).with_context(|| output.to_string())?;
-    let mut begin = || {
+    let mut restart_output = || {
         file.set_len(0)?;
         Ok(BufWriter::new(&file))
     };
     let compression = Compression::of_name(&args.output.to_string_lossy());
-    let outcome = redact(&mut open, &mut begin, compression, program.registry());
+    let outcome = redact(&mut open, &mut restart_output, compression, &program.registry);
     let report = match outcome {
         Ok(report) => report,
         Err(error) => {
@@ -34,14 +35,14 @@ pub(super) fn run(args: &RedactArgs, program: &Main) -> anyhow::Result<u8> {
         "{output}: {} words and {} uids replaced; for all {} inputs, the decisions are unchanged\nwhat remains:\n",
         report.words, report.uids, report.inputs
     );
-    for what in REDACTION_NOTICE {
-        text.push_str(&format!("- {what}\n"));
+    for notice in REDACTION_NOTICE {
+        text.push_str(&format!("- {notice}\n"));
     }
     print(&text)?;
-    Ok(match report.cut {
+    Ok(match report.truncation {
         None => exit::OK,
-        Some(cut) => {
-            tell(&format!("{input}: {cut}"));
+        Some(truncation) => {
+            print_notice(&format!("{input}: {truncation}"));
             exit::TRUNCATED
         }
     })

@@ -1,67 +1,30 @@
 //! `schedscope replay`: opens a recording in the console, or verifies it headless.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Context as _;
 use serde::Serialize;
 
 use crate::api::Str;
 use crate::cli::args::{ConsoleArgs, OutputFormat, ReplayArgs};
-use crate::cli::run::print;
-use crate::cli::{Main, console, exit, tell};
-use crate::debugger::replay::bundled::{BUNDLED, Bundled};
-use crate::debugger::replay::{RecordedSession, bundled};
+use crate::cli::output::{print, print_notice};
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::cli::{console, exit};
+use crate::debugger::recorded::RecordedSession;
+use crate::debugger::recorded::bundled::BUNDLED;
 use crate::recording::{CheckReport, Divergence, ReadError, ReplayError, check};
 use crate::session::spawn_replay;
 use crate::tui;
-use crate::tui::{ExitReason, TuiError};
+use crate::tui::TuiError;
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/replay-check/v1";
 
-/// The source of a recording, which can be opened repeatedly.
-#[derive(Clone, Debug)]
-pub(super) enum Recorded {
-    File(PathBuf),
-    Bundled(&'static Bundled),
-}
-
-impl Recorded {
-    /// Resolves `name` to a file, or else to a bundled recording.
-    pub(super) fn find(name: &Path) -> Result<Self, String> {
-        if name.exists() {
-            return Ok(Self::File(name.to_owned()));
-        }
-        match name.to_str().and_then(bundled::find) {
-            Some(found) => Ok(Self::Bundled(found)),
-            None => Err(format!("{}: no such file or built-in recording", name.display())),
-        }
-    }
-
-    pub(super) fn open(&self) -> Result<Box<dyn BufRead>, ReadError> {
-        Ok(match self {
-            Self::File(path) => Box::new(BufReader::new(File::open(path)?)),
-            Self::Bundled(bundled) => Box::new(bundled.bytes),
-        })
-    }
-
-    pub(super) fn name(&self) -> String {
-        match self {
-            Self::File(path) => match path.file_name() {
-                Some(name) => name.to_string_lossy().into_owned(),
-                None => path.display().to_string(),
-            },
-            Self::Bundled(bundled) => bundled.name.to_owned(),
-        }
-    }
-}
-
 /// Opens the console on a recording or verifies it, and returns the exit code.
-pub(super) fn run(args: &ReplayArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
     if args.record.is_some() {
-        tell(
+        print_notice(
             "--record: a replay is already a recording; to record a fork of it, run :record in the console after :leave or a change",
         );
         return Ok(exit::INVALID_INPUT);
@@ -70,72 +33,68 @@ pub(super) fn run(args: &ReplayArgs, program: &Main) -> anyhow::Result<u8> {
         print(&list())?;
         return Ok(exit::OK);
     };
-    let recorded = match Recorded::find(file) {
-        Ok(recorded) => recorded,
-        Err(said) => {
-            tell(&format!("{said}\n{}", list().trim_end()));
-            return Ok(exit::INVALID_INPUT);
-        }
-    };
-    if args.check { compare(args, &recorded, program) } else { show(&args.console, &recorded, program) }
+    let recorded =
+        RecordingSource::find(file).map_err(|error| anyhow::anyhow!("{error}\n{}", list().trim_end()))?;
+    if args.check {
+        verify(args, &recorded, program)
+    } else {
+        open_console(&args.console, &recorded, program)
+    }
 }
 
 /// Formats the list of bundled recordings.
 fn list() -> String {
     let mut text = "Built-in recordings for `schedscope replay NAME`:\n".to_owned();
     for bundled in BUNDLED {
-        text.push_str(&format!("  {:18} {}\n", bundled.name, bundled.about));
+        text.push_str(&format!("  {:18} {}\n", bundled.name, bundled.description));
     }
     text
 }
 
 /// Opens the console on the recording and returns the exit code.
-fn show(args: &ConsoleArgs, recorded: &Recorded, program: &Main) -> anyhow::Result<u8> {
+fn open_console(args: &ConsoleArgs, recorded: &RecordingSource, program: &Program) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(args)?;
-    tui::check(options.is_plain).map_err(|error| explain(&error))?;
+    tui::check(options.is_plain).map_err(|error| with_hint(&error))?;
     let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
     console::start_log(args, &options.log)?;
     let source = Str::from(recorded.name());
-    let handle = spawn_replay(&session, program.registry(), source).with_context(|| recorded.name())?;
+    let handle = spawn_replay(&session, &program.registry, source).with_context(|| recorded.name())?;
     drop(session);
-    match tui::run(handle, options).map_err(|error| explain(&error))? {
-        ExitReason::Quit | ExitReason::TerminalGone => Ok(exit::OK),
-        ExitReason::Signal(number) => Ok(exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0))),
-    }
+    Ok(exit::from_console(tui::run(handle, options).map_err(|error| with_hint(&error))?))
 }
 
 /// Adds a hint for the user to a console error.
-fn explain(error: &TuiError) -> anyhow::Error {
+fn with_hint(error: &TuiError) -> anyhow::Error {
     match error {
         TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             anyhow::anyhow!("{error}; `schedscope replay --check` verifies a recording without a terminal")
         }
-        TuiError::Io(_) | TuiError::LineTooLong => console::explain(error),
+        TuiError::Io(_) | TuiError::LineTooLong => console::with_hint(error),
     }
 }
 
 /// Verifies the recording by replaying it, prints the result and returns the exit code.
-fn compare(args: &ReplayArgs, recorded: &Recorded, program: &Main) -> anyhow::Result<u8> {
+fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> anyhow::Result<u8> {
     let mut open = || recorded.open();
     let mut report = CheckReport::default();
-    let outcome = check(&mut open, program.registry(), &mut report);
-    let (code, word) = match &outcome {
+    let outcome = check(&mut open, &program.registry, &mut report);
+    let (code, result) = match &outcome {
         Ok(()) => (exit::OK, "equal"),
-        Err(ReplayError::Read(ReadError::Cut { .. })) => (exit::TRUNCATED, "cut"),
+        Err(ReplayError::Read(ReadError::Truncated { .. })) => (exit::TRUNCATED, "cut"),
         Err(ReplayError::Diverged(_) | ReplayError::RewindAhead { .. }) => (exit::DIVERGED, "differs"),
-        Err(ReplayError::Read(ReadError::Damaged { .. })) => (exit::CORRUPT, "damaged"),
+        Err(ReplayError::Read(ReadError::Corrupt { .. })) => (exit::CORRUPT, "damaged"),
         Err(ReplayError::Header(_) | ReplayError::Read(_)) => (exit::INVALID_INPUT, "unreadable"),
     };
     let file = args.file.as_deref().unwrap_or(Path::new("")).display();
     if let Err(error) = &outcome {
-        tell(&format!("{file}: {error}"));
+        print_notice(&format!("{file}: {error}"));
     }
     match args.output {
         OutputFormat::Table if code == exit::INVALID_INPUT => {}
-        OutputFormat::Table => print(&format!("{}\n", line(&report, word)))?,
+        OutputFormat::Table => print(&format!("{}\n", line(&report, result)))?,
         OutputFormat::Json => {
-            let found = Report::new(&report, word, outcome.as_ref().err());
+            let found = Report::new(&report, result, outcome.as_ref().err());
             print(&format!("{}\n", serde_json::to_string(&found)?))?;
         }
     }
@@ -143,8 +102,8 @@ fn compare(args: &ReplayArgs, recorded: &Recorded, program: &Main) -> anyhow::Re
 }
 
 /// Formats a one-line summary of the check.
-fn line(report: &CheckReport, word: &str) -> String {
-    let mut text = format!("{word}: {} inputs", report.inputs);
+fn line(report: &CheckReport, result: &str) -> String {
+    let mut text = format!("{result}: {} inputs", report.inputs);
     if report.compares_digests {
         text.push_str(&format!(", {} state digests verified", report.digests));
     } else if report.lines > 0 {
@@ -211,14 +170,14 @@ impl<'a> Report<'a> {
 impl From<&Divergence> for DivergenceReport {
     fn from(divergence: &Divergence) -> Self {
         match divergence {
-            Divergence::Decision { input, recorded, found_check, .. } => {
+            Divergence::Decision { input, recorded, found_checksum, .. } => {
                 let text =
                     |check: &Option<u32>| check.map(|check| format!("{check:08x}")).unwrap_or_default();
                 Self {
                     input: *input,
                     component: "decisions".to_owned(),
                     recorded: text(recorded),
-                    found: text(found_check),
+                    found: text(found_checksum),
                     equal_after_input: input - 1,
                 }
             }

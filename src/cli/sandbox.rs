@@ -3,51 +3,49 @@
 use anyhow::Context as _;
 
 use crate::cli::args::{ConsoleArgs, InputArgs, RecordArgs, SandboxArgs};
-use crate::cli::setup::{Purpose, Recording, Setup};
-use crate::cli::{Main, console, exit, scenario, script, setup};
+use crate::cli::program::Program;
+use crate::cli::setup::{Recording, RunMode, Setup};
+use crate::cli::{console, exit, scenario, script, setup};
 use crate::session::spawn_sandbox;
 use crate::tui;
-use crate::tui::{ExitReason, TuiOptions};
+use crate::tui::TuiOptions;
 
 /// Opens the console on files, a scenario or a script, and returns the exit code.
-pub(super) fn run_any(args: &SandboxArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let SandboxArgs { input, record, console, scenario, api: _ } = args;
     if let (Some(script), [directory]) = (&scenario.script, input.filenames.as_slice()) {
-        return script::show(script, directory, args, program);
+        return script::open_console(script, directory, args, program);
     }
-    let Some(name) = &scenario.scenario else { return run(input, record, console, program) };
+    let Some(name) = &scenario.scenario else { return open_manifests(input, record, console, program) };
     let options = console::options(console)?;
     let file = scenario::load(name, input)?;
-    let setup = scenario::build(&file, input, record, Purpose::Console, program)?;
+    let setup = scenario::build(&file, input, record, RunMode::Console, program)?;
     open(setup, options, console)
 }
 
 /// Opens the console on files and returns the exit code.
-pub(super) fn run(
+pub(super) fn open_manifests(
     input: &InputArgs,
     record: &RecordArgs,
     console: &ConsoleArgs,
-    program: &Main,
+    program: &Program,
 ) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(console)?;
-    let setup = setup::build(input, record, Purpose::Console, program)?;
+    let setup = setup::build(input, record, RunMode::Console, program)?;
     open(setup, options, console)
 }
 
 fn open(setup: Setup, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Result<u8> {
-    tui::check(options.is_plain).map_err(|error| console::explain(&error))?;
+    tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(console, &options.log)?;
     for line in &setup.notes {
         tracing::info!(target: "load", "{line}");
     }
-    let session = spawn_sandbox(setup.simulator, setup.source, setup.recording_control)
+    let session = spawn_sandbox(setup.sandbox, setup.source, setup.recording_control)
         .context("starting the session")?;
-    let reason = tui::run(session, options).map_err(|error| console::explain(&error));
+    let reason = tui::run(session, options).map_err(|error| console::with_hint(&error));
     // The session ended with the console, so the recorder receives no more input.
     setup.recorder.map(Recording::finish).transpose()?;
-    match reason? {
-        ExitReason::Quit | ExitReason::TerminalGone => Ok(exit::OK),
-        ExitReason::Signal(number) => Ok(exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0))),
-    }
+    Ok(exit::from_console(reason?))
 }

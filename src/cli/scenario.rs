@@ -1,40 +1,29 @@
 //! Loads a scenario from a file or by its bundled name, and builds its sandbox.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Context as _;
-use clap::Args;
 
-use crate::analysis::explain::report::Form;
+use crate::analysis::explain::report::TextFormat;
 use crate::analysis::whatif::recorded::arrivals_of;
 use crate::api::manifest::Loaded;
 use crate::api::time::human_duration;
 use crate::api::{Duration, Object, Str};
 use crate::cli::args::{InputArgs, RecordArgs};
-use crate::cli::input::ConfinedReader;
-use crate::cli::replay::Recorded;
-use crate::cli::setup::{Purpose, START, SandboxInputs, Setup};
-use crate::cli::world::ControllerSetup;
-use crate::cli::{Main, config, setup};
+use crate::cli::controllers::ControllerSetup;
+use crate::cli::input::{ConfinedReader, InputError};
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::cli::setup::{RunMode, START, SandboxInputs, Setup};
+use crate::cli::{config_file, input, setup};
 use crate::config::{FeatureGates, SchedulerConfig};
-use crate::debugger::replay::bundled as bundled_recordings;
+use crate::debugger::recorded::bundled as bundled_recordings;
 use crate::recording::files::BaseDirectory;
+use crate::sandbox::edit::parse::ReadError;
 use crate::sandbox::scenario::bundled::BUNDLED;
 use crate::sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
 use crate::sandbox::scenario::{Scenario, bundled};
 use crate::tui::widgets::text::clean;
-
-/// Flags that select a scenario or a script.
-#[derive(Clone, Debug, Default, Args)]
-pub struct ScenarioArgs {
-    /// Run a scenario, which defines its own cluster: a TOML or YAML file, or the name of a bundled scenario
-    #[arg(long, value_name = "FILE|NAME", conflicts_with = "filenames")]
-    pub scenario: Option<String>,
-    /// Run a script of commands such as apply, delete, wait and cycle; -f must name one directory with
-    /// cluster.yaml, pending.yaml and config.yaml
-    #[arg(long, value_name = "FILE", requires = "filenames", conflicts_with = "scenario")]
-    pub script: Option<PathBuf>,
-}
 
 /// A scenario and the directory that confines the files that it names.
 pub(super) struct LoadedScenario {
@@ -46,23 +35,27 @@ pub(super) struct LoadedScenario {
 pub(super) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenario> {
     let path = Path::new(name);
     let (source, text) = if path.exists() {
-        (name.to_owned(), config::read_file(path)?.text)
+        (name.to_owned(), input::read_file(path)?.text)
     } else if let Some(bundled) = bundled::find(name) {
         (format!("{name}.toml"), bundled.text.to_owned())
     } else {
-        let known: Vec<String> =
+        let available: Vec<String> =
             BUNDLED.iter().map(|bundled| format!("  {:14} {}", bundled.name, bundled.about)).collect();
-        anyhow::bail!("{name}: no such file or built-in scenario. Built-in scenarios:\n{}", known.join("\n"));
+        anyhow::bail!(
+            "{name}: no such file or built-in scenario. Built-in scenarios:\n{}",
+            available.join("\n")
+        );
     };
     let reader = ConfinedReader::new(BaseDirectory::containing(path));
-    let file = |name: &str| reader.read(name).map_err(|error| error.to_string());
-    let recording = |name: &str| -> Result<Vec<(Duration, Object)>, String> {
+    let file = |name: &str| reader.read(name).map_err(Into::into);
+    let recording = |name: &str| -> Result<Vec<(Duration, Object)>, ReadError> {
         let recorded = match (reader.directory.resolve(name), bundled_recordings::find(name)) {
-            (Ok(path), _) => Recorded::File(path),
-            (Err(_), Some(bundled)) => Recorded::Bundled(bundled),
-            (Err(error), None) => return Err(format!("{name}: {error}")),
+            (Ok(path), _) => RecordingSource::File(path),
+            (Err(_), Some(bundled)) => RecordingSource::Bundled(bundled),
+            (Err(error), None) => return Err(InputError::Unreadable { name: name.to_owned(), error }.into()),
         };
-        arrivals_of(&mut || recorded.open()).map_err(|error| format!("{name}: {error}"))
+        arrivals_of(&mut || recorded.open())
+            .map_err(|error| InputError::Recording { name: name.to_owned(), error }.into())
     };
     let object_limit = args.limit.max_objects;
     let file = read(&source, &text, ExternalSources { file: &file, recording: &recording, object_limit })?;
@@ -73,21 +66,19 @@ pub(super) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
 fn configuration(
     LoadedScenario { file, directory }: &LoadedScenario,
     args: &InputArgs,
-    program: &Main,
+    program: &Program,
 ) -> anyhow::Result<SchedulerConfig> {
     let gates = if args.gates.list.is_empty() { &file.feature_gates } else { &args.gates.list };
     let mut configuration = match (&args.config, &file.config) {
-        (Some(_), _) | (None, None) => {
-            config::load(args.config.as_deref(), gates, program)?.map_err(anyhow::Error::msg)?
-        }
+        (Some(_), _) | (None, None) => config_file::load(args.config.as_deref(), gates, program)?,
         (None, Some(source)) => {
             let gates = FeatureGates::parse(gates).context("featureGates")?;
-            let mut embedded = config::parse(source, &gates, program).map_err(anyhow::Error::msg)?;
-            args.trust.admit(&mut embedded, &source.name, directory)?;
+            let mut embedded = config_file::parse(source, &gates, program)?;
+            args.trust.check_extenders(&mut embedded, &source.name, directory)?;
             embedded
         }
     };
-    configuration.drop_unavailable_plugins(&|name| program.registry().contains(name));
+    configuration.drop_unavailable_plugins(&|name| program.registry.contains(name));
     Ok(configuration)
 }
 
@@ -96,8 +87,8 @@ pub(super) fn build(
     scenario: &LoadedScenario,
     args: &InputArgs,
     record: &RecordArgs,
-    purpose: Purpose,
-    program: &Main,
+    mode: RunMode,
+    program: &Program,
 ) -> anyhow::Result<Setup> {
     let configuration = configuration(scenario, args, program)?;
     let file = &scenario.file;
@@ -113,42 +104,42 @@ pub(super) fn build(
     let manifests = file.manifests.clone();
     // `--controllers` takes precedence; without it, the simulated controllers run only if the scenario enables
     // them.
-    let life = |loaded: &mut Loaded| match (&args.world.controllers, &file.world) {
-        (Some(_), _) => args.world.life(loaded, purpose),
+    let select = |loaded: &mut Loaded| match (&args.controllers.controllers, &file.controllers) {
+        (Some(_), _) => args.controllers.select(loaded, mode == RunMode::Console),
         (None, None) => Ok(None),
         (None, Some(settings)) => {
-            loaded.report.lives();
+            loaded.report.mark_controller_kinds_used();
             Ok(Some(ControllerSetup {
                 settings: settings.clone(),
-                living: std::mem::take(&mut loaded.living),
+                objects: std::mem::take(&mut loaded.controller_objects),
             }))
         }
     };
-    let ground = SandboxInputs {
+    let inputs = SandboxInputs {
         sources: manifests,
         name,
         start: START,
-        life: Box::new(life),
+        select_controllers: Box::new(select),
         prepare: Box::new(|_, _, _| {}),
     };
-    let mut setup = setup::assemble(configuration, ground, &args, record, purpose, program)?;
-    setup.simulator = setup.simulator.with_scenario(plan.into());
-    setup.simulator.api().quota.check()?;
+    let mut setup = setup::assemble(configuration, inputs, &args, record, mode, program)?;
+    setup.sandbox = setup.sandbox.with_scenario(plan.into());
+    setup.sandbox.api().quota.check()?;
     Ok(setup)
 }
 
 /// Formats the result of a scenario, including unmet expectations and failed steps. Also returns the number
 /// of unmet expectations.
-pub(super) fn report(name: &Str, scenario: &Scenario, form: Form) -> (String, usize) {
+pub(super) fn report(name: &Str, scenario: &Scenario, format: TextFormat) -> (String, usize) {
     let mut text = String::new();
-    let bullet = if form == Form::Markdown { "- " } else { "  " };
-    for (arrivals, n) in scenario.arrived() {
+    let bullet = if format == TextFormat::Markdown { "- " } else { "  " };
+    for (arrivals, n) in scenario.arrival_counts() {
         text.push_str(&format!("{bullet}{}: arrived {n} times\n", clean(arrivals)));
     }
-    for said in scenario.said().filter(|said| said.is_error) {
-        text.push_str(&format!("{bullet}at {}: {}\n", human_duration(said.at), clean(&said.text)));
+    for entry in scenario.log().filter(|entry| entry.is_error) {
+        text.push_str(&format!("{bullet}at {}: {}\n", human_duration(entry.at), clean(&entry.text)));
     }
-    let (n, n_failed) = (scenario.findings().len(), scenario.n_failed());
+    let (n, n_failed) = (scenario.results().len(), scenario.n_failed());
     let verdict = match (n, n_failed) {
         (0, _) => "no expectations are defined".to_owned(),
         (n, 0) => format!("all {n} expectations are met"),

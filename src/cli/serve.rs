@@ -19,10 +19,11 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::apiserver::listener;
 use crate::cli::klog::Klog;
+use crate::cli::program::Program;
 use crate::cli::serve_args::{ServeArgs, ServerArgs};
-use crate::cli::setup::{Purpose, Recording};
-use crate::cli::stop::StopSignals;
-use crate::cli::{Main, config, exit, live, setup};
+use crate::cli::setup::{Recording, RunMode};
+use crate::cli::signals::StopSignals;
+use crate::cli::{config_file, connection, exit, setup};
 use crate::cluster::clock::now;
 use crate::cluster::connect;
 use crate::cluster::connect::Connection;
@@ -36,18 +37,18 @@ use crate::cluster::metrics::families::Metric;
 use crate::cluster::metrics::meter::SchedulerMeter;
 use crate::cluster::metrics::registry::Registry;
 use crate::cluster::metrics::work_queue::WorkQueue;
-use crate::cluster::tls::certs::{CertOptions, ServingCert, server_config};
-use crate::cluster::tls::reload::follow;
+use crate::cluster::tls::certs::{CertError, CertOptions, ServingCert, server_config};
+use crate::cluster::tls::reload::watch_files;
 use crate::config::{FeatureGates, Gate, SchedulerConfig};
 use crate::framework::RequestOptions;
 use crate::framework::extender::Extender;
 use crate::recording::Header;
-use crate::session::live::{LiveSetup, Served, SessionThread, spawn};
+use crate::session::live::{HeadlessHooks, LiveSetup, SessionThread, spawn};
 use crate::session::serving::auth::{Guard, GuardOptions};
 use crate::session::serving::authorities::{Authorities, AuthorityOptions, ProxyHeaders};
-use crate::session::serving::health::{Health, Standing};
+use crate::session::serving::health::{Health, ProcessState};
 use crate::session::serving::http::{Endpoints, serve};
-use crate::session::{SessionCommand, SessionHandle};
+use crate::session::{Command, RunCommand, SessionHandle};
 #[cfg(unix)]
 use crate::tui::remote;
 
@@ -59,7 +60,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 const JITTER: f64 = 1.2;
 
 /// Runs until a stop signal arrives or the lease is lost, and returns the exit code.
-pub(super) fn run(args: &ServeArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
     let configuration = configuration(args, program)?;
     let election = election(&configuration)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
@@ -76,29 +77,33 @@ pub(super) fn run(args: &ServeArgs, program: &Main) -> anyhow::Result<u8> {
     );
 
     let registry = Arc::new(Registry::default());
-    describe(&registry, &configuration.gates);
-    let standing = Arc::new(Standing::default());
+    set_static_metrics(&registry, &configuration.gates);
+    let state = Arc::new(ProcessState::default());
     let (inspection_sender, inspections) = mpsc::unbounded_channel();
     let (leadership_sender, leadership) = watch::channel(Leadership::None);
-    let registry_for_requests = Arc::clone(&registry);
-    let watchdog = Arc::clone(&standing.watchdog);
-    let served =
-        Served { registry: registry_for_requests, inspections, leadership: leadership_sender, watchdog };
+
+    let watchdog = Arc::clone(&state.watchdog);
+    let hooks = HeadlessHooks {
+        registry: Arc::clone(&registry),
+        inspections,
+        leadership: leadership_sender,
+        watchdog,
+    };
     let is_elected = election.is_some();
     if let Some((lease, _)) = &election {
         let lock = format!("{}/{}", lease.namespace, lease.name);
         tracing::info!(lock, "Attempting to acquire leader lease...");
         registry.set(Metric::LeaderElectionMasterStatus, &[&lease_name], 0.0);
     }
-    let prepared = prepare(args, (&configuration, program), &registry, election, served);
+    let prepared = prepare(args, (&configuration, program), &registry, election, hooks);
     let (setup, client, recorder) = network.block_on(prepared)?;
     let target = setup.target.clone();
     if target.is_insecure {
         tracing::warn!(server = target.server, "The API server certificate is not verified");
     }
     let endpoints = Arc::new(Endpoints {
-        health: Health::new(Arc::clone(&standing), Arc::clone(&registry), is_elected),
-        standing,
+        health: Health::new(Arc::clone(&state), Arc::clone(&registry), is_elected),
+        state,
         registry,
         configz: configz(&configuration),
         inspections: inspection_sender,
@@ -113,10 +118,10 @@ pub(super) fn run(args: &ServeArgs, program: &Main) -> anyhow::Result<u8> {
         Some(path) => {
             let path = crate::cli::attach::socket(path.as_ref())?;
             let _context = serving.enter();
-            let host = remote::host::open(&path, Arc::clone(&session))
+            let server = remote::server::open(&path, Arc::clone(&session))
                 .with_context(|| format!("--console-socket: {}", path.display()))?;
             tracing::info!(socket = %path.display(), "Consoles may attach");
-            Some(host)
+            Some(server)
         }
     };
     let watching = Arc::clone(&endpoints);
@@ -133,9 +138,8 @@ fn runtime(name: &str) -> anyhow::Result<Runtime> {
 }
 
 /// Loads the configuration and applies the flag overrides.
-fn configuration(args: &ServeArgs, program: &Main) -> anyhow::Result<SchedulerConfig> {
-    let mut configuration =
-        config::load(args.config.as_deref(), &args.gates.list, program)?.map_err(anyhow::Error::msg)?;
+fn configuration(args: &ServeArgs, program: &Program) -> anyhow::Result<SchedulerConfig> {
+    let mut configuration = config_file::load(args.config.as_deref(), &args.gates.list, program)?;
     let leader = &mut configuration.document.leader_election;
     let flags = &args.election;
     leader.leader_elect = flags.leader_elect.or(leader.leader_elect).or(Some(true));
@@ -166,7 +170,7 @@ fn configuration(args: &ServeArgs, program: &Main) -> anyhow::Result<SchedulerCo
 
 /// Returns the validated lease and options for leader election, or `None` if leader election is disabled.
 fn election(configuration: &SchedulerConfig) -> anyhow::Result<Option<(LeaseName, ElectionOptions)>> {
-    let Some((lease, options)) = live::election(None, configuration) else { return Ok(None) };
+    let Some((lease, options)) = connection::election(None, configuration) else { return Ok(None) };
     if options.lease_duration <= options.renew_deadline {
         bail!("leader election: leaseDuration must be greater than renewDeadline");
     }
@@ -180,7 +184,7 @@ fn election(configuration: &SchedulerConfig) -> anyhow::Result<Option<(LeaseName
 }
 
 /// Sets the static metrics: feature gates, build info and version.
-fn describe(registry: &Registry, gates: &FeatureGates) {
+fn set_static_metrics(registry: &Registry, gates: &FeatureGates) {
     for gate in Gate::ALL {
         let stage = gate.stage().as_str();
         let number = if gates.is_enabled(*gate) { 1.0 } else { 0.0 };
@@ -193,8 +197,8 @@ fn describe(registry: &Registry, gates: &FeatureGates) {
     let labels = ["", "rustc", "", "", version, "", major, minor, &platform];
     registry.set(Metric::KubernetesBuildInfo, &labels, 1.0);
     let binary = format!("{major}.{minor}");
-    let before = minor.parse::<u32>().map(|minor| format!("{major}.{}", minor.saturating_sub(1)));
-    let labels = [&binary, "kube", &binary, &before.unwrap_or_default()];
+    let previous_minor = minor.parse::<u32>().map(|minor| format!("{major}.{}", minor.saturating_sub(1)));
+    let labels = [&binary, "kube", &binary, &previous_minor.unwrap_or_default()];
     registry.set(Metric::VersionInfo, &labels, 1.0);
     registry.count_families();
 }
@@ -206,10 +210,10 @@ fn configz(configuration: &SchedulerConfig) -> String {
 
 async fn prepare(
     args: &ServeArgs,
-    (configuration, program): (&SchedulerConfig, &Main),
+    (configuration, program): (&SchedulerConfig, &Program),
     registry: &Arc<Registry>,
     election: Option<(LeaseName, ElectionOptions)>,
-    served: Served,
+    hooks: HeadlessHooks,
 ) -> anyhow::Result<(LiveSetup, Client, Option<Recording>)> {
     let configured = &configuration.document.client_connection;
     let kubeconfig = Some(PathBuf::from(&configured.kubeconfig)).filter(|path| !path.as_os_str().is_empty());
@@ -221,26 +225,27 @@ async fn prepare(
     let (config, target) = connect::configure(&connection).await?;
     // No console ever takes over the terminal in this mode.
     let client = connect::client(config, &connection, &Terminal::default()).await?;
-    connect::greet(&client, &target).await?;
+    connect::check_connection(&client, &target).await?;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     // Tracing starts disabled and is enabled only while a console is attached.
-    let options = setup::options(configuration, live::seed(), Purpose::Result);
-    let kinds = live::kinds(configuration);
+    let options = setup::options(configuration, connection::random_seed(), RunMode::Headless);
+    let kinds = connection::watched_kinds(configuration);
     let header = Header::new(configuration, &options, now(), &target.context);
-    let (recorder, tap) = setup::start_recording(&args.record, &header, Purpose::Console, program)?.unzip();
+    let (recorder, input_log) =
+        setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
     let mut profiles = Vec::new();
-    for profile in live::profiles(configuration, program)? {
+    for profile in setup::profiles(configuration, program)? {
         meter.expect_profile(&profile);
         profiles.push(profile.measured_by(Arc::<SchedulerMeter>::clone(&meter)));
     }
     let engine =
-        Engine::new(profiles, live::profiles(configuration, program)?, options, &kinds, Mode::Observe)
+        Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)
             .context("building the scheduler")?
-            .recorded(tap);
+            .recorded(input_log);
     let recording_file = args.record.file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
-    let kubectl = live::kubectl(&connection, &target);
+    let kubectl = connection::kubectl_flags(&connection, &target);
     let setup = LiveSetup {
         engine,
         kinds,
@@ -253,8 +258,13 @@ async fn prepare(
         election,
         is_armed: true,
         recording_file: recording_file.into(),
-        steering: live::steering(args.audit.as_deref(), args.serve_anyway, configuration, kubectl)?,
-        served: Some(served),
+        operator: connection::operator_settings(
+            args.audit.as_deref(),
+            args.serve_anyway,
+            configuration,
+            kubectl,
+        )?,
+        headless: Some(hooks),
     };
     Ok((setup, client, recorder))
 }
@@ -301,7 +311,7 @@ async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> anyhow::Result
         proxy_ca,
         lookup_in_cluster: !args.authentication_skip_lookup,
     });
-    let authorities = Arc::new(authorities.map_err(anyhow::Error::msg)?);
+    let authorities = Arc::new(authorities?);
     let authentication = args.authentication_kubeconfig.as_deref();
     let authorization = args.authorization_kubeconfig.as_deref();
     let token_review_client = review_client(authentication, "authentication-kubeconfig").await?;
@@ -326,36 +336,31 @@ async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> anyhow::Result
         listener::bind(address).with_context(|| format!("--secure-port: listening on {address}"))?;
     tracing::info!(address = %address, "Serving securely");
     let registry = Arc::clone(&endpoints.registry);
-    tokio::spawn(async move { authorities.keep(client, &registry).await });
-    tokio::spawn(keep_cert(Arc::clone(&cert), Arc::clone(&endpoints.registry)));
+    tokio::spawn(async move { authorities.run(client, &registry).await });
+    tokio::spawn(reload_certificate(Arc::clone(&cert), Arc::clone(&endpoints.registry)));
     tokio::spawn(serve(listener, server_config(cert)?, guard, Arc::clone(endpoints)));
     Ok(())
 }
 
 /// Reloads the serving certificate when its files change.
-async fn keep_cert(cert: Arc<ServingCert>, registry: Arc<Registry>) {
+async fn reload_certificate(cert: Arc<ServingCert>, registry: Arc<Registry>) {
     // The work queue of the controller that applies the certificate. A reloaded certificate takes effect
     // immediately.
-    let strip_scheduling_decisions = WorkQueue::new(&registry, "DynamicServingCertificateController");
-    let take_over = || strip_scheduling_decisions.run(|| Ok::<_, String>(true));
+    let apply_queue = WorkQueue::new(&registry, "DynamicServingCertificateController");
+    let apply = || apply_queue.run(|| Ok::<_, CertError>(true));
     let files = cert.files();
-    if take_over().is_err() || files.is_empty() {
+    if apply().is_err() || files.is_empty() {
         return;
     }
     let queue = WorkQueue::new(&registry, "DynamicCABundle-serving-cert");
-    follow("serving-cert", files, queue, || match cert.reload() {
-        Ok(true) => take_over(),
-        Ok(false) => Ok(false),
-        Err(error) => Err(error.to_string()),
-    })
-    .await;
+    watch_files("serving-cert", files, queue, || if cert.reload()? { apply() } else { Ok(false) }).await;
 }
 
 /// The reason for shutting down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum End {
+enum ShutdownReason {
     /// A stop signal was received.
-    Asked,
+    Signal,
     /// The leader election lease was lost.
     LeaseLost,
     /// The session ended on its own.
@@ -366,15 +371,15 @@ async fn wait_for_shutdown(
     mut leadership: watch::Receiver<Leadership>,
     endpoints: &Endpoints,
     lease: &str,
-) -> anyhow::Result<End> {
+) -> anyhow::Result<ShutdownReason> {
     let mut signals = StopSignals::new().context("waiting for signals")?;
     let mut has_led = false;
     loop {
         tokio::select! {
-            () = signals.next() => return Ok(End::Asked),
+            () = signals.next() => return Ok(ShutdownReason::Signal),
             changed = leadership.changed() => {
                 if changed.is_err() {
-                    return Ok(End::SessionEnded);
+                    return Ok(ShutdownReason::SessionEnded);
                 }
                 let leadership = leadership.borrow_and_update().clone();
                 match leadership {
@@ -386,11 +391,11 @@ async fn wait_for_shutdown(
                     Leadership::Waiting { holder } if !holder.is_empty() => {
                         tracing::info!(lock = lease, holder, "Another instance holds the lease");
                     }
-                    Leadership::Refused { why } => bail!("not started: {why}; use --serve-anyway to override"),
+                    Leadership::Refused { reason } => bail!("not started: {reason}; use --serve-anyway to override"),
                     Leadership::None if has_led => {
                         endpoints.set_leader_gauge(lease, false);
-                        endpoints.standing.has_lost_lease.store(true, Ordering::Relaxed);
-                        return Ok(End::LeaseLost);
+                        endpoints.state.has_lost_lease.store(true, Ordering::Relaxed);
+                        return Ok(ShutdownReason::LeaseLost);
                     }
                     _ => {}
                 }
@@ -403,18 +408,18 @@ async fn wait_for_shutdown(
 /// in-flight writes.
 fn finish(
     serving: &Runtime,
-    end: End,
+    end: ShutdownReason,
     session: &Mutex<SessionHandle>,
     thread: SessionThread,
     endpoints: &Endpoints,
 ) -> anyhow::Result<u8> {
     let send = |command| session.lock().unwrap_or_else(PoisonError::into_inner).send(command);
-    endpoints.standing.is_ending.store(true, Ordering::Relaxed);
-    if end == End::Asked {
+    endpoints.state.is_shutting_down.store(true, Ordering::Relaxed);
+    if end == ShutdownReason::Signal {
         tracing::info!("Requested to terminate, exiting");
-        let is_over = serving.block_on(async {
+        let is_finished = serving.block_on(async {
             let mut signals = StopSignals::new()?;
-            send(SessionCommand::Pause);
+            send(Command::Run(RunCommand::Pause));
             let cluster_effects = async {
                 while endpoints.has_pending_effects().await {
                     tokio::time::sleep(Duration::from_millis(20)).await;
@@ -426,24 +431,24 @@ fn finish(
                     tracing::warn!("Timed out waiting for in-flight API calls");
                 }
             }
-            send(SessionCommand::Quit);
+            send(Command::Quit);
             let waiting = tokio::task::spawn_blocking(move || thread.wait());
             tokio::select! {
                 () = signals.next() => Ok(false),
-                is_good = waiting => Ok(is_good.unwrap_or(false)),
+                exited_cleanly = waiting => Ok(exited_cleanly.unwrap_or(false)),
             }
         });
-        if !is_over.context("waiting for signals")? {
+        if !is_finished.context("waiting for signals")? {
             // A second signal: exit immediately.
             std::process::exit(1);
         }
         return Ok(exit::OK);
     }
-    send(SessionCommand::Quit);
-    let is_good = thread.wait();
+    send(Command::Quit);
+    let exited_cleanly = thread.wait();
     match end {
-        End::LeaseLost => tracing::error!("Leaderelection lost"),
-        _ => tracing::error!(panicked = !is_good, "The session has ended"),
+        ShutdownReason::LeaseLost => tracing::error!("Leaderelection lost"),
+        _ => tracing::error!(panicked = !exited_cleanly, "The session has ended"),
     }
     Ok(exit::LEASE_LOST)
 }

@@ -2,13 +2,12 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::net::SocketAddr;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, bail};
-use clap::Args;
 
 use crate::api::objects::{Namespace, ObjectMeta, PriorityClass};
 use crate::api::shell::{ConnectionFlags, ShellCommand};
@@ -16,16 +15,16 @@ use crate::api::{Object, Str, Time, manifest};
 use crate::apiserver::server::{BoundListener, Server};
 use crate::apiserver::watch_cache::WatchCache;
 use crate::cli::args::SandboxArgs;
-use crate::cli::run::print;
-use crate::cli::setup::{Purpose, Recording};
-use crate::cli::stop::StopSignals;
-use crate::cli::{Main, console, directories, exit, setup, tell};
+use crate::cli::output::{print, print_notice};
+use crate::cli::program::Program;
+use crate::cli::setup::{Recording, RunMode};
+use crate::cli::signals::StopSignals;
+use crate::cli::{console, directories, exit, setup};
 use crate::config::SchedulerConfig;
 use crate::recording::{files, secret_file};
-use crate::sandbox::store::SandboxApi;
+use crate::sandbox::store::{SandboxApi, unstructured};
 use crate::session::{SessionHandle, Speed, spawn_served};
 use crate::tui;
-use crate::tui::ExitReason;
 
 /// The namespaces that every cluster has.
 const NAMESPACES: [&str; 4] = ["default", "kube-node-lease", "kube-public", "kube-system"];
@@ -35,43 +34,8 @@ const PRIORITY_CLASSES: [(&str, i32); 2] =
 /// Suffix that disables a profile: no pod has the resulting `schedulerName`.
 const IDLE_SUFFIX: &str = "/off";
 
-/// Flags for serving the sandbox as a Kubernetes API.
-#[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Serving the sandbox as a Kubernetes API")]
-pub struct ServeApiArgs {
-    /// Serve the sandbox as a Kubernetes API for kubectl and other clients on this loopback address, or on a
-    /// free port if ADDR is omitted; simulated time starts at the current time and advances automatically
-    #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:0",
-          conflicts_with_all = ["scenario", "script"])]
-    pub serve_api: Option<SocketAddr>,
-    /// Write the clients' kubeconfig to this file, readable only by you; defaults to
-    /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME
-    #[arg(long, value_name = "FILE", requires = "serve_api")]
-    pub kubeconfig_out: Option<PathBuf>,
-    /// Serve without the console until interrupted
-    #[arg(long, requires = "serve_api")]
-    pub no_console: bool,
-    /// Disable the built-in scheduler and leave scheduling to a client, such as a real kube-scheduler
-    #[arg(long, requires = "serve_api")]
-    pub no_scheduler: bool,
-    /// Start with simulated time and the built-in scheduler paused until resumed from the console
-    #[arg(long, requires = "serve_api", conflicts_with = "no_console")]
-    pub paused: bool,
-    /// Speed of simulated time, as a multiple of real time; ten scheduling cycles run per simulated second
-    #[arg(long, value_name = "N", requires = "serve_api", default_value_t = 1,
-          value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub speed: u32,
-}
-
-impl ServeApiArgs {
-    /// Returns whether `--serve-api` was given.
-    pub(super) const fn is_wanted(&self) -> bool {
-        self.serve_api.is_some()
-    }
-}
-
 /// Serves until the console exits or a stop signal arrives, and returns the exit code.
-pub(super) fn run(args: &SandboxArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let Some(address) = args.api.serve_api else { bail!("--serve-api is not set") };
     // Validate everything before the terminal is initialized.
     let options = if args.api.no_console { None } else { Some(console::options(&args.console)?) };
@@ -79,42 +43,42 @@ pub(super) fn run(args: &SandboxArgs, program: &Main) -> anyhow::Result<u8> {
         Some(file) => file.clone(),
         None => state_file().context("--kubeconfig-out: HOME is not set; specify a path")?,
     };
-    let place = BoundListener::take(address).context("--serve-api")?;
+    let listener = BoundListener::bind(address).context("--serve-api")?;
     let now = now();
     let has_scheduler = !args.api.no_scheduler;
-    let purpose = Purpose::Console;
+    let mode = RunMode::Console;
     let setup = setup::build_prepared(
         &args.input,
         &args.record,
-        purpose,
+        mode,
         program,
         now,
         |configuration, api, sources| {
             prepare(configuration, api, has_scheduler, now);
-            for refused in api.serve_unstructured(manifest::whole(sources), now) {
-                tell(&format!("not served: {refused}"));
+            for error in unstructured::serve_manifests(api, manifest::unstructured(sources), now) {
+                print_notice(&format!("not served: {error}"));
             }
         },
     )?;
     if let Some(options) = &options {
-        tui::check(options.is_plain).map_err(|error| console::explain(&error))?;
+        tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
         console::start_log(&args.console, &options.log)?;
     }
     // Resource versions start from the clock, so that they increase across runs and clients cannot confuse
     // two runs.
-    let mirror = WatchCache::new(now.as_nanos() / 1_000, now);
+    let watch_cache = WatchCache::new(now.as_nanos() / 1_000, now);
     let speed = Some(Speed::Times(args.api.speed)).filter(|_| !args.api.paused);
-    let greeting = format!("serving at {}; for kubectl: {}", place.url(), export_kubeconfig(&file)?);
-    let seen = Arc::clone(&mirror);
+    let banner = format!("serving at {}; for kubectl: {}", listener.url(), export_kubeconfig(&file)?);
+    let session_cache = Arc::clone(&watch_cache);
     let (session, writer) =
-        spawn_served(setup.simulator, setup.source, setup.recording_control, seen, speed, &greeting)
+        spawn_served(setup.sandbox, setup.source, setup.recording_control, session_cache, speed, &banner)
             .context("starting the session")?;
-    let server = place.serve(mirror, writer);
+    let server = listener.serve(watch_cache, writer);
     write_kubeconfig(&file, &server.kubeconfig)?;
     let code = match options {
         None => {
             for line in &setup.notes {
-                tell(line);
+                print_notice(line);
             }
             serve_until_signal(&server, &file, session)?
         }
@@ -122,12 +86,9 @@ pub(super) fn run(args: &SandboxArgs, program: &Main) -> anyhow::Result<u8> {
             for line in &setup.notes {
                 tracing::info!(target: "load", "{line}");
             }
-            tracing::info!(target: "api", "{greeting}");
-            let reason = tui::run(session, options).map_err(|error| console::explain(&error))?;
-            match reason {
-                ExitReason::Quit | ExitReason::TerminalGone => exit::OK,
-                ExitReason::Signal(number) => exit::SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0)),
-            }
+            tracing::info!(target: "api", "{banner}");
+            let reason = tui::run(session, options).map_err(|error| console::with_hint(&error))?;
+            exit::from_console(reason)
         }
     };
     // The kubeconfig is now stale. Remove it, unless it was replaced in the meantime.
@@ -153,8 +114,8 @@ fn prepare(configuration: &mut SchedulerConfig, api: &mut SandboxApi, has_schedu
         }
     }
     let mut namespaces: Vec<Str> = NAMESPACES.map(Str::from).to_vec();
-    let known = api.objects().iter().map(|object| object.key().namespace);
-    namespaces.extend(known.filter(|namespace| !namespace.is_empty()));
+    let in_use = api.objects().iter().map(|object| object.key().namespace);
+    namespaces.extend(in_use.filter(|namespace| !namespace.is_empty()));
     namespaces.sort_unstable();
     namespaces.dedup();
     let named = |name: Str| ObjectMeta { name, ..ObjectMeta::default() };
@@ -176,28 +137,28 @@ fn state_file() -> Option<PathBuf> {
 /// Recreates the kubeconfig file with owner-only permissions, because it grants write access to the sandbox.
 /// Fails rather than overwrite a file that a sandbox did not write.
 fn write_kubeconfig(file: &Path, text: &str) -> anyhow::Result<()> {
-    let is_there = file.symlink_metadata().is_ok();
-    if is_there && !files::read_regular_text(file).is_ok_and(|text| is_ours(&text)) {
+    let exists = file.symlink_metadata().is_ok();
+    if exists && !files::read_regular_text(file).is_ok_and(|text| is_sandbox_kubeconfig(&text)) {
         bail!(
             "--kubeconfig-out: {} already exists and was not created by schedscope: specify another file",
             file.display()
         );
     }
-    let written = || {
+    let write = || {
         if let Some(directory) = file.parent().filter(|directory| !directory.as_os_str().is_empty()) {
             fs::create_dir_all(directory)?;
         }
-        if is_there {
+        if exists {
             fs::remove_file(file)?;
         }
         let mut out = secret_file::options().create_new(true).open(file)?;
         out.write_all(text.as_bytes())
     };
-    written().with_context(|| format!("--kubeconfig-out: writing {}", file.display()))
+    write().with_context(|| format!("--kubeconfig-out: writing {}", file.display()))
 }
 
 /// Returns whether a kubeconfig was written by an earlier sandbox.
-fn is_ours(text: &str) -> bool {
+fn is_sandbox_kubeconfig(text: &str) -> bool {
     let config: Option<serde_json::Value> = serde_json::from_str(text).ok();
     config.is_some_and(|config| {
         let clusters = config["clusters"].as_array().map_or(&[][..], Vec::as_slice);
@@ -219,7 +180,7 @@ fn serve_until_signal(server: &Server, file: &Path, mut session: SessionHandle) 
         loop {
             tokio::select! {
                 () = signals.next() => return Ok(exit::OK),
-                is_there = session.changed() => if !is_there {
+                is_alive = session.changed() => if !is_alive {
                     bail!("the session has ended");
                 }
             }

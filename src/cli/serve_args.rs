@@ -8,6 +8,7 @@ use clap::Args;
 
 use crate::cli::args::{ConsoleArgs, GateArgs, RecordArgs};
 use crate::cli::klog::LogFormat;
+use crate::tui::commands::parse_duration;
 
 /// Arguments of `schedscope serve`.
 #[derive(Clone, Debug, Args)]
@@ -70,13 +71,13 @@ pub struct ElectionArgs {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub leader_elect: Option<bool>,
     /// Time that other candidates wait before taking over an unrenewed lease; defaults to 15s
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub leader_elect_lease_duration: Option<Duration>,
     /// Time that the leader keeps retrying a renewal before it stops leading; defaults to 10s
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub leader_elect_renew_deadline: Option<Duration>,
     /// Interval between attempts to acquire or renew the lease; defaults to 2s
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub leader_elect_retry_period: Option<Duration>,
     /// Type of the resource used for locking
     #[arg(long, value_name = "KIND", value_parser = ["leases"])]
@@ -165,10 +166,6 @@ pub struct AttachArgs {
     /// Console flags.
     #[command(flatten)]
     pub console: ConsoleArgs,
-}
-
-fn duration(text: &str) -> Result<Duration, String> {
-    crate::tui::commands::parse_duration(text)
 }
 
 #[cfg(test)]

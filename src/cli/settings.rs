@@ -11,16 +11,41 @@ use std::path::{Path, PathBuf};
 use crate::cli::args::{ColorWhen, ConsoleArgs};
 use crate::cli::directories;
 use crate::recording::secret_file;
+use crate::tui::file_error::{self, FileError};
 use crate::tui::keymap::load::KeymapSource;
 use crate::tui::layout::SavedLayout;
-use crate::tui::mistake;
-use crate::tui::settings::{Appearance, Settings, SettingsSource};
+use crate::tui::settings::{Appearance, SettingError, Settings, SettingsSource, SourceError};
 use crate::tui::suggest::nearest;
 use crate::tui::theme::ColorDepth;
 use crate::tui::theme::library::Themes;
 
 /// Maximum size of a settings file, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
+
+/// An error reading or writing the settings. A `location` is a flag, or a file with an optional line.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SettingsError {
+    #[error("{}: {error}", .path.display())]
+    Io { path: PathBuf, error: std::io::Error },
+    #[error("{}: not a file", .0.display())]
+    NotAFile(PathBuf),
+    #[error("{}: larger than 1 MiB", .0.display())]
+    TooLarge(PathBuf),
+    #[error("{location}: file {} not found", .path.display())]
+    FileNotFound { location: String, path: PathBuf },
+    #[error(transparent)]
+    Parse(#[from] FileError),
+    #[error("{}", file_error::lines(.0))]
+    Keymap(Vec<FileError>),
+    #[error("{location}: color: {name:?} is not one of auto, never, 16, 256, truecolor")]
+    UnknownColor { location: String, name: String },
+    #[error("{location}: unknown theme {name:?}{hint}; available themes: {}", .available.join(", "))]
+    UnknownTheme { location: String, name: String, hint: String, available: Vec<String> },
+    #[error("{location}: {key}: {error}")]
+    Invalid { location: String, key: &'static str, error: SettingError },
+    #[error("Cannot determine the settings directory: set HOME.")]
+    NoDirectory,
+}
 
 /// The sources of the console's appearance: the command line, the environment and the settings files.
 #[derive(Clone, Debug)]
@@ -33,39 +58,30 @@ pub(super) struct SettingsFiles {
     is_ascii: bool,
     is_motion_reduced: bool,
     depth: ColorDepth,
-}
-
-/// Settings that are read only at startup.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Fixed {
-    /// The color depth.
-    pub(super) depth: ColorDepth,
-    /// Whether mouse capture is enabled.
+    /// Whether mouse capture is enabled. It is read only at startup.
     pub(super) has_mouse: bool,
 }
 
 impl SettingsFiles {
-    /// Returns the settings sources for the arguments, and the settings that are fixed at startup.
+    /// Returns the settings sources for the arguments.
     ///
     /// # Errors
     /// Returns an error if `settings.toml` is invalid.
     pub(super) fn new(
         args: &ConsoleArgs,
         var: &dyn Fn(&str) -> Option<String>,
-    ) -> Result<(Self, Fixed), String> {
+    ) -> Result<Self, SettingsError> {
         let directory = directory(args, var);
         let settings = read_settings(directory.as_deref())?;
         let color = match (args.color, &settings.color) {
             (Some(when), _) => when,
             (None, None) => ColorWhen::Auto,
-            (None, Some(name)) => clap::ValueEnum::from_str(name, false).map_err(|_| {
-                let known = ["auto", "never", "16", "256", "truecolor"];
-                format!(
-                    "{}: color: {name:?} is not one of {}",
-                    setting_location("color", directory.as_deref()),
-                    known.join(", ")
-                )
-            })?,
+            (None, Some(name)) => {
+                clap::ValueEnum::from_str(name, false).map_err(|_| SettingsError::UnknownColor {
+                    location: setting_location("color", directory.as_deref()),
+                    name: name.clone(),
+                })?
+            }
         };
         let depth = match color {
             ColorWhen::Auto => ColorDepth::from_env(
@@ -81,7 +97,7 @@ impl SettingsFiles {
         let has_mouse = !args.no_mouse && settings.mouse.unwrap_or(true);
         let history =
             settings.history.unwrap_or(true).then(|| directories::state_file("history", var)).flatten();
-        let files = Self {
+        Ok(Self {
             directory,
             history,
             theme: args.theme.clone(),
@@ -89,8 +105,8 @@ impl SettingsFiles {
             is_ascii: args.ascii || !is_utf8(var),
             is_motion_reduced: args.reduced_motion,
             depth,
-        };
-        Ok((files, Fixed { depth, has_mouse }))
+            has_mouse,
+        })
     }
 
     /// Returns the path of the user's saved layout.
@@ -99,7 +115,7 @@ impl SettingsFiles {
     }
 
     /// Loads the user's themes.
-    fn themes(&self) -> Result<Themes, String> {
+    fn themes(&self) -> Result<Themes, SettingsError> {
         let mut themes = Themes::default();
         let Some(directory) = self.directory.as_ref().map(|directory| directory.join("themes")) else {
             return Ok(themes);
@@ -107,7 +123,7 @@ impl SettingsFiles {
         let entries = match fs::read_dir(&directory) {
             Ok(entries) => entries,
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(themes),
-            Err(error) => return Err(format!("{}: {error}", directory.display())),
+            Err(error) => return Err(SettingsError::Io { path: directory, error }),
         };
         let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         paths.sort();
@@ -138,10 +154,10 @@ impl SettingsSource for SettingsFiles {
         directories
     }
 
-    fn read(&self) -> Result<Appearance, String> {
+    fn read(&self) -> Result<Appearance, SourceError> {
         let settings = read_settings(self.directory.as_deref())?;
         let mut themes = self.themes()?;
-        let (name, said_by) = match (&self.theme, &settings.theme) {
+        let (name, origin) = match (&self.theme, &settings.theme) {
             (Some(name), _) => (name.as_str(), "--theme".to_owned()),
             (None, Some(name)) => {
                 (name.as_str(), format!("{}: theme", setting_location("theme", self.directory.as_deref())))
@@ -150,21 +166,21 @@ impl SettingsSource for SettingsFiles {
         };
         let mut name = name.to_owned();
         if let Some(path) = theme_file(&name) {
-            let text = read_optional(path)?.ok_or_else(|| format!("{said_by}: file {name} not found"))?;
+            let text = read_required(path, &origin)?;
             themes.add(&path.display().to_string(), text);
             name = path.display().to_string();
         }
         let Some((theme, warnings)) = themes.load(&name, self.depth) else {
-            let known: Vec<&str> = themes.names().collect();
-            let hint = nearest(&name, known.iter().copied());
-            return Err(format!(
-                "{said_by}: unknown theme {name:?}{hint}; available themes: {}",
-                known.join(", ")
-            ));
+            let hint = nearest(&name, themes.names());
+            let available = themes.names().map(str::to_owned).collect();
+            return Err(SettingsError::UnknownTheme { location: origin, name, hint, available }.into());
         };
-        let preset = settings
-            .preset()
-            .map_err(|why| format!("{}: keys: {why}", setting_location("keys", self.directory.as_deref())))?;
+        let invalid = |key, error| SettingsError::Invalid {
+            location: setting_location(key, self.directory.as_deref()),
+            key,
+            error,
+        };
+        let preset = settings.preset().map_err(|error| invalid("keys", error))?;
         let mut keymap_source = KeymapSource { preset: preset.as_str().to_owned(), files: Vec::new() };
         if let Some(path) = self.directory.as_ref().map(|directory| directory.join("keys.toml"))
             && let Some(text) = read_optional(&path)?
@@ -173,23 +189,21 @@ impl SettingsSource for SettingsFiles {
         }
         if let Some(path) = &self.keymap {
             let file = path.display().to_string();
-            let text = read_optional(path)?.ok_or_else(|| format!("--keymap: file {file} not found"))?;
+            let text = read_required(path, "--keymap")?;
             keymap_source.files.push((file, text));
         }
-        let keymap = keymap_source.read().map_err(|mistakes| mistake::lines(&mistakes))?;
-        let own_layout = match self.layout_file() {
+        let keymap = keymap_source.read().map_err(SettingsError::Keymap)?;
+        let saved_layout = match self.layout_file() {
             Some(path) => read_optional(&path)?
                 .map(|text| SavedLayout::parse(&path.display().to_string(), &text))
-                .transpose()
-                .map_err(|mistake| mistake.to_string())?,
+                .transpose()?,
             None => None,
         };
-        let layout = settings.layout(own_layout).map_err(|why| {
-            format!("{}: layout: {why}", setting_location("layout", self.directory.as_deref()))
-        })?;
+        let layout = settings.layout(saved_layout).map_err(|error| invalid("layout", error))?;
         Ok(Appearance {
+            depth: self.depth,
             layout,
-            own_layout,
+            saved_layout,
             theme,
             themes,
             keymap,
@@ -205,11 +219,11 @@ impl SettingsSource for SettingsFiles {
         text.unwrap_or_default().lines().map(str::to_owned).collect()
     }
 
-    fn save_history(&self, lines: &[String]) -> Result<(), String> {
+    fn save_history(&self, lines: &[String]) -> Result<(), SourceError> {
         let Some(path) = &self.history else { return Ok(()) };
-        let wrong = |error: std::io::Error| format!("{}: {error}", path.display());
+        let io_error = |error| SettingsError::Io { path: path.clone(), error };
         if let Some(directory) = path.parent() {
-            fs::create_dir_all(directory).map_err(wrong)?;
+            fs::create_dir_all(directory).map_err(io_error)?;
         }
         let mut text = lines.join("\n");
         text.push('\n');
@@ -220,20 +234,18 @@ impl SettingsSource for SettingsFiles {
             .truncate(true)
             .open(&part)
             .and_then(|mut file| file.write_all(text.as_bytes()));
-        written.and_then(|()| fs::rename(&part, path)).map_err(wrong)
+        Ok(written.and_then(|()| fs::rename(&part, path)).map_err(io_error)?)
     }
 
-    fn save_layout(&self, text: &str) -> Result<PathBuf, String> {
-        let path = self
-            .layout_file()
-            .ok_or_else(|| "Cannot determine the settings directory: set HOME.".to_owned())?;
-        let wrong = |error: std::io::Error| format!("{}: {error}", path.display());
+    fn save_layout(&self, text: &str) -> Result<PathBuf, SourceError> {
+        let path = self.layout_file().ok_or(SettingsError::NoDirectory)?;
+        let io_error = |error| SettingsError::Io { path: path.clone(), error };
         if let Some(directory) = path.parent() {
-            fs::create_dir_all(directory).map_err(wrong)?;
+            fs::create_dir_all(directory).map_err(io_error)?;
         }
         // Write and rename, so that the file is replaced atomically.
         let part = path.with_extension("toml.part");
-        fs::write(&part, text).and_then(|()| fs::rename(&part, &path)).map_err(wrong)?;
+        fs::write(&part, text).and_then(|()| fs::rename(&part, &path)).map_err(io_error)?;
         Ok(path)
     }
 }
@@ -258,14 +270,12 @@ fn settings_file(directory: Option<&Path>) -> String {
     directory.unwrap_or(Path::new("")).join("settings.toml").display().to_string()
 }
 
-fn read_settings(directory: Option<&Path>) -> Result<Settings, String> {
+fn read_settings(directory: Option<&Path>) -> Result<Settings, SettingsError> {
     let Some(path) = directory.map(|directory| directory.join("settings.toml")) else {
         return Ok(Settings::default());
     };
     match read_optional(&path)? {
-        Some(text) => {
-            Settings::parse(&path.display().to_string(), &text).map_err(|mistake| mistake.to_string())
-        }
+        Some(text) => Ok(Settings::parse(&path.display().to_string(), &text)?),
         None => Ok(Settings::default()),
     }
 }
@@ -276,17 +286,23 @@ fn theme_file(name: &str) -> Option<&Path> {
     path.extension().is_some_and(|end| end == "toml").then_some(path)
 }
 
+/// Reads a file that the flag or setting at `location` names.
+fn read_required(path: &Path, location: &str) -> Result<String, SettingsError> {
+    read_optional(path)?
+        .ok_or_else(|| SettingsError::FileNotFound { location: location.to_owned(), path: path.to_owned() })
+}
+
 /// Reads a file, or returns `None` if it does not exist.
-fn read_optional(path: &Path) -> Result<Option<String>, String> {
-    let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", path.display());
+fn read_optional(path: &Path) -> Result<Option<String>, SettingsError> {
+    let io_error = |error| SettingsError::Io { path: path.to_owned(), error };
     match fs::metadata(path) {
-        Ok(metadata) if !metadata.is_file() => return Err(wrong(&"not a file")),
-        Ok(metadata) if metadata.len() > MAX_BYTES => return Err(wrong(&"larger than 1 MiB")),
+        Ok(metadata) if !metadata.is_file() => return Err(SettingsError::NotAFile(path.to_owned())),
+        Ok(metadata) if metadata.len() > MAX_BYTES => return Err(SettingsError::TooLarge(path.to_owned())),
         Ok(_) => {}
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(wrong(&error)),
+        Err(error) => return Err(io_error(error)),
     }
-    fs::read_to_string(path).map(Some).map_err(|error| wrong(&error))
+    fs::read_to_string(path).map(Some).map_err(io_error)
 }
 
 /// Returns whether the locale uses UTF-8. An unset locale counts as UTF-8.

@@ -8,23 +8,26 @@ use anyhow::{Context as _, bail};
 
 use crate::api::manifest::{Loaded, Source, load};
 use crate::api::time::human_duration;
-use crate::api::workloads::Living;
+use crate::api::workloads::ControllerObject;
 use crate::api::{Duration, Object, Str, Time};
 use crate::cli::args::{InputArgs, RecordArgs};
-use crate::cli::world::ControllerSetup;
-use crate::cli::{Main, config, input, tell};
+use crate::cli::controllers::ControllerSetup;
+use crate::cli::output::print_notice;
+use crate::cli::program::Program;
+use crate::cli::{config_file, input};
 use crate::cluster::extender::HttpTransport;
 use crate::config::SchedulerConfig;
+use crate::framework::Framework;
 use crate::framework::runtime::build_profiles;
 use crate::recording::recorder::{InputLog, Recorder, RecorderOptions};
-use crate::recording::{Compression, Header, HeaderError, Slim};
+use crate::recording::{Compression, Header, HeaderError, Masking};
+use crate::sandbox::Sandbox;
 use crate::sandbox::controllers::Controllers;
 use crate::sandbox::controllers::device_drivers::DeviceDrivers;
 use crate::sandbox::controllers::manager::ControllerKind;
-use crate::sandbox::simulator::Simulator;
 use crate::sandbox::store::SandboxApi;
 use crate::scheduler::SchedulerOptions;
-use crate::session::record::RecordingControl;
+use crate::session::RecordingControl;
 
 /// The start of simulated time. It is fixed so that runs are reproducible.
 pub(super) const START: Time = Time::from_secs(1_767_225_600);
@@ -32,7 +35,7 @@ pub(super) const START: Time = Time::from_secs(1_767_225_600);
 /// A sandbox that is ready to run.
 pub(super) struct Setup {
     /// The sandbox.
-    pub simulator: Simulator,
+    pub sandbox: Sandbox,
     /// The display name of the input.
     pub source: Str,
     /// Notices about the input to show the user.
@@ -45,11 +48,11 @@ pub(super) struct Setup {
 
 /// How a sandbox is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum RunMode {
     /// Interactive use: tracing is enabled, and the console handles signals.
     Console,
     /// Headless use: only the result is printed.
-    Result,
+    Headless,
 }
 
 /// A recording that is being written.
@@ -70,7 +73,7 @@ impl Recording {
             let waited = human_duration(Duration::from_nanos(stats.waited_ns));
             format!("; waited {} times for the file, {waited} in all", stats.waits)
         };
-        tell(&format!("recorded {} inputs to {file}{waited}", stats.inputs));
+        print_notice(&format!("recorded {} inputs to {file}{waited}", stats.inputs));
         Ok(())
     }
 }
@@ -79,30 +82,36 @@ impl Recording {
 pub(super) fn build(
     args: &InputArgs,
     record: &RecordArgs,
-    purpose: Purpose,
-    program: &Main,
+    mode: RunMode,
+    program: &Program,
 ) -> anyhow::Result<Setup> {
-    build_prepared(args, record, purpose, program, START, |_, _, _| {})
+    build_prepared(args, record, mode, program, START, |_, _, _| {})
 }
 
 /// Like `build`, but starts at `start` and first calls `prepare` on the configuration and the cluster.
 pub(super) fn build_prepared(
     args: &InputArgs,
     record: &RecordArgs,
-    purpose: Purpose,
-    program: &Main,
+    mode: RunMode,
+    program: &Program,
     start: Time,
     prepare: impl FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]),
 ) -> anyhow::Result<Setup> {
     let configuration = read_configuration(args, program)?;
     let (sources, name) = if args.filenames.is_empty() {
-        (vec![args.world.source()], Str::from(args.world.name()))
+        (vec![args.controllers.source()], Str::from(args.controllers.name()))
     } else {
         (input::read_sources(&args.filenames)?, source_name(&args.filenames))
     };
-    let life = |loaded: &mut Loaded| args.world.life(loaded, purpose);
-    let ground = SandboxInputs { sources, name, start, life: Box::new(life), prepare: Box::new(prepare) };
-    assemble(configuration, ground, args, record, purpose, program)
+    let select = |loaded: &mut Loaded| args.controllers.select(loaded, mode == RunMode::Console);
+    let inputs = SandboxInputs {
+        sources,
+        name,
+        start,
+        select_controllers: Box::new(select),
+        prepare: Box::new(prepare),
+    };
+    assemble(configuration, inputs, args, record, mode, program)
 }
 
 /// A callback that selects the simulated controllers for the loaded objects.
@@ -119,7 +128,7 @@ pub(super) struct SandboxInputs<'a> {
     /// The start of simulated time.
     pub start: Time,
     /// The callback that selects the simulated controllers.
-    pub life: Box<SelectControllers<'a>>,
+    pub select_controllers: Box<SelectControllers<'a>>,
     /// The callback that modifies the configuration and the cluster first.
     pub prepare: Box<Prepare<'a>>,
 }
@@ -127,65 +136,65 @@ pub(super) struct SandboxInputs<'a> {
 /// Builds a sandbox from manifests and a configuration.
 pub(super) fn assemble(
     mut configuration: SchedulerConfig,
-    ground: SandboxInputs<'_>,
+    inputs: SandboxInputs<'_>,
     args: &InputArgs,
     record: &RecordArgs,
-    purpose: Purpose,
-    program: &Main,
+    mode: RunMode,
+    program: &Program,
 ) -> anyhow::Result<Setup> {
-    let SandboxInputs { sources, name, start, life, prepare } = ground;
+    let SandboxInputs { sources, name, start, select_controllers, prepare } = inputs;
     let mut loaded = load(&sources)?;
     if loaded.report.documents == 0 {
         // Most likely the command that should have produced the input failed.
         let names: Vec<&str> = sources.iter().map(|source| source.name.as_str()).collect();
         bail!("no objects found in {}", names.join(", "));
     }
-    let life = life(&mut loaded)?;
-    let lifeless = if life.is_none() { controllers_disabled_note(&loaded) } else { None };
+    let selected = select_controllers(&mut loaded)?;
+    let disabled_note = if selected.is_none() { controllers_disabled_note(&loaded) } else { None };
     let limit = args.limit.max_objects;
-    match &life {
-        Some(life) => limit.check_all(&life.living),
+    match &selected {
+        Some(selected) => limit.check_all(&selected.objects),
         // In a dump, a workload that is not simulated may have any size.
-        None if lifeless.is_none() => Ok(()),
-        None => limit.check_all(&loaded.living),
+        None if disabled_note.is_none() => Ok(()),
+        None => limit.check_all(&loaded.controller_objects),
     }
     .with_context(|| name.to_string())?;
     let (mut api, report) = SandboxApi::from_manifests(loaded, &sources, start)?;
     api.quota.limit = limit;
-    if life.as_ref().is_some_and(|life| life.settings.has(ControllerKind::Nodes)) {
+    if selected.as_ref().is_some_and(|selected| selected.settings.is_enabled(ControllerKind::Nodes)) {
         api.enable_controllers();
     }
     prepare(&mut configuration, &mut api, &sources);
     let mut notes = report.notes();
-    notes.extend(lifeless);
+    notes.extend(disabled_note);
     notes.extend(orphaned_pods_note(&api));
     notes.extend(configuration_notes(&configuration));
-    let options = options(&configuration, args.seed, purpose);
+    let options = options(&configuration, args.seed, mode);
     let header = Header::new(&configuration, &options, start, &name);
-    let (recorder, tap) = start_recording(record, &header, purpose, program)?.unzip();
-    let (tap, recording_control) = match (purpose, header) {
-        (Purpose::Console, Ok(header)) => {
-            let tap = tap.map_or_else(InputLog::in_memory, InputLog::with_memory);
+    let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
+    let (input_log, recording_control) = match (mode, header) {
+        (RunMode::Console, Ok(header)) => {
+            let input_log = input_log.map_or_else(InputLog::in_memory, InputLog::with_memory);
             (
-                Some(tap),
+                Some(input_log),
                 Some(
-                    RecordingControl::new(header, slim(record, program), record.file.as_deref())
-                        .nameless(record.redact),
+                    RecordingControl::new(header, masking(record, program), record.file.as_deref())
+                        .with_redaction(record.redact),
                 ),
             )
         }
-        (Purpose::Console | Purpose::Result, _) => (tap, None),
+        (RunMode::Console | RunMode::Headless, _) => (input_log, None),
     };
-    let controllers = controllers(args)?.map(|controllers| match life {
-        Some(ControllerSetup { settings, living }) => controllers.with_manager(settings, living),
+    let controllers = controllers(args)?.map(|controllers| match selected {
+        Some(ControllerSetup { settings, objects }) => controllers.with_manager(settings, objects),
         None => controllers,
     });
-    let mut simulator = simulator(&configuration, options, api, start, tap, program)?;
+    let mut sandbox = new_sandbox(&configuration, options, api, start, input_log, program)?;
     if let Some(controllers) = controllers {
-        simulator = simulator.with_controllers(controllers);
+        sandbox = sandbox.with_controllers(controllers);
     }
-    simulator.api().quota.check().with_context(|| name.to_string())?;
-    Ok(Setup { simulator, source: name, notes, recorder, recording_control })
+    sandbox.api().quota.check().with_context(|| name.to_string())?;
+    Ok(Setup { sandbox, source: name, notes, recorder, recording_control })
 }
 
 /// Returns a notice about workloads that get no pods because the simulated controllers are disabled. Returns
@@ -197,8 +206,8 @@ fn controllers_disabled_note(loaded: &Loaded) -> Option<String> {
         return None;
     }
     let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-    for living in &loaded.living {
-        if let Living::Workload(workload) = living {
+    for object in &loaded.controller_objects {
+        if let ControllerObject::Workload(workload) = object {
             *kinds.entry(workload.kind().as_str()).or_default() += 1;
         }
     }
@@ -211,41 +220,40 @@ fn controllers_disabled_note(loaded: &Loaded) -> Option<String> {
 /// Returns a notice about pods that are bound to nonexistent nodes, if any.
 fn orphaned_pods_note(api: &SandboxApi) -> Option<String> {
     /// Maximum number of pods listed by name.
-    const NAMED: usize = 3;
+    const MAX_LISTED: usize = 3;
     let objects = api.objects();
-    let lost: Vec<String> = objects
+    let orphans: Vec<String> = objects
         .pods
         .values()
         .filter(|pod| pod.is_assigned() && objects.node(&pod.spec.node_name).is_none())
         .map(|pod| format!("{} on {}", pod.key(), pod.spec.node_name))
         .collect();
-    let more = lost.len().checked_sub(NAMED).filter(|more| *more > 0);
+    let more = orphans.len().checked_sub(MAX_LISTED).filter(|more| *more > 0);
     let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
-    let named: Vec<&str> = lost.iter().take(NAMED).map(String::as_str).collect();
-    (!lost.is_empty()).then(|| format!("on nodes that do not exist: {}{more}", named.join(", ")))
+    let named: Vec<&str> = orphans.iter().take(MAX_LISTED).map(String::as_str).collect();
+    (!orphans.is_empty()).then(|| format!("on nodes that do not exist: {}{more}", named.join(", ")))
 }
 
 /// Returns the scheduler options for a configuration.
-pub(super) fn options(configuration: &SchedulerConfig, seed: u64, purpose: Purpose) -> SchedulerOptions {
-    SchedulerOptions { seed, is_tracing: purpose == Purpose::Console, ..SchedulerOptions::default() }
+pub(super) fn options(configuration: &SchedulerConfig, seed: u64, mode: RunMode) -> SchedulerOptions {
+    SchedulerOptions { seed, is_tracing: mode == RunMode::Console, ..SchedulerOptions::default() }
         .configured(configuration)
 }
 
 /// Loads the configuration that the arguments select, and drops plugins that are not registered.
-fn read_configuration(args: &InputArgs, program: &Main) -> anyhow::Result<SchedulerConfig> {
+fn read_configuration(args: &InputArgs, program: &Program) -> anyhow::Result<SchedulerConfig> {
     let is_stdin = |path: &PathBuf| path.as_os_str() == "-";
     if args.config.as_ref().is_some_and(is_stdin) && args.filenames.iter().any(is_stdin) {
         bail!("--config and --filename cannot both be read from standard input");
     }
-    let mut configuration =
-        config::load(args.config.as_deref(), &args.gates.list, program)?.map_err(anyhow::Error::msg)?;
-    configuration.drop_unavailable_plugins(&|name| program.registry().contains(name));
+    let mut configuration = config_file::load(args.config.as_deref(), &args.gates.list, program)?;
+    configuration.drop_unavailable_plugins(&|name| program.registry.contains(name));
     Ok(configuration)
 }
 
 /// Creates the simulated controllers, or returns `None` with `--controllers=none`.
 fn controllers(args: &InputArgs) -> anyhow::Result<Option<Controllers>> {
-    if args.world.is_scheduler_only() {
+    if args.controllers.is_scheduler_only() {
         anyhow::ensure!(
             args.device_drivers.is_none(),
             "--device-drivers cannot be used with --controllers=none"
@@ -254,7 +262,7 @@ fn controllers(args: &InputArgs) -> anyhow::Result<Option<Controllers>> {
     }
     let controllers = Controllers::new(args.seed);
     let Some(path) = &args.device_drivers else { return Ok(Some(controllers)) };
-    let source = config::read_file(path)?;
+    let source = input::read_file(path)?;
     let drivers = DeviceDrivers::parse(&source.text, args.limit.max_objects)
         .with_context(|| format!("reading drivers from {}", path.display()))?;
     Ok(Some(controllers.with_drivers(drivers)))
@@ -276,42 +284,46 @@ pub(super) fn configuration_notes(configuration: &SchedulerConfig) -> Vec<String
 pub(super) fn start_recording(
     args: &RecordArgs,
     header: &Result<Header, HeaderError>,
-    purpose: Purpose,
-    program: &Main,
+    mode: RunMode,
+    program: &Program,
 ) -> anyhow::Result<Option<(Recording, InputLog)>> {
     let Some(file) = &args.file else { return Ok(None) };
     let header = header.as_ref().map_err(|error| anyhow::anyhow!("recording: {error}"))?;
     let recorder_options = RecorderOptions {
         compression: Compression::of_name(&file.to_string_lossy()),
-        slim: slim(args, program),
-        exits_on_signal: purpose == Purpose::Result,
-        redact_with: args.redact.then(|| program.registry().clone()),
+        masking: masking(args, program),
+        exits_on_signal: mode == RunMode::Headless,
+        redact_with: args.redact.then(|| program.registry.clone()),
         ..RecorderOptions::default()
     };
-    let (recorder, tap) = Recorder::create(file, header, recorder_options)?;
-    Ok(Some((Recording { recorder, file: file.clone() }, tap)))
+    let (recorder, input_log) = Recorder::create(file, header, recorder_options)?;
+    Ok(Some((Recording { recorder, file: file.clone() }, input_log)))
 }
 
 /// Returns the projection applied to recorded objects.
-pub(super) fn slim(args: &RecordArgs, program: &Main) -> Slim {
-    let read = program.registry().annotations().map(str::to_owned);
-    Slim { kept_annotations: args.annotations.iter().cloned().chain(read).collect() }
+pub(super) fn masking(args: &RecordArgs, program: &Program) -> Masking {
+    let read = program.registry.annotations().map(str::to_owned);
+    Masking { preserved_annotations: args.annotations.iter().cloned().chain(read).collect() }
 }
 
-pub(super) fn simulator(
+/// Builds the profiles of a configuration.
+pub(super) fn profiles(configuration: &SchedulerConfig, program: &Program) -> anyhow::Result<Vec<Framework>> {
+    let profiles = build_profiles(&configuration.profiles, &program.registry, &configuration.gates);
+    Ok(profiles.context("building the profiles")?.into_values().collect())
+}
+
+/// Creates a sandbox whose extenders are called over HTTP.
+pub(super) fn new_sandbox(
     configuration: &SchedulerConfig,
     options: SchedulerOptions,
     api: SandboxApi,
     start: Time,
     recording: Option<InputLog>,
-    program: &Main,
-) -> anyhow::Result<Simulator> {
-    let profiles = build_profiles(&configuration.profiles, program.registry(), &configuration.gates)
-        .context("building the profiles")?
-        .into_values()
-        .collect();
+    program: &Program,
+) -> anyhow::Result<Sandbox> {
+    let profiles = profiles(configuration, program)?;
     let transport = HttpTransport::new(&options.extenders)?;
-    Ok(Simulator::recorded(profiles, options, api, start, recording)
+    Ok(Sandbox::recorded(profiles, options, api, start, recording)
         .context("building the scheduler")?
         .with_transport(Arc::new(transport)))
 }

@@ -1,7 +1,6 @@
 //! Tables and bar charts, as plain text or Markdown.
 
-pub(super) use crate::analysis::explain::report::Form;
-use crate::analysis::explain::report::escape_markdown;
+use crate::analysis::explain::report::{TextFormat, escape_markdown};
 use crate::tui::widgets::text;
 
 /// Maximum length of a bar, in terminal columns.
@@ -9,10 +8,10 @@ const BAR_WIDTH: u64 = 30;
 
 /// Formats a table with a header row. The first `n_left` columns are left-aligned, and the others
 /// right-aligned.
-pub(super) fn table(form: Form, header: &[&str], rows: &[Vec<String>], n_left: usize) -> String {
-    match form {
-        Form::Text => text_table(header, rows, n_left),
-        Form::Markdown => {
+pub(super) fn table(format: TextFormat, header: &[&str], rows: &[Vec<String>], n_left: usize) -> String {
+    match format {
+        TextFormat::Text => text_table(header, rows, n_left),
+        TextFormat::Markdown => {
             let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
             let mut out = line(header.iter().map(|cell| (*cell).to_owned()).collect());
             let rules = (0..header.len()).map(|at| if at < n_left { "---" } else { "---:" }.to_owned());
@@ -63,15 +62,15 @@ fn text_table(header: &[&str], rows: &[Vec<String>], n_left: usize) -> String {
 
 /// Formats a bar chart. Each entry is a name, a value and the formatted value.
 pub(super) fn bars(title: &str, values: &[(String, u64, String)]) -> String {
-    let most = values.iter().map(|(_, value, _)| *value).max().unwrap_or(0).max(1);
-    let wide = values.iter().map(|(name, ..)| text::width(name)).max().unwrap_or(0);
+    let max_value = values.iter().map(|(_, value, _)| *value).max().unwrap_or(0).max(1);
+    let name_width = values.iter().map(|(name, ..)| text::width(name)).max().unwrap_or(0);
     let mut out = format!("{title}\n");
-    for (name, value, message) in values {
+    for (name, value, label) in values {
         let name = text::clean(name);
-        let length = usize::try_from((value * BAR_WIDTH).div_ceil(most)).unwrap_or(0);
-        let pad = " ".repeat(wide.saturating_sub(text::width(&name)));
+        let length = usize::try_from((value * BAR_WIDTH).div_ceil(max_value)).unwrap_or(0);
+        let pad = " ".repeat(name_width.saturating_sub(text::width(&name)));
         out.push_str(&format!(
-            "  {name}{pad}  {}{message}\n",
+            "  {name}{pad}  {}{label}\n",
             "█".repeat(length) + if length > 0 { " " } else { "" }
         ));
     }
@@ -90,9 +89,12 @@ mod tests {
     #[test]
     fn text_is_left_aligned_and_numbers_right_aligned() {
         let rows = [vec!["a".to_owned(), "5".to_owned()], vec!["long".to_owned(), "12345".to_owned()]];
-        assert_eq!(table(Form::Text, &["NAME", "N"], &rows, 1), "NAME      N\na         5\nlong  12345\n");
         assert_eq!(
-            table(Form::Markdown, &["NAME", "N"], &rows[..1], 1),
+            table(TextFormat::Text, &["NAME", "N"], &rows, 1),
+            "NAME      N\na         5\nlong  12345\n"
+        );
+        assert_eq!(
+            table(TextFormat::Markdown, &["NAME", "N"], &rows[..1], 1),
             "| NAME | N |\n| --- | ---: |\n| a | 5 |\n"
         );
     }

@@ -2,20 +2,18 @@
 
 use std::path::Path;
 
-use clap::{Args, ValueEnum};
-use serde_json::{Value, json};
+use clap::Args;
 
-use crate::analysis::explain::report::Form;
-use crate::analysis::whatif::diff::{PodChange, RemovedPod, Totals, WhatIf, what_if};
-use crate::analysis::whatif::run::Progress;
-use crate::cli::asked::{AnalysisArgs, AnalysisTarget};
-use crate::cli::run::{json_text, print};
-use crate::cli::{Main, config, exit, whatif_text};
+use crate::analysis::Analysis as _;
+use crate::analysis::explain::report::TextFormat;
+use crate::analysis::whatif::{WhatIfQuery, WhatIfReport};
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::output::{json_text, print};
+use crate::cli::program::Program;
+use crate::cli::{exit, input, whatif_report};
 use crate::sandbox::edit::parse;
 use crate::sandbox::edit::parse::FORMS;
-
-/// The schema identifier of the JSON output.
-const SCHEMA: &str = "schedscope.dev/whatif/v1";
+use crate::sandbox::job::JobHandle;
 
 /// Arguments of `schedscope whatif`.
 #[derive(Clone, Debug, Args)]
@@ -31,14 +29,14 @@ pub struct WhatIfArgs {
     pub output: ReportFormat,
     /// The cluster to analyze.
     #[command(flatten)]
-    pub asked: AnalysisArgs,
+    pub target: AnalysisArgs,
 }
 
 /// Returns the help text that lists the supported changes and the exit codes.
 fn after_help() -> String {
     let mut text = "Changes:\n".to_owned();
-    for (form, about) in FORMS {
-        text.push_str(&format!("  {form:38} {about}\n"));
+    for (format, about) in FORMS {
+        text.push_str(&format!("  {format:38} {about}\n"));
     }
     text.push_str(
         "\nWithout -f, --live or --rec the built-in sample cluster is used. The scheduler runs on two copies of the cluster until it is idle: one without and one with the changes. Nothing is written to any cluster.\n\n\
@@ -47,129 +45,27 @@ fn after_help() -> String {
     text
 }
 
-/// The output format of a report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ReportFormat {
-    /// Human-readable text.
-    Text,
-    /// Machine-readable JSON.
-    Json,
-    /// Markdown, for an issue or a chat.
-    Markdown,
-}
-
-/// Reads a file that a change references.
-pub(super) fn read_file(name: &str) -> Result<String, String> {
-    config::read_file(Path::new(name)).map(|source| source.text).map_err(|error| format!("{error:#}"))
-}
-
 /// Runs the what-if simulation, prints the report and returns the exit code.
-pub(super) fn run(args: &WhatIfArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     // With `--` or quoting, one argument may contain several words.
     let split: Vec<&str> = args.words.iter().flat_map(|word| word.split_whitespace()).collect();
-    let edits = parse::parse(&split, &read_file).map_err(anyhow::Error::msg)?;
-    let mut asked = AnalysisTarget::find(&args.asked, program)?;
-    asked.simulator.fork_recording();
-    let answer = what_if(&asked.simulator, &edits, &Progress::default())?;
+    let edits = parse::parse(&split, &|name| Ok(input::read_file(Path::new(name))?.text))?;
+    let mut target = AnalysisTarget::load(&args.target, program)?;
+
+    let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
     let text = match args.output {
-        ReportFormat::Text => whatif_text::render(&answer, Form::Text),
-        ReportFormat::Markdown => whatif_text::render(&answer, Form::Markdown),
-        ReportFormat::Json => json_text(&document(&answer))?,
+        ReportFormat::Text => whatif_report::render(&report, TextFormat::Text),
+        ReportFormat::Markdown => whatif_report::render(&report, TextFormat::Markdown),
+        ReportFormat::Json => json_text(&whatif_report::document(&report))?,
     };
     print(&text)?;
-    Ok(if is_worse(&answer) { exit::PENDING } else { exit::OK })
+    Ok(if is_worse(&report) { exit::PENDING } else { exit::OK })
 }
 
-fn is_worse(answer: &WhatIf) -> bool {
-    !(answer.stuck.is_empty()
-        && answer.lost.is_empty()
-        && answer.evicted.is_empty()
-        && answer.held.is_empty()
-        && answer.budgets.is_empty())
-}
-
-fn document(answer: &WhatIf) -> Value {
-    let changes = |list: &[PodChange]| list.iter().map(change).collect::<Vec<_>>();
-    let lost = |list: &[RemovedPod]| {
-        let one = |lost: &RemovedPod| json!({"pod": lost.pod.to_string(), "node": lost.node.as_deref()});
-        list.iter().map(one).collect::<Vec<_>>()
-    };
-    let budgets = answer.budgets.iter().map(|budget| {
-        let evicted: Vec<String> = budget.evicted.iter().map(ToString::to_string).collect();
-        json!({"budget": budget.budget.to_string(), "allowed": budget.allowed, "evicted": evicted})
-    });
-    let held = answer
-        .held
-        .iter()
-        .map(|held| json!({"pod": held.pod.to_string(), "node": &*held.node, "cause": held.cause}));
-    let [before, after] = &answer.totals;
-    json!({
-        "schema": SCHEMA,
-        "changes": answer.changes,
-        "said": answer.said,
-        "noLongerFit": changes(&answer.stuck),
-        "moved": changes(&answer.moved),
-        "newlyPlaced": changes(&answer.freed),
-        "added": changes(&answer.added),
-        "lost": lost(&answer.lost),
-        "goneWithNode": lost(&answer.with_node),
-        "evicted": lost(&answer.evicted),
-        "held": held.collect::<Vec<_>>(),
-        "budgets": budgets.collect::<Vec<_>>(),
-        "same": answer.n_same,
-        "before": totals_document(before),
-        "after": totals_document(after),
-    })
-}
-
-fn change(change: &PodChange) -> Value {
-    json!({
-        "pod": change.pod.to_string(),
-        "insteadOf": change.instead_of.as_ref().map(ToString::to_string),
-        "before": change.before.as_deref(),
-        "after": change.after.as_deref(),
-        "priority": change.priority,
-        "message": change.message,
-    })
-}
-
-/// Returns the totals of an outcome as JSON.
-pub(super) fn totals_document(totals: &Totals) -> Value {
-    let millis = |duration: crate::api::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-    let measures = &totals.measures;
-    let resources = measures.resources.iter().map(|resource| {
-        json!({
-            "resource": &*resource.resource,
-            "requested": resource.requested,
-            "allocatable": resource.allocatable,
-            "meanPermille": resource.mean,
-            "deviationPermille": resource.deviation,
-            "highestPermille": resource.highest,
-        })
-    });
-    let hole = measures.largest_free.map(|(cpu, memory)| json!({"milliCpu": cpu, "memoryBytes": memory}));
-    json!({
-        "placed": totals.placed,
-        "pending": totals.pending,
-        "preempted": totals.preempted,
-        "attempts": totals.attempts.0,
-        "failedAttempts": totals.attempts.1,
-        "simulatedMilliseconds": millis(totals.simulated),
-        "waits": {
-            "pods": totals.waits.n,
-            "p50Milliseconds": millis(totals.waits.p50),
-            "p90Milliseconds": millis(totals.waits.p90),
-            "p99Milliseconds": millis(totals.waits.p99),
-            "maxMilliseconds": millis(totals.waits.max),
-        },
-        "nodes": measures.nodes,
-        "emptyNodes": measures.empty_nodes,
-        "resources": resources.collect::<Vec<_>>(),
-        "largestHole": hole,
-        "freeMilliCpu": measures.free.0,
-        "freeMemoryBytes": measures.free.1,
-        "strandedMilliCpu": measures.stranded.0,
-        "strandedMemoryBytes": measures.stranded.1,
-        "fragmentationPermille": measures.fragmentation(),
-    })
+fn is_worse(report: &WhatIfReport) -> bool {
+    !(report.stuck.is_empty()
+        && report.lost.is_empty()
+        && report.evicted.is_empty()
+        && report.blocked.is_empty()
+        && report.budgets.is_empty())
 }

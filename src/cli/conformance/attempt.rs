@@ -7,15 +7,17 @@ use crate::api::Uid;
 use crate::api::objects::Pod;
 use crate::framework::preemption::Candidate;
 use crate::framework::{Code, Handle, Plugin, PodInfo, QueueSortPlugin, QueuedPodInfo};
-use crate::plugins::default_preemption::{DefaultPreemption, DisruptionBudget, best_candidates};
+use crate::plugins::default_preemption::{
+    DefaultPreemption, DisruptionBudget, best_candidates, select_victims_on_node,
+};
 use crate::scheduler::Scheduler;
 use crate::scheduler::effect::{Effect, EffectKind};
 use crate::scheduler::input::{Command, Input};
 use crate::scheduler::trace::{CycleOutcome, CycleTrace, SelectionReason};
 
-use super::decision::{Answer, Decision, DryRun, ExtenderCalled};
-use super::questions::Asked;
-use super::stage::Stage;
+use super::decision::{Decision, DryRun, ExtenderCallRecord, PluginStatus};
+use super::extenders::CaseExtenders;
+use super::probe::ProbeResult;
 use super::{CaseError, WALL_CLOCK};
 
 /// A QueueSort plugin that puts one pod first. The order of the others is irrelevant, because they are never
@@ -48,22 +50,26 @@ pub(super) struct Attempt<'a> {
     /// DefaultPreemption, if the profile has it at PostFilter.
     pub preemption: Option<&'a DefaultPreemption>,
     /// The extenders, if any.
-    pub stage: Option<&'a Stage>,
+    pub extenders: Option<&'a CaseExtenders>,
 }
 
 impl Attempt<'_> {
     /// Runs the cycle and records its outcome in `decision`.
-    pub(super) fn make(
+    pub(super) fn run(
         &self,
         decision: &mut Decision,
         mut scheduler: Scheduler,
-        mut asked: Asked,
+        mut probed: ProbeResult,
     ) -> Result<(), CaseError> {
         let pod = self.pod;
         bring_to_front(&mut scheduler, &pod.pod)?;
         let mut before = scheduler.clone();
-        let mut run =
-            Run { scheduler, stage: self.stage.cloned(), effects: VecDeque::new(), evicted: Vec::new() };
+        let mut run = Run {
+            scheduler,
+            extenders: self.extenders.cloned(),
+            effects: VecDeque::new(),
+            evicted: Vec::new(),
+        };
         let trace = run.run_until_selection(decision, pod.uid())?;
         if trace.nodes().is_empty()
             && let CycleOutcome::Unschedulable { message, .. } = &trace.outcome
@@ -76,14 +82,14 @@ impl Attempt<'_> {
                 "unschedulable".clone_into(&mut decision.outcome);
                 decision.message.clone_from(message);
                 decision.nominated_node = nominated_node.as_deref().unwrap_or_default().to_owned();
-                note_rejectors(decision, &run.scheduler, pod.uid());
+                record_rejecting_plugins(decision, &run.scheduler, pod.uid());
                 run.evict();
                 run.evicted.sort();
                 decision.evicted = run.evicted;
-                note_extenders(&mut asked, &trace);
+                apply_extender_statuses(&mut probed, &trace);
                 if let Some(preemption) = self.preemption {
-                    before.ask(&pod.pod.spec.scheduler_name, |handle, _| {
-                        self.dry_run(decision, handle, preemption, &asked);
+                    before.query_plugins(&pod.pod.spec.scheduler_name, |handle, _| {
+                        self.dry_run(decision, handle, preemption, &probed);
                     });
                 }
             }
@@ -94,7 +100,7 @@ impl Attempt<'_> {
             | CycleOutcome::Tried { .. }
             | CycleOutcome::Waiting { .. }
             | CycleOutcome::Binding { .. }
-            | CycleOutcome::Bound { .. } => fits(decision, &trace),
+            | CycleOutcome::Bound { .. } => record_selection(decision, &trace),
         }
         Ok(())
     }
@@ -106,9 +112,9 @@ impl Attempt<'_> {
         decision: &mut Decision,
         handle: &Handle<'_>,
         plugin: &DefaultPreemption,
-        asked: &Asked,
+        probed: &ProbeResult,
     ) {
-        let (pod, statuses) = (self.pod, &asked.node_to_status);
+        let (pod, statuses) = (self.pod, &probed.node_to_status);
         let nominated = statuses.get(&pod.pod.status.nominated_node_name);
         if plugin.check_eligibility(handle, &pod.pod, nominated).is_err() {
             return;
@@ -117,12 +123,12 @@ impl Attempt<'_> {
         let mut candidates = Vec::new();
         for node in statuses.nodes_for_status_code(handle.snapshot.list(), Code::Unschedulable) {
             let mut copy = node.as_ref().clone();
-            let mut state = asked.state.clone();
-            let found = plugin.select_victims_on_node(handle, &mut state, pod, &mut copy, &budgets);
+            let mut state = probed.state.clone();
+            let found = select_victims_on_node(handle, &mut state, pod, &mut copy, &budgets);
             let dry_run = match &found {
-                Ok(victims) => DryRun::of(victims),
+                Ok(victims) => DryRun::new(victims),
                 Err(status) => {
-                    let Answer { code, reasons, .. } = Answer::of(status);
+                    let PluginStatus { code, reasons, .. } = PluginStatus::new(status);
                     DryRun { code, reasons, ..DryRun::default() }
                 }
             };
@@ -133,15 +139,15 @@ impl Attempt<'_> {
                 candidates.push(Candidate { node_name: node.name().clone(), victims });
             }
         }
-        if let Some(mut stage) = self.stage.cloned().filter(|_| !candidates.is_empty()) {
-            let Ok((left, was_asked)) = stage.preempt(handle, pod, &candidates) else { return };
-            if was_asked {
-                decision.preemption_after_extenders = left
+        if let Some(mut extenders) = self.extenders.cloned().filter(|_| !candidates.is_empty()) {
+            let Ok((remaining, was_called)) = extenders.preempt(handle, pod, &candidates) else { return };
+            if was_called {
+                decision.preemption_after_extenders = remaining
                     .iter()
-                    .map(|candidate| (candidate.node_name.to_string(), DryRun::of(&candidate.victims)))
+                    .map(|candidate| (candidate.node_name.to_string(), DryRun::new(&candidate.victims)))
                     .collect();
             }
-            candidates = left;
+            candidates = remaining;
         }
         let (best, _) = best_candidates(&candidates, handle.now);
         let best = best.into_iter().filter_map(|index| candidates.get(index));
@@ -151,9 +157,9 @@ impl Attempt<'_> {
 }
 
 /// Overrides the plugins' node statuses with those from extenders.
-fn note_extenders(asked: &mut Asked, trace: &CycleTrace) {
+fn apply_extender_statuses(probed: &mut ProbeResult, trace: &CycleTrace) {
     for (node, status) in trace.filter.iter().flat_map(|filter| &filter.by_extenders) {
-        asked.node_to_status.set(node.clone(), status.clone());
+        probed.node_to_status.set(node.clone(), status.clone());
     }
 }
 
@@ -163,7 +169,7 @@ fn end_with_error(decision: &mut Decision, message: &str) {
     message.clone_into(&mut decision.error);
 }
 
-fn fits(decision: &mut Decision, trace: &CycleTrace) {
+fn record_selection(decision: &mut Decision, trace: &CycleTrace) {
     "fits".clone_into(&mut decision.outcome);
     let Some(selection) = &trace.selection else { return };
     decision.feasible_nodes = match (&trace.score, selection.reason) {
@@ -195,7 +201,7 @@ fn bring_to_front(scheduler: &mut Scheduler, pod: &Arc<Pod>) -> Result<(), CaseE
 /// A scheduling cycle in progress.
 struct Run {
     scheduler: Scheduler,
-    stage: Option<Stage>,
+    extenders: Option<CaseExtenders>,
     /// Outstanding effects other than extender calls.
     effects: VecDeque<Effect>,
     /// The pods deleted during the cycle.
@@ -228,11 +234,11 @@ impl Run {
     /// trigger.
     fn call_extenders(&mut self, decision: &mut Decision) -> Result<(), CaseError> {
         while let Some(Effect { id, kind }) = self.scheduler.poll_effect() {
-            match (kind, &mut self.stage) {
-                (EffectKind::CallExtender(call), Some(stage)) => {
-                    let played = stage.play(&call)?;
-                    let answer = played.answer.clone();
-                    decision.extender_calls.push(ExtenderCalled::of(played));
+            match (kind, &mut self.extenders) {
+                (EffectKind::CallExtender(call), Some(extenders)) => {
+                    let response = extenders.call(&call)?;
+                    let answer = response.answer.clone();
+                    decision.extender_calls.push(ExtenderCallRecord::new(response));
                     self.scheduler.handle(WALL_CLOCK, Input::ExtenderAnswered { id, answer });
                 }
                 (EffectKind::Write(write), _) => {
@@ -265,7 +271,7 @@ impl Run {
     }
 }
 
-fn note_rejectors(decision: &mut Decision, scheduler: &Scheduler, uid: &Uid) {
+fn record_rejecting_plugins(decision: &mut Decision, scheduler: &Scheduler, uid: &Uid) {
     let view = scheduler.view();
     let mut rows = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(&view.active_q);
     if let Some(row) = rows.find(|row| row.pod.uid() == uid) {

@@ -24,6 +24,7 @@ use crate::cluster::metrics::meter::SchedulerMeter;
 use crate::framework::meter::Meter;
 use crate::framework::{ApiWrite, WriteVerb};
 use crate::plugins::volume_binding::{BIND_COMPLETED, SELECTED_NODE};
+use crate::recording::handle_input;
 use crate::recording::recorder::{InputLog, Recorder, RecorderError};
 use crate::scheduler::effect::{Effect, EffectKind};
 use crate::scheduler::input::{Command, Input};
@@ -109,7 +110,7 @@ impl Pair {
         let mut percents = Vec::new();
         let block = |bench: &mut Bench, n: usize| {
             let start = Instant::now();
-            let n_tried = (0..n).take_while(|_| bench.try_one()).count();
+            let n_tried = (0..n).take_while(|_| bench.schedule_one()).count();
             (n_tried, start.elapsed().as_secs_f64())
         };
         let mut is_first = true;
@@ -149,101 +150,99 @@ pub enum RecordingBenchError {
     Recorder(#[from] RecorderError),
 }
 
-impl Case {
-    /// Schedules all pending pods twice, alternating blocks without and with recording. The recording's
-    /// header is built from [`Self::bench_options`].
-    ///
-    /// # Errors
-    /// Returns an error if the scheduler cannot be created or the recording cannot be written.
-    #[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
-    pub fn bench_recording(
-        self,
-        (recorder, tap): (Recorder, InputLog),
-    ) -> Result<RecordingReport, RecordingBenchError> {
-        let n_pending = self.pending.len();
-        let options = self.bench_options();
-        let profiles = self.profiles.into_iter().map(|profile| profile.framework);
-        let scheduler = Scheduler::new(profiles.collect(), options)?;
-        let mut plain = Bench::new(scheduler.clone(), None);
-        let mut recorded = Bench::new(scheduler, Some(tap));
-        for object in self.objects {
-            plain.handle(Input::Added(object.clone()));
-            recorded.handle(Input::Added(object));
-        }
-        plain.settle();
-        recorded.settle();
-        let pair = Pair::run(&mut plain, &mut recorded, n_pending);
-        let mut report = RecordingReport {
-            pods: pair.pods,
-            plain_seconds: pair.plain_seconds,
-            recorded_seconds: pair.other_seconds,
-            median_percent: pair.median_percent,
-            ..RecordingReport::default()
-        };
-        let start = Instant::now();
-        if let Some(mut tap) = recorded.tap {
-            tap.finish(tap.inputs(), &recorded.scheduler, "scheduled");
-        }
-        let stats = recorder.finish()?;
-        report.tail_seconds = start.elapsed().as_secs_f64();
-        (report.inputs, report.waits, report.bytes) = (stats.inputs, stats.waits, stats.bytes);
-        Ok(report)
+/// Schedules all pending pods twice, alternating blocks without and with recording. The recording's
+/// header is built from [`options`].
+///
+/// # Errors
+/// Returns an error if the scheduler cannot be created or the recording cannot be written.
+#[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
+pub fn measure_recording(
+    case: Case,
+    (recorder, input_log): (Recorder, InputLog),
+) -> Result<RecordingReport, RecordingBenchError> {
+    let n_pending = case.pending.len();
+    let options = options(&case);
+    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
+    let scheduler = Scheduler::new(profiles.collect(), options)?;
+    let mut plain = Bench::new(scheduler.clone(), None);
+    let mut recorded = Bench::new(scheduler, Some(input_log));
+    for object in case.objects {
+        plain.handle(Input::Added(object.clone()));
+        recorded.handle(Input::Added(object));
     }
-
-    /// Schedules all pending pods twice, alternating blocks without and with the metrics that `schedscope
-    /// serve` exposes.
-    ///
-    /// # Errors
-    /// Returns an error if the scheduler cannot be created.
-    pub fn bench_metering(self) -> Result<MeteringReport, SchedulerError> {
-        let n_pending = self.pending.len();
-        let options = self.bench_options();
-        let profiles = self.profiles.into_iter().map(|profile| profile.framework);
-        let scheduler = Scheduler::new(profiles.collect(), options)?;
-        let mut metered = scheduler.clone();
-        let meter: Arc<dyn Meter> = Arc::new(SchedulerMeter::new(Arc::default()));
-        metered.measure(&meter);
-        let (mut plain, mut metered) = (Bench::new(scheduler, None), Bench::new(metered, None));
-        for object in self.objects {
-            plain.handle(Input::Added(object.clone()));
-            metered.handle(Input::Added(object));
-        }
-        plain.settle();
-        metered.settle();
-        let pair = Pair::run(&mut plain, &mut metered, n_pending);
-        Ok(MeteringReport {
-            pods: pair.pods,
-            plain_seconds: pair.plain_seconds,
-            metered_seconds: pair.other_seconds,
-            median_percent: pair.median_percent,
-        })
+    plain.settle();
+    recorded.settle();
+    let pair = Pair::run(&mut plain, &mut recorded, n_pending);
+    let mut report = RecordingReport {
+        pods: pair.pods,
+        plain_seconds: pair.plain_seconds,
+        recorded_seconds: pair.other_seconds,
+        median_percent: pair.median_percent,
+        ..RecordingReport::default()
+    };
+    let start = Instant::now();
+    if let Some(mut input_log) = recorded.input_log {
+        input_log.finish(&recorded.scheduler, "scheduled");
     }
+    let stats = recorder.finish()?;
+    report.tail_seconds = start.elapsed().as_secs_f64();
+    (report.inputs, report.waits, report.bytes) = (stats.inputs, stats.waits, stats.bytes);
+    Ok(report)
+}
 
-    /// Returns the options of the benchmarked schedulers.
-    pub fn bench_options(&self) -> SchedulerOptions {
-        SchedulerOptions {
-            percentage_of_nodes_to_score: self.percentage_of_nodes_to_score,
-            gates: self.gates,
-            is_tracing: false,
-            ..SchedulerOptions::default()
-        }
+/// Schedules all pending pods twice, alternating blocks without and with the metrics that `schedscope
+/// serve` exposes.
+///
+/// # Errors
+/// Returns an error if the scheduler cannot be created.
+pub fn measure_metering(case: Case) -> Result<MeteringReport, SchedulerError> {
+    let n_pending = case.pending.len();
+    let options = options(&case);
+    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
+    let scheduler = Scheduler::new(profiles.collect(), options)?;
+    let mut metered = scheduler.clone();
+    let meter: Arc<dyn Meter> = Arc::new(SchedulerMeter::new(Arc::default()));
+    metered.measure(&meter);
+    let (mut plain, mut metered) = (Bench::new(scheduler, None), Bench::new(metered, None));
+    for object in case.objects {
+        plain.handle(Input::Added(object.clone()));
+        metered.handle(Input::Added(object));
     }
+    plain.settle();
+    metered.settle();
+    let pair = Pair::run(&mut plain, &mut metered, n_pending);
+    Ok(MeteringReport {
+        pods: pair.pods,
+        plain_seconds: pair.plain_seconds,
+        metered_seconds: pair.other_seconds,
+        median_percent: pair.median_percent,
+    })
+}
 
-    /// Schedules all pending pods and returns the timings. Consumes the case, so that its objects are in
-    /// memory only once.
-    ///
-    /// # Errors
-    /// Returns an error if the scheduler cannot be created.
-    pub fn bench(self) -> Result<BenchReport, CaseError> {
-        let n_pending = self.pending.len();
-        let options = self.bench_options();
-        let profiles = self.profiles.into_iter().map(|profile| profile.framework);
-        let mut bench = Bench::new(Scheduler::new(profiles.collect(), options)?, None);
-        for object in self.objects {
-            bench.handle(Input::Added(object));
-        }
-        bench.settle();
-        Ok(bench.run(n_pending))
+/// Schedules all pending pods and returns the timings. Consumes the case, so that its objects are in
+/// memory only once.
+///
+/// # Errors
+/// Returns an error if the scheduler cannot be created.
+pub fn measure_cycles(case: Case) -> Result<BenchReport, CaseError> {
+    let n_pending = case.pending.len();
+    let options = options(&case);
+    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
+    let mut bench = Bench::new(Scheduler::new(profiles.collect(), options)?, None);
+    for object in case.objects {
+        bench.handle(Input::Added(object));
+    }
+    bench.settle();
+    Ok(bench.run(n_pending))
+}
+
+/// Returns the options of the benchmarked schedulers.
+pub fn options(case: &Case) -> SchedulerOptions {
+    SchedulerOptions {
+        percentage_of_nodes_to_score: case.percentage_of_nodes_to_score,
+        gates: case.gates,
+        is_tracing: false,
+        ..SchedulerOptions::default()
     }
 }
 
@@ -253,33 +252,32 @@ struct Bench {
     /// Whether claims were bound since PreBind last polled, which it does once per second.
     has_bound_claims: bool,
     effects: VecDeque<Effect>,
-    tap: Option<InputLog>,
+    input_log: Option<InputLog>,
 }
 
 /// PreBind's polling interval.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bench {
-    fn new(scheduler: Scheduler, tap: Option<InputLog>) -> Self {
-        Self { scheduler, now: EPOCH, has_bound_claims: false, effects: VecDeque::new(), tap }
+    fn new(scheduler: Scheduler, input_log: Option<InputLog>) -> Self {
+        Self { scheduler, now: EPOCH, has_bound_claims: false, effects: VecDeque::new(), input_log }
     }
 
     /// Handles an input, advancing the clock by a microsecond so that no two pods have the same queue
     /// timestamp.
     fn handle(&mut self, input: Input) {
         self.now += Duration::from_micros(1);
-        let recorded = self.tap.as_ref().map(|_| input.clone());
-        self.scheduler.handle(self.now, input);
-        let n_before = self.effects.len();
-        self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
-        if let (Some(tap), Some(input)) = (&mut self.tap, recorded) {
-            tap.took(tap.inputs(), self.now, input, self.effects.range(n_before..), &self.scheduler);
-        }
+        self.effects.extend(handle_input(
+            &mut self.scheduler,
+            self.now,
+            input,
+            self.input_log.as_mut().as_mut_slice(),
+        ));
     }
 
     /// Runs one scheduling cycle and completes its effects. Returns `false` if no pod is ready to be
     /// scheduled.
-    fn try_one(&mut self) -> bool {
+    fn schedule_one(&mut self) -> bool {
         let can_schedule = self.scheduler.can_schedule();
         if can_schedule {
             self.handle(Input::Command(Command::ScheduleOne));
@@ -291,30 +289,34 @@ impl Bench {
     /// Runs at most `n_pending` cycles, so that requeued pods do not extend the run.
     #[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
     fn run(mut self, n_pending: usize) -> BenchReport {
-        let mut took: Vec<Elapsed> = Vec::with_capacity(n_pending);
+        let mut durations: Vec<Elapsed> = Vec::with_capacity(n_pending);
         let mut report = BenchReport::default();
         let mut n_evaluated = 0;
-        while took.len() < n_pending && self.scheduler.can_schedule() {
+        while durations.len() < n_pending && self.scheduler.can_schedule() {
             let evaluated_before = self.scheduler.counts().evaluated;
             let start = Instant::now();
             self.handle(Input::Command(Command::ScheduleOne));
-            took.push(start.elapsed());
+            durations.push(start.elapsed());
             let n_bound = self.settle();
             if n_bound > 0 {
                 report.scheduled += n_bound;
                 n_evaluated += self.scheduler.counts().evaluated - evaluated_before;
             }
         }
-        took.sort_unstable();
-        let total: Elapsed = took.iter().sum();
+        durations.sort_unstable();
+        let total: Elapsed = durations.iter().sum();
         let at = |percent: usize| {
-            let elapsed = took.get(took.len() * percent / 100).or(took.last()).copied().unwrap_or_default();
+            let elapsed = durations
+                .get(durations.len() * percent / 100)
+                .or(durations.last())
+                .copied()
+                .unwrap_or_default();
             u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX)
         };
-        report.pods = took.len();
+        report.pods = durations.len();
         report.seconds = total.as_secs_f64();
-        if !took.is_empty() {
-            report.pods_per_second = took.len() as f64 / report.seconds;
+        if !durations.is_empty() {
+            report.pods_per_second = durations.len() as f64 / report.seconds;
         }
         (report.p50_micros, report.p99_micros, report.max_micros) = (at(50), at(99), at(100));
         if report.scheduled > 0 {
@@ -331,7 +333,7 @@ impl Bench {
                 if !std::mem::take(&mut self.has_bound_claims) {
                     return n_bound;
                 }
-                self.now += LOOK_INTERVAL;
+                self.now += POLL_INTERVAL;
                 self.handle(Input::Timeout);
                 continue;
             };
@@ -380,8 +382,9 @@ impl Bench {
     fn bind_claim_of(&mut self, written: &Object) {
         match written {
             Object::PersistentVolume(volume) => {
-                let Some(of) = &volume.spec.claim_ref else { return };
-                let key = NamespacedName { namespace: of.namespace.clone(), name: of.name.clone() };
+                let Some(claim_ref) = &volume.spec.claim_ref else { return };
+                let key =
+                    NamespacedName { namespace: claim_ref.namespace.clone(), name: claim_ref.name.clone() };
                 self.bind_claim(&key, volume.name().clone());
             }
             Object::PersistentVolumeClaim(claim)
@@ -403,7 +406,7 @@ impl Bench {
         let class = self.scheduler.objects().storage_classes.get(&class);
         let driver = class.map(|class| class.provisioner.clone()).unwrap_or_default();
         let name = Str::from(format!("pvc-{}-{}", claim.metadata.namespace, claim.metadata.name));
-        let of = ObjectReference {
+        let claim_ref = ObjectReference {
             kind: "PersistentVolumeClaim".to_owned(),
             namespace: claim.metadata.namespace.clone(),
             name: claim.metadata.name.clone(),
@@ -415,7 +418,7 @@ impl Bench {
             spec: PersistentVolumeSpec {
                 capacity: claim.spec.resources.requests.clone(),
                 access_modes: claim.spec.access_modes.clone(),
-                claim_ref: Some(of),
+                claim_ref: Some(claim_ref),
                 storage_class_name: Str::from(claim.class()),
                 csi: Some(CSIPersistentVolumeSource { driver, volume_handle: name }),
                 ..PersistentVolumeSpec::default()
@@ -451,7 +454,7 @@ mod tests {
                     default}, spec: {containers: [{name: c, image: i}]}}\n";
         let manifests = vec![Source { name: "test".to_owned(), text: text.to_owned() }];
         let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
-        let report = case.bench_metering().unwrap();
+        let report = measure_metering(case).unwrap();
         assert_eq!(report.pods, 1);
         assert!(report.plain_seconds > 0.0 && report.metered_seconds > 0.0);
     }
@@ -484,7 +487,7 @@ mod tests {
         }
         let manifests = vec![Source { name: "test".to_owned(), text }];
         let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
-        let report = case.bench().unwrap();
+        let report = measure_cycles(case).unwrap();
         assert_eq!((report.pods, report.scheduled), (2, 2));
     }
 }

@@ -15,8 +15,10 @@ use anyhow::Context as _;
 
 use crate::api::NamespacedName;
 use crate::cli::args::{BenchArgs, DecideArgs, ScriptArgs};
-use crate::cli::conformance::{Case, CaseSources, EPOCH, run};
-use crate::cli::{Main, config, exit, input};
+use crate::cli::conformance::{Case, CaseSources, EPOCH, bench, run};
+use crate::cli::output::print;
+use crate::cli::program::Program;
+use crate::cli::{exit, input};
 use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
@@ -30,10 +32,10 @@ const CONFIG: &str = "config.yaml";
 const EXTENDERS: &str = "extenders.yaml";
 
 /// Evaluates each pending pod, prints the decisions and returns the exit code.
-pub(crate) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
+pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
     let case = Case::new(&sources(args)?)?;
     let mut out = stdout().lock();
-    for key in case.pending().iter().filter(|key| is_wanted(args, key)) {
+    for key in case.pending().iter().filter(|key| is_selected(args, key)) {
         let decision = case.decide(key).with_context(|| format!("pod {key}"))?;
         let mut line = serde_json::to_string(&decision)?;
         line.push('\n');
@@ -46,7 +48,7 @@ pub(crate) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
 }
 
 /// Benchmarks each directory, prints the reports and returns the exit code.
-pub(crate) fn bench(args: &BenchArgs, program: &Main) -> anyhow::Result<u8> {
+pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Result<u8> {
     for directory in &args.directories {
         let manifests = files_in(directory, &MANIFESTS);
         anyhow::ensure!(!manifests.is_empty(), "{}: there is no cluster", directory.display());
@@ -58,10 +60,12 @@ pub(crate) fn bench(args: &BenchArgs, program: &Main) -> anyhow::Result<u8> {
         };
         let case = Case::new(&sources)?;
         let report = match &args.record {
-            None if args.metered => serde_json::to_value(case.bench_metering()?)?,
+            None if args.metered => serde_json::to_value(bench::measure_metering(case)?)?,
             None => {
                 drop(sources);
-                serde_json::to_value(case.bench().with_context(|| directory.display().to_string())?)?
+                serde_json::to_value(
+                    bench::measure_cycles(case).with_context(|| directory.display().to_string())?,
+                )?
             }
             Some(file) => bench_recording(case, &sources, file, program)?,
         };
@@ -75,47 +79,44 @@ fn bench_recording(
     case: Case,
     sources: &CaseSources,
     file: &Path,
-    program: &Main,
+    program: &Program,
 ) -> anyhow::Result<serde_json::Value> {
     let gates = FeatureGates::default();
     let configuration = match &sources.config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
-            let has_plugin = |name: &str| program.registry().contains(name);
+            let has_plugin = |name: &str| program.registry.contains(name);
             SchedulerConfig::load(&source.text, LoadOptions { gates: &gates, has_plugin: &has_plugin })?
         }
     };
-    let header = Header::new(&configuration, &case.bench_options(), EPOCH, "bench")?;
+    let header = Header::new(&configuration, &bench::options(&case), EPOCH, "bench")?;
     let options = RecorderOptions {
         compression: Compression::of_name(&file.to_string_lossy()),
         ..RecorderOptions::default()
     };
-    let report = case.bench_recording(Recorder::create(file, &header, options)?)?;
+    let report = bench::measure_recording(case, Recorder::create(file, &header, options)?)?;
     Ok(serde_json::to_value(report)?)
 }
 
 /// Runs a script, prints its output and returns the exit code.
-pub(crate) fn run(args: &ScriptArgs) -> anyhow::Result<u8> {
+pub(in crate::cli) fn run(args: &ScriptArgs) -> anyhow::Result<u8> {
     let directory = &args.directory;
     let sources = script_sources(args)?;
-    let script = config::read_file(&args.script)?.text;
+    let script = input::read_file(&args.script)?.text;
     let reader = input::ConfinedReader::new(BaseDirectory::new(directory));
-    let read_file = |name: &str| reader.read(name).map_err(|error| error.to_string());
+    let read_file = |name: &str| reader.read(name).map_err(Into::into);
     let mut text = String::new();
-    let played = run::run(&sources, &script, &read_file, &mut |line| {
+    let result = run::run(&sources, &script, &read_file, &mut |line| {
         text.push_str(line);
         text.push('\n');
     });
-    match stdout().lock().write_all(text.as_bytes()) {
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => {}
-        other => other?,
-    }
-    played?;
+    print(&text)?;
+    result?;
     Ok(exit::OK)
 }
 
 /// Reads the manifests, configuration and extenders that a script runs against.
-pub(crate) fn script_sources(args: &ScriptArgs) -> anyhow::Result<CaseSources> {
+pub(in crate::cli) fn script_sources(args: &ScriptArgs) -> anyhow::Result<CaseSources> {
     let directory = &args.directory;
     let confined = |names: &[&str]| -> anyhow::Result<Vec<PathBuf>> {
         let present = names.iter().filter(|name| directory.join(name).symlink_metadata().is_ok());
@@ -137,8 +138,8 @@ pub(crate) fn script_sources(args: &ScriptArgs) -> anyhow::Result<CaseSources> {
     })
 }
 
-fn is_wanted(args: &DecideArgs, key: &NamespacedName) -> bool {
-    let named = |wanted: &String| *wanted == key.to_string() || **wanted == *key.name;
+fn is_selected(args: &DecideArgs, key: &NamespacedName) -> bool {
+    let named = |pod: &String| *pod == key.to_string() || **pod == *key.name;
     args.pods.is_empty() || args.pods.iter().any(named)
 }
 

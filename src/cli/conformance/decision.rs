@@ -13,7 +13,7 @@ use crate::sandbox::extender::FakeResponse;
 /// A status returned by a plugin or the framework.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Answer {
+pub struct PluginStatus {
     /// The code.
     pub code: String,
     /// The reasons.
@@ -26,7 +26,7 @@ pub struct Answer {
 
 impl DryRun {
     /// Creates a successful result from the selected victims.
-    pub(super) fn of(victims: &Victims) -> Self {
+    pub(super) fn new(victims: &Victims) -> Self {
         Self {
             victims: victims.pods.iter().map(|victim| victim.pod.key().to_string()).collect(),
             pdb_violations: victims.num_pdb_violations,
@@ -36,9 +36,9 @@ impl DryRun {
     }
 }
 
-impl Answer {
+impl PluginStatus {
     /// Converts a status, including its plugin name.
-    pub(super) fn of(status: &Status) -> Self {
+    pub(super) fn new(status: &Status) -> Self {
         Self {
             code: status.code().as_str().to_owned(),
             reasons: status.reasons().to_vec(),
@@ -50,7 +50,7 @@ impl Answer {
 /// The result of calling one PreFilter plugin in isolation.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct PreFilterAnswer {
+pub struct PreFilterStatus {
     /// The plugin.
     pub plugin: String,
     /// The code.
@@ -95,7 +95,7 @@ pub struct DryRun {
 /// A call to an extender.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct ExtenderCalled {
+pub struct ExtenderCallRecord {
     /// The extender.
     pub extender: String,
     /// The verb that was called.
@@ -109,15 +109,15 @@ pub struct ExtenderCalled {
     pub answer: String,
 }
 
-impl ExtenderCalled {
+impl ExtenderCallRecord {
     /// Converts a call to a simulated extender.
-    pub(super) fn of(played: FakeResponse) -> Self {
+    pub(super) fn new(response: FakeResponse) -> Self {
         Self {
-            extender: played.extender.to_string(),
-            verb: played.verb.as_str().to_owned(),
-            sent: played.sent.to_owned(),
-            nodes: played.nodes,
-            answer: played.text,
+            extender: response.extender.to_string(),
+            verb: response.verb.as_str().to_owned(),
+            sent: response.sent.to_owned(),
+            nodes: response.nodes,
+            answer: response.text,
         }
     }
 }
@@ -135,17 +135,17 @@ pub struct Decision {
     pub no_profile: bool,
     /// The status of the PreEnqueue plugin that gates the pod.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pre_enqueue: Vec<Answer>,
+    pub pre_enqueue: Vec<PluginStatus>,
     /// The result of each PreFilter plugin called in isolation, except plain Success and Skip.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pre_filter: Vec<PreFilterAnswer>,
+    pub pre_filter: Vec<PreFilterStatus>,
     /// The status of each non-skipped Filter plugin called in isolation, by node and plugin. Success is
     /// omitted.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub filter: BTreeMap<String, BTreeMap<String, Answer>>,
+    pub filter: BTreeMap<String, BTreeMap<String, PluginStatus>>,
     /// The status of the first failing plugin, by node, taking nominated pods into account.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub verdict: BTreeMap<String, Answer>,
+    pub verdict: BTreeMap<String, PluginStatus>,
     /// Plugins whose PreFilter returned Skip. Sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub skipped_filters: Vec<String>,
@@ -198,7 +198,7 @@ pub struct Decision {
     pub extender_scores: BTreeMap<String, BTreeMap<String, i64>>,
     /// The extender calls of the cycle, including preemption, in order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub extender_calls: Vec<ExtenderCalled>,
+    pub extender_calls: Vec<ExtenderCallRecord>,
     /// The error message if the outcome is `error`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,

@@ -2,17 +2,17 @@
 //! intermediate results. The calls and the output format match those used to generate the golden decisions
 //! from kube-scheduler's own plugins.
 //!
-//! Plugins are called in isolation outside any scheduling cycle ([`Scheduler::ask`]). Outcome, host, message
+//! Plugins are called in isolation outside any scheduling cycle ([`Scheduler::query_plugins`]). Outcome, host, message
 //! and evictions come from a real cycle on a fresh scheduler. There is no API server and no running clock, so
 //! every pod sees the same cluster.
 
 mod attempt;
-mod bench;
-pub(crate) mod command;
+pub mod bench;
+pub(super) mod command;
 mod decision;
-mod questions;
+mod extenders;
+mod probe;
 pub mod run;
-mod stage;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,10 +34,9 @@ use crate::sandbox::store::admission::{PriorityClasses, admit};
 use crate::scheduler::input::Input;
 use crate::scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 use attempt::{Attempt, ChosenFirst};
-use stage::Stage;
+use extenders::CaseExtenders;
 
-pub use bench::BenchReport;
-pub use decision::{Answer, Decision, DryRun, ExtenderCalled, PreFilterAnswer, Score};
+pub use decision::{Decision, DryRun, ExtenderCallRecord, PluginStatus, PreFilterStatus, Score};
 
 /// The fixed time of the cluster's clock: 2026-01-01T00:00:00Z.
 pub const EPOCH: Time = Time::from_secs(1_767_225_600);
@@ -111,7 +110,7 @@ pub struct Case {
     objects: Vec<Object>,
     pending: Vec<NamespacedName>,
     /// The extenders, if any.
-    stage: Option<Stage>,
+    extenders: Option<CaseExtenders>,
 }
 
 /// A profile, with its DefaultPreemption plugin if that is enabled at PostFilter.
@@ -143,7 +142,7 @@ impl Case {
         let profiles = profiles.collect();
         let (objects, pending) = read_objects(&sources.manifests)?;
         let extenders = Extender::all_from_config(&config.extenders);
-        let stage = match &sources.extenders {
+        let simulated = match &sources.extenders {
             _ if extenders.is_empty() => None,
             None => return Err(CaseError::NoRules),
             Some(Source { name, text }) => {
@@ -152,7 +151,7 @@ impl Case {
                     api.insert(object.clone());
                 }
                 let error = |error| CaseError::Extenders { name: name.clone(), error };
-                Some(Stage::new(extenders, text, api).map_err(error)?)
+                Some(CaseExtenders::new(extenders, text, api).map_err(error)?)
             }
         };
         Ok(Self {
@@ -161,7 +160,7 @@ impl Case {
             profiles,
             objects,
             pending,
-            stage,
+            extenders: simulated,
         })
     }
 
@@ -192,13 +191,16 @@ impl Case {
         };
         let mut scheduler = self.scheduler(pod.uid())?;
         let pod = PodInfo::with_options(Arc::clone(pod), RequestOptions::from_gates(&self.gates));
-        let asked = scheduler.ask(scheduler_name, |handle, framework| {
-            questions::ask(&mut decision, handle, framework, &pod, self.stage.clone())
+        let probed = scheduler.query_plugins(scheduler_name, |handle, framework| {
+            probe::run(&mut decision, handle, framework, &pod, self.extenders.clone())
         });
-        if let Some(asked) = asked.filter(|_| decision.outcome.is_empty()) {
-            let attempt =
-                Attempt { pod: &pod, preemption: profile.preemption.as_ref(), stage: self.stage.as_ref() };
-            attempt.make(&mut decision, scheduler, asked)?;
+        if let Some(probed) = probed.filter(|_| decision.outcome.is_empty()) {
+            let attempt = Attempt {
+                pod: &pod,
+                preemption: profile.preemption.as_ref(),
+                extenders: self.extenders.as_ref(),
+            };
+            attempt.run(&mut decision, scheduler, probed)?;
         }
         Ok(decision)
     }
@@ -207,7 +209,7 @@ impl Case {
     ///
     /// # Errors
     /// Returns an error if the pod does not exist or the scheduler cannot be created.
-    pub fn untried(&self, key: &NamespacedName) -> Result<Scheduler, CaseError> {
+    pub fn scheduler_for(&self, key: &NamespacedName) -> Result<Scheduler, CaseError> {
         let pod = self.pod(key).ok_or_else(|| CaseError::NotInQueue(key.clone()))?;
         Ok(self.scheduler(pod.uid())?)
     }
@@ -229,7 +231,7 @@ impl Case {
         let options = SchedulerOptions {
             percentage_of_nodes_to_score: self.percentage_of_nodes_to_score,
             gates: self.gates,
-            extenders: self.stage.as_ref().map(|stage| stage.extenders.clone()).unwrap_or_default(),
+            extenders: self.extenders.as_ref().map(|simulated| simulated.list.clone()).unwrap_or_default(),
             // Evaluate each pod individually, not as part of a pod group.
             is_grouping: false,
             ..SchedulerOptions::default()
@@ -271,15 +273,16 @@ fn read_objects(manifests: &[Source]) -> Result<(Vec<Object>, Vec<NamespacedName
         object.metadata_mut().creation_timestamp.get_or_insert(EPOCH);
         let key = object.key();
         // The API server lists in storage key order, which compares `namespace/name` as one string.
-        let place = (kind as usize, Str::from(format!("{}/{}", key.namespace, key.name)));
+        let storage_key = (kind as usize, Str::from(format!("{}/{}", key.namespace, key.name)));
         if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
-            admitted.remove(&place);
-            pending.retain(|known| *known != key);
+            admitted.remove(&storage_key);
+            pending.retain(|existing| *existing != key);
             continue;
         }
-        match admitted.get(&place) {
-            Some(known) => {
-                let (uid, created) = (known.metadata().uid.clone(), known.metadata().creation_timestamp);
+        match admitted.get(&storage_key) {
+            Some(existing) => {
+                let (uid, created) =
+                    (existing.metadata().uid.clone(), existing.metadata().creation_timestamp);
                 object.metadata_mut().uid = uid;
                 object.metadata_mut().creation_timestamp = created;
             }
@@ -288,11 +291,11 @@ fn read_objects(manifests: &[Source]) -> Result<(Vec<Object>, Vec<NamespacedName
             }
             None => {}
         }
-        pending.retain(|known| kind != crate::api::Kind::Pod || *known != key);
+        pending.retain(|existing| kind != crate::api::Kind::Pod || *existing != key);
         if matches!(&object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminating()) {
             pending.push(key);
         }
-        admitted.insert(place, object);
+        admitted.insert(storage_key, object);
     }
     Ok((admitted.into_values().collect(), pending))
 }

@@ -136,7 +136,7 @@ impl RunApi {
         if let Some(node) = nominated_node_name {
             pod.status.nominated_node_name = node.clone();
         }
-        cut_times(&mut pod);
+        truncate_times(&mut pod);
         self.write(pod.into());
         Ok(())
     }
@@ -152,8 +152,8 @@ impl RunApi {
         let mut group = PodGroup::clone(old);
         let conditions = &mut group.status.conditions;
         condition.last_transition_time = Some(now.truncate_to_second());
-        match conditions.iter_mut().find(|known| known.type_ == condition.type_) {
-            Some(known) => *known = condition,
+        match conditions.iter_mut().find(|existing| existing.type_ == condition.type_) {
+            Some(existing) => *existing = condition,
             None => conditions.push(condition),
         }
         self.write(group.into());
@@ -161,10 +161,10 @@ impl RunApi {
     }
 
     /// Returns the terminating pods whose grace period has expired, in byte order of `namespace/name`.
-    pub fn ended(&self, graceful: Graceful, now: Time) -> Vec<NamespacedName> {
+    pub fn expired_pods(&self, graceful: Graceful, now: Time) -> Vec<NamespacedName> {
         let Graceful::For(grace) = graceful else { return Vec::new() };
         let has_ended = |pod: &&Arc<Pod>| {
-            let since = pod.metadata.deletion_timestamp.map(cut_to_millis);
+            let since = pod.metadata.deletion_timestamp.map(truncate_to_millis);
             since.is_some_and(|since| !grace.is_zero() && since + grace <= now)
         };
         let mut keys: Vec<NamespacedName> =
@@ -255,8 +255,8 @@ impl ConditionPatch {
 
     fn apply(&self, pod: &mut Pod) {
         let conditions = &mut pod.status.conditions;
-        let known = conditions.iter().position(|condition| condition.type_ == self.type_);
-        let index = known.unwrap_or_else(|| {
+        let existing = conditions.iter().position(|condition| condition.type_ == self.type_);
+        let index = existing.unwrap_or_else(|| {
             conditions.push(PodCondition { type_: self.type_.clone(), ..PodCondition::default() });
             conditions.len() - 1
         });
@@ -276,12 +276,12 @@ impl ConditionPatch {
 }
 
 /// Truncates a time to milliseconds.
-pub(super) fn cut_to_millis(time: Time) -> Time {
+pub(super) fn truncate_to_millis(time: Time) -> Time {
     Time::from_nanos(time.as_nanos() - time.as_nanos() % 1_000_000)
 }
 
 /// Truncates a pod's timestamps to whole seconds, as a JSON round trip does.
-fn cut_times(pod: &mut Pod) {
+fn truncate_times(pod: &mut Pod) {
     let times = [
         &mut pod.metadata.creation_timestamp,
         &mut pod.metadata.deletion_timestamp,
@@ -302,7 +302,7 @@ fn patched(mut object: Object, new: &Object) -> Object {
             status
                 .node_allocatable_resource_claim_statuses
                 .clone_from(&new.node_allocatable_resource_claim_statuses);
-            cut_times(pod);
+            truncate_times(pod);
         }
         (Object::ResourceClaim(claim), Object::ResourceClaim(new)) => {
             let claim = Arc::make_mut(claim);

@@ -9,27 +9,27 @@ use crate::api::{NamespacedName, ObjectStore, Time};
 use crate::framework::ClusterEvent;
 use crate::scheduler::input::{Command, Input};
 use crate::scheduler::pod_group_trace::{GroupTrace, MemberTrial, RunTrace};
-use crate::scheduler::turns::BackgroundTask;
+use crate::scheduler::tasks::BackgroundTask;
 use crate::scheduler::{MemberAction, QueueMove, Scheduler};
 
+use super::driver::Driver;
 use super::lines::{Lines, preemption};
-use super::stage::Stage;
 
-/// Returns whether `strand` starts the binding cycle of a group member.
-pub(super) fn is_of_member(scheduler: &Scheduler, strand: &BackgroundTask) -> bool {
-    let BackgroundTask::Binding(uid) = strand else { return false };
+/// Returns whether `task` starts the binding cycle of a group member.
+pub(super) fn starts_member_binding(scheduler: &Scheduler, task: &BackgroundTask) -> bool {
+    let BackgroundTask::Binding(uid) = task else { return false };
     scheduler.is_member_binding_unstarted(uid)
 }
 
 /// Advances the clock if the next step returns a group member to the queue.
-pub(super) fn before_effect(stage: &mut Stage) {
-    let returns = match stage.scheduler.next_member_action() {
+pub(super) fn before_effect(driver: &mut Driver) {
+    let returns = match driver.scheduler.next_member_action() {
         Some(MemberAction::Return) => true,
-        Some(MemberAction::Bind) => stage.requeues_member(&Input::Command(Command::ScheduleOne)),
+        Some(MemberAction::Bind) => driver.requeues_member(&Input::Command(Command::ScheduleOne)),
         Some(MemberAction::Drop) | None => false,
     };
     if returns {
-        stage.advance_one_tick();
+        driver.advance_one_tick();
     }
 }
 

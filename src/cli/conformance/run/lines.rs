@@ -46,8 +46,8 @@ fn key(line: &str) -> &str {
 pub(super) fn queue_move(entry: &QueueMove) -> String {
     match entry {
         QueueMove::Entered { pod, queue, event } => format!("move {pod} to {queue} by {}", event.label()),
-        QueueMove::Judged { pod, event, in_flight, answers, strategy, .. } => {
-            let what = if *in_flight { "hint-in-flight" } else { "hint" };
+        QueueMove::HintsEvaluated { pod, event, in_flight, answers, strategy, .. } => {
+            let label = if *in_flight { "hint-in-flight" } else { "hint" };
             let answers: Vec<String> = answers
                 .iter()
                 .map(|answer| {
@@ -61,7 +61,7 @@ pub(super) fn queue_move(entry: &QueueMove) -> String {
                 .collect();
             let answers =
                 if answers.is_empty() { "(rejected by no plugin)".to_owned() } else { answers.join(" ") };
-            format!("{what} {} {pod}: {answers} => {strategy}", event.label())
+            format!("{label} {} {pod}: {answers} => {strategy}", event.label())
         }
     }
 }
@@ -119,8 +119,8 @@ pub(super) fn write(write: &ApiWrite, old: Option<&Object>) -> Option<String> {
             return Some(format!("patch {key} {}", device_statuses(old, new)));
         }
     };
-    let what = written(&write.object);
-    Some(format!("update {}{sub} {key} {what}", kind.resource()).trim_end().to_owned())
+    let summary = written(&write.object);
+    Some(format!("update {}{sub} {key} {summary}", kind.resource()).trim_end().to_owned())
 }
 
 /// Formats the changes to the device-related fields of a pod's status.
@@ -128,18 +128,18 @@ fn device_statuses(old: &Pod, new: &Pod) -> String {
     let mut status: BTreeMap<&str, Value> = BTreeMap::new();
     let (old, new) = (&old.status, &new.status);
     if old.extended_resource_claim_status != new.extended_resource_claim_status {
-        status.insert("extendedResourceClaimStatus", in_order(&new.extended_resource_claim_status));
+        status.insert("extendedResourceClaimStatus", with_sorted_keys(&new.extended_resource_claim_status));
     }
     if old.node_allocatable_resource_claim_statuses != new.node_allocatable_resource_claim_statuses {
         let statuses = &new.node_allocatable_resource_claim_statuses;
-        let value = if statuses.is_empty() { Value::Null } else { in_order(statuses) };
+        let value = if statuses.is_empty() { Value::Null } else { with_sorted_keys(statuses) };
         status.insert("nodeAllocatableResourceClaimStatuses", value);
     }
     serde_json::to_string(&status).unwrap_or_default()
 }
 
 /// Converts a value to JSON with its keys in byte order.
-fn in_order(value: &impl Serialize) -> Value {
+fn with_sorted_keys(value: &impl Serialize) -> Value {
     fn sort(value: Value) -> Value {
         match value {
             Value::Object(fields) => {

@@ -1,14 +1,14 @@
 //! Runs a script against the scheduler and prints its behavior after each command. The script language, clock
 //! and output match the reference implementation's `run`.
 //!
-//! It uses the regular scheduler with explicit turns ([`TaskMode::OnCommand`]), an in-memory API and a fake
+//! It uses the regular scheduler with explicitly resumed tasks ([`TaskMode::OnCommand`]), an in-memory API and a fake
 //! clock, so the output depends only on the input files. Ties are broken by name.
 
 mod api;
+mod driver;
 mod groups;
 mod lines;
 mod script;
-mod stage;
 mod state;
 
 use std::collections::BTreeMap;
@@ -22,17 +22,20 @@ use crate::framework::extender::Extender;
 use crate::framework::runtime::{RegistryError, build_profiles};
 use crate::plugins::registry::in_tree_registry;
 use crate::recording::recorder::InputLog;
+use crate::sandbox::edit::parse::{ReadError, ReadFile};
 use crate::sandbox::extender::{FakeExtenderError, FakeExtenders};
 use crate::sandbox::store::ApiError;
 use crate::sandbox::store::admission::PriorityClasses;
-use crate::scheduler::input::{Command as Steer, Input};
+use crate::scheduler::input::{Command as SchedulerCommand, Input};
+use crate::scheduler::tasks::TaskMode;
 use crate::scheduler::trace::Phase;
-use crate::scheduler::turns::TaskMode;
 use crate::scheduler::{Scheduler, SchedulerOptions, TieBreak};
 use crate::testkit::plugins::{self as test_plugins, Calls};
-use script::{Change, Command, Moment, StepAction};
-use stage::{Extenders, Stage};
+use driver::{Driver, Extenders};
+use script::{Change, Command, CyclePoint, StepAction};
 use state::since_start;
+
+pub use script::SyntaxError;
 
 /// `drain` runs at most `DRAIN_MAX + 1` cycles.
 const DRAIN_MAX: usize = 200;
@@ -52,16 +55,16 @@ pub enum RunError {
     Command {
         /// The line.
         line: String,
-        /// The error message.
-        reason: String,
+        /// The cause.
+        reason: SyntaxError,
     },
     /// A file that a command names cannot be read.
     #[error("{name}: {reason}")]
     File {
         /// The file name.
         name: String,
-        /// The error message.
-        reason: String,
+        /// The cause.
+        reason: ReadError,
     },
     /// A manifest that a command names cannot be read.
     #[error(transparent)]
@@ -73,9 +76,6 @@ pub enum RunError {
     #[error(transparent)]
     FakeExtenders(#[from] FakeExtenderError),
 }
-
-/// A callback that reads a file named by the script, from the directory of the script's cluster.
-pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, String>;
 
 /// Runs a script and passes each output line to `print`.
 ///
@@ -92,7 +92,7 @@ pub fn run(
 
 /// A callback that opens a recording's input log, given the scheduler's configuration, options and start
 /// time.
-pub type Record<'a> = &'a mut dyn FnMut(&SchedulerConfig, &SchedulerOptions, Time) -> Option<InputLog>;
+pub type OpenLog<'a> = &'a mut dyn FnMut(&SchedulerConfig, &SchedulerOptions, Time) -> Option<InputLog>;
 
 /// Runs a script and records the scheduler's inputs.
 ///
@@ -103,32 +103,33 @@ pub fn run_recorded(
     script: &str,
     read_file: ReadFile<'_>,
     print: &mut dyn FnMut(&str),
-    record: Record<'_>,
+    record: OpenLog<'_>,
 ) -> Result<(), RunError> {
-    let stage = set(sources, record)?;
+    let driver = set_up(sources, record)?;
     let during = BTreeMap::new();
-    let mut run = Run { stage, during, printed: None, read_file, print };
+    let mut run = Run { driver, during, printed: None, read_file, print };
     run.print_line("# start");
     run.print_state();
-    for line in script.lines() {
-        let Some((text, command)) = script::parse(line)? else { continue };
+    for text in script.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let command =
+            script::parse(text).map_err(|reason| RunError::Command { line: text.to_owned(), reason })?;
         run.print_line(&format!("> {text}"));
         match run.command(command) {
             Err(RunError::Api(error @ ApiError::NotFound { .. })) => run.print_line(&format!("  {error}")),
             other => other?,
         }
-        run.stage.settle();
-        if let Some(error) = run.stage.take_error() {
+        run.driver.settle();
+        if let Some(error) = run.driver.take_error() {
             return Err(error.into());
         }
         run.print_state();
     }
-    run.stage.finish_recording();
+    run.driver.finish_recording();
     Ok(())
 }
 
 /// Sets up the initial state: the cluster exists and the pending pods have been added.
-fn set(sources: &CaseSources, record: Record<'_>) -> Result<Stage, RunError> {
+fn set_up(sources: &CaseSources, record: OpenLog<'_>) -> Result<Driver, RunError> {
     let gates = FeatureGates::parse(sources.feature_gates.trim()).map_err(CaseError::from)?;
     let config = read_config(sources.config.as_ref(), &gates)?;
     let calls = Calls::default();
@@ -138,48 +139,48 @@ fn set(sources: &CaseSources, record: Record<'_>) -> Result<Stage, RunError> {
     let list = Extender::all_from_config(&config.extenders);
     let options = SchedulerOptions {
         tie_break: TieBreak::ByName,
-        turns: TaskMode::OnCommand,
+        task_mode: TaskMode::OnCommand,
         ..SchedulerOptions::default()
     };
     // No parallelism, so that the script determines the order.
     let options = SchedulerOptions { parallelism: 1, ..options.configured(&config) };
-    let tap = record(&config, &options, EPOCH);
+    let input_log = record(&config, &options, EPOCH);
     let scheduler = Scheduler::new(profiles.into_values().collect(), options).map_err(CaseError::from)?;
     let extenders = match &sources.extenders {
         _ if list.is_empty() => None,
         None => return Err(CaseError::NoRules.into()),
         Some(Source { name, text }) => {
             let error = |error| CaseError::Extenders { name: name.clone(), error };
-            Some(Extenders { player: FakeExtenders::parse(text, &list).map_err(error)?, list })
+            Some(Extenders { rules: FakeExtenders::parse(text, &list).map_err(error)?, list })
         }
     };
-    let mut stage = Stage::new(scheduler, calls, extenders, EPOCH);
-    stage.record(tap);
-    fill(&mut stage, &sources.manifests)?;
-    Ok(stage)
+    let mut driver = Driver::new(scheduler, calls, extenders, EPOCH);
+    driver.record(input_log);
+    load_cluster(&mut driver, &sources.manifests)?;
+    Ok(driver)
 }
 
 /// Delivers all objects except pending pods as an initial list, sorted by kind and key like the API server's,
 /// then creates the pending pods one by one.
-fn fill(stage: &mut Stage, manifests: &[Source]) -> Result<(), RunError> {
+fn load_cluster(driver: &mut Driver, manifests: &[Source]) -> Result<(), RunError> {
     let objects = load(manifests)?.objects;
     let classes = classes(&objects);
     let classes = PriorityClasses::new(&classes);
     let is_pending = |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned());
     let (pending, settled): (Vec<Object>, Vec<Object>) = objects.into_iter().partition(is_pending);
     for object in settled {
-        stage.api.apply(object, true, &classes, EPOCH)?;
+        driver.api.apply(object, true, &classes, EPOCH)?;
     }
-    stage.api.take_events();
+    driver.api.take_events();
     // The queue's flush intervals start at the first input.
-    stage.handle(Input::Timeout);
-    let mut listed: Vec<Object> = stage.api.objects().iter().collect();
+    driver.handle(Input::Timeout);
+    let mut listed: Vec<Object> = driver.api.objects().iter().collect();
     listed.sort_by_cached_key(|object| (object.kind(), object.key().to_string()));
     for object in listed {
-        stage.handle(Input::Added(object));
+        driver.handle(Input::Added(object));
     }
     for object in pending {
-        stage.apply(object, true, &classes)?;
+        driver.apply(object, true, &classes)?;
     }
     Ok(())
 }
@@ -209,9 +210,9 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
 
 /// A running script.
 struct Run<'a> {
-    stage: Stage,
+    driver: Driver,
     /// Changes to apply during the next cycle.
-    during: BTreeMap<Moment, Vec<Change>>,
+    during: BTreeMap<CyclePoint, Vec<Change>>,
     /// The time that was printed last.
     printed: Option<Time>,
     read_file: ReadFile<'a>,
@@ -224,17 +225,17 @@ impl Run<'_> {
     }
 
     fn flush(&mut self, indent: &str) {
-        for line in self.stage.lines.take() {
+        for line in self.driver.lines.take() {
             self.print_line(&format!("{indent}{line}"));
         }
     }
 
     fn print_state(&mut self) {
         self.flush("  ");
-        for line in state::lines(&self.stage.scheduler, self.stage.now) {
+        for line in state::lines(&self.driver.scheduler, self.driver.now) {
             self.print_line(&format!("  {line}"));
         }
-        let now = api::cut_to_millis(self.stage.now);
+        let now = api::truncate_to_millis(self.driver.now);
         if self.printed != Some(now) {
             self.printed = Some(now);
             self.print_line(&format!("  now +{}", since_start(now)));
@@ -250,28 +251,30 @@ impl Run<'_> {
             Command::Drain => self.drain(),
             Command::Wait(time) => self.advance(time, true),
             Command::Advance(time) => self.advance(time, false),
-            Command::Graceful(graceful) => self.stage.graceful = graceful,
-            Command::During(moment, change) => self.during.entry(moment).or_default().push(change),
+            Command::Graceful(graceful) => self.driver.graceful = graceful,
+            Command::During(point, change) => self.during.entry(point).or_default().push(change),
             Command::Fail { verb, pod, fault } => {
-                self.stage.faults.insert((verb, pod), fault);
+                self.driver.faults.insert((verb, pod), fault);
             }
-            Command::Slow { verb, pod, takes } => {
-                self.stage.slow.insert((verb, pod), takes);
+            Command::Slow { verb, pod, delay } => {
+                self.driver.slow.insert((verb, pod), delay);
             }
             Command::Extenders(file) => {
                 let text = self.read(&file)?;
-                if let Some(extenders) = &mut self.stage.extenders {
-                    extenders.player = FakeExtenders::parse(&text, &extenders.list)?;
+                if let Some(extenders) = &mut self.driver.extenders {
+                    extenders.rules = FakeExtenders::parse(&text, &extenders.list)?;
                 }
             }
-            Command::Allow { pod, plugin } => self.signal(&pod, |uid| Steer::AllowWaitingPod { uid, plugin }),
+            Command::Allow { pod, plugin } => {
+                self.signal(&pod, |uid| SchedulerCommand::AllowWaitingPod { uid, plugin })
+            }
             Command::Reject { pod, plugin } => {
                 let (plugin, message) = match plugin {
                     Some(plugin) => (plugin, "the script rejects it"),
                     None => (String::new(), "removed"),
                 };
                 let message = message.to_owned();
-                self.signal(&pod, |uid| Steer::RejectWaitingPod { uid, plugin, message });
+                self.signal(&pod, |uid| SchedulerCommand::RejectWaitingPod { uid, plugin, message });
             }
             Command::Change(change) => self.change(&change)?,
         }
@@ -282,12 +285,12 @@ impl Run<'_> {
         (self.read_file)(file).map_err(|reason| RunError::File { name: file.to_owned(), reason })
     }
 
-    fn signal(&mut self, pod: &NamespacedName, signal: impl FnOnce(crate::api::Uid) -> Steer) {
-        self.stage.tick();
-        let waiting = self.stage.scheduler.waiting_pods();
+    fn signal(&mut self, pod: &NamespacedName, signal: impl FnOnce(crate::api::Uid) -> SchedulerCommand) {
+        self.driver.tick();
+        let waiting = self.driver.scheduler.waiting_pods();
         let uid = waiting.iter().map(|waiting| &waiting.pod_info).find(|info| info.pod.key() == *pod);
         match uid.map(|info| info.uid().clone()) {
-            Some(uid) => self.stage.handle(Input::Command(signal(uid))),
+            Some(uid) => self.driver.handle(Input::Command(signal(uid))),
             None => self.print_line(&format!("  {pod} is not waiting")),
         }
     }
@@ -302,73 +305,74 @@ impl Run<'_> {
                 let classes = PriorityClasses::new(&classes);
                 for object in objects {
                     let has_status = with_status.contains(&object.key());
-                    self.stage.apply(object, has_status, &classes)?;
+                    self.driver.apply(object, has_status, &classes)?;
                 }
             }
             StepAction::Delete(kind, key) => {
-                self.stage.tick();
-                self.stage.api.delete(*kind, key)?;
+                self.driver.tick();
+                self.driver.api.delete(*kind, key)?;
             }
             StepAction::Terminate(pod) => {
-                self.stage.tick();
-                self.stage.api.terminate(pod, self.stage.now)?;
+                self.driver.tick();
+                self.driver.api.terminate(pod, self.driver.now)?;
             }
             StepAction::ExternalBind(pod, node) => {
-                self.stage.tick();
-                self.stage.api.bind_elsewhere(pod, node, self.stage.now)?;
+                self.driver.tick();
+                self.driver.api.bind_elsewhere(pod, node, self.driver.now)?;
             }
         }
         Ok(())
     }
 
     /// Applies the changes deferred to this point of the cycle.
-    fn change_during(&mut self, moment: Moment) {
-        for change in self.during.remove(&moment).unwrap_or_default() {
-            let line = format!("during {}: {}", moment.as_str(), change.text);
-            self.stage.lines.add(line.clone());
+    fn change_during(&mut self, point: CyclePoint) {
+        for change in self.during.remove(&point).unwrap_or_default() {
+            let line = format!("during {}: {}", point.as_str(), change.text);
+            self.driver.lines.add(line.clone());
             if let Err(error) = self.change(&change) {
-                self.stage.lines.add(format!("{line}: {error}"));
+                self.driver.lines.add(format!("{line}: {error}"));
             }
-            self.stage.settle();
+            self.driver.settle();
         }
     }
 
     /// Runs one scheduling cycle. Returns `false` if no pod is ready to be scheduled.
     fn cycle(&mut self) -> bool {
-        if !self.stage.scheduler.can_schedule() {
+        if !self.driver.scheduler.can_schedule() {
             return false;
         }
         self.flush("  ");
-        self.stage.tick();
-        let before = self.stage.scheduler.group_trace().map(|trace| trace.number);
-        self.stage.handle(Input::Command(Steer::NextPhase));
-        while self.stage.scheduler.is_in_cycle() {
-            let phase = self.stage.scheduler.next_cycle_phase();
-            let has_nodes = self.stage.scheduler.snapshot().num_nodes() > 0;
+        self.driver.tick();
+        let before = self.driver.scheduler.group_trace().map(|trace| trace.number);
+        self.driver.handle(Input::Command(SchedulerCommand::NextPhase));
+        while self.driver.scheduler.is_in_cycle() {
+            let phase = self.driver.scheduler.next_cycle_phase();
+            let has_nodes = self.driver.scheduler.snapshot().num_nodes() > 0;
             match phase {
-                Some(Phase::PreFilter) if has_nodes => self.change_during(Moment::PreFilter),
-                Some(Phase::PostFilter) => self.change_during(Moment::PostFilter),
+                Some(Phase::PreFilter) if has_nodes => self.change_during(CyclePoint::PreFilter),
+                Some(Phase::PostFilter) => self.change_during(CyclePoint::PostFilter),
                 _ => {}
             }
-            groups::before_effect(&mut self.stage);
+            groups::before_effect(&mut self.driver);
             // In a group cycle, any member may reach that point.
-            let may_come = matches!(phase, Some(Phase::PreFilter | Phase::Filter))
-                || self.stage.scheduler.is_in_group_cycle();
-            let is_awaited = may_come && self.during.contains_key(&Moment::PostFilter)
+            let may_reach_post_filter = matches!(phase, Some(Phase::PreFilter | Phase::Filter))
+                || self.driver.scheduler.is_in_group_cycle();
+            let is_awaited = may_reach_post_filter && self.during.contains_key(&CyclePoint::PostFilter)
                 || phase.is_none() && !self.during.is_empty();
-            let steer = if is_awaited { Steer::NextPhase } else { Steer::ScheduleOne };
-            self.stage.handle(Input::Command(steer));
-            while self.stage.scheduler.is_in_cycle() && self.stage.has_pending_effects() {
-                self.stage.execute_effect();
+            let command =
+                if is_awaited { SchedulerCommand::NextPhase } else { SchedulerCommand::ScheduleOne };
+            self.driver.handle(Input::Command(command));
+            while self.driver.scheduler.is_in_cycle() && self.driver.has_pending_effects() {
+                self.driver.execute_effect();
             }
         }
-        let trace = self.stage.scheduler.view().cycle;
-        self.stage.end_attempt();
-        self.stage.settle();
-        let group = self.stage.scheduler.group_trace().filter(|trace| Some(trace.number) != before);
+        let trace = self.driver.scheduler.view().cycle;
+        self.driver.end_attempt();
+        self.driver.settle();
+        let group = self.driver.scheduler.group_trace().filter(|trace| Some(trace.number) != before);
         if let Some(trace) = group {
             self.print_line(&format!("  {}", groups::cycle_line(&trace)));
-            groups::evidence(&trace, self.stage.now, &mut self.stage.lines);
+            groups::evidence(&trace, self.driver.now, &mut self.driver.lines);
         } else if let Some(trace) = trace {
             let line = format!(
                 "  cycle {} attempt={} from={}",
@@ -377,7 +381,7 @@ impl Run<'_> {
                 trace.popped_from.as_str()
             );
             self.print_line(&line);
-            lines::evidence(&trace, self.stage.now, &mut self.stage.lines);
+            lines::evidence(&trace, self.driver.now, &mut self.driver.lines);
         }
         self.flush("    ");
         true
@@ -396,23 +400,20 @@ impl Run<'_> {
 
     /// Advances the clock, stopping at every whole second and at the end.
     fn advance(&mut self, time: Duration, with_attempts: bool) {
-        let end = api::cut_to_millis(self.stage.now) + time;
+        let end = api::truncate_to_millis(self.driver.now) + time;
         if with_attempts {
             self.drain();
         }
-        while self.stage.now < end {
-            let next = (self.stage.now.truncate_to_second() + SECOND).min(end);
-            self.stage.go_to(next);
-            let mut reported = Vec::new();
-            for line in self.stage.lines.take() {
-                reported.push(format!("  {line}"));
-            }
-            let is_quiet = reported.is_empty() && !(with_attempts && self.stage.scheduler.can_schedule());
+        while self.driver.now < end {
+            let next = (self.driver.now.truncate_to_second() + SECOND).min(end);
+            self.driver.advance_to(next);
+            let reported = self.driver.lines.take();
+            let is_quiet = reported.is_empty() && !(with_attempts && self.driver.scheduler.can_schedule());
             if !is_quiet {
                 self.print_line(&format!("  at +{}", since_start(next)));
             }
             for line in reported {
-                self.print_line(&line);
+                self.print_line(&format!("  {line}"));
             }
             if with_attempts {
                 self.drain();

@@ -3,7 +3,25 @@
 use crate::api::GoDuration;
 use crate::api::{Duration, Kind, NamespacedName};
 
-use super::RunError;
+/// The reason that a script line is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SyntaxError {
+    /// The arguments do not match this synopsis.
+    #[error("{0}")]
+    Usage(&'static str),
+    /// The command does not exist.
+    #[error("unknown command")]
+    UnknownCommand,
+    /// `fail` has an unknown failure reason.
+    #[error("fail: unknown reason {0}")]
+    UnknownReason(String),
+    /// `delete` has an unknown kind.
+    #[error("unknown kind {0}")]
+    UnknownKind(String),
+    /// The text is not a Go duration.
+    #[error("invalid duration {0:?}")]
+    Duration(String),
+}
 
 /// A command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,11 +39,11 @@ pub(super) enum Command {
     /// Sets how evicted pods terminate.
     Graceful(Graceful),
     /// Applies a change during the next cycle.
-    During(Moment, Change),
+    During(CyclePoint, Change),
     /// Injects failures into API calls.
     Fail { verb: String, pod: NamespacedName, fault: Fault },
     /// Delays an API call.
-    Slow { verb: String, pod: NamespacedName, takes: Duration },
+    Slow { verb: String, pod: NamespacedName, delay: Duration },
     /// Loads the extender rules from this file.
     Extenders(String),
     /// A Permit plugin allows a waiting pod.
@@ -70,14 +88,14 @@ pub(super) enum Graceful {
 
 /// A point within a scheduling cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Moment {
+pub(super) enum CyclePoint {
     /// After the snapshot is updated, before any plugin runs.
     PreFilter,
     /// After all nodes have failed the filters.
     PostFilter,
 }
 
-impl Moment {
+impl CyclePoint {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::PreFilter => "prefilter",
@@ -91,13 +109,13 @@ impl Moment {
 pub(super) struct Fault {
     /// Number of calls that are still to fail.
     pub times: u32,
-    pub why: Why,
+    pub kind: FaultKind,
     /// The pod's name as written in the script, for the error message.
     pub name: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Why {
+pub(super) enum FaultKind {
     Error,
     Conflict,
     NotFound,
@@ -105,38 +123,28 @@ pub(super) enum Why {
 }
 
 /// The kinds that a script can delete, by their names in scripts.
-const KINDS: [(&str, &str); 16] = [
-    ("pod", "Pod"),
-    ("node", "Node"),
-    ("namespace", "Namespace"),
-    ("service", "Service"),
-    ("pvc", "PersistentVolumeClaim"),
-    ("pv", "PersistentVolume"),
-    ("pdb", "PodDisruptionBudget"),
-    ("storageclass", "StorageClass"),
-    ("csinode", "CSINode"),
-    ("csidriver", "CSIDriver"),
-    ("capacity", "CSIStorageCapacity"),
-    ("attachment", "VolumeAttachment"),
-    ("claim", "ResourceClaim"),
-    ("slice", "ResourceSlice"),
-    ("deviceclass", "DeviceClass"),
-    ("podgroup", "PodGroup"),
+const KINDS: [(&str, Kind); 16] = [
+    ("pod", Kind::Pod),
+    ("node", Kind::Node),
+    ("namespace", Kind::Namespace),
+    ("service", Kind::Service),
+    ("pvc", Kind::PersistentVolumeClaim),
+    ("pv", Kind::PersistentVolume),
+    ("pdb", Kind::PodDisruptionBudget),
+    ("storageclass", Kind::StorageClass),
+    ("csinode", Kind::CSINode),
+    ("csidriver", Kind::CSIDriver),
+    ("capacity", Kind::CSIStorageCapacity),
+    ("attachment", Kind::VolumeAttachment),
+    ("claim", Kind::ResourceClaim),
+    ("slice", Kind::ResourceSlice),
+    ("deviceclass", Kind::DeviceClass),
+    ("podgroup", Kind::PodGroup),
 ];
 
-/// Parses a script line. Returns `None` for a blank line or a comment.
-pub(super) fn parse(line: &str) -> Result<Option<(String, Command)>, RunError> {
-    let line = line.trim();
-    if line.is_empty() || line.starts_with('#') {
-        return Ok(None);
-    }
-    let wrong = |reason: &str| RunError::Command { line: line.to_owned(), reason: reason.to_owned() };
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let command = command(&words).map_err(|reason| wrong(&reason))?;
-    Ok(Some((line.to_owned(), command)))
-}
-
-fn command(words: &[&str]) -> Result<Command, String> {
+/// Parses a script line that is neither blank nor a comment.
+pub(super) fn parse(line: &str) -> Result<Command, SyntaxError> {
+    let words: &[&str] = &line.split_whitespace().collect::<Vec<_>>();
     let word = |index: usize| words.get(index).copied().unwrap_or_default();
     Ok(match word(0) {
         "queue" => Command::Queue,
@@ -150,19 +158,19 @@ fn command(words: &[&str]) -> Result<Command, String> {
             text => Graceful::For(duration(text)?),
         }),
         "during" => {
-            let moment = match word(1) {
-                "prefilter" => Moment::PreFilter,
-                "postfilter" => Moment::PostFilter,
-                _ => return Err("during prefilter|postfilter COMMAND".to_owned()),
+            let point = match word(1) {
+                "prefilter" => CyclePoint::PreFilter,
+                "postfilter" => CyclePoint::PostFilter,
+                _ => return Err(SyntaxError::Usage("during prefilter|postfilter COMMAND")),
             };
-            Command::During(moment, change(words.get(2..).unwrap_or_default())?)
+            Command::During(point, change(words.get(2..).unwrap_or_default())?)
         }
         "fail" => fail(words)?,
         "slow" => match word(1) {
             verb @ ("bind" | "delete") => {
-                Command::Slow { verb: verb.to_owned(), pod: pod_name(word(2)), takes: duration(word(3))? }
+                Command::Slow { verb: verb.to_owned(), pod: pod_name(word(2)), delay: duration(word(3))? }
             }
-            _ => return Err("slow bind|delete NAME DURATION".to_owned()),
+            _ => return Err(SyntaxError::Usage("slow bind|delete NAME DURATION")),
         },
         "extenders" => Command::Extenders(word(1).to_owned()),
         "allow" if words.len() > 2 => Command::Allow { pod: pod_name(word(1)), plugin: word(2).to_owned() },
@@ -170,28 +178,28 @@ fn command(words: &[&str]) -> Result<Command, String> {
             pod: pod_name(word(1)),
             plugin: words.get(2).map(|plugin| (*plugin).to_owned()),
         },
-        "allow" | "reject" => return Err("allow NAME PLUGIN, reject NAME [PLUGIN]".to_owned()),
+        "allow" | "reject" => return Err(SyntaxError::Usage("allow NAME PLUGIN, reject NAME [PLUGIN]")),
         _ => Command::Change(change(words)?),
     })
 }
 
-fn fail(words: &[&str]) -> Result<Command, String> {
+fn fail(words: &[&str]) -> Result<Command, SyntaxError> {
     let word = |index: usize| words.get(index).copied().unwrap_or_default();
-    let mut fault = Fault { times: 1, why: Why::Error, name: word(2).to_owned() };
+    let mut fault = Fault { times: 1, kind: FaultKind::Error, name: word(2).to_owned() };
     for text in words.iter().skip(3) {
         match (*text, text.parse()) {
             (_, Ok(times)) => fault.times = times,
-            ("error", _) => fault.why = Why::Error,
-            ("conflict", _) => fault.why = Why::Conflict,
-            ("notfound", _) => fault.why = Why::NotFound,
-            ("forbidden", _) => fault.why = Why::Forbidden,
-            (text, _) => return Err(format!("fail: unknown reason {text}")),
+            ("error", _) => fault.kind = FaultKind::Error,
+            ("conflict", _) => fault.kind = FaultKind::Conflict,
+            ("notfound", _) => fault.kind = FaultKind::NotFound,
+            ("forbidden", _) => fault.kind = FaultKind::Forbidden,
+            (text, _) => return Err(SyntaxError::UnknownReason(text.to_owned())),
         }
     }
     Ok(Command::Fail { verb: word(1).to_owned(), pod: pod_name(word(2)), fault })
 }
 
-fn change(words: &[&str]) -> Result<Change, String> {
+fn change(words: &[&str]) -> Result<Change, SyntaxError> {
     let word = |index: usize| words.get(index).copied().unwrap_or_default();
     let action = match word(0) {
         "apply" => StepAction::Apply(word(1).to_owned()),
@@ -202,15 +210,14 @@ fn change(words: &[&str]) -> Result<Change, String> {
         "delete" => StepAction::Delete(Kind::Pod, object_name(Kind::Pod, word(1))),
         "terminate" => StepAction::Terminate(pod_name(word(1))),
         "external-bind" => StepAction::ExternalBind(pod_name(word(1)), word(2).to_owned()),
-        _ => return Err("unknown command".to_owned()),
+        _ => return Err(SyntaxError::UnknownCommand),
     };
     Ok(Change { text: words.join(" "), action })
 }
 
-fn kind(word: &str) -> Result<Kind, String> {
-    let (_, name) = KINDS.iter().find(|(known, _)| *known == word).ok_or(format!("unknown kind {word}"))?;
-    let kind = Kind::ALL.iter().find(|kind| kind.as_str() == *name);
-    kind.copied().ok_or_else(|| format!("{name} objects are not read"))
+fn kind(word: &str) -> Result<Kind, SyntaxError> {
+    let found = KINDS.iter().find(|(name, _)| *name == word);
+    found.map(|(_, kind)| *kind).ok_or_else(|| SyntaxError::UnknownKind(word.to_owned()))
 }
 
 fn object_name(kind: Kind, text: &str) -> NamespacedName {
@@ -226,6 +233,6 @@ fn pod_name(text: &str) -> NamespacedName {
 }
 
 /// Parses a Go duration, such as `1m30s` or `1.5s`.
-fn duration(text: &str) -> Result<Duration, String> {
-    GoDuration::parse(text).map(GoDuration::to_std).ok_or_else(|| format!("invalid duration {text:?}"))
+fn duration(text: &str) -> Result<Duration, SyntaxError> {
+    GoDuration::parse(text).map(GoDuration::to_std).ok_or_else(|| SyntaxError::Duration(text.to_owned()))
 }

@@ -1,6 +1,6 @@
 //! Formats the state of all unbound pods after each command.
 
-use super::api::cut_to_millis;
+use super::api::truncate_to_millis;
 use crate::api::time::go_duration;
 use crate::api::{Duration, Time};
 use crate::cli::conformance::EPOCH;
@@ -42,10 +42,11 @@ fn queue_line(queue: &str, row: &QueueRow, now: Time) -> String {
     if let Some(plugin) = &row.gated_by {
         line.push_str(&format!(" gated-by={plugin}"));
     }
-    for (what, plugins) in [("rejected-by", &row.unschedulable_plugins), ("pending-by", &row.pending_plugins)]
+    for (label, plugins) in
+        [("rejected-by", &row.unschedulable_plugins), ("pending-by", &row.pending_plugins)]
     {
         if !plugins.is_empty() {
-            line.push_str(&format!(" {what}={}", plugins.join(",")));
+            line.push_str(&format!(" {label}={}", plugins.join(",")));
         }
     }
     if row.consecutive_errors > 0 {
@@ -79,7 +80,7 @@ fn waiting(scheduler: &Scheduler) -> impl Iterator<Item = String> {
         let plugins: Vec<&str> = waiting.pending_plugins.keys().map(AsRef::as_ref).collect();
         let line = format!("waiting {pod} on {} by {}", waiting.node_name, plugins.join(","));
         match waiting.deadline() {
-            Some((until, _)) => format!("{line} until +{}", since_start(cut_to_millis(until))),
+            Some((until, _)) => format!("{line} until +{}", since_start(truncate_to_millis(until))),
             None => line,
         }
     })

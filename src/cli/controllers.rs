@@ -4,8 +4,8 @@ use anyhow::bail;
 use clap::{Args, ValueEnum};
 
 use crate::api::manifest::{Loaded, Source};
-use crate::api::workloads::Living;
-use crate::cli::setup::Purpose;
+use crate::api::workloads::ControllerObject;
+
 use crate::sandbox::controllers::manager::{ControllerKind, ControllerSettings};
 use crate::sandbox::sample;
 
@@ -16,7 +16,7 @@ pub enum Sample {
     #[default]
     Still,
     /// Workloads of every kind, a PodDisruptionBudget and a node group
-    Living,
+    ControllerObject,
 }
 
 /// Flags for the sample cluster and the simulated controllers.
@@ -55,7 +55,7 @@ pub(super) struct ControllerSetup {
     /// The enabled controllers and their settings.
     pub settings: ControllerSettings,
     /// Workloads and node groups.
-    pub living: Vec<Living>,
+    pub objects: Vec<ControllerObject>,
 }
 
 impl ControllerArgs {
@@ -68,7 +68,7 @@ impl ControllerArgs {
     pub(super) fn name(&self) -> &'static str {
         match self.sample.unwrap_or_default() {
             Sample::Still => "sample",
-            Sample::Living => "living sample",
+            Sample::ControllerObject => "living sample",
         }
     }
 
@@ -76,22 +76,23 @@ impl ControllerArgs {
     pub(super) fn source(&self) -> Source {
         match self.sample.unwrap_or_default() {
             Sample::Still => sample::source(),
-            Sample::Living => sample::workloads_source(),
+            Sample::ControllerObject => sample::workloads_source(),
         }
     }
 
-    /// Returns the simulated controllers to run for the loaded objects, or `None` if they are disabled.
-    pub(super) fn life(
+    /// Returns the simulated controllers to run for the loaded objects, or `None` if they are disabled. Only a
+    /// console enables them by default.
+    pub(super) fn select(
         &self,
         loaded: &mut Loaded,
-        purpose: Purpose,
+        is_console: bool,
     ) -> anyhow::Result<Option<ControllerSetup>> {
-        let is_asked_for =
+        let is_requested =
             self.controllers.as_deref().is_some_and(|list| !matches!(list, "none" | "resources"));
-        let lives_by_itself = self.controllers.is_none()
-            && purpose == Purpose::Console
-            && (!loaded.living.is_empty() || loaded.controller_object_errors.total > 0);
-        if !is_asked_for && !lives_by_itself {
+        let is_default = self.controllers.is_none()
+            && is_console
+            && (!loaded.controller_objects.is_empty() || loaded.controller_object_errors.total > 0);
+        if !is_requested && !is_default {
             return Ok(None);
         }
         if loaded.controller_object_errors.total > 0 {
@@ -100,10 +101,10 @@ impl ControllerArgs {
                 loaded.controller_object_errors
             );
         }
-        let parts = self.controllers.as_deref().unwrap_or("all");
-        let settings = ControllerSettings::default().with_parts(parts);
+        let list = self.controllers.as_deref().unwrap_or("all");
+        let settings = ControllerSettings::default().with_enabled(list);
         let settings = settings.map_err(|error| anyhow::anyhow!("--controllers: {error}"))?;
-        loaded.report.lives();
-        Ok(Some(ControllerSetup { settings, living: std::mem::take(&mut loaded.living) }))
+        loaded.report.mark_controller_kinds_used();
+        Ok(Some(ControllerSetup { settings, objects: std::mem::take(&mut loaded.controller_objects) }))
     }
 }

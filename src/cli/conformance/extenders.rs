@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::api::{ObjectStore, Str};
 use crate::framework::extender::{Extender, ExtenderAnswer, ExtenderCall};
 use crate::framework::preemption::Candidate;
-use crate::framework::{Answer, Handle, NodeInfo, PodInfo, Question, Status};
+use crate::framework::{CallResult, ExternalCall, Handle, NodeInfo, PodInfo, Status};
 use crate::plugins::default_preemption::call_extenders;
 use crate::sandbox::extender::{FakeExtenderError, FakeExtenders, FakeResponse};
 
@@ -15,38 +15,38 @@ const SCORE_SCALE: i64 = 10;
 
 /// Extenders with their unused rules. Calls to a clone do not consume the rules of the original.
 #[derive(Clone, Debug)]
-pub(super) struct Stage {
+pub(super) struct CaseExtenders {
     /// The extenders in call order.
-    pub extenders: Vec<Extender>,
-    player: FakeExtenders,
+    pub list: Vec<Extender>,
+    rules: FakeExtenders,
     api: Arc<ObjectStore>,
 }
 
 /// The scores that extenders add to the totals, by extender and node.
 pub(super) type ExtenderScoreMap = BTreeMap<Str, BTreeMap<Str, i64>>;
 
-impl Stage {
+impl CaseExtenders {
     /// Creates extenders that respond according to the rules of an `extenders.yaml`.
     pub(super) fn new(
         extenders: Vec<Extender>,
         rules: &str,
         api: ObjectStore,
     ) -> Result<Self, FakeExtenderError> {
-        let player = FakeExtenders::parse(rules, &extenders)?;
-        Ok(Self { extenders, player, api: Arc::new(api) })
+        let rules = FakeExtenders::parse(rules, &extenders)?;
+        Ok(Self { list: extenders, rules, api: Arc::new(api) })
     }
 
     /// Simulates an extender call from the scheduler.
-    pub(super) fn play(&mut self, call: &ExtenderCall) -> Result<FakeResponse, FakeExtenderError> {
-        let extender = self.extenders.get(call.extender);
+    pub(super) fn call(&mut self, call: &ExtenderCall) -> Result<FakeResponse, FakeExtenderError> {
+        let extender = self.list.get(call.extender);
         let extender = extender.ok_or_else(|| FakeExtenderError::Missing(call.url.to_string()))?;
-        self.player.answer(extender, call, &self.api)
+        self.rules.answer(extender, call, &self.api)
     }
 
     /// Simulates a call, converting a simulation error into a failed call.
-    fn answer(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
-        match self.play(call) {
-            Ok(played) => played.answer,
+    fn response(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
+        match self.call(call) {
+            Ok(response) => response.answer,
             Err(error) => ExtenderAnswer::Failed(error.to_string()),
         }
     }
@@ -57,14 +57,14 @@ impl Stage {
         pod: &PodInfo,
         mut nodes: Vec<Arc<NodeInfo>>,
     ) -> Option<Vec<Arc<NodeInfo>>> {
-        for (index, extender) in self.extenders.clone().iter().enumerate() {
+        for (index, extender) in self.list.clone().iter().enumerate() {
             if nodes.is_empty() {
                 break;
             }
             if !extender.is_filter() || !extender.is_interested(&pod.pod) {
                 continue;
             }
-            let answer = self.answer(&extender.filter_call(index, &pod.pod, &nodes));
+            let answer = self.response(&extender.filter_call(index, &pod.pod, &nodes));
             match extender.filter_answer(&answer, &nodes) {
                 Ok(result) => nodes = result.nodes,
                 Err(_) if extender.ignorable => {}
@@ -76,22 +76,22 @@ impl Stage {
 
     /// Returns the scores that the prioritizing extenders add to these nodes' totals.
     pub(super) fn prioritize(&mut self, pod: &PodInfo, nodes: &[Arc<NodeInfo>]) -> ExtenderScoreMap {
-        let mut given = ExtenderScoreMap::new();
-        for (index, extender) in self.extenders.clone().iter().enumerate() {
+        let mut by_extender = ExtenderScoreMap::new();
+        for (index, extender) in self.list.clone().iter().enumerate() {
             if !extender.is_prioritizer() || !extender.is_interested(&pod.pod) {
                 continue;
             }
-            let answer = self.answer(&extender.prioritize_call(index, &pod.pod, nodes));
+            let answer = self.response(&extender.prioritize_call(index, &pod.pod, nodes));
             let Ok(scores) = extender.prioritize_answer(&answer) else { continue };
-            let name = self.player.name_of(extender).cloned().unwrap_or_default();
-            let by_node = given.entry(name).or_default();
+            let name = self.rules.name_of(extender).cloned().unwrap_or_default();
+            let by_node = by_extender.entry(name).or_default();
             for (host, score) in scores {
-                let points = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
+                let weighted = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
                 let sum = by_node.entry(host).or_default();
-                *sum = sum.wrapping_add(points);
+                *sum = sum.wrapping_add(weighted);
             }
         }
-        given
+        by_extender
     }
 
     /// Returns the candidates left after the preemption extenders, and whether any extender was called.
@@ -104,20 +104,20 @@ impl Stage {
         pod: &PodInfo,
         candidates: &[Candidate],
     ) -> Result<(Vec<Candidate>, bool), Status> {
-        handle.answers.borrow_mut().clear();
+        handle.call_results.borrow_mut().clear();
         loop {
-            handle.answers.borrow_mut().rewind();
-            let left = call_extenders(handle, &pod.pod, candidates.to_vec());
-            if let Some(left) = left {
-                let was_asked = !handle.answers.borrow().is_empty();
-                handle.answers.borrow_mut().clear();
-                return left.map(|left| (left, was_asked));
+            handle.call_results.borrow_mut().rewind();
+            let remaining = call_extenders(handle, &pod.pod, candidates.to_vec());
+            if let Some(remaining) = remaining {
+                let was_called = !handle.call_results.borrow().is_empty();
+                handle.call_results.borrow_mut().clear();
+                return remaining.map(|remaining| (remaining, was_called));
             }
-            let questions = handle.answers.borrow_mut().take_missing();
-            for question in questions {
-                let Question::Extender(call) = &question else { continue };
-                let answer = Answer::Extender(self.answer(call));
-                handle.answers.borrow_mut().add([(question, answer)]);
+            let missing = handle.call_results.borrow_mut().take_missing();
+            for external_call in missing {
+                let ExternalCall::Extender(call) = &external_call else { continue };
+                let answer = CallResult::Extender(self.response(call));
+                handle.call_results.borrow_mut().add([(external_call, answer)]);
             }
         }
     }

@@ -1,19 +1,20 @@
 //! Drives the scheduler, API and clock of a scripted run in a deterministic order.
 //!
-//! Work that upstream runs in goroutines takes turns here: none runs during a scheduling cycle, preemptions
+//! Work that upstream runs in goroutines is serialized here: none runs during a scheduling cycle, preemptions
 //! run before binding cycles, and each task runs until it finishes or blocks. Every write reaches the
 //! scheduler before the next one is made.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::api::{ConditionPatch, RunApi, cut_to_millis};
+use super::api::{ConditionPatch, RunApi, truncate_to_millis};
 use super::lines::Lines;
-use super::script::{Fault, Graceful, Why};
+use super::script::{Fault, FaultKind, Graceful};
 use super::{groups, lines};
 use crate::api::watch::WatchEvent;
 use crate::api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use crate::framework::extender::{Extender, ExtenderCall, ExtenderVerb};
 use crate::plugins::names;
+use crate::recording::handle_input;
 use crate::recording::recorder::InputLog;
 use crate::sandbox::extender::{FakeExtenderError, FakeExtenders, FakeResponse};
 use crate::sandbox::store::ApiError;
@@ -21,7 +22,7 @@ use crate::sandbox::store::admission::PriorityClasses;
 use crate::scheduler::Scheduler;
 use crate::scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use crate::scheduler::input::{Command, Input};
-use crate::scheduler::turns::{BackgroundTask, ReadyTask};
+use crate::scheduler::tasks::{BackgroundTask, ReadyTask};
 use crate::testkit::plugins::Calls;
 
 /// The amount by which the clock advances before each action.
@@ -30,21 +31,21 @@ const TICK: Duration = Duration::from_micros(1);
 /// timer clock moves past the main clock whenever that advances.
 const CALL: Duration = Duration::from_nanos(1);
 /// Maximum number of times that a status patch is sent on retriable errors (`retry.DefaultBackoff`).
-const PATCH_TRIES: usize = 4;
+const PATCH_ATTEMPTS: usize = 4;
 /// The delays between retries of a status patch.
-const PATCH_WAITS: [Duration; 3] =
+const PATCH_DELAYS: [Duration; 3] =
     [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
 
 /// A delayed call in flight.
 #[derive(Clone, Debug)]
-struct Slow {
+struct DelayedCall {
     due: Time,
     id: EffectId,
-    call: SlowCall,
+    call: CallKind,
 }
 
 #[derive(Clone, Debug)]
-enum SlowCall {
+enum CallKind {
     Bind { pod: NamespacedName, node: Str },
     Delete { pod: NamespacedName },
     Extender(Box<FakeResponse>),
@@ -58,19 +59,19 @@ struct Patch {
     condition: Option<ConditionPatch>,
     nominated_node_name: Option<Str>,
     /// Number of remaining sends, including retries.
-    tries: usize,
+    sends_left: usize,
 }
 
 /// The configured extenders and their simulator.
 #[derive(Debug)]
 pub(super) struct Extenders {
     pub list: Vec<Extender>,
-    pub player: FakeExtenders,
+    pub rules: FakeExtenders,
 }
 
 /// The state of a scripted run.
 #[derive(Debug)]
-pub(super) struct Stage {
+pub(super) struct Driver {
     pub scheduler: Scheduler,
     pub api: RunApi,
     pub now: Time,
@@ -86,9 +87,9 @@ pub(super) struct Stage {
     /// PersistentVolume events from one PreBind's writes, which the reference delivers after the claim
     /// events.
     deferred_events: Vec<WatchEvent>,
-    slow_calls: Vec<Slow>,
+    delayed_calls: Vec<DelayedCall>,
     /// The timer clock, which times calls and waits. It lags behind `now` between two stops.
-    moment: Time,
+    timer_clock: Time,
     /// The timer clock value last passed to the scheduler.
     reported_time: Time,
     /// Whether the effects being executed belong to the cycle that just ended.
@@ -96,11 +97,11 @@ pub(super) struct Stage {
     n_moves: u64,
     /// An error that cannot be attributed to a command.
     error: Option<FakeExtenderError>,
-    /// The recording, if any, and the scheduler's position in its inputs.
-    recording: Option<(InputLog, u64)>,
+    /// The recording, if any.
+    recording: Option<InputLog>,
 }
 
-impl Stage {
+impl Driver {
     pub fn new(scheduler: Scheduler, calls: Calls, extenders: Option<Extenders>, now: Time) -> Self {
         Self {
             scheduler,
@@ -114,8 +115,8 @@ impl Stage {
             calls,
             effects: VecDeque::new(),
             deferred_events: Vec::new(),
-            slow_calls: Vec::new(),
-            moment: now,
+            delayed_calls: Vec::new(),
+            timer_clock: now,
             reported_time: now,
             is_after_attempt: false,
             n_moves: 0,
@@ -125,14 +126,14 @@ impl Stage {
     }
 
     /// Records every input from now on.
-    pub fn record(&mut self, tap: Option<InputLog>) {
-        self.recording = tap.map(|tap| (tap, 0));
+    pub fn record(&mut self, input_log: Option<InputLog>) {
+        self.recording = input_log;
     }
 
     /// Ends the recording.
     pub fn finish_recording(&mut self) {
-        if let Some((mut tap, behind)) = self.recording.take() {
-            tap.finish(behind, &self.scheduler, "the script is over");
+        if let Some(mut input_log) = self.recording.take() {
+            input_log.finish(&self.scheduler, "the script is over");
         }
     }
 
@@ -144,7 +145,7 @@ impl Stage {
     /// Advances the clock by one tick and runs everything that becomes due.
     pub fn tick(&mut self) {
         self.now += TICK;
-        self.pass_time();
+        self.advance_timer_clock();
         self.settle();
     }
 
@@ -175,13 +176,12 @@ impl Stage {
     }
 
     fn handle_at(&mut self, now: Time, input: Input) {
-        let recorded = self.recording.is_some().then(|| input.clone());
-        self.scheduler.handle(now, input);
-        let n_before = self.effects.len();
-        self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
-        if let (Some((tap, behind)), Some(input)) = (&mut self.recording, recorded) {
-            *behind = tap.took(*behind, now, input, self.effects.range(n_before..), &self.scheduler);
-        }
+        self.effects.extend(handle_input(
+            &mut self.scheduler,
+            now,
+            input,
+            self.recording.as_mut().as_mut_slice(),
+        ));
         for line in self.scheduler.moves_after(self.n_moves) {
             self.lines.add(lines::queue_move(&line.entry));
         }
@@ -213,54 +213,54 @@ impl Stage {
     /// Runs everything that can run at the current time.
     pub fn settle(&mut self) {
         loop {
-            self.run_background_work();
-            let Some(turn) = self.scheduler.turns().into_iter().next() else { return };
-            if turn.has_waited || groups::is_of_member(&self.scheduler, &turn.strand) {
+            self.run_background_tasks();
+            let Some(ready) = self.scheduler.ready_tasks().into_iter().next() else { return };
+            if ready.has_waited || groups::starts_member_binding(&self.scheduler, &ready.task) {
                 self.now += TICK;
             }
-            self.handle(Input::Command(Command::GoOn(turn.strand)));
+            self.handle(Input::Command(Command::ResumeTask(ready.task)));
         }
     }
 
-    /// Runs everything that needs no turn: API calls, and tasks that were waiting in an in-tree plugin.
-    fn run_background_work(&mut self) {
+    /// Runs everything that need not be resumed explicitly: API calls, and tasks that were waiting in an in-tree plugin.
+    fn run_background_tasks(&mut self) {
         loop {
             self.execute_effects();
-            if self.reported_time < self.moment {
+            if self.reported_time < self.timer_clock {
                 self.sync_clock();
                 continue;
             }
-            let is_own = |turn: &ReadyTask| {
-                turn.has_waited && turn.waited_in.is_some_and(|plugin| names::ALL.contains(&plugin))
+            let is_in_tree = |ready: &ReadyTask| {
+                ready.has_waited && ready.waited_in.is_some_and(|plugin| names::ALL.contains(&plugin))
             };
-            let Some(turn) = self.scheduler.turns().into_iter().find(is_own) else { return };
-            self.handle(Input::Command(Command::GoOn(turn.strand)));
+            let Some(ready) = self.scheduler.ready_tasks().into_iter().find(is_in_tree) else { return };
+            self.handle(Input::Command(Command::ResumeTask(ready.task)));
         }
     }
 
     fn sync_clock(&mut self) {
-        self.reported_time = self.moment;
-        self.handle_at(self.moment, Input::Timeout);
+        self.reported_time = self.timer_clock;
+        self.handle_at(self.timer_clock, Input::Timeout);
     }
 
     /// Advances the timer clock to the main clock, completing each call and wait at its own due time.
-    fn pass_time(&mut self) {
+    fn advance_timer_clock(&mut self) {
         loop {
-            let call = self.slow_calls.iter().map(|slow| slow.due).min();
+            let call = self.delayed_calls.iter().map(|slow| slow.due).min();
             let wait = self.scheduler.next_wait_deadline().filter(|at| *at > self.reported_time);
             let next = call.into_iter().chain(wait).min().filter(|at| *at <= self.now);
             let Some(next) = next else { break };
-            self.moment = self.moment.max(next);
+            self.timer_clock = self.timer_clock.max(next);
             match self.next_due() {
                 Some(index) => {
-                    let slow = self.slow_calls.remove(index);
-                    self.end_slow_call(slow);
+                    let slow = self.delayed_calls.remove(index);
+                    self.complete_delayed_call(slow);
                 }
                 None => self.sync_clock(),
             }
-            self.run_background_work();
+            self.run_background_tasks();
         }
-        self.moment = self.moment.max(self.now) + CALL;
+        self.timer_clock = self.timer_clock.max(self.now) + CALL;
         self.sync_clock();
     }
 
@@ -272,20 +272,20 @@ impl Stage {
     /// Executes the next outstanding effect.
     pub fn execute_effect(&mut self) {
         if let Some(effect) = self.effects.pop_front() {
-            self.carry_out(effect);
+            self.execute(effect);
         }
     }
 
     /// Executes all outstanding effects and delivers the resulting watch events.
     pub fn execute_effects(&mut self) {
-        let is_of_claim = |effect: &Effect| matches!(&effect.kind, EffectKind::Write(write) if write.object.kind() == Kind::ResourceClaim);
+        let is_claim_write = |effect: &Effect| matches!(&effect.kind, EffectKind::Write(write) if write.object.kind() == Kind::ResourceClaim);
         loop {
             // Consecutive writes of a claim all complete before their watch events are delivered.
-            if !self.effects.front().is_some_and(is_of_claim) {
+            if !self.effects.front().is_some_and(is_claim_write) {
                 self.deliver();
             }
             if let Some(effect) = self.effects.pop_front() {
-                self.carry_out(effect);
+                self.execute(effect);
             } else if self.deferred_events.is_empty() {
                 return;
             } else {
@@ -311,31 +311,31 @@ impl Stage {
     }
 
     /// Advances the clock to `time` and runs the timers that are due.
-    pub fn go_to(&mut self, time: Time) {
+    pub fn advance_to(&mut self, time: Time) {
         self.now = time;
-        self.pass_time();
+        self.advance_timer_clock();
         self.settle();
-        for pod in self.api.ended(self.graceful, self.now) {
+        for pod in self.api.expired_pods(self.graceful, self.now) {
             if self.api.delete(Kind::Pod, &pod).is_ok() {
                 self.settle();
             }
         }
         if time == time.truncate_to_second() {
-            self.handle(Input::Command(Command::GoOn(BackgroundTask::BackoffFlush)));
+            self.handle(Input::Command(Command::ResumeTask(BackgroundTask::BackoffFlush)));
         }
         if (time - super::super::EPOCH).as_nanos().is_multiple_of(30_000_000_000) {
-            self.handle(Input::Command(Command::GoOn(BackgroundTask::LeftoverFlush)));
+            self.handle(Input::Command(Command::ResumeTask(BackgroundTask::LeftoverFlush)));
         }
         self.settle();
     }
 
     /// Returns the index of the earliest call that is due, if any.
     fn next_due(&self) -> Option<usize> {
-        let due = self.slow_calls.iter().enumerate().filter(|(_, slow)| slow.due <= self.moment);
+        let due = self.delayed_calls.iter().enumerate().filter(|(_, slow)| slow.due <= self.timer_clock);
         due.min_by_key(|(_, slow)| slow.due).map(|(index, _)| index)
     }
 
-    fn carry_out(&mut self, Effect { id, kind }: Effect) {
+    fn execute(&mut self, Effect { id, kind }: Effect) {
         match kind {
             EffectKind::Event(event) => self.lines.add(lines::event(&event)),
             EffectKind::CallExtender(call) => self.call_extender(id, &call),
@@ -348,12 +348,12 @@ impl Stage {
                 if write.object.kind() == Kind::PersistentVolume {
                     self.deferred_events.extend(self.api.take_events());
                 }
-                self.handle(Input::Written { id, result: result.map_err(|error| api_failure(&error)) });
+                self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
             }
             EffectKind::Bind { pod, node, .. } => {
                 self.advance_for_write();
-                let what = format!("bind {pod} -> {node}");
-                if !self.is_slow("bind", &pod, &what, id, || SlowCall::Bind {
+                let description = format!("bind {pod} -> {node}");
+                if !self.try_delay("bind", &pod, &description, id, || CallKind::Bind {
                     pod: pod.clone(),
                     node: node.clone(),
                 }) {
@@ -362,8 +362,9 @@ impl Stage {
             }
             EffectKind::DeletePod { pod, .. } => {
                 self.advance_for_write();
-                let what = format!("delete {pod}");
-                if !self.is_slow("delete", &pod, &what, id, || SlowCall::Delete { pod: pod.clone() }) {
+                let description = format!("delete {pod}");
+                if !self.try_delay("delete", &pod, &description, id, || CallKind::Delete { pod: pod.clone() })
+                {
                     self.evict(id, &pod);
                 }
             }
@@ -371,12 +372,12 @@ impl Stage {
                 self.lines.add(groups::patch(&pod_group, base.condition(&condition.type_), &condition));
                 let result = self.api.patch_group_status(&pod_group, condition, self.now);
                 self.deliver();
-                let result = result.map_err(|error| api_failure(&error));
+                let result = result.map_err(ApiFailure::from);
                 self.handle(Input::EffectDone { id, result });
             }
             EffectKind::PatchPodStatus { pod, condition, nominated_node_name, base, .. } => {
                 let condition = condition.map(|condition| ConditionPatch::between(&base, &condition));
-                self.patch(id, Patch { pod, condition, nominated_node_name, tries: PATCH_TRIES });
+                self.patch(id, Patch { pod, condition, nominated_node_name, sends_left: PATCH_ATTEMPTS });
             }
         }
     }
@@ -384,7 +385,7 @@ impl Stage {
     /// Advances the timer clock for a pod write, unless the cycle itself makes the write.
     fn advance_for_write(&mut self) {
         if !self.is_within_attempt() {
-            self.moment += CALL;
+            self.timer_clock += CALL;
         }
     }
 
@@ -400,32 +401,36 @@ impl Stage {
     }
 
     /// Applies an injected delay, if any. Returns whether the call is now in flight and completes later.
-    fn is_slow(
+    fn try_delay(
         &mut self,
         verb: &str,
         pod: &NamespacedName,
-        what: &str,
+        description: &str,
         id: EffectId,
-        call: impl FnOnce() -> SlowCall,
+        call: impl FnOnce() -> CallKind,
     ) -> bool {
-        let takes = self.slow.remove(&(verb.to_owned(), pod.clone())).filter(|takes| !takes.is_zero());
-        let Some(takes) = takes else { return false };
-        self.lines.add(format!("{what} begins"));
+        let delay = self.slow.remove(&(verb.to_owned(), pod.clone())).filter(|delay| !delay.is_zero());
+        let Some(delay) = delay else { return false };
+        self.lines.add(format!("{description} begins"));
         if self.scheduler.is_in_cycle() {
             // The cycle blocks on the call, so the timer clock advances.
-            self.moment = cut_to_millis(self.moment) + takes;
+            self.timer_clock = truncate_to_millis(self.timer_clock) + delay;
             return false;
         }
-        self.slow_calls.push(Slow { due: cut_to_millis(self.moment) + takes, id, call: call() });
+        self.delayed_calls.push(DelayedCall {
+            due: truncate_to_millis(self.timer_clock) + delay,
+            id,
+            call: call(),
+        });
         true
     }
 
-    fn end_slow_call(&mut self, Slow { id, call, .. }: Slow) {
+    fn complete_delayed_call(&mut self, DelayedCall { id, call, .. }: DelayedCall) {
         match call {
-            SlowCall::Bind { pod, node } => self.bind(id, &pod, &node),
-            SlowCall::Delete { pod } => self.evict(id, &pod),
-            SlowCall::Patch(patch) => self.patch(id, *patch),
-            SlowCall::Extender(played) => self.end_extender_bind(id, *played),
+            CallKind::Bind { pod, node } => self.bind(id, &pod, &node),
+            CallKind::Delete { pod } => self.evict(id, &pod),
+            CallKind::Patch(patch) => self.patch(id, *patch),
+            CallKind::Extender(response) => self.end_extender_bind(id, *response),
         }
     }
 
@@ -434,15 +439,17 @@ impl Stage {
         let fault = self.faults.get_mut(&(verb.to_owned(), pod.clone())).filter(|fault| fault.times > 0)?;
         fault.times -= 1;
         let name = &fault.name;
-        let (reason, message, is_retried) = match fault.why {
-            Why::Error => (ApiFailureReason::Other, "Internal error occurred: injected".to_owned(), true),
-            Why::Conflict => (
+        let (reason, message, is_retried) = match fault.kind {
+            FaultKind::Error => {
+                (ApiFailureReason::Other, "Internal error occurred: injected".to_owned(), true)
+            }
+            FaultKind::Conflict => (
                 ApiFailureReason::Conflict,
                 format!("Operation cannot be fulfilled on pods \"{name}\": injected"),
                 true,
             ),
-            Why::NotFound => (ApiFailureReason::NotFound, format!("pods \"{name}\" not found"), false),
-            Why::Forbidden => {
+            FaultKind::NotFound => (ApiFailureReason::NotFound, format!("pods \"{name}\" not found"), false),
+            FaultKind::Forbidden => {
                 (ApiFailureReason::Other, format!("pods \"{name}\" is forbidden: injected"), false)
             }
         };
@@ -451,7 +458,7 @@ impl Stage {
 
     fn bind(&mut self, id: EffectId, pod: &NamespacedName, node: &Str) {
         let result = match self.api.pod(pod) {
-            Err(error) => Err(api_failure(&error)),
+            Err(error) => Err(error.into()),
             Ok(_) => match self.fault("bind", pod) {
                 Some((failure, _)) => {
                     self.lines.add(format!("bind {pod} -> {node} fails: {failure}"));
@@ -459,7 +466,7 @@ impl Stage {
                 }
                 None => {
                     self.lines.add(format!("bind {pod} -> {node}"));
-                    self.api.bind(pod, node, self.now).map_err(|error| api_failure(&error))
+                    self.api.bind(pod, node, self.now).map_err(ApiFailure::from)
                 }
             },
         };
@@ -474,7 +481,7 @@ impl Stage {
             }
             None => {
                 self.lines.add(format!("delete {pod}"));
-                self.api.evict(pod, self.graceful, self.now).map_err(|error| api_failure(&error))
+                self.api.evict(pod, self.graceful, self.now).map_err(ApiFailure::from)
             }
         };
         self.end_call(Input::EffectDone { id, result });
@@ -490,18 +497,19 @@ impl Stage {
             None => {
                 self.lines.add(lines::patch(&pod, condition.as_ref(), nominated_node_name.as_ref()));
                 let patched = self.api.patch_status(&pod, condition.as_ref(), nominated_node_name.as_ref());
-                patched.map_err(|error| api_failure(&error))
+                patched.map_err(ApiFailure::from)
             }
             Some((failure, is_retried)) => {
                 self.lines.add(format!("patch {pod} fails: {failure}"));
-                patch.tries -= 1;
-                if is_retried && patch.tries > 0 {
+                patch.sends_left -= 1;
+                if is_retried && patch.sends_left > 0 {
                     if self.is_within_attempt() {
                         return self.patch(id, patch);
                     }
-                    let waits = PATCH_WAITS.get(PATCH_TRIES - 1 - patch.tries).copied().unwrap_or_default();
-                    let call = SlowCall::Patch(Box::new(patch));
-                    self.slow_calls.push(Slow { due: self.moment + waits, id, call });
+                    let delay =
+                        PATCH_DELAYS.get(PATCH_ATTEMPTS - 1 - patch.sends_left).copied().unwrap_or_default();
+                    let call = CallKind::Patch(Box::new(patch));
+                    self.delayed_calls.push(DelayedCall { due: self.timer_clock + delay, id, call });
                     return;
                 }
                 Err(failure)
@@ -520,68 +528,57 @@ impl Stage {
     }
 
     fn call_extender(&mut self, id: EffectId, call: &ExtenderCall) {
-        match self.play(call) {
-            Ok(played) if call.verb == ExtenderVerb::Bind => self.begin_extender_bind(id, played),
-            Ok(played) => {
-                self.lines.add(played.line());
-                self.handle(Input::ExtenderAnswered { id, answer: played.answer });
+        match self.simulate_call(call) {
+            Ok(response) if call.verb == ExtenderVerb::Bind => self.begin_extender_bind(id, response),
+            Ok(response) => {
+                self.lines.add(response.line());
+                self.handle(Input::ExtenderAnswered { id, answer: response.answer });
             }
             Err(error) => self.error = Some(error),
         }
     }
 
-    fn play(&mut self, call: &ExtenderCall) -> Result<FakeResponse, FakeExtenderError> {
+    fn simulate_call(&mut self, call: &ExtenderCall) -> Result<FakeResponse, FakeExtenderError> {
         let missing = || FakeExtenderError::Missing(call.url.to_string());
-        let Extenders { list, player } = self.extenders.as_mut().ok_or_else(missing)?;
+        let Extenders { list, rules } = self.extenders.as_mut().ok_or_else(missing)?;
         let extender = list.get(call.extender).ok_or_else(missing)?;
-        player.answer(extender, call, self.api.objects())
+        rules.answer(extender, call, self.api.objects())
     }
 
-    fn begin_extender_bind(&mut self, id: EffectId, mut played: FakeResponse) {
-        let Some(bind) = played.bind.clone() else { return };
+    fn begin_extender_bind(&mut self, id: EffectId, mut response: FakeResponse) {
+        let Some(bind) = response.bind.clone() else { return };
         if bind.is_timeout {
-            self.apply_simulated_bind(&mut played);
+            self.apply_simulated_bind(&mut response);
         }
-        for line in played.first_lines() {
+        for line in response.first_lines() {
             self.lines.add(line);
         }
         self.deliver();
-        if bind.takes.is_zero() {
-            return self.end_extender_bind(id, played);
+        if bind.duration.is_zero() {
+            return self.end_extender_bind(id, response);
         }
-        let due = cut_to_millis(self.moment) + bind.takes;
-        self.slow_calls.push(Slow { due, id, call: SlowCall::Extender(Box::new(played)) });
+        let due = truncate_to_millis(self.timer_clock) + bind.duration;
+        self.delayed_calls.push(DelayedCall { due, id, call: CallKind::Extender(Box::new(response)) });
     }
 
-    fn end_extender_bind(&mut self, id: EffectId, mut played: FakeResponse) {
-        if played.bind.as_ref().is_some_and(|bind| !bind.is_timeout) {
-            self.apply_simulated_bind(&mut played);
+    fn end_extender_bind(&mut self, id: EffectId, mut response: FakeResponse) {
+        if response.bind.as_ref().is_some_and(|bind| !bind.is_timeout) {
+            self.apply_simulated_bind(&mut response);
         }
-        self.lines.add(played.line());
-        self.handle(Input::ExtenderAnswered { id, answer: played.answer });
+        self.lines.add(response.line());
+        self.handle(Input::ExtenderAnswered { id, answer: response.answer });
     }
 
     /// Binds the pod in the API if the simulated extender's response calls for it.
-    fn apply_simulated_bind(&mut self, played: &mut FakeResponse) {
-        let Some(node) = played.bind.as_ref().and_then(|bind| bind.binds_to.clone()) else { return };
-        match self.api.pod(&played.pod) {
-            Err(_) => played.mark_bind_failed(true),
-            Ok(pod) if pod.is_assigned() => played.mark_bind_failed(false),
+    fn apply_simulated_bind(&mut self, response: &mut FakeResponse) {
+        let Some(node) = response.bind.as_ref().and_then(|bind| bind.binds_to.clone()) else { return };
+        match self.api.pod(&response.pod) {
+            Err(_) => response.mark_bind_failed(true),
+            Ok(pod) if pod.is_assigned() => response.mark_bind_failed(false),
             Ok(_) => {
                 // Cannot fail: the pod exists and is unassigned.
-                let _ = self.api.bind(&played.pod, &node, self.now);
+                let _ = self.api.bind(&response.pod, &node, self.now);
             }
         }
     }
-}
-
-fn api_failure(error: &ApiError) -> ApiFailure {
-    let reason = match error {
-        ApiError::NotFound { .. } => ApiFailureReason::NotFound,
-        ApiError::Conflict { .. } => ApiFailureReason::Conflict,
-        ApiError::AlreadyExists { .. } | ApiError::Invalid { .. } | ApiError::TooManyObjects(_) => {
-            ApiFailureReason::Other
-        }
-    };
-    ApiFailure { reason, message: error.to_string() }
 }

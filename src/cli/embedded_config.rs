@@ -24,7 +24,7 @@ impl TrustArgs {
     /// # Errors
     /// Returns an error if the configuration has extenders that are not allowed, or names a file that is not
     /// below `directory`.
-    pub(super) fn admit(
+    pub(super) fn check_extenders(
         self,
         configuration: &mut SchedulerConfig,
         source: &str,

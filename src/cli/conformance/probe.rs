@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use crate::framework::{CycleState, Diagnosis, Framework, Handle, NodeInfo, NodeToStatus, PodInfo, Status};
 
-use super::decision::{Answer, Decision, PreFilterAnswer, Score};
-use super::stage::Stage;
+use super::decision::{Decision, PluginStatus, PreFilterStatus, Score};
+use super::extenders::CaseExtenders;
 
 /// The input to preemption when no node is feasible.
 #[derive(Default)]
-pub(super) struct Asked {
+pub(super) struct ProbeResult {
     /// The cycle state written by the PreFilter plugins.
     pub state: CycleState,
     /// The status of each node.
@@ -19,25 +19,25 @@ pub(super) struct Asked {
 }
 
 /// Calls every plugin and records the results. Sets the outcome only if a PreEnqueue plugin gates the pod.
-pub(super) fn ask(
+pub(super) fn run(
     decision: &mut Decision,
     handle: &Handle<'_>,
     framework: &Framework,
     pod: &PodInfo,
-    stage: Option<Stage>,
-) -> Asked {
+    extenders: Option<CaseExtenders>,
+) -> ProbeResult {
     for plugin in &framework.plugins.pre_enqueue {
         let Some(pre_enqueue) = plugin.as_pre_enqueue() else { continue };
         let status = pre_enqueue.pre_enqueue(handle, &pod.pod);
         if !status.is_success() {
-            decision.pre_enqueue.push(Answer::of(&status.with_plugin(plugin.name())));
+            decision.pre_enqueue.push(PluginStatus::new(&status.with_plugin(plugin.name())));
             decision.outcome = "gated".to_owned();
-            return Asked::default();
+            return ProbeResult::default();
         }
     }
-    let questions = PluginProbe { handle, framework, pod };
-    questions.pre_filters(decision);
-    questions.filters(decision, stage)
+    let probe = PluginProbe { handle, framework, pod };
+    probe.pre_filters(decision);
+    probe.filters(decision, extenders)
 }
 
 struct PluginProbe<'a> {
@@ -61,7 +61,7 @@ impl PluginProbe<'_> {
                 continue;
             }
             let nodes = result.map(|result| result.node_names).unwrap_or_default();
-            decision.pre_filter.push(PreFilterAnswer {
+            decision.pre_filter.push(PreFilterStatus {
                 plugin: plugin.name().to_owned(),
                 code: status.code().as_str().to_owned(),
                 reasons: status.reasons().to_vec(),
@@ -70,13 +70,13 @@ impl PluginProbe<'_> {
         }
     }
 
-    fn filters(&self, decision: &mut Decision, stage: Option<Stage>) -> Asked {
+    fn filters(&self, decision: &mut Decision, extenders: Option<CaseExtenders>) -> ProbeResult {
         let mut state = CycleState::new();
         let outcome = self.framework.run_pre_filter_plugins(self.handle, &mut state, self.pod);
         let mut diagnosis = Diagnosis { node_to_status: NodeToStatus::new(), ..Diagnosis::default() };
         if !outcome.status.is_success() {
             diagnosis.node_to_status.set_absent(outcome.status);
-            return Asked { state, node_to_status: diagnosis.node_to_status };
+            return ProbeResult { state, node_to_status: diagnosis.node_to_status };
         }
         decision.skipped_filters = names(&state.skip_filter_plugins);
         let is_excluded = |node: &NodeInfo| {
@@ -102,18 +102,18 @@ impl PluginProbe<'_> {
             if verdict.is_success() {
                 feasible.push(Arc::clone(node));
             } else {
-                decision.verdict.insert(node.name().to_string(), Answer::of(&verdict));
+                decision.verdict.insert(node.name().to_string(), PluginStatus::new(&verdict));
                 diagnosis.node_to_status.set(node.name().clone(), verdict);
             }
         }
-        match stage {
+        match extenders {
             _ if feasible.is_empty() => {}
             None => {
                 self.scores(decision, &state, &feasible);
             }
-            Some(stage) => self.scores_after_extenders(decision, &state, feasible, stage),
+            Some(extenders) => self.scores_after_extenders(decision, &state, feasible, extenders),
         }
-        Asked { state, node_to_status: diagnosis.node_to_status }
+        ProbeResult { state, node_to_status: diagnosis.node_to_status }
     }
 
     fn filters_alone(&self, decision: &mut Decision, state: &CycleState, node: &NodeInfo) {
@@ -125,8 +125,8 @@ impl PluginProbe<'_> {
             }
             let status = filter.filter(self.handle, state, self.pod, node);
             if !status.is_success() {
-                let answer = Answer { plugin: String::new(), ..Answer::of(&status) };
-                row.insert(plugin.name().to_owned(), answer);
+                let entry = PluginStatus { plugin: String::new(), ..PluginStatus::new(&status) };
+                row.insert(plugin.name().to_owned(), entry);
             }
         }
         if !row.is_empty() {
@@ -141,35 +141,36 @@ impl PluginProbe<'_> {
         decision: &mut Decision,
         state: &CycleState,
         feasible: Vec<Arc<NodeInfo>>,
-        mut stage: Stage,
+        mut extenders: CaseExtenders,
     ) {
-        let Some(left) = stage.filter(self.pod, feasible) else { return };
-        let mut once: Vec<Arc<NodeInfo>> = Vec::new();
-        for node in &left {
-            if !once.iter().any(|known| known.name() == node.name()) {
-                once.push(Arc::clone(node));
+        let Some(remaining) = extenders.filter(self.pod, feasible) else { return };
+        let mut unique: Vec<Arc<NodeInfo>> = Vec::new();
+        for node in &remaining {
+            if !unique.iter().any(|other| other.name() == node.name()) {
+                unique.push(Arc::clone(node));
             }
         }
-        if once.is_empty() || !self.scores(decision, state, &once) {
+        if unique.is_empty() || !self.scores(decision, state, &unique) {
             return;
         }
         let mut state = state.clone();
-        self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, &left);
-        let scores = self.framework.run_score_plugins(self.handle, &state, self.pod, &left);
-        let given = stage.prioritize(self.pod, &left);
+        self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, &remaining);
+        let scores = self.framework.run_score_plugins(self.handle, &state, self.pod, &remaining);
+        let by_extender = extenders.prioritize(self.pod, &remaining);
         // For a duplicated node the last entry wins, but every entry counts toward the highest total.
         let mut highest = i64::MIN;
-        for (node, total) in left.iter().zip(scores.map(|scores| scores.totals).unwrap_or_default()) {
+        for (node, total) in remaining.iter().zip(scores.map(|scores| scores.totals).unwrap_or_default()) {
             let name = node.name().to_string();
-            let points =
-                given.iter().filter_map(|(extender, by_node)| Some((extender, *by_node.get(node.name())?)));
-            let points: BTreeMap<String, i64> =
-                points.map(|(extender, points)| (extender.to_string(), points)).collect();
-            let total = points.values().fold(total, |total, points| total.wrapping_add(*points));
+            let scores = by_extender
+                .iter()
+                .filter_map(|(extender, by_node)| Some((extender, *by_node.get(node.name())?)));
+            let scores: BTreeMap<String, i64> =
+                scores.map(|(extender, scores)| (extender.to_string(), scores)).collect();
+            let total = scores.values().fold(total, |total, scores| total.wrapping_add(*scores));
             highest = highest.max(total);
             decision.totals.insert(name.clone(), total);
-            if !points.is_empty() {
-                decision.extender_scores.insert(name, points);
+            if !scores.is_empty() {
+                decision.extender_scores.insert(name, scores);
             }
         }
         decision.best = with_total(&decision.totals, highest);
@@ -206,6 +207,6 @@ impl PluginProbe<'_> {
     }
 }
 
-fn with_total(totals: &BTreeMap<String, i64>, wanted: i64) -> Vec<String> {
-    totals.iter().filter(|(_, total)| **total == wanted).map(|(node, _)| node.clone()).collect()
+fn with_total(totals: &BTreeMap<String, i64>, target: i64) -> Vec<String> {
+    totals.iter().filter(|(_, total)| **total == target).map(|(node, _)| node.clone()).collect()
 }

@@ -1,7 +1,7 @@
 //! Loads the cluster for an analysis command: from files, a one-time read of a live cluster, or a position in
 //! a recording.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
@@ -11,21 +11,23 @@ use crate::api::manifest::load;
 use crate::api::shell::ConnectionFlags;
 use crate::api::{Kind, NamespacedName, Object, Str};
 use crate::cli::args::{ConnectionArgs, InputArgs, RecordArgs};
-use crate::cli::replay::Recorded;
-use crate::cli::setup::Purpose;
-use crate::cli::{Main, config, live, setup, tell};
+use crate::cli::output::print_notice;
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::cli::setup::RunMode;
+use crate::cli::{config_file, connection, input, setup};
 use crate::cluster::clock::now as live_now;
 use crate::cluster::connect;
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
 use crate::cluster::list::read_once;
-use crate::debugger::cursor::Rewind;
 use crate::debugger::history::HistoryLimits;
-use crate::debugger::replay::RecordedSession;
-use crate::debugger::search::{Found, SeekTo};
+use crate::debugger::recorded::RecordedSession;
+use crate::debugger::search::{SeekResult, SeekTo};
+use crate::debugger::{Debugger, Step, Target};
+use crate::sandbox::Sandbox;
 use crate::sandbox::edit::Edit;
 use crate::sandbox::run::run_until_idle;
-use crate::sandbox::simulator::Simulator;
 use crate::sandbox::store::SandboxApi;
 use crate::tui::commands::parse_duration;
 
@@ -53,9 +55,20 @@ pub struct AnalysisArgs {
     pub connection: ConnectionArgs,
 }
 
+/// The output format of a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ReportFormat {
+    /// Human-readable text.
+    Text,
+    /// Machine-readable JSON.
+    Json,
+    /// Markdown, for an issue or a chat.
+    Markdown,
+}
+
 /// The output format of a command that does not support Markdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum AnswerFormat {
+pub enum TextOrJson {
     /// Human-readable text.
     Text,
     /// Machine-readable JSON.
@@ -64,38 +77,40 @@ pub enum AnswerFormat {
 
 /// A cluster loaded for analysis.
 pub(super) struct AnalysisTarget {
-    pub simulator: Simulator,
+    /// The cluster: a replay for `--rec`, and otherwise a sandbox.
+    pub cluster: Target,
     /// The flags that make kubectl connect to the same cluster.
     pub kubectl: ConnectionFlags,
 }
 
 impl AnalysisTarget {
     /// Loads the cluster that the arguments select.
-    pub fn find(args: &AnalysisArgs, program: &Main) -> anyhow::Result<Self> {
-        let mut asked = if args.live {
-            of_live(args, program)?
-        } else if let Some(place) = &args.rec {
-            Self { simulator: of_recording(place, program)?, kubectl: ConnectionFlags::default() }
+    pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<Self> {
+        let mut target = if args.live {
+            load_live(args, program)?
+        } else if let Some(location) = &args.rec {
+            Self { cluster: load_recording(location, program)?, kubectl: ConnectionFlags::default() }
         } else {
-            let setup = setup::build(&args.input, &RecordArgs::default(), Purpose::Result, program)?;
+            let setup = setup::build(&args.input, &RecordArgs::default(), RunMode::Headless, program)?;
             for line in &setup.notes {
-                tell(line);
+                print_notice(line);
             }
-            Self { simulator: setup.simulator, kubectl: ConnectionFlags::default() }
+            Self { cluster: setup.sandbox.into(), kubectl: ConnectionFlags::default() }
         };
-        asked.simulator.scheduler_mut().set_tracing(true);
-        asked.simulator.set_object_limit(args.input.limit.max_objects);
+        target.cluster.scheduler_mut().set_tracing(true);
+        target.cluster.set_object_limit(args.input.limit.max_objects);
         if args.run {
-            asked.simulator.fork_recording();
-            run_until_idle(&mut asked.simulator);
+            run_until_idle(target.cluster.fork());
         }
-        asked.simulator.api().quota.check()?;
-        Ok(asked)
+        if let Some(sandbox) = target.cluster.sandbox() {
+            sandbox.api().quota.check()?;
+        }
+        Ok(target)
     }
 
     /// Returns the pod to analyze: an existing pod by `name`, or else the pod in `file`, which is added to
     /// the cluster.
-    pub fn subject(
+    pub fn resolve_pod(
         &mut self,
         name: Option<&str>,
         file: Option<&Path>,
@@ -110,29 +125,29 @@ impl AnalysisTarget {
 
     /// Applies a manifest that has exactly one pod, along with its other objects, and returns the pod's key.
     fn add_pod(&mut self, path: &Path) -> anyhow::Result<NamespacedName> {
-        let source = config::read_file(path)?;
+        let source = input::read_file(path)?;
         let loaded = load(std::slice::from_ref(&source))?;
         let pods: Vec<NamespacedName> =
             loaded.objects.iter().filter(|object| object.kind() == Kind::Pod).map(Object::key).collect();
         let [key] = pods.as_slice() else {
             bail!("{}: expected exactly one pod, found {}", path.display(), pods.len());
         };
-        if self.simulator.api().objects().pods.contains_key(key)
-            || self.simulator.scheduler().objects().pods.contains_key(key)
-        {
+        let is_cached = self.cluster.scheduler().objects().pods.contains_key(key);
+        let sandbox = self.cluster.fork();
+        if is_cached || sandbox.api().objects().pods.contains_key(key) {
             bail!("{}: pod {key} already exists; omit --pod and specify its name", path.display());
         }
-        self.simulator.fork_recording();
+
         let edit = Edit::Apply { source: source.name, text: source.text };
-        self.simulator.edit(&edit).map_err(anyhow::Error::msg)?;
+        sandbox.edit(&edit)?;
         Ok(key.clone())
     }
 
     /// Resolves a pod name from the command line. A bare name also matches a unique pod in another namespace.
     fn pod(&self, name: &str, namespace: Option<&str>) -> anyhow::Result<NamespacedName> {
-        let pods = &self.simulator.scheduler().objects().pods;
+        let pods = &self.cluster.scheduler().objects().pods;
         let key = match (name.split_once('/'), namespace) {
-            (Some((given, _)), Some(namespace)) if given != namespace => {
+            (Some((prefix, _)), Some(namespace)) if prefix != namespace => {
                 bail!("{name:?} and --namespace {namespace} specify different namespaces");
             }
             (Some((namespace, name)), _) => NamespacedName::new(namespace, name),
@@ -141,8 +156,8 @@ impl AnalysisTarget {
         if pods.contains_key(&key) {
             return Ok(key);
         }
-        let alike: Vec<&NamespacedName> = pods.keys().filter(|known| known.name == key.name).collect();
-        match alike.as_slice() {
+        let namesakes: Vec<&NamespacedName> = pods.keys().filter(|other| other.name == key.name).collect();
+        match namesakes.as_slice() {
             [only] if namespace.is_none() && !name.contains('/') => Ok((*only).clone()),
             [] => bail!("pod {key} not found"),
             several => {
@@ -155,7 +170,7 @@ impl AnalysisTarget {
     /// Resolves a node name from the command line.
     pub fn node(&self, name: &str) -> anyhow::Result<Str> {
         let node = Str::from(name);
-        if !self.simulator.scheduler().is_node_cached(&node) {
+        if !self.cluster.scheduler().is_node_cached(&node) {
             bail!("node {name} not found");
         }
         Ok(node)
@@ -163,68 +178,66 @@ impl AnalysisTarget {
 }
 
 /// Copies the current state of a live cluster into an isolated sandbox.
-fn of_live(args: &AnalysisArgs, program: &Main) -> anyhow::Result<AnalysisTarget> {
-    let configuration = config::load(args.input.config.as_deref(), &args.input.gates.list, program)?
-        .map_err(anyhow::Error::msg)?;
+fn load_live(args: &AnalysisArgs, program: &Program) -> anyhow::Result<AnalysisTarget> {
+    let configuration = config_file::load(args.input.config.as_deref(), &args.input.gates.list, program)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let connection = live::connection(&args.connection);
-    let kinds = live::kinds(&configuration);
-    let (target, read) = runtime.block_on(async {
+    let connection = connection::from_args(&args.connection);
+    let kinds = connection::watched_kinds(&configuration);
+    let (target, listed) = runtime.block_on(async {
         let (config, target) = connect::configure(&connection).await?;
         let client = connect::client(config, &connection, &Terminal::default()).await?;
-        connect::greet(&client, &target).await?;
+        connect::check_connection(&client, &target).await?;
         // Hypothetical pods need PriorityClasses to resolve their priority.
         let all: Vec<Kind> = kinds.into_iter().chain([Kind::PriorityClass]).collect();
-        let read = read_once(&client, &all).await?;
-        anyhow::Ok((target, read))
+        let listed = read_once(&client, &all).await?;
+        anyhow::Ok((target, listed))
     })?;
-    for note in &read.notes {
-        tell(note);
+    for note in &listed.notes {
+        print_notice(note);
     }
-    let options = setup::options(&configuration, args.input.seed, Purpose::Result);
-    let profiles = live::profiles(&configuration, program)?;
+    let options = setup::options(&configuration, args.input.seed, RunMode::Headless);
+    let profiles = setup::profiles(&configuration, program)?;
     let transport = HttpTransport::new(&options.extenders)?;
     let now = live_now();
-    let api = SandboxApi::new(read.objects, now)?;
-    let simulator = Simulator::new(profiles, options, api, now).context("building the scheduler")?;
-    let simulator = simulator.with_transport(Arc::new(transport));
-    Ok(AnalysisTarget { simulator, kubectl: live::kubectl(&connection, &target) })
+    let api = SandboxApi::new(listed.objects, now)?;
+    let sandbox = Sandbox::new(profiles, options, api, now).context("building the scheduler")?;
+    let sandbox = sandbox.with_transport(Arc::new(transport));
+    Ok(AnalysisTarget { cluster: sandbox.into(), kubectl: connection::kubectl_flags(&connection, &target) })
 }
 
 /// Loads the state of a recording at the position given as `FILE` or `FILE@T`.
-fn of_recording(place: &str, program: &Main) -> anyhow::Result<Simulator> {
+fn load_recording(location: &str, program: &Program) -> anyhow::Result<Target> {
     // The file name itself may contain an `@`.
-    let (file, at) = match place.rsplit_once('@') {
-        Some((file, at)) if !Path::new(place).exists() => (file, Some(at)),
-        _ => (place, None),
+    let (file, at) = match location.rsplit_once('@') {
+        Some((file, at)) if !Path::new(location).exists() => (file, Some(at)),
+        _ => (location, None),
     };
-    let recorded = Recorded::find(&PathBuf::from(file)).map_err(anyhow::Error::msg)?;
+    let recorded = RecordingSource::find(Path::new(file))?;
     let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
-    let mut rewind = Rewind::of_recording(&session, program.registry(), HistoryLimits::default())
+    let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
         .with_context(|| recorded.name())?;
-    let wrong = |at: &str| {
-        format!(
-            "{at:?} is not a position in {file}: expected a time offset such as 2m14s, a percentage such as 50%, or a marker"
-        )
-    };
     match at {
-        None => _ = rewind.go_to_end(),
+        None => _ = debugger.go_to_end(),
         Some(at) => {
             let percent = at.strip_suffix('%').and_then(|number| number.parse::<u8>().ok());
             match (percent, parse_duration(at)) {
-                (Some(percent), _) => _ = rewind.seek_to(&SeekTo::Percent(percent)),
+                (Some(percent), _) => _ = debugger.seek(&SeekTo::Percent(percent)),
                 (None, Ok(elapsed)) => {
                     // The time of a position is known only after replaying up to it.
-                    let to = rewind.simulator().start() + elapsed;
-                    while rewind.next_entry_time().is_some_and(|next| next <= to) && rewind.follow() {}
+                    let to = debugger.target().start() + elapsed;
+                    while debugger.next_entry().is_some_and(|next| next.summary.at <= to)
+                        && debugger.step_unchecked(Step::Operation)
+                    {}
                 }
                 (None, Err(_)) => {
-                    if rewind.seek_to(&SeekTo::Marker(at.to_owned())) == Found::Nothing {
-                        bail!(wrong(at));
+                    if debugger.seek(&SeekTo::Marker(at.to_owned())) == SeekResult::NotFound {
+                        bail!(
+                            "{at:?} is not a position in {file}: expected a time offset such as 2m14s, a percentage such as 50%, or a marker"
+                        );
                     }
                 }
             }
         }
     }
-    Ok(rewind.simulator().clone())
+    Ok(debugger.target().clone())
 }

@@ -1,0 +1,157 @@
+//! The top-level parser, and the dispatch to subcommands.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+
+use crate::cli::args::{
+    CompletionsArgs, ConfigArgs, ConformanceCommand, ConsoleArgs, DiffArgs, ExportArgs, ImportArgs,
+    InputArgs, LiveArgs, ManArgs, RecordArgs, RedactArgs, ReplayArgs, RunArgs, SandboxArgs,
+};
+#[cfg(unix)]
+use crate::cli::attach;
+use crate::cli::conformance::command;
+use crate::cli::program::Program;
+use crate::cli::serve_args::{AttachArgs, ServeArgs};
+use crate::cli::{
+    capacity, compare, completions, config, diff, explain, export, fix, generate, import, learn, live, man,
+    redact, replay, run, sandbox, serve, serve_api, whatif,
+};
+use crate::recording::files::{self, DEFAULT_MAX_INPUT_MIB};
+
+/// The executable name under which kubectl discovers the program as a plugin.
+const PLUGIN: &str = "kubectl-schedscope";
+
+/// A terminal console with a complete Kubernetes scheduler inside it.
+///
+/// Without a subcommand, opens the console on a paused, built-in sample cluster. No real cluster is
+/// contacted.
+#[derive(Debug, Parser)]
+#[command(name = "schedscope", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
+#[command(
+    after_help = "Exit codes: 0 success; 1 some pods are still pending (run); 2 invalid input or usage."
+)]
+struct Cli {
+    /// The subcommand, or `None` to open the console on the sample cluster.
+    #[command(subcommand)]
+    command: Option<Command>,
+    /// Maximum size of the input that is loaded into memory, in MiB
+    #[arg(long, global = true, value_name = "MIB", default_value_t = DEFAULT_MAX_INPUT_MIB, help_heading = "Limits")]
+    max_input_size: u64,
+    /// Console flags.
+    #[command(flatten)]
+    console: ConsoleArgs,
+}
+
+/// The subcommands.
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Open the console on a paused, simulated cluster loaded from files
+    Sandbox(SandboxArgs),
+    /// Open the console on a live cluster to watch and predict placements; read-only until armed
+    Live(Box<LiveArgs>),
+    /// Run as a headless scheduler, with leader election, health and metrics endpoints like kube-scheduler
+    Serve(Box<ServeArgs>),
+    /// Attach the console to a headless scheduler running on this machine
+    Attach(AttachArgs),
+    /// Schedule a cluster from files until it is idle, and print the placement of each pod
+    Run(RunArgs),
+    /// Explain, node by node, why a pod is pending or where it was placed, and which single changes would
+    /// help
+    Explain(Box<explain::ExplainArgs>),
+    /// Find changes that make a pod schedulable, each verified by simulation
+    Fix(Box<fix::FixArgs>),
+    /// Count how many more copies of a pod fit, and show the limiting constraint
+    Capacity(Box<capacity::CapacityArgs>),
+    /// Simulate a change to the cluster, such as a drain, more nodes or another configuration
+    Whatif(Box<whatif::WhatIfArgs>),
+    /// Compare configurations on a cluster, recording or scenario by balance, fragmentation and wait time
+    Compare(Box<compare::CompareArgs>),
+    /// Generate manifests for a cluster of a given size and workload mix
+    Generate(generate::GenerateArgs),
+    /// Open the console on a recording, or replay it headless and verify every decision
+    Replay(ReplayArgs),
+    /// Compare two recordings: pods placed differently and why, node load, and wait times
+    Diff(DiffArgs),
+    /// Replace the names in a recording with pseudonyms, and verify that no decision changes
+    Redact(RedactArgs),
+    /// Export a recording as asciicast, Markdown or SVG
+    Export(ExportArgs),
+    /// Convert a kube-scheduler-simulator record or snapshot into a recording
+    Import(ImportArgs),
+    /// Learn scheduling in short interactive lessons, with questions that are checked against the scheduler
+    Learn(learn::LearnArgs),
+    /// View, diff or validate a KubeSchedulerConfiguration
+    Config(ConfigArgs),
+    /// Print a shell completion script
+    Completions(CompletionsArgs),
+    /// Print the manual page of the program or of a subcommand
+    Man(ManArgs),
+    /// Run conformance comparisons with kube-scheduler
+    #[command(subcommand, hide = true)]
+    Conformance(ConformanceCommand),
+}
+
+/// Parses the command line and runs the subcommand with the program's plugins. The caller prints an error for
+/// the user and exits with code 2.
+pub(super) fn run<W: Into<OsString> + Clone>(
+    arguments: impl IntoIterator<Item = W>,
+    program: &Program,
+) -> anyhow::Result<ExitCode> {
+    let mut command = command();
+    let mut matches = command.try_get_matches_from_mut(arguments).unwrap_or_else(|error| error.exit());
+    let cli =
+        Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
+    files::set_max_input_mib(cli.max_input_size);
+    let code = match cli.command {
+        None => {
+            let input = InputArgs { seed: InputArgs::SEED, ..InputArgs::default() };
+            sandbox::open_manifests(&input, &RecordArgs::default(), &cli.console, program)?
+        }
+        Some(Command::Sandbox(sandbox)) if sandbox.api.serve_api.is_some() => {
+            serve_api::run(&sandbox, program)?
+        }
+        Some(Command::Sandbox(sandbox)) => sandbox::run(&sandbox, program)?,
+        Some(Command::Live(live)) => live::run(&live, program)?,
+        Some(Command::Serve(serve)) => serve::run(&serve, program)?,
+        #[cfg(unix)]
+        Some(Command::Attach(attach)) => attach::run(&attach)?,
+        #[cfg(not(unix))]
+        Some(Command::Attach(_)) => {
+            anyhow::bail!("attach requires Unix sockets: use `schedscope live` on this platform")
+        }
+        Some(Command::Run(run)) => run::run(&run, program)?,
+        Some(Command::Explain(explain)) => explain::run(&explain, program)?,
+        Some(Command::Fix(fix)) => fix::run(&fix, program)?,
+        Some(Command::Capacity(capacity)) => capacity::run(&capacity, program)?,
+        Some(Command::Whatif(whatif)) => whatif::run(&whatif, program)?,
+        Some(Command::Compare(args)) => compare::run(&args, program)?,
+        Some(Command::Generate(args)) => generate::run(&args)?,
+        Some(Command::Replay(replay)) => replay::run(&replay, program)?,
+        Some(Command::Diff(diff)) => diff::run(&diff, program)?,
+        Some(Command::Redact(redact)) => redact::run(&redact, program)?,
+        Some(Command::Export(export)) => export::run(&export, program)?,
+        Some(Command::Import(import)) => import::run(&import, program)?,
+        Some(Command::Config(config)) => config::run(&config, program)?,
+        Some(Command::Learn(learn)) => learn::run(&learn, program)?,
+        Some(Command::Completions(args)) => completions::run(&args, Cli::command())?,
+        Some(Command::Man(args)) => man::run(&args, Cli::command())?,
+        Some(Command::Conformance(ConformanceCommand::Decide(decide))) => command::decide(&decide)?,
+        Some(Command::Conformance(ConformanceCommand::Bench(bench))) => command::bench(&bench, program)?,
+        Some(Command::Conformance(ConformanceCommand::Run(script))) => command::run(&script)?,
+    };
+    Ok(ExitCode::from(code))
+}
+
+/// Returns the clap command. Its binary name is `kubectl schedscope` if the program was invoked as a kubectl
+/// plugin.
+fn command() -> clap::Command {
+    let program = std::env::args_os().next().unwrap_or_default();
+    let is_plugin = Path::new(&program)
+        .file_stem()
+        .is_some_and(|name| name == PLUGIN || name == PLUGIN.replace('-', "_").as_str());
+    let command = Cli::command();
+    if is_plugin { command.bin_name(PLUGIN.replacen('-', " ", 1)) } else { command }
+}

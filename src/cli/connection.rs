@@ -1,0 +1,130 @@
+//! Settings for a session on a live cluster, shared by `live`, `serve` and the analyses with `--live`.
+
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use anyhow::Context as _;
+
+use crate::api::shell::ConnectionFlags;
+use crate::api::{Kind, Url};
+use crate::cli::args::ConnectionArgs;
+use crate::cli::directories;
+use crate::cluster::audit::Audit;
+use crate::cluster::connect::{self, Connection, Target};
+use crate::cluster::leader_election::LeaseName;
+use crate::cluster::lease::ElectionOptions;
+use crate::cluster::mutation_log::OperatorSettings;
+use crate::config::{Gate, SchedulerConfig};
+
+/// Builds the operator settings, including the audit log.
+pub(super) fn operator_settings(
+    audit: Option<&Path>,
+    serves_anyway: bool,
+    configuration: &SchedulerConfig,
+    kubectl: ConnectionFlags,
+) -> anyhow::Result<OperatorSettings> {
+    let audit = match audit {
+        Some(path) => {
+            Some(Audit::open(path).with_context(|| format!("--audit: opening {}", path.display()))?)
+        }
+        None => None,
+    };
+    let operator = ["USER", "LOGNAME", "USERNAME"].into_iter().find_map(std::env::var_os);
+    let operator = operator.map(|name| name.to_string_lossy().into_owned()).filter(|name| !name.is_empty());
+    let operator = operator.unwrap_or_else(|| "unknown".to_owned());
+    Ok(OperatorSettings {
+        audit,
+        default_audit_path: directories::state_file("audit.jsonl", &directories::environment),
+        serves_anyway,
+        delays_caches: configuration.document.delay_cache_until_active,
+        operator: format!("{operator}@{}", connect::host_name()),
+        kubectl,
+    })
+}
+
+/// Returns the flags that make kubectl connect to the same cluster, without the token and the credentials of
+/// the server's URL.
+pub(super) fn kubectl_flags(args: &Connection, target: &Target) -> ConnectionFlags {
+    let server = args.server.as_deref().map(|server| Url::from(server).without_credentials());
+    let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+    let path = shown(&args.kubeconfig);
+    let (certificate, key) = (shown(&args.client_certificate), shown(&args.client_key));
+    let flags = [
+        ("--kubeconfig", path.as_ref()),
+        // The kubeconfig's current context may change before the user runs the command.
+        ("--context", target.is_from_kubeconfig.then_some(&target.context)),
+        ("--cluster", args.cluster.as_ref()),
+        ("--user", args.user.as_ref()),
+        ("--server", server.as_ref()),
+        ("--client-certificate", certificate.as_ref()),
+        ("--client-key", key.as_ref()),
+        ("--as", args.impersonate.as_ref()),
+        ("--as-uid", args.impersonate_uid.as_ref()),
+    ];
+    ConnectionFlags(flags.into_iter().filter_map(|(flag, value)| Some((flag, value?.clone()))).collect())
+}
+
+/// Returns the lease and options for leader election, or `None` if leader election is disabled.
+pub(super) fn election(
+    leader_elect: Option<bool>,
+    configuration: &SchedulerConfig,
+) -> Option<(LeaseName, ElectionOptions)> {
+    let leader = &configuration.document.leader_election;
+    if !leader_elect.unwrap_or(leader.leader_elect.unwrap_or(true)) {
+        return None;
+    }
+    let lease =
+        LeaseName { namespace: leader.resource_namespace.clone(), name: leader.resource_name.clone() };
+    let options = ElectionOptions {
+        identity: format!("{}_{:x}", connect::host_name(), random_seed()),
+        lease_duration: leader.lease_duration.to_std(),
+        renew_deadline: leader.renew_deadline.to_std(),
+        retry_period: leader.retry_period.to_std(),
+    };
+    Some((lease, options))
+}
+
+/// Returns a seed from the clock. Tie-breaking in a live cluster is random; a recording stores the seed.
+pub(super) fn random_seed() -> u64 {
+    #[expect(clippy::disallowed_methods, reason = "the command line may look at the clock")]
+    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::from(since_epoch.subsec_nanos()) ^ since_epoch.as_secs().rotate_left(32)
+}
+
+/// Returns the kinds to watch: all that the scheduler reads, except those needed only for files and those
+/// behind a disabled feature gate.
+pub(super) fn watched_kinds(configuration: &SchedulerConfig) -> Vec<Kind> {
+    Kind::ALL
+        .iter()
+        .copied()
+        .filter(|kind| match kind {
+            // Admission and controllers have resolved these before the scheduler sees a pod.
+            Kind::PriorityClass | Kind::ResourceClaimTemplate => false,
+            Kind::PodGroup => configuration.gates.is_enabled(Gate::GenericWorkload),
+            _ => true,
+        })
+        .collect()
+}
+
+pub(super) fn from_args(args: &ConnectionArgs) -> Connection {
+    Connection {
+        kubeconfig: args.kubeconfig.clone(),
+        context: args.context.clone(),
+        cluster: args.cluster.clone(),
+        user: args.user.clone(),
+        server: args.server.clone(),
+        token: args.token.clone(),
+        impersonate: args.impersonate.clone(),
+        impersonate_groups: args.impersonate_groups.clone(),
+        impersonate_uid: args.impersonate_uid.clone(),
+        impersonate_extra: args.impersonate_extra.clone(),
+        client_certificate: args.client_certificate.clone(),
+        client_key: args.client_key.clone(),
+        username: args.username.clone(),
+        password: args.password.clone(),
+        certificate_authority: args.certificate_authority.clone(),
+        tls_server_name: args.tls_server_name.clone(),
+        is_insecure: args.insecure_skip_tls_verify,
+        request_timeout: args.request_timeout,
+    }
+}

@@ -1,0 +1,33 @@
+//! Exit codes, as documented in the help text.
+
+use crate::tui::ExitReason;
+
+/// Success.
+pub(super) const OK: u8 = 0;
+/// The command completed, but some pods are pending.
+pub(super) const PENDING: u8 = 1;
+/// The command completed, and the two recordings differ.
+pub(super) const DIFFERENT: u8 = 1;
+/// The command succeeded up to the point where the recording is truncated.
+pub(super) const TRUNCATED: u8 = 1;
+/// The headless scheduler lost its leader election lease.
+pub(super) const LEASE_LOST: u8 = 1;
+/// The instance that the console was attached to has exited.
+#[cfg(unix)]
+pub(super) const DETACHED: u8 = 1;
+/// The input or the command line is invalid.
+pub(super) const INVALID_INPUT: u8 = 2;
+/// A replay differs from its recording.
+pub(super) const DIVERGED: u8 = 3;
+/// A recording is corrupt.
+pub(super) const CORRUPT: u8 = 4;
+/// Terminated by a signal. The signal number is added to this value.
+const SIGNAL: u8 = 128;
+
+/// Returns the exit code for the reason that the console closed.
+pub(super) fn from_console(reason: ExitReason) -> u8 {
+    match reason {
+        ExitReason::Quit | ExitReason::TerminalGone => OK,
+        ExitReason::Signal(number) => SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0)),
+    }
+}

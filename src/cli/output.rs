@@ -1,0 +1,60 @@
+//! Writes to standard output and standard error, and sanitizes text for a terminal.
+
+use std::io::{IsTerminal as _, Write as _, stdout};
+
+use anyhow::Context as _;
+use serde::Serialize;
+
+use crate::api::hidden::is_hidden;
+use crate::tui::widgets::text::clean;
+
+/// Writes to standard output. A closed pipe is not an error.
+pub(super) fn print(text: &str) -> anyhow::Result<()> {
+    let mut out = stdout().lock();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        other => other.context("writing to standard output"),
+    }
+}
+
+/// Prints a message to standard error, ignoring write errors. The text is sanitized, except for line feeds,
+/// because it may quote files and arguments.
+pub(super) fn print_notice(text: &str) {
+    let _ = writeln!(std::io::stderr(), "schedscope: {}", visible_lines(text));
+}
+
+/// Sanitizes text from a manifest for a terminal. Piped output is sanitized too, because it may be displayed
+/// later.
+pub(super) fn visible(text: &str) -> String {
+    clean(text).into_owned()
+}
+
+/// Serializes a report as JSON: pretty-printed on a terminal, on one line otherwise.
+pub(super) fn json_text(report: &impl Serialize) -> anyhow::Result<String> {
+    let text = if stdout().is_terminal() {
+        serde_json::to_string_pretty(report)?
+    } else {
+        serde_json::to_string(report)?
+    };
+    Ok(visible_json(&text) + "\n")
+}
+
+/// Sanitizes multi-line text for a terminal, keeping the line feeds.
+pub(super) fn visible_lines(text: &str) -> String {
+    text.split('\n').map(visible).collect::<Vec<_>>().join("\n")
+}
+
+/// Escapes the control and invisible characters that serde_json leaves unescaped.
+fn visible_json(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_hidden(c) && c != '\n' {
+            for unit in c.encode_utf16(&mut [0; 2]) {
+                out.push_str(&format!("\\u{unit:04x}"));
+            }
+        } else {
+            out.push(c);
+        }
+    }
+    out
+}

@@ -1,0 +1,50 @@
+//! Resolves the name of a recording to a file or a bundled recording.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+
+use crate::debugger::recorded::bundled::{self, Bundled};
+use crate::recording::ReadError;
+
+/// The name is neither a file nor a bundled recording.
+#[derive(Debug, thiserror::Error)]
+#[error("{}: no such file or built-in recording", .0.display())]
+pub(super) struct RecordingNotFound(PathBuf);
+
+/// The source of a recording, which can be opened repeatedly.
+#[derive(Clone, Debug)]
+pub(super) enum RecordingSource {
+    File(PathBuf),
+    Bundled(&'static Bundled),
+}
+
+impl RecordingSource {
+    /// Resolves `name` to a file, or else to a bundled recording.
+    pub(super) fn find(name: &Path) -> Result<Self, RecordingNotFound> {
+        if name.exists() {
+            return Ok(Self::File(name.to_owned()));
+        }
+        match name.to_str().and_then(bundled::find) {
+            Some(found) => Ok(Self::Bundled(found)),
+            None => Err(RecordingNotFound(name.to_owned())),
+        }
+    }
+
+    pub(super) fn open(&self) -> Result<Box<dyn BufRead>, ReadError> {
+        Ok(match self {
+            Self::File(path) => Box::new(BufReader::new(File::open(path)?)),
+            Self::Bundled(bundled) => Box::new(bundled.bytes),
+        })
+    }
+
+    pub(super) fn name(&self) -> String {
+        match self {
+            Self::File(path) => match path.file_name() {
+                Some(name) => name.to_string_lossy().into_owned(),
+                None => path.display().to_string(),
+            },
+            Self::Bundled(bundled) => bundled.name.to_owned(),
+        }
+    }
+}
