@@ -17,7 +17,7 @@ use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::RunMode;
 use crate::cli::{config_file, connection, input, setup};
 use crate::cluster::clock::now as live_now;
-use crate::cluster::connect;
+
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
 use crate::cluster::list::read_once;
@@ -137,7 +137,6 @@ impl AnalysisTarget {
         if is_cached || sandbox.api().objects().pods.contains_key(key) {
             bail!("{}: pod {key} already exists; omit --pod and specify its name", path.display());
         }
-
         let edit = Edit::Apply { source: source.name, text: source.text };
         sandbox.edit(&edit)?;
         Ok(key.clone())
@@ -184,9 +183,7 @@ fn load_live(args: &AnalysisArgs, program: &Program) -> anyhow::Result<AnalysisT
     let connection = connection::from_args(&args.connection);
     let kinds = connection::watched_kinds(&configuration);
     let (target, listed) = runtime.block_on(async {
-        let (config, target) = connect::configure(&connection).await?;
-        let client = connect::client(config, &connection, &Terminal::default()).await?;
-        connect::check_connection(&client, &target).await?;
+        let (client, target) = connection::open(&connection, &Terminal::default()).await?;
         // Hypothetical pods need PriorityClasses to resolve their priority.
         let all: Vec<Kind> = kinds.into_iter().chain([Kind::PriorityClass]).collect();
         let listed = read_once(&client, &all).await?;

@@ -17,7 +17,7 @@ use crate::api::time::human_duration;
 use crate::api::{Duration, Object};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::args::RecordArgs;
-use crate::cli::output::{json_text, print, print_notice};
+use crate::cli::output::{json_text, milliseconds, print, print_notice};
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::RunMode;
@@ -230,31 +230,23 @@ fn render(results: &[ConfigResult], format: TextFormat) -> String {
         .collect();
     let mut text = table(format, &header, &rows, 1);
     let mut charts = String::new();
-    let deviation =
-        |totals: &Totals, name: &str| totals.measures.resource(name).map_or(0, |measure| measure.deviation);
-    type Number = fn(&Totals) -> u64;
-    type Chart<'a> = (&'a str, Box<dyn Fn(&Totals) -> u64>, fn(u64) -> String);
-    let millis = |totals: &Totals| u64::try_from(totals.waits.p90.as_millis()).unwrap_or(u64::MAX);
-    let kinds: [Chart<'_>; 5] = [
-        (
-            "Balance: standard deviation of node cpu utilization",
-            Box::new(move |it| deviation(it, "cpu")),
-            percent,
-        ),
-        (
-            "Balance: standard deviation of node memory utilization",
-            Box::new(move |it| deviation(it, "memory")),
-            percent,
-        ),
+    type Chart = (&'static str, fn(&Totals) -> u64, fn(u64) -> String);
+    let kinds: [Chart; 5] = [
+        ("Balance: standard deviation of node cpu utilization", |it| deviation(it, "cpu"), percent),
+        ("Balance: standard deviation of node memory utilization", |it| deviation(it, "memory"), percent),
         (
             "Fragmentation: free cpu outside the largest free capacity",
-            Box::new((|it| it.measures.fragmentation()) as Number),
+            |it| it.measures.fragmentation(),
             percent,
         ),
-        ("Scheduling wait time, p90", Box::new(millis), |n| human_duration(Duration::from_millis(n))),
-        ("Pending pods", Box::new((|it| it.pending as u64) as Number), |n| n.to_string()),
+        (
+            "Scheduling wait time, p90",
+            |it| milliseconds(it.waits.p90),
+            |n| human_duration(Duration::from_millis(n)),
+        ),
+        ("Pending pods", |it| it.pending as u64, |n| n.to_string()),
     ];
-    for (title, number, format_value) in &kinds {
+    for (title, number, format_value) in kinds {
         let values: Vec<(String, u64, String)> = results
             .iter()
             .map(|ConfigResult { name, totals }| (name.clone(), number(totals), format_value(number(totals))))
@@ -266,6 +258,11 @@ fn render(results: &[ConfigResult], format: TextFormat) -> String {
         TextFormat::Markdown => text.push_str(&format!("\n```text{charts}```\n")),
     }
     text
+}
+
+/// Returns the standard deviation of a resource's utilization, in thousandths.
+fn deviation(totals: &Totals, resource: &str) -> u64 {
+    totals.measures.resource(resource).map_or(0, |measure| measure.deviation)
 }
 
 fn document(results: &[ConfigResult]) -> Value {

@@ -11,10 +11,22 @@ use crate::cli::args::ConnectionArgs;
 use crate::cli::directories;
 use crate::cluster::audit::Audit;
 use crate::cluster::connect::{self, Connection, Target};
+use crate::cluster::exec_auth::Terminal;
 use crate::cluster::leader_election::LeaseName;
 use crate::cluster::lease::ElectionOptions;
 use crate::cluster::mutation_log::OperatorSettings;
 use crate::config::{Gate, SchedulerConfig};
+
+/// Connects to the cluster and checks that it responds.
+pub(super) async fn open(
+    connection: &Connection,
+    terminal: &Terminal,
+) -> anyhow::Result<(kube::Client, Target)> {
+    let (config, target) = connect::configure(connection).await?;
+    let client = connect::client(config, connection, terminal).await?;
+    connect::check_connection(&client, &target).await?;
+    Ok((client, target))
+}
 
 /// Builds the operator settings, including the audit log.
 pub(super) fn operator_settings(
@@ -106,6 +118,7 @@ pub(super) fn watched_kinds(configuration: &SchedulerConfig) -> Vec<Kind> {
         .collect()
 }
 
+/// Converts the connection flags.
 pub(super) fn from_args(args: &ConnectionArgs) -> Connection {
     Connection {
         kubeconfig: args.kubeconfig.clone(),

@@ -11,10 +11,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
-use crate::api::Duration;
+
 use crate::api::time::human_duration;
 use crate::cli::args::{DiffArgs, OutputFormat};
-use crate::cli::output::{print, print_notice};
+use crate::cli::output::{milliseconds, print, print_notice};
 use crate::cli::program::Program;
 use crate::cli::{config_file, exit};
 use crate::recording::recorder::new_file;
@@ -196,10 +196,6 @@ fn document(comparison: &Comparison) -> Value {
         }).collect::<Vec<_>>(),
         "waits": {"a": waits_document(a), "b": waits_document(b)},
     })
-}
-
-fn milliseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn waits_document(waits: &WaitStats) -> Value {

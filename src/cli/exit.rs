@@ -1,5 +1,6 @@
 //! Exit codes, as documented in the help text.
 
+use crate::recording::{ReadError, ReplayError};
 use crate::tui::ExitReason;
 
 /// Success.
@@ -29,5 +30,15 @@ pub(super) fn from_console(reason: ExitReason) -> u8 {
     match reason {
         ExitReason::Quit | ExitReason::TerminalGone => OK,
         ExitReason::Signal(number) => SIGNAL.saturating_add(u8::try_from(number).unwrap_or(0)),
+    }
+}
+
+/// Returns the exit code for a recording that cannot be replayed to its end.
+pub(super) fn from_replay(error: &ReplayError) -> u8 {
+    match error {
+        ReplayError::Read(ReadError::Truncated { .. }) => TRUNCATED,
+        ReplayError::Diverged(_) | ReplayError::RewindAhead { .. } => DIVERGED,
+        ReplayError::Read(ReadError::Corrupt { .. }) => CORRUPT,
+        ReplayError::Header(_) | ReplayError::Read(_) => INVALID_INPUT,
     }
 }

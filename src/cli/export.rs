@@ -9,8 +9,8 @@ use crate::cli::args::ExportArgs;
 use crate::cli::exit;
 use crate::cli::output::print_notice;
 use crate::cli::program::Program;
+use crate::recording::ReplayError;
 use crate::recording::recorder::new_file;
-use crate::recording::{ReadError, ReplayError};
 use crate::tui::commands::parse_duration;
 use crate::tui::export::cast::{CastOptions, CastVersion, cast};
 use crate::tui::export::markdown::{MarkdownOptions, markdown};
@@ -43,7 +43,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         Err(error) => {
             let error = ReplayError::Read(error);
             print_notice(&format!("{file}: {error}"));
-            return Ok(exit_code(&error));
+            return Ok(exit::from_replay(&error));
         }
     };
     let mut sink: Box<dyn Write> = match &args.output {
@@ -81,21 +81,11 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     }
     print_notice(&format!("{file}: {error}"));
     Ok(match &error {
-        ExportError::Replay(error) => exit_code(error),
+        ExportError::Replay(error) => exit::from_replay(error),
         ExportError::PositionNotFound { .. } | ExportError::Backwards { .. } | ExportError::Write(_) => {
             exit::INVALID_INPUT
         }
     })
-}
-
-/// Returns the exit code for a replay error. The codes match those of `replay --check`.
-fn exit_code(error: &ReplayError) -> u8 {
-    match error {
-        ReplayError::Read(ReadError::Truncated { .. }) => exit::TRUNCATED,
-        ReplayError::Diverged(_) | ReplayError::RewindAhead { .. } => exit::DIVERGED,
-        ReplayError::Read(ReadError::Corrupt { .. }) => exit::CORRUPT,
-        ReplayError::Header(_) | ReplayError::Read(_) => exit::INVALID_INPUT,
-    }
 }
 
 /// Builds the export options from the arguments.

@@ -3,6 +3,7 @@
 use anyhow::{Context as _, bail};
 use serde_json::Value;
 
+use crate::api::Time;
 use crate::api::manifest::{Source, load};
 use crate::cli::args::{ImportArgs, RecordArgs};
 use crate::cli::config_file::ConfigError;
@@ -14,6 +15,7 @@ use crate::config::{FeatureGates, ReadOptions, SchedulerConfig};
 use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::RecorderError;
+use crate::sandbox::Sandbox;
 use crate::sandbox::controllers::Controllers;
 use crate::sandbox::import::{ClusterRecord, is_record};
 use crate::sandbox::run::run_until_idle;
@@ -45,74 +47,74 @@ pub(super) fn run(args: &ImportArgs, program: &Program) -> anyhow::Result<u8> {
 fn record(args: &ImportArgs, source: &Source, program: &Program) -> anyhow::Result<u8> {
     let record = ClusterRecord::read(&source.name, &source.text)?;
     let configuration = configuration(args, None, program)?;
-    let mut api = SandboxApi::new(record.objects.clone(), record.start)
+    let api = SandboxApi::new(record.objects.clone(), record.start)
         .with_context(|| format!("{}: loading the initial objects", source.name))?;
-    api.quota.limit = args.limit.max_objects;
-    for note in record.notes.iter().chain(&setup::configuration_notes(&configuration)) {
+    for note in &record.notes {
         print_notice(note);
     }
-    let options = setup::options(&configuration, args.seed, RunMode::Headless);
-    let name = setup::source_name(std::slice::from_ref(&args.file));
-    let header = Header::new(&configuration, &options, record.start, &name);
-    let recording = setup::start_recording(&record_args(args), &header, RunMode::Headless, program)?;
-    let (recording, input_log) = recording.unzip();
-    let mut sandbox = setup::new_sandbox(&configuration, options, api, record.start, input_log, program)?;
-    record.play(&mut sandbox)?;
-    sandbox.api().quota.check()?;
-    sandbox.finish_recording("the record ends");
-    recording.map(Recording::finish).transpose()?;
-    Ok(exit::OK)
+    record_run(args, &configuration, api, record.start, program, |mut sandbox| {
+        record.play(&mut sandbox)?;
+        Ok((sandbox, "the record ends"))
+    })
 }
 
 /// Imports a snapshot by scheduling it until idle, by default under its embedded configuration.
 fn snapshot(args: &ImportArgs, source: Source, program: &Program) -> anyhow::Result<u8> {
-    let embedded_json: Option<Value> = serde_json::from_str::<Value>(&source.text)
+    let json: Option<Value> = serde_json::from_str::<Value>(&source.text)
         .ok()
         .and_then(|mut snapshot| snapshot.get_mut("schedulerConfig").map(Value::take))
-        .filter(|embedded_json| !embedded_json.is_null());
-    let configuration = configuration(
-        args,
-        embedded_json.map(|embedded_json| (source.name.clone(), embedded_json)),
-        program,
-    )?;
-    let name = setup::source_name(std::slice::from_ref(&args.file));
+        .filter(|json| !json.is_null());
+    let configuration = configuration(args, json.map(|json| (source.name.clone(), json)), program)?;
     let sources = [source];
     let loaded = load(&sources)?;
     if loaded.objects.is_empty() {
         bail!("{}: not a record file, and it contains no objects", args.file.display());
     }
-    let (mut api, _) = SandboxApi::from_manifests(loaded, &sources, setup::START)?;
-    api.quota.limit = args.limit.max_objects;
-    for note in setup::configuration_notes(&configuration) {
-        print_notice(&note);
-    }
-    let options = setup::options(&configuration, args.seed, RunMode::Headless);
-    let header = Header::new(&configuration, &options, setup::START, &name);
-    let recording = setup::start_recording(&record_args(args), &header, RunMode::Headless, program)?;
-    let (recording, input_log) = recording.unzip();
-    let sandbox = setup::new_sandbox(&configuration, options, api, setup::START, input_log, program)?;
-    let mut sandbox = sandbox.with_controllers(Controllers::new(args.seed));
-    run_until_idle(&mut sandbox);
-    sandbox.api().quota.check()?;
-    sandbox.finish_recording("at rest");
-    recording.map(Recording::finish).transpose()?;
-    Ok(exit::OK)
+    let (api, _) = SandboxApi::from_manifests(loaded, &sources, setup::START)?;
+    record_run(args, &configuration, api, setup::START, program, |sandbox| {
+        let mut sandbox = sandbox.with_controllers(Controllers::new(args.seed));
+        run_until_idle(&mut sandbox);
+        Ok((sandbox, "at rest"))
+    })
 }
 
-fn record_args(args: &ImportArgs) -> RecordArgs {
-    RecordArgs { file: Some(args.output.clone()), ..RecordArgs::default() }
+/// Records a sandbox to the output file while `run` drives it. `run` also returns the reason for the end marker.
+fn record_run(
+    args: &ImportArgs,
+    configuration: &SchedulerConfig,
+    mut api: SandboxApi,
+    start: Time,
+    program: &Program,
+    run: impl FnOnce(Sandbox) -> anyhow::Result<(Sandbox, &'static str)>,
+) -> anyhow::Result<u8> {
+    api.quota.limit = args.limit.max_objects;
+    for note in setup::configuration_notes(configuration) {
+        print_notice(&note);
+    }
+    let options = setup::options(configuration, args.seed, RunMode::Headless);
+    let header =
+        Header::new(configuration, &options, start, &setup::source_name(std::slice::from_ref(&args.file)));
+    let record = RecordArgs { file: Some(args.output.clone()), ..RecordArgs::default() };
+    let (recording, input_log) =
+        setup::start_recording(&record, &header, RunMode::Headless, program)?.unzip();
+    let (mut sandbox, reason) =
+        run(setup::new_sandbox(configuration, options, api, start, input_log, program)?)?;
+    sandbox.api().quota.check()?;
+    sandbox.finish_recording(reason);
+    recording.map(Recording::finish).transpose()?;
+    Ok(exit::OK)
 }
 
 /// Returns the configuration from `--config`, or else the snapshot's, or else the default.
 fn configuration(
     args: &ImportArgs,
-    embedded_json: Option<(String, Value)>,
+    json: Option<(String, Value)>,
     program: &Program,
 ) -> anyhow::Result<SchedulerConfig> {
-    let mut configuration = match embedded_json {
-        Some((name, mut embedded_json)) if args.config.is_none() => {
+    let mut configuration = match json {
+        Some((name, mut json)) if args.config.is_none() => {
             // The exported configuration has no `apiVersion` or `kind`.
-            if let Some(fields) = embedded_json.as_object_mut() {
+            if let Some(fields) = json.as_object_mut() {
                 fields.entry("apiVersion").or_insert_with(|| "kubescheduler.config.k8s.io/v1".into());
                 fields.entry("kind").or_insert_with(|| "KubeSchedulerConfiguration".into());
             }
@@ -120,10 +122,9 @@ fn configuration(
             let source = format!("{name}: schedulerConfig");
             let catalog = program.registry.catalog(&gates);
             let options = ReadOptions { source: &source, gates: &gates, catalog: &catalog };
-            let mut embedded =
-                SchedulerConfig::read(&embedded_json.to_string(), options).map_err(|errors| {
-                    anyhow::anyhow!("{errors}\n(use --config to specify another configuration)")
-                })?;
+            let mut embedded = SchedulerConfig::read(&json.to_string(), options).map_err(|errors| {
+                anyhow::anyhow!("{errors}\n(use --config to specify another configuration)")
+            })?;
             args.trust.check_extenders(&mut embedded, &source, &BaseDirectory::containing(&args.file))?;
             embedded
         }

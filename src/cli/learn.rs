@@ -49,7 +49,7 @@ const LESSON_FILE: &str = "lesson.toml";
 pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
     let store = ProgressFile::new();
     if args.forget {
-        store.keep(&Progress::default())?;
+        store.save(&Progress::default()).map_err(|error| anyhow::anyhow!(error))?;
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
         return Ok(exit::OK);
     }
@@ -260,7 +260,7 @@ impl ProgressFile {
 }
 
 impl ProgressStore for ProgressFile {
-    fn keep(&self, progress: &Progress) -> Result<(), String> {
-        self.write(&progress.text()).map_err(|error| format!("{}: {error:#}", self.path.display()))
+    fn save(&self, progress: &Progress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+        self.write(&progress.text()).map_err(|error| format!("{}: {error:#}", self.path.display()).into())
     }
 }

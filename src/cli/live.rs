@@ -163,9 +163,7 @@ async fn prepare(
     program: &Program,
     terminal: &Terminal,
 ) -> anyhow::Result<(LiveSetup, kube::Client, Option<Recording>, RecordingControl)> {
-    let (config, target) = connect::configure(connection).await?;
-    let client = connect::client(config, connection, terminal).await?;
-    connect::check_connection(&client, &target).await?;
+    let (client, target) = connection::open(connection, terminal).await?;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     let options = setup::options(configuration, connection::random_seed(), RunMode::Console);

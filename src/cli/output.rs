@@ -5,6 +5,7 @@ use std::io::{IsTerminal as _, Write as _, stdout};
 use anyhow::Context as _;
 use serde::Serialize;
 
+use crate::api::Duration;
 use crate::api::hidden::is_hidden;
 use crate::tui::widgets::text::clean;
 
@@ -57,4 +58,9 @@ fn visible_json(text: &str) -> String {
         }
     }
     out
+}
+
+/// Converts a duration to whole milliseconds for a report.
+pub(super) fn milliseconds(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

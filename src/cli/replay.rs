@@ -13,7 +13,7 @@ use crate::cli::recording_source::RecordingSource;
 use crate::cli::{console, exit};
 use crate::debugger::recorded::RecordedSession;
 use crate::debugger::recorded::bundled::BUNDLED;
-use crate::recording::{CheckReport, Divergence, ReadError, ReplayError, check};
+use crate::recording::{CheckReport, Divergence, ReplayError, check};
 use crate::session::spawn_replay;
 use crate::tui;
 use crate::tui::TuiError;
@@ -79,12 +79,13 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
     let mut open = || recorded.open();
     let mut report = CheckReport::default();
     let outcome = check(&mut open, &program.registry, &mut report);
-    let (code, result) = match &outcome {
-        Ok(()) => (exit::OK, "equal"),
-        Err(ReplayError::Read(ReadError::Truncated { .. })) => (exit::TRUNCATED, "cut"),
-        Err(ReplayError::Diverged(_) | ReplayError::RewindAhead { .. }) => (exit::DIVERGED, "differs"),
-        Err(ReplayError::Read(ReadError::Corrupt { .. })) => (exit::CORRUPT, "damaged"),
-        Err(ReplayError::Header(_) | ReplayError::Read(_)) => (exit::INVALID_INPUT, "unreadable"),
+    let code = outcome.as_ref().err().map_or(exit::OK, exit::from_replay);
+    let result = match code {
+        exit::OK => "equal",
+        exit::TRUNCATED => "cut",
+        exit::DIVERGED => "differs",
+        exit::CORRUPT => "damaged",
+        _ => "unreadable",
     };
     let file = args.file.as_deref().unwrap_or(Path::new("")).display();
     if let Err(error) = &outcome {

@@ -5,6 +5,7 @@ use serde::Serialize;
 use crate::analysis::explain::report::TextFormat;
 use crate::api::Duration;
 use crate::cli::args::{OutputFormat, RunArgs};
+use crate::cli::conformance::command;
 use crate::cli::output::{json_text, print, print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
@@ -20,7 +21,7 @@ const SCHEMA: &str = "schedscope.dev/run/v1";
 /// Runs the simulation, prints the result and returns the exit code.
 pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     if let (Some(script), [directory]) = (&args.scenario.script, args.input.filenames.as_slice()) {
-        return script::run(script, directory, args);
+        return command::run(&script::arguments(script, directory, &args.input));
     }
     let scenario =
         args.scenario.scenario.as_deref().map(|name| scenario::load(name, &args.input)).transpose()?;

@@ -7,8 +7,7 @@ use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode, Setup};
 use crate::cli::{console, exit, scenario, script, setup};
 use crate::session::spawn_sandbox;
-use crate::tui;
-use crate::tui::TuiOptions;
+use crate::tui::{self, TuiOptions};
 
 /// Opens the console on files, a scenario or a script, and returns the exit code.
 pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 
 use crate::analysis::whatif::reconfigured_replay::SharedBuffer;
 use crate::api::Str;
-use crate::cli::args::{RunArgs, SandboxArgs, ScriptArgs};
+use crate::cli::args::{InputArgs, SandboxArgs, ScriptArgs};
 use crate::cli::conformance::command;
 use crate::cli::conformance::run::run_recorded;
 use crate::cli::input::ConfinedReader;
@@ -22,14 +22,14 @@ use crate::session::spawn_replay;
 use crate::testkit::plugins as test_plugins;
 use crate::tui;
 
-/// Runs a script, prints the result of each command and returns the exit code.
-pub(super) fn run(script: &Path, directory: &Path, args: &RunArgs) -> anyhow::Result<u8> {
-    command::run(&ScriptArgs {
+/// Returns the arguments of `conformance run` for `--script` and `-f`.
+pub(super) fn arguments(script: &Path, directory: &Path, input: &InputArgs) -> ScriptArgs {
+    ScriptArgs {
         script: script.to_owned(),
-        config: args.input.config.clone(),
-        gates: args.input.gates.clone(),
+        config: input.config.clone(),
+        gates: input.gates.clone(),
         directory: directory.to_owned(),
-    })
+    }
 }
 
 /// Records a script run and opens the console on the recording, which the user can fork at any position.
@@ -41,44 +41,28 @@ pub(super) fn open_console(
     program: &Program,
 ) -> anyhow::Result<u8> {
     let options = console::options(&args.console)?;
-    let script_args = ScriptArgs {
-        script: script.to_owned(),
-        config: args.input.config.clone(),
-        gates: args.input.gates.clone(),
-        directory: directory.to_owned(),
-    };
-    let sources = command::script_sources(&script_args)?;
+    let sources = command::script_sources(&arguments(script, directory, &args.input))?;
     let text = input::read_file(script)?.text;
     let reader = ConfinedReader::new(BaseDirectory::new(directory));
     let read_file = |name: &str| reader.read(name).map_err(Into::into);
     let buffer = SharedBuffer::default();
     let mut recorder = None;
-    let mut start_error = None;
     let name = script.file_name().map_or_else(|| "script".to_owned(), |it| it.to_string_lossy().into_owned());
     let result = run_recorded(&sources, &text, &read_file, &mut |_| {}, &mut |config, options, start| {
         let started =
             Header::new(config, options, start, &name).map_err(anyhow::Error::from).and_then(|header| {
-                let sink = Box::new(buffer.clone());
-                Ok(Recorder::start(sink, &header, RecorderOptions::default())?)
+                Ok(Recorder::start(Box::new(buffer.clone()), &header, RecorderOptions::default())?)
             });
-        match started {
-            Ok((started, input_log)) => {
-                recorder = Some(started);
-                Some(input_log)
-            }
-            Err(error) => {
-                start_error = Some(error);
-                None
-            }
-        }
+        let mut input_log = None;
+        recorder = Some(started.map(|(recorder, log)| {
+            input_log = Some(log);
+            recorder
+        }));
+        input_log
     });
-    if let Some(error) = start_error {
-        return Err(error.context("cannot store the session history"));
-    }
+    let recorder = recorder.transpose().context("cannot store the session history")?;
     result?;
-    if let Some(recorder) = recorder {
-        recorder.finish()?;
-    }
+    recorder.map(Recorder::finish).transpose()?;
     tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     let session = RecordedSession::read(Cursor::new(buffer.take())).context("reading the session history")?;
     let mut registry = program.registry.clone();

@@ -222,10 +222,7 @@ async fn prepare(
         server: args.master.clone(),
         ..Connection::default()
     };
-    let (config, target) = connect::configure(&connection).await?;
-    // No console ever takes over the terminal in this mode.
-    let client = connect::client(config, &connection, &Terminal::default()).await?;
-    connect::check_connection(&client, &target).await?;
+    let (client, target) = connection::open(&connection, &Terminal::default()).await?;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     // Tracing starts disabled and is enabled only while a console is attached.

@@ -174,14 +174,9 @@ pub(super) fn assemble(
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
     let (input_log, recording_control) = match (mode, header) {
         (RunMode::Console, Ok(header)) => {
+            let control = RecordingControl::new(header, masking(record, program), record.file.as_deref());
             let input_log = input_log.map_or_else(InputLog::in_memory, InputLog::with_memory);
-            (
-                Some(input_log),
-                Some(
-                    RecordingControl::new(header, masking(record, program), record.file.as_deref())
-                        .with_redaction(record.redact),
-                ),
-            )
+            (Some(input_log), Some(control.with_redaction(record.redact)))
         }
         (RunMode::Console | RunMode::Headless, _) => (input_log, None),
     };

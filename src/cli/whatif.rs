@@ -35,8 +35,8 @@ pub struct WhatIfArgs {
 /// Returns the help text that lists the supported changes and the exit codes.
 fn after_help() -> String {
     let mut text = "Changes:\n".to_owned();
-    for (format, about) in FORMS {
-        text.push_str(&format!("  {format:38} {about}\n"));
+    for (synopsis, about) in FORMS {
+        text.push_str(&format!("  {synopsis:38} {about}\n"));
     }
     text.push_str(
         "\nWithout -f, --live or --rec the built-in sample cluster is used. The scheduler runs on two copies of the cluster until it is idle: one without and one with the changes. Nothing is written to any cluster.\n\n\

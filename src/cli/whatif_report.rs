@@ -6,6 +6,7 @@ use crate::analysis::explain::counted;
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::whatif::{PodChange, RemovedPod, Totals, WhatIfReport};
 use crate::api::time::human_duration;
+use crate::cli::output::milliseconds;
 use crate::cli::tables::{markdown, percent, table};
 use crate::tui::widgets::text::clean;
 
@@ -269,7 +270,6 @@ fn change(change: &PodChange) -> Value {
 
 /// Returns the totals of an outcome as JSON.
 pub(super) fn totals_document(totals: &Totals) -> Value {
-    let millis = |duration: crate::api::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let measures = &totals.measures;
     let resources = measures.resources.iter().map(|resource| {
         json!({
@@ -289,13 +289,13 @@ pub(super) fn totals_document(totals: &Totals) -> Value {
         "preempted": totals.preempted,
         "attempts": totals.attempts.0,
         "failedAttempts": totals.attempts.1,
-        "simulatedMilliseconds": millis(totals.simulated),
+        "simulatedMilliseconds": milliseconds(totals.simulated),
         "waits": {
             "pods": totals.waits.n,
-            "p50Milliseconds": millis(totals.waits.p50),
-            "p90Milliseconds": millis(totals.waits.p90),
-            "p99Milliseconds": millis(totals.waits.p99),
-            "maxMilliseconds": millis(totals.waits.max),
+            "p50Milliseconds": milliseconds(totals.waits.p50),
+            "p90Milliseconds": milliseconds(totals.waits.p90),
+            "p99Milliseconds": milliseconds(totals.waits.p99),
+            "maxMilliseconds": milliseconds(totals.waits.max),
         },
         "nodes": measures.nodes,
         "emptyNodes": measures.empty_nodes,

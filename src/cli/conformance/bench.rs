@@ -105,7 +105,14 @@ struct Pair {
 
 impl Pair {
     #[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
-    fn run(plain: &mut Bench, other: &mut Bench, n_pending: usize) -> Self {
+    fn run(plain: &mut Bench, other: &mut Bench, case: Case) -> Self {
+        let n_pending = case.pending.len();
+        for object in case.objects {
+            plain.handle(Input::Added(object.clone()));
+            other.handle(Input::Added(object));
+        }
+        plain.settle();
+        other.settle();
         let mut pair = Self::default();
         let mut percents = Vec::new();
         let block = |bench: &mut Bench, n: usize| {
@@ -160,19 +167,10 @@ pub fn measure_recording(
     case: Case,
     (recorder, input_log): (Recorder, InputLog),
 ) -> Result<RecordingReport, RecordingBenchError> {
-    let n_pending = case.pending.len();
-    let options = options(&case);
-    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
-    let scheduler = Scheduler::new(profiles.collect(), options)?;
+    let scheduler = scheduler(&case)?;
     let mut plain = Bench::new(scheduler.clone(), None);
     let mut recorded = Bench::new(scheduler, Some(input_log));
-    for object in case.objects {
-        plain.handle(Input::Added(object.clone()));
-        recorded.handle(Input::Added(object));
-    }
-    plain.settle();
-    recorded.settle();
-    let pair = Pair::run(&mut plain, &mut recorded, n_pending);
+    let pair = Pair::run(&mut plain, &mut recorded, case);
     let mut report = RecordingReport {
         pods: pair.pods,
         plain_seconds: pair.plain_seconds,
@@ -196,21 +194,12 @@ pub fn measure_recording(
 /// # Errors
 /// Returns an error if the scheduler cannot be created.
 pub fn measure_metering(case: Case) -> Result<MeteringReport, SchedulerError> {
-    let n_pending = case.pending.len();
-    let options = options(&case);
-    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
-    let scheduler = Scheduler::new(profiles.collect(), options)?;
+    let scheduler = scheduler(&case)?;
     let mut metered = scheduler.clone();
     let meter: Arc<dyn Meter> = Arc::new(SchedulerMeter::new(Arc::default()));
     metered.measure(&meter);
     let (mut plain, mut metered) = (Bench::new(scheduler, None), Bench::new(metered, None));
-    for object in case.objects {
-        plain.handle(Input::Added(object.clone()));
-        metered.handle(Input::Added(object));
-    }
-    plain.settle();
-    metered.settle();
-    let pair = Pair::run(&mut plain, &mut metered, n_pending);
+    let pair = Pair::run(&mut plain, &mut metered, case);
     Ok(MeteringReport {
         pods: pair.pods,
         plain_seconds: pair.plain_seconds,
@@ -226,14 +215,17 @@ pub fn measure_metering(case: Case) -> Result<MeteringReport, SchedulerError> {
 /// Returns an error if the scheduler cannot be created.
 pub fn measure_cycles(case: Case) -> Result<BenchReport, CaseError> {
     let n_pending = case.pending.len();
-    let options = options(&case);
-    let profiles = case.profiles.into_iter().map(|profile| profile.framework);
-    let mut bench = Bench::new(Scheduler::new(profiles.collect(), options)?, None);
+    let mut bench = Bench::new(scheduler(&case)?, None);
     for object in case.objects {
         bench.handle(Input::Added(object));
     }
     bench.settle();
     Ok(bench.run(n_pending))
+}
+
+/// Creates a scheduler with the profiles of the case and no objects.
+fn scheduler(case: &Case) -> Result<Scheduler, SchedulerError> {
+    Scheduler::new(case.profiles.iter().map(|profile| profile.framework.clone()).collect(), options(case))
 }
 
 /// Returns the options of the benchmarked schedulers.
