@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_session::SessionCommand;
+use schedscope_session::Command;
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -18,12 +18,12 @@ const WIDTH: u16 = 60;
 pub struct Confirm {
     question: String,
     detail: String,
-    command: SessionCommand,
+    command: Command,
 }
 
 impl Confirm {
     /// Creates a dialog that shows `question` and sends `command` if the user confirms.
-    pub const fn new(question: String, detail: String, command: SessionCommand) -> Self {
+    pub const fn new(question: String, detail: String, command: Command) -> Self {
         Self { question, detail, command }
     }
 }
@@ -36,7 +36,7 @@ impl Overlay for Confirm {
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         match action {
             Action::Accept => OverlayOutcome::Session(self.command.clone()),
-            Action::Refuse => OverlayOutcome::Close,
+            Action::Decline => OverlayOutcome::Close,
             _ => OverlayOutcome::Ignored,
         }
     }
@@ -52,7 +52,7 @@ impl Overlay for Confirm {
         area = below(area, n + 1);
         let n = put_wrapped(area, buf, &self.detail, 0, Role::Text, cx);
         area = below(area, n + 1);
-        put_hints(area, buf, &[(Action::Accept, "yes"), (Action::Refuse, "no")], CONTEXTS, cx);
+        put_hints(area, buf, &[(Action::Accept, "yes"), (Action::Decline, "no")], CONTEXTS, cx);
     }
 }
 

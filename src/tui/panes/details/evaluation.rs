@@ -1,0 +1,238 @@
+//! Details pages for a full evaluation: all plugins for a pod on every node, or on one node.
+
+use std::sync::Arc;
+
+use schedscope_analysis::explain;
+use schedscope_analysis::explain::{Decision, OneChange};
+use schedscope_api::time::human_duration;
+use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
+use schedscope_scheduler::framework::Code;
+use schedscope_scheduler::full_evaluation::{PairScores, PodEvaluation};
+
+use super::attempt::code_parts;
+use super::page::Page;
+use crate::action::{Action, Context};
+use crate::panes::Cx;
+use crate::theme::Role;
+
+/// Maximum number of entries for nodes that are one change away from fitting.
+const N_LISTED: usize = 40;
+/// Larger groups of nodes with the same required change are collapsed into one entry.
+const COLLAPSE_THRESHOLD: usize = 3;
+
+/// Returns the result of `question` if it was the session's most recent inspection.
+pub(super) fn answer<'c>(question: &Inspect, cx: &Cx<'c>) -> Option<&'c Arc<Inspected>> {
+    cx.view.inspected.as_ref().filter(|inspected| inspected.query == *question)
+}
+
+/// Returns the key bound to the open action.
+pub(super) fn open_key(cx: &Cx<'_>) -> String {
+    let key = cx.keymap.key_for(Action::Open, &[Context::Details, Context::List]);
+    key.unwrap_or_else(|| String::from(":open"))
+}
+
+/// Adds a notice if the result is missing or stale.
+pub(super) fn staleness_notice(page: &mut Page, inspected: Option<&Arc<Inspected>>, cx: &Cx<'_>) {
+    let Some(inspected) = inspected else {
+        let key = open_key(cx);
+        page.text(
+            format!("The query is pending or was superseded. Press {key} here to run it again."),
+            Role::Muted,
+        );
+        return;
+    };
+    let age = cx.view.scheduler.now.saturating_since(inspected.at);
+    if !age.is_zero() {
+        let ago = human_duration(age);
+        page.text(
+            format!(
+                "As of {ago} ago: not updated while the session runs. Press {} to refresh.",
+                open_key(cx)
+            ),
+            Role::Warning,
+        );
+    }
+}
+
+pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&Str>, cx: &Cx<'_>) {
+    let mut title = vec![(String::from("pod "), Role::Muted), (pod.to_string(), Role::Strong)];
+    let question = match node {
+        None => {
+            title.push((String::from(", every plugin, each node"), Role::Muted));
+            Inspect::Pod(pod.clone())
+        }
+        Some(node) => {
+            title.push((format!(" {} ", cx.glyphs.times), Role::Muted));
+            title.push((node.to_string(), Role::Strong));
+            title.push((String::from(", every plugin"), Role::Muted));
+            Inspect::Pair(pod.clone(), node.clone())
+        }
+    };
+    page.title(title);
+    let inspected = answer(&question, cx);
+    staleness_notice(page, inspected, cx);
+    // Filter plugins do not report scheduling gates or victims that are still terminating.
+    let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
+    if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
+        && let Some(description) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
+    {
+        page.text(description.headline, Role::Strong);
+    }
+    match inspected.map(|inspected| &inspected.result) {
+        Some(InspectResult::Evaluation(evaluation)) => {
+            if let Some(node) = &evaluation.assigned_to {
+                page.text(
+                    format!("The pod is on {node}; it is evaluated as if it were pending."),
+                    Role::Muted,
+                );
+            }
+            match node {
+                None => all_nodes(page, evaluation, cx),
+                Some(node) => pair(page, evaluation, node, cx),
+            }
+        }
+        Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
+        Some(InspectResult::Internals(_) | InspectResult::Object(_)) | None => {}
+    }
+}
+
+fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
+    for answer in
+        evaluation.pre_filter.iter().filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
+    {
+        let label = format!(
+            "{} rejects it at PreFilter, for every node: {}.",
+            answer.plugin,
+            answer.status.message()
+        );
+        page.text(label, Role::StatusUnresolvable);
+    }
+    let role = if evaluation.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
+    page.text(explain::evaluation_headline(evaluation), role);
+    let away = explain::one_change_away(evaluation);
+    if !away.is_empty() {
+        page.heading(format!("one change away {}", away.len()));
+        let mut n_left = away.len();
+        let alike = away.chunk_by(|a, b| (a.plugin, &a.reason) == (b.plugin, &b.reason));
+        let entries = alike
+            .flat_map(|alike| alike.chunks(if alike.len() > COLLAPSE_THRESHOLD { alike.len() } else { 1 }));
+        for entry in entries.take(N_LISTED) {
+            one_change(page, evaluation, entry, cx);
+            n_left -= entry.len();
+        }
+        if n_left > 0 {
+            page.text(format!("{n_left} more"), Role::Muted);
+        }
+    }
+    if let Some(nearest) =
+        explain::nearest_node(evaluation).filter(|_| away.is_empty() && evaluation.n_feasible == 0)
+    {
+        page.heading(format!("closest match: {}", nearest.node));
+        for rejection in &nearest.rejections {
+            page.item(
+                rejection.plugin,
+                explain::explain_rejection(evaluation, &nearest.node, rejection.plugin).unwrap_or_default(),
+            );
+        }
+    }
+    let counts = explain::rejection_counts(evaluation);
+    if !counts.is_empty() {
+        page.heading("nodes rejected by each plugin, evaluated independently");
+        for count in counts {
+            let alone = match count.n_alone {
+                0 => String::from("never the only cause"),
+                n => format!("only cause on {n}"),
+            };
+            let what = format!("{} {} {}: {}", count.plugin, cx.glyphs.dot, alone, count.reason);
+            page.count(count.n, evaluation.nodes.len(), what, Role::Text);
+        }
+        page.heading("nodes by number of rejecting plugins");
+        for (n, nodes) in explain::nodes_by_rejections(evaluation) {
+            let what = match n {
+                0 => String::from("none: the pod fits"),
+                1 => String::from("1 plugin"),
+                n => format!("{n} plugins"),
+            };
+            page.count(nodes, evaluation.nodes.len(), what, Role::Text);
+        }
+    }
+    page.heading("predicted result");
+    page.text(explain::cycle_status_line(&evaluation.trace, Decision::Applied), Role::Text);
+    for reason in explain::report::reasons(&evaluation.trace) {
+        let what = format!("{} {} {} ({})", reason.plugin, cx.glyphs.dot, reason.reason, reason.code);
+        page.count(reason.nodes, evaluation.nodes.len(), what, Role::Text);
+    }
+    page.text("A real attempt stops at a node's first rejection; here all plugins were run.", Role::Muted);
+}
+
+/// Adds an entry for nodes that a single plugin rejects for the same reason.
+fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange], cx: &Cx<'_>) {
+    let [first, others @ ..] = alike else { return };
+    page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.reason), Role::Text);
+    page.note(
+        explain::explain_rejection(evaluation, &first.node, first.plugin).unwrap_or_default(),
+        Role::Muted,
+    );
+    if !others.is_empty() {
+        let names: Vec<&str> = others.iter().take(3).map(|change| &*change.node).collect();
+        page.note(
+            format!("and {} more like it: {}, {}", others.len(), names.join(", "), cx.glyphs.ellipsis),
+            Role::Muted,
+        );
+    }
+}
+
+fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
+    let is_feasible = evaluation.nodes.first().is_some_and(|node| node.rejections.is_empty());
+    let role = if is_feasible { Role::StatusSuccess } else { Role::StatusUnschedulable };
+    page.text(explain::node_headline(evaluation), role);
+    if let Some(Ok(scores)) = &evaluation.scores {
+        page.text(explain::score_comparison(scores, is_feasible), Role::Text);
+    }
+    page.heading("Filter");
+    for verdict in explain::plugin_verdicts(evaluation) {
+        let explanation = verdict.explanation;
+        let mut line = vec![];
+        let code = explanation.code.unwrap_or(Code::Skip);
+        let (sign, role) = code_parts(code, cx);
+        line.push((sign, role));
+        line.push((format!("  {}", verdict.plugin), Role::Strong));
+        page.title(line);
+        let is_refusal = !matches!(code, Code::Success | Code::Skip);
+        page.note(explanation.text(), if is_refusal { Role::Text } else { Role::Muted });
+        for line in explanation.arithmetic.into_iter().filter(|_| is_refusal) {
+            page.note(line, Role::Number);
+        }
+    }
+    page.heading("Score");
+    match &evaluation.scores {
+        Some(Ok(scores)) => points(page, scores),
+        Some(Err(status)) => page.text(format!("No scores: {}.", status.message()), Role::Muted),
+        None => {}
+    }
+    if let Some(info) = evaluation.trace.snapshot.get(node) {
+        page.heading("node resources and requests");
+        for used in explain::resource_uses(info) {
+            page.used(used);
+        }
+    }
+}
+
+fn points(page: &mut Page, scores: &PairScores) {
+    if scores.outcome.plugins.is_empty() {
+        page.text("This profile has no Score plugins, or all were skipped.", Role::Muted);
+    }
+    for plugin in &scores.outcome.plugins {
+        let at = |list: &Vec<i64>| list.get(scores.at).copied().unwrap_or_default();
+        let (raw, normalized) = (at(&plugin.raw), at(&plugin.normalized));
+        let points = normalized.saturating_mul(plugin.weight);
+        page.item(plugin.plugin, format!("{points:>5} = {normalized} x {} (raw {raw})", plugin.weight));
+    }
+    let total = scores.outcome.totals.get(scores.at).copied().unwrap_or_default();
+    page.item_in("total", format!("{total:>5}"), Role::Strong);
+    let skipped: Vec<&str> = scores.skipped.iter().copied().collect();
+    if !skipped.is_empty() {
+        page.item("skipped", explain::listed(&skipped, 8));
+    }
+}

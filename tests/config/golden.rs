@@ -1,0 +1,149 @@
+//! Compares configuration loading with kube-scheduler's golden results.
+
+use std::collections::BTreeSet;
+
+use schedscope::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig, Step, view};
+
+use super::{Files, catalog, documents, packed, unpacked};
+
+/// Checks the golden results for generated configurations and handwritten edge cases. Set
+/// `SCHEDSCOPE_GOLDEN=DIR` to use the results in a directory instead.
+#[test]
+#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
+fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
+    let directory = std::env::var_os("SCHEDSCOPE_GOLDEN");
+    if let Some(directory) = directory {
+        let files = unpacked(directory.as_ref())
+            .expect("SCHEDSCOPE_GOLDEN has no configurations with golden results");
+        let tally = compare_all(&files);
+        println!("{} accepted, {} rejected", tally.accepted, tally.rejected);
+        assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
+        return;
+    }
+    for (name, count) in [("generated.tar.zst", 100), ("odd.tar.zst", 292), ("mixed.tar.zst", 200)] {
+        let tally = compare_all(&packed(name));
+        println!("{name}: {} accepted, {} rejected", tally.accepted, tally.rejected);
+        assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
+        assert!(tally.accepted + tally.rejected >= count, "{name}: {}", tally.accepted + tally.rejected);
+    }
+}
+
+#[derive(Default)]
+struct Tally {
+    accepted: usize,
+    rejected: usize,
+    mismatches: Vec<String>,
+}
+
+fn compare_all(files: &Files) -> Tally {
+    let mut tally = Tally::default();
+    for (file, text) in files {
+        let Some((name, "yaml" | "json")) = file.rsplit_once('.') else { continue };
+        let gates = files.get(&format!("{name}.gates")).map_or("", |gates| gates.trim());
+        let ours = load(file, text, gates);
+        let result = match (files.get(&format!("{name}.out")), files.get(&format!("{name}.err"))) {
+            (Some(expected), None) => accepted(&ours, expected),
+            (None, Some(expected)) => rejected(&ours, expected),
+            _ => Err("expected exactly one of .out and .err".to_owned()),
+        };
+        match (result, ours) {
+            (Ok(()), LoadResult::Accepted(_)) => tally.accepted += 1,
+            (Ok(()), _) => tally.rejected += 1,
+            (Err(reason), _) => tally.mismatches.push(format!("{file} ({gates}): {reason}")),
+        }
+    }
+    tally
+}
+
+enum LoadResult {
+    Accepted(String),
+    Gates(GateErrors),
+    Rejected(Diagnostics),
+}
+
+fn load(source: &str, text: &str, gates: &str) -> LoadResult {
+    let gates = match FeatureGates::parse(gates) {
+        Ok(gates) => gates,
+        Err(errors) => return LoadResult::Gates(errors),
+    };
+    let catalog = catalog();
+    match SchedulerConfig::read(text, ReadOptions { source, gates: &gates, catalog: &catalog }) {
+        Ok(config) => LoadResult::Accepted(view::yaml(&config).expect("YAML output")),
+        Err(diagnostics) => LoadResult::Rejected(diagnostics),
+    }
+}
+
+fn accepted(ours: &LoadResult, expected: &str) -> Result<(), String> {
+    let ours = match ours {
+        LoadResult::Accepted(ours) => ours,
+        LoadResult::Gates(errors) => return Err(format!("rejected: {errors}")),
+        LoadResult::Rejected(diagnostics) => return Err(format!("rejected: {diagnostics}")),
+    };
+    if documents(ours)? == documents(expected)? {
+        return Ok(());
+    }
+    let line = ours.lines().zip(expected.lines()).position(|(ours, expected)| ours != expected).unwrap_or(0);
+    let around =
+        |text: &str| text.lines().skip(line.saturating_sub(3)).take(8).collect::<Vec<_>>().join("\n");
+    Err(format!("line {}:\n{}\n--- expected\n{}", line + 1, around(ours), around(expected)))
+}
+
+fn rejected(ours: &LoadResult, expected: &str) -> Result<(), String> {
+    let expected = expected.trim_start_matches("oracle: ");
+    let expected = expected.strip_suffix('\n').unwrap_or(expected);
+    let diagnostics = match ours {
+        LoadResult::Accepted(_) => return Err(format!("accepted; expected: {expected}")),
+        LoadResult::Gates(errors) => {
+            let texts = errors.0.iter().map(ToString::to_string).collect();
+            return same_set(texts, expected);
+        }
+        LoadResult::Rejected(diagnostics) => diagnostics,
+    };
+    let texts: Vec<String> = diagnostics.list.iter().map(|diagnostic| diagnostic.text.clone()).collect();
+    let step = diagnostics.list.first().map(|diagnostic| diagnostic.step);
+    let has_places = diagnostics.list.iter().all(|diagnostic| !diagnostic.places.is_empty());
+    if !has_places {
+        return Err(format!("without a place: {diagnostics}"));
+    }
+    match step {
+        Some(Step::Validate) => same_set(texts, expected),
+        // Upstream reports only the first of several errors.
+        Some(Step::Build) if texts.iter().any(|text| text == expected) => Ok(()),
+        Some(Step::Read | Step::Decode) if names_the_field(&texts, expected) => Ok(()),
+        _ => Err(format!("{diagnostics}\n--- expected\n{expected}")),
+    }
+}
+
+/// Checks that `texts` are exactly the messages in `expected` (`[one, two]` or `one`), in any order.
+fn same_set(mut texts: Vec<String>, expected: &str) -> Result<(), String> {
+    let is_list = texts.len() > 1;
+    let inner = expected.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| is_list);
+    let mut rest = inner.unwrap_or(expected).to_owned();
+    // Match the longest first, because one message may be a substring of another.
+    texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
+    for text in &texts {
+        match rest.find(text.as_str()) {
+            Some(at) => rest.replace_range(at..at + text.len(), ""),
+            None => return Err(format!("not expected: {text}\n--- expected\n{expected}")),
+        }
+    }
+    if rest.split(", ").all(str::is_empty) {
+        return Ok(());
+    }
+    Err(format!("missing: {rest}\n--- expected\n{expected}"))
+}
+
+/// Returns whether `texts` mention every field named in the Go decoding error `expected`.
+fn names_the_field(texts: &[String], expected: &str) -> bool {
+    let ours: BTreeSet<&str> = texts
+        .iter()
+        .flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_' | '/')))
+        .collect();
+    let mut fields: Vec<&str> = Vec::new();
+    for before in ["unknown field \"", "duplicate field \"", "key \""] {
+        fields.extend(expected.split(before).skip(1).filter_map(|rest| rest.split('"').next()));
+    }
+    let go = expected.split("Go struct field ").skip(1);
+    fields.extend(go.filter_map(|rest| rest.split(' ').next()));
+    fields.iter().all(|field| field.rsplit('.').next().is_some_and(|last| ours.contains(last)))
+}
