@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::cli::args::ConsoleArgs;
 use crate::cli::input::ConfinedReader;
-use crate::cli::output::{print, print_notice};
+use crate::cli::output::print;
 use crate::cli::program::Program;
 use crate::cli::{console, directories, exit, input};
 use crate::recording::files;

@@ -105,17 +105,18 @@ impl CaseExtenders {
         candidates: &[Candidate],
     ) -> Result<(Vec<Candidate>, bool), Status> {
         handle.call_results.borrow_mut().clear();
+        let mut was_called = false;
         loop {
             handle.call_results.borrow_mut().rewind();
             let remaining = call_extenders(handle, &pod.pod, candidates.to_vec());
             if let Some(remaining) = remaining {
-                let was_called = !handle.call_results.borrow().is_empty();
                 handle.call_results.borrow_mut().clear();
                 return remaining.map(|remaining| (remaining, was_called));
             }
             let missing = handle.call_results.borrow_mut().take_missing();
             for external_call in missing {
                 let ExternalCall::Extender(call) = &external_call else { continue };
+                was_called = true;
                 let answer = CallResult::Extender(self.response(call));
                 handle.call_results.borrow_mut().add([(external_call, answer)]);
             }
