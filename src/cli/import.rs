@@ -3,25 +3,30 @@
 use anyhow::{Context as _, bail};
 use serde_json::Value;
 
+use crate::api::Time;
 use crate::api::manifest::{Source, load};
 use crate::cli::args::{ImportArgs, RecordArgs};
-use crate::cli::setup::{Purpose, Recording};
-use crate::cli::{Main, config, exit, setup, tell};
+use crate::cli::config_file::ConfigError;
+use crate::cli::output::print_notice;
+use crate::cli::program::Program;
+use crate::cli::setup::{Recording, RunMode};
+use crate::cli::{config_file, exit, input, setup};
 use crate::config::{FeatureGates, ReadOptions, SchedulerConfig};
 use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::RecorderError;
+use crate::sandbox::Sandbox;
 use crate::sandbox::controllers::Controllers;
 use crate::sandbox::import::{ClusterRecord, is_record};
 use crate::sandbox::run::run_until_idle;
 use crate::sandbox::store::SandboxApi;
 
 /// Imports the file and returns the exit code.
-pub(super) fn run(args: &ImportArgs, program: &Main) -> anyhow::Result<u8> {
+pub(super) fn run(args: &ImportArgs, program: &Program) -> anyhow::Result<u8> {
     if args.output.exists() {
         bail!("{}: the file already exists and is not overwritten", args.output.display());
     }
-    let source = config::read_file(&args.file)?;
+    let source = input::read_file(&args.file)?;
     let outcome = if is_record(&source.text) {
         record(args, &source, program)
     } else {
@@ -39,92 +44,92 @@ pub(super) fn run(args: &ImportArgs, program: &Main) -> anyhow::Result<u8> {
 }
 
 /// Imports a kube-scheduler-simulator record by replaying it.
-fn record(args: &ImportArgs, source: &Source, program: &Main) -> anyhow::Result<u8> {
+fn record(args: &ImportArgs, source: &Source, program: &Program) -> anyhow::Result<u8> {
     let record = ClusterRecord::read(&source.name, &source.text)?;
     let configuration = configuration(args, None, program)?;
-    let mut api = SandboxApi::new(record.objects.clone(), record.start)
+    let api = SandboxApi::new(record.objects.clone(), record.start)
         .with_context(|| format!("{}: loading the initial objects", source.name))?;
-    api.quota.limit = args.limit.max_objects;
-    for note in record.notes.iter().chain(&setup::configuration_notes(&configuration)) {
-        tell(note);
+    for note in &record.notes {
+        print_notice(note);
     }
-    let options = setup::options(&configuration, args.seed, Purpose::Result);
-    let name = setup::source_name(std::slice::from_ref(&args.file));
-    let header = Header::new(&configuration, &options, record.start, &name);
-    let recording = setup::start_recording(&record_args(args), &header, Purpose::Result, program)?;
-    let (recording, tap) = recording.unzip();
-    let mut simulator = setup::simulator(&configuration, options, api, record.start, tap, program)?;
-    record.play(&mut simulator)?;
-    simulator.api().quota.check()?;
-    simulator.finish_recording("the record ends");
-    recording.map(Recording::finish).transpose()?;
-    Ok(exit::OK)
+    record_run(args, &configuration, api, record.start, program, |mut sandbox| {
+        record.play(&mut sandbox)?;
+        Ok((sandbox, "the record ends"))
+    })
 }
 
 /// Imports a snapshot by scheduling it until idle, by default under its embedded configuration.
-fn snapshot(args: &ImportArgs, source: Source, program: &Main) -> anyhow::Result<u8> {
-    let own: Option<Value> = serde_json::from_str::<Value>(&source.text)
+fn snapshot(args: &ImportArgs, source: Source, program: &Program) -> anyhow::Result<u8> {
+    let json: Option<Value> = serde_json::from_str::<Value>(&source.text)
         .ok()
         .and_then(|mut snapshot| snapshot.get_mut("schedulerConfig").map(Value::take))
-        .filter(|own| !own.is_null());
-    let configuration = configuration(args, own.map(|own| (source.name.clone(), own)), program)?;
-    let name = setup::source_name(std::slice::from_ref(&args.file));
+        .filter(|json| !json.is_null());
+    let configuration = configuration(args, json.map(|json| (source.name.clone(), json)), program)?;
     let sources = [source];
     let loaded = load(&sources)?;
     if loaded.objects.is_empty() {
         bail!("{}: not a record file, and it contains no objects", args.file.display());
     }
-    let (mut api, _) = SandboxApi::from_manifests(loaded, &sources, setup::START)?;
-    api.quota.limit = args.limit.max_objects;
-    for note in setup::configuration_notes(&configuration) {
-        tell(&note);
-    }
-    let options = setup::options(&configuration, args.seed, Purpose::Result);
-    let header = Header::new(&configuration, &options, setup::START, &name);
-    let recording = setup::start_recording(&record_args(args), &header, Purpose::Result, program)?;
-    let (recording, tap) = recording.unzip();
-    let simulator = setup::simulator(&configuration, options, api, setup::START, tap, program)?;
-    let mut simulator = simulator.with_controllers(Controllers::new(args.seed));
-    run_until_idle(&mut simulator);
-    simulator.api().quota.check()?;
-    simulator.finish_recording("at rest");
-    recording.map(Recording::finish).transpose()?;
-    Ok(exit::OK)
+    let (api, _) = SandboxApi::from_manifests(loaded, &sources, setup::START)?;
+    record_run(args, &configuration, api, setup::START, program, |sandbox| {
+        let mut sandbox = sandbox.with_controllers(Controllers::new(args.seed));
+        run_until_idle(&mut sandbox);
+        Ok((sandbox, "at rest"))
+    })
 }
 
-fn record_args(args: &ImportArgs) -> RecordArgs {
-    RecordArgs { file: Some(args.output.clone()), ..RecordArgs::default() }
+/// Records a sandbox to the output file while `run` drives it. `run` also returns the reason for the end marker.
+fn record_run(
+    args: &ImportArgs,
+    configuration: &SchedulerConfig,
+    mut api: SandboxApi,
+    start: Time,
+    program: &Program,
+    run: impl FnOnce(Sandbox) -> anyhow::Result<(Sandbox, &'static str)>,
+) -> anyhow::Result<u8> {
+    api.quota.limit = args.limit.max_objects;
+    for note in setup::configuration_notes(configuration) {
+        print_notice(&note);
+    }
+    let options = setup::options(configuration, args.seed, RunMode::Headless);
+    let header =
+        Header::new(configuration, &options, start, &setup::source_name(std::slice::from_ref(&args.file)));
+    let record = RecordArgs { file: Some(args.output.clone()), ..RecordArgs::default() };
+    let (recording, input_log) =
+        setup::start_recording(&record, &header, RunMode::Headless, program)?.unzip();
+    let (mut sandbox, reason) =
+        run(setup::new_sandbox(configuration, options, api, start, input_log, program)?)?;
+    sandbox.api().quota.check()?;
+    sandbox.finish_recording(reason);
+    recording.map(Recording::finish).transpose()?;
+    Ok(exit::OK)
 }
 
 /// Returns the configuration from `--config`, or else the snapshot's, or else the default.
 fn configuration(
     args: &ImportArgs,
-    own: Option<(String, Value)>,
-    program: &Main,
+    json: Option<(String, Value)>,
+    program: &Program,
 ) -> anyhow::Result<SchedulerConfig> {
-    let mut configuration = match own {
-        Some((name, mut own)) if args.config.is_none() => {
+    let mut configuration = match json {
+        Some((name, mut json)) if args.config.is_none() => {
             // The exported configuration has no `apiVersion` or `kind`.
-            if let Some(fields) = own.as_object_mut() {
+            if let Some(fields) = json.as_object_mut() {
                 fields.entry("apiVersion").or_insert_with(|| "kubescheduler.config.k8s.io/v1".into());
                 fields.entry("kind").or_insert_with(|| "KubeSchedulerConfiguration".into());
             }
-            let gates = FeatureGates::parse(&args.gates.list).map_err(|errors| {
-                let lines: Vec<String> =
-                    errors.0.iter().map(|error| format!("--feature-gates: {error}")).collect();
-                anyhow::anyhow!(lines.join("\n"))
-            })?;
+            let gates = FeatureGates::parse(&args.gates.list).map_err(ConfigError::Gates)?;
             let source = format!("{name}: schedulerConfig");
-            let catalog = program.registry().catalog(&gates);
+            let catalog = program.registry.catalog(&gates);
             let options = ReadOptions { source: &source, gates: &gates, catalog: &catalog };
-            let mut embedded = SchedulerConfig::read(&own.to_string(), options).map_err(|errors| {
+            let mut embedded = SchedulerConfig::read(&json.to_string(), options).map_err(|errors| {
                 anyhow::anyhow!("{errors}\n(use --config to specify another configuration)")
             })?;
-            args.trust.admit(&mut embedded, &source, &BaseDirectory::containing(&args.file))?;
+            args.trust.check_extenders(&mut embedded, &source, &BaseDirectory::containing(&args.file))?;
             embedded
         }
-        _ => config::load(args.config.as_deref(), &args.gates.list, program)?.map_err(anyhow::Error::msg)?,
+        _ => config_file::load(args.config.as_deref(), &args.gates.list, program)?,
     };
-    configuration.drop_unavailable_plugins(&|name| program.registry().contains(name));
+    configuration.drop_unavailable_plugins(&|name| program.registry.contains(name));
     Ok(configuration)
 }
