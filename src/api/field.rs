@@ -64,12 +64,8 @@ impl FieldError {
     /// Creates an "Unsupported value" error that lists the `supported` values.
     pub fn not_supported(path: impl Into<String>, text: &str, supported: &[&str]) -> Self {
         let quoted: Vec<String> = supported.iter().map(|value| format!("{value:?}")).collect();
-        Self {
-            path: path.into(),
-            kind: FieldErrorKind::NotSupported,
-            value: Some(format!("{text:?}")),
-            detail: format!("supported values: {}", quoted.join(", ")),
-        }
+        let detail = format!("supported values: {}", quoted.join(", "));
+        Self { kind: FieldErrorKind::NotSupported, ..Self::invalid_text(path, text, detail) }
     }
 
     /// Creates a "Required value" error.
@@ -84,12 +80,7 @@ impl FieldError {
 
     /// Creates a "Duplicate value" error.
     pub fn duplicate(path: impl Into<String>, text: &str) -> Self {
-        Self {
-            path: path.into(),
-            kind: FieldErrorKind::Duplicate,
-            value: Some(format!("{text:?}")),
-            detail: String::new(),
-        }
+        Self { kind: FieldErrorKind::Duplicate, ..Self::invalid_text(path, text, "") }
     }
 }
 

@@ -73,17 +73,10 @@ impl Amount<'_> {
         // Digits beyond what 63 bits hold are dropped, and the product is a float, as in Go.
         let (mut digits, mut scale) = (0_u64, 1_f64);
         for digit in self.fraction.bytes().map(|byte| u64::from(byte - b'0')) {
-            match digits
-                .checked_mul(10)
-                .and_then(|ten| ten.checked_add(digit))
-                .filter(|next| *next <= 1 << 63)
-            {
-                Some(next) => {
-                    digits = next;
-                    scale *= 10.0;
-                }
-                None => break,
-            }
+            let next = digits.checked_mul(10).and_then(|shifted| shifted.checked_add(digit));
+            let Some(next) = next.filter(|next| *next <= 1 << 63) else { break };
+            digits = next;
+            scale *= 10.0;
         }
         nanos.checked_add((digits as f64 * (unit as f64 / scale)) as u64)
     }

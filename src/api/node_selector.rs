@@ -209,7 +209,7 @@ impl RequiredNodeAffinity {
     /// Parses the requirements of a pod.
     pub fn of(pod: &Pod) -> Self {
         let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
-        let required = affinity.and_then(|it| it.required.as_ref());
+        let required = affinity.and_then(|affinity| affinity.required.as_ref());
         Self {
             labels: pod.spec.node_selector.clone(),
             affinity: required.map(|selector| ParsedNodeSelector::lenient(selector, "")),
@@ -260,7 +260,7 @@ mod tests {
         }
     }
 
-    fn labelled(requirements: Vec<NodeSelectorRequirement>) -> NodeSelectorTerm {
+    fn label_term(requirements: Vec<NodeSelectorRequirement>) -> NodeSelectorTerm {
         NodeSelectorTerm { match_expressions: requirements, ..NodeSelectorTerm::default() }
     }
 
@@ -268,17 +268,18 @@ mod tests {
         objects::NodeSelector { node_selector_terms: terms }
     }
 
+    fn lenient(terms: Vec<NodeSelectorTerm>) -> ParsedNodeSelector {
+        ParsedNodeSelector::lenient(&selector(terms), "")
+    }
+
     #[test]
     fn terms_are_ored_and_an_empty_term_matches_nothing() {
-        let zone = |zone| labelled(vec![requirement("zone", "In", &[zone])]);
-        let parsed = ParsedNodeSelector::lenient(&selector(vec![zone("a"), zone("b")]), "");
+        let zone = |zone| label_term(vec![requirement("zone", "In", &[zone])]);
+        let parsed = lenient(vec![zone("a"), zone("b")]);
         assert!(parsed.matches(&node("n", &[("zone", "b")])));
         assert!(!parsed.matches(&node("n", &[("zone", "c")])));
-        assert!(
-            !ParsedNodeSelector::lenient(&selector(vec![NodeSelectorTerm::default()]), "")
-                .matches(&node("n", &[]))
-        );
-        assert!(!ParsedNodeSelector::lenient(&selector(vec![]), "").matches(&node("n", &[])));
+        assert!(!lenient(vec![NodeSelectorTerm::default()]).matches(&node("n", &[])));
+        assert!(!lenient(vec![]).matches(&node("n", &[])));
     }
 
     #[test]
@@ -288,7 +289,7 @@ mod tests {
                 match_fields: vec![requirement(key, operator, &[value])],
                 ..NodeSelectorTerm::default()
             };
-            ParsedNodeSelector::lenient(&selector(vec![term]), "")
+            lenient(vec![term])
         };
         assert!(by_field(METADATA_NAME, "In", "n1").matches(&node("n1", &[])));
         assert!(!by_field(METADATA_NAME, "In", "n1").matches(&node("n2", &[])));
@@ -300,13 +301,13 @@ mod tests {
 
     #[test]
     fn invalid_term_is_reported_only_if_no_term_matches() {
-        let broken = labelled(vec![requirement("gen", "Gt", &["-5"])]);
-        let good = labelled(vec![requirement("zone", "Exists", &[])]);
-        let parsed = ParsedNodeSelector::lenient(&selector(vec![broken.clone(), good]), "");
+        let invalid = label_term(vec![requirement("gen", "Gt", &["-5"])]);
+        let valid = label_term(vec![requirement("zone", "Exists", &[])]);
+        let parsed = lenient(vec![invalid.clone(), valid]);
         assert_eq!(parsed.try_matches(&node("n", &[("zone", "a")])), Ok(true));
         assert!(parsed.try_matches(&node("n", &[])).is_err());
         assert!(!parsed.matches(&node("n", &[("gen", "7")])));
-        assert!(ParsedNodeSelector::new(&selector(vec![broken]), "").is_err());
+        assert!(ParsedNodeSelector::new(&selector(vec![invalid]), "").is_err());
     }
 
     #[test]
@@ -315,22 +316,23 @@ mod tests {
             match_fields: vec![requirement(METADATA_NAME, "In", &["n1"])],
             match_expressions: vec![requirement("zone", "In", &["a"])],
         };
-        let parsed = ParsedNodeSelector::lenient(&selector(vec![term]), "");
+        let parsed = lenient(vec![term]);
         assert_eq!(parsed.try_matches_labels(&node("n2", &[("zone", "a")]).metadata.labels), Ok(true));
         assert_eq!(parsed.try_matches_labels(&node("n1", &[]).metadata.labels), Ok(false));
     }
 
     #[test]
-    fn needed_label_is_returned_only_for_a_single_term() {
-        let zone = || labelled(vec![requirement("a", "Exists", &[]), requirement("zone", "In", &["x", "y"])]);
-        let needed = |terms| {
-            let parsed = ParsedNodeSelector::lenient(&selector(terms), "");
+    fn required_label_is_returned_only_for_a_single_term() {
+        let zone =
+            || label_term(vec![requirement("a", "Exists", &[]), requirement("zone", "In", &["x", "y"])]);
+        let required = |terms| {
+            let parsed = lenient(terms);
             parsed.required_label().map(|(key, values)| (key.to_owned(), values.len()))
         };
-        assert_eq!(needed(vec![zone()]), Some(("zone".to_owned(), 2)));
-        assert_eq!(needed(vec![zone(), NodeSelectorTerm::default()]), Some(("zone".to_owned(), 2)));
-        assert_eq!(needed(vec![zone(), zone()]), None);
-        assert_eq!(needed(vec![labelled(vec![requirement("zone", "NotIn", &["x"])])]), None);
+        assert_eq!(required(vec![zone()]), Some(("zone".to_owned(), 2)));
+        assert_eq!(required(vec![zone(), NodeSelectorTerm::default()]), Some(("zone".to_owned(), 2)));
+        assert_eq!(required(vec![zone(), zone()]), None);
+        assert_eq!(required(vec![label_term(vec![requirement("zone", "NotIn", &["x"])])]), None);
     }
 
     #[test]
@@ -354,7 +356,7 @@ mod tests {
     fn weights_of_matching_preferences_add_up() {
         let prefer = |weight, key| PreferredSchedulingTerm {
             weight,
-            preference: labelled(vec![requirement(key, "Exists", &[])]),
+            preference: label_term(vec![requirement(key, "Exists", &[])]),
         };
         let terms =
             PreferredSchedulingTerms::new(&[prefer(5, "ssd"), prefer(7, "gpu"), prefer(0, "ssd")], "")

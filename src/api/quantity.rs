@@ -379,12 +379,12 @@ impl fmt::Display for Quantity {
     }
 }
 
-fn binary_text(whole: i128) -> String {
-    let mut whole = whole;
+fn binary_text(mut whole: i128) -> String {
     let mut suffixes = BINARY_SUFFIXES.into_iter();
     let mut suffix = "";
-    while whole % 1024 == 0 {
-        let Some(next) = suffixes.next() else { break };
+    while whole % 1024 == 0
+        && let Some(next) = suffixes.next()
+    {
         suffix = next;
         whole /= 1024;
     }
@@ -469,12 +469,7 @@ impl serde::de::Visitor<'_> for QuantityVisitor {
 
     /// A float reaches the API server as JSON, in its shortest form.
     fn visit_f64<E: serde::de::Error>(self, number: f64) -> Result<Quantity, E> {
-        let size = number.abs();
-        if size != 0.0 && !(1e-6..1e21).contains(&size) {
-            Self::parse(&format!("{number:e}"))
-        } else {
-            Self::parse(&number.to_string())
-        }
+        Self::parse(&crate::go_text::json_number(number))
     }
 
     /// `null` is 0, as in the API server.

@@ -166,18 +166,12 @@ pub enum SelectorError {
     Requirement(#[from] FieldErrors),
 }
 
-/// A parsed label selector: either a conjunction of requirements, or the selector that matches nothing.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A parsed label selector: either a conjunction of requirements, or the selector that matches nothing. The latter is
+/// the default, like upstream's nil selector.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Selector {
     /// The requirements sorted by key, or `None` for the selector that matches nothing.
     requirements: Option<Vec<Requirement>>,
-}
-
-impl Default for Selector {
-    /// Returns [`Selector::nothing`], like upstream's nil selector.
-    fn default() -> Self {
-        Self::nothing()
-    }
 }
 
 impl Selector {
@@ -229,16 +223,16 @@ impl Selector {
     /// Returns the key and values of the first `In` requirement, which every match must satisfy, or `None` if
     /// there is none.
     pub fn required_label(&self) -> Option<(&str, &[Str])> {
-        let mut needed = self.requirements.iter().flatten().filter(|one| one.operator == Operator::In);
-        needed.next().map(|one| (one.key(), one.values()))
+        let requirement =
+            self.requirements().iter().find(|requirement| requirement.operator == Operator::In)?;
+        Some((requirement.key(), requirement.values()))
     }
 
     /// Returns whether the labels satisfy the selector.
     pub fn matches(&self, labels: &Labels) -> bool {
-        match &self.requirements {
-            Some(requirements) => requirements.iter().all(|requirement| requirement.matches(labels)),
-            None => false,
-        }
+        self.requirements
+            .as_ref()
+            .is_some_and(|all| all.iter().all(|requirement| requirement.matches(labels)))
     }
 
     /// Returns whether the selector matches everything (`Selector.Empty`).
@@ -300,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn operators() {
+    fn each_operator_matches_present_and_absent_labels() {
         // Columns: operator, values, whether `tier=back` matches, whether an empty label set matches.
         for (operator, values, with, without) in [
             ("In", &["back", "front"][..], true, false),

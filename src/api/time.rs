@@ -195,14 +195,14 @@ mod tests {
 
     #[test]
     fn go_duration_matches_go_formatting() {
-        let show = |nanos| go_duration(Duration::from_nanos(nanos));
-        assert_eq!(show(0), "0s");
-        assert_eq!(show(1_500), "1.5µs");
-        assert_eq!(show(500_000_000), "500ms");
-        assert_eq!(show(1_500_000_000), "1.5s");
-        assert_eq!(show(90_000_000_000), "1m30s");
-        assert_eq!(show(900_000_000_000), "15m0s");
-        assert_eq!(show(3_600_000_000_000), "1h0m0s");
+        let format = |nanos| go_duration(Duration::from_nanos(nanos));
+        assert_eq!(format(0), "0s");
+        assert_eq!(format(1_500), "1.5µs");
+        assert_eq!(format(500_000_000), "500ms");
+        assert_eq!(format(1_500_000_000), "1.5s");
+        assert_eq!(format(90_000_000_000), "1m30s");
+        assert_eq!(format(900_000_000_000), "15m0s");
+        assert_eq!(format(3_600_000_000_000), "1h0m0s");
     }
 
     #[test]
@@ -221,11 +221,11 @@ mod tests {
 
     #[test]
     fn human_duration_is_formatted_like_kubectl() {
-        let show = |ms| human_duration(Duration::from_millis(ms));
-        assert_eq!(show(350), "350ms");
-        assert_eq!(show(4_250), "4.2s");
-        assert_eq!(show(252_000), "4m12s");
-        assert_eq!(show(11_100_000), "3h05m");
-        assert_eq!(show(187_200_000), "2d4h");
+        let format = |ms| human_duration(Duration::from_millis(ms));
+        assert_eq!(format(350), "350ms");
+        assert_eq!(format(4_250), "4.2s");
+        assert_eq!(format(252_000), "4m12s");
+        assert_eq!(format(11_100_000), "3h05m");
+        assert_eq!(format(187_200_000), "2d4h");
     }
 }

@@ -32,7 +32,7 @@ impl Url {
 
     /// Returns the URL with its credentials removed, for a command that the user can run.
     pub fn without_credentials(&self) -> String {
-        let parts = Parts::of(&self.secret);
+        let parts = Parts::split(&self.secret);
         let (scheme, address) = (self.secret.get(..parts.userinfo.start), self.secret.get(parts.address));
         format!("{}{}", scheme.unwrap_or_default(), address.unwrap_or_default())
     }
@@ -90,7 +90,7 @@ struct Parts {
 }
 
 impl Parts {
-    fn of(url: &str) -> Self {
+    fn split(url: &str) -> Self {
         let is_scheme =
             |scheme: &str| scheme.is_empty() || scheme.ends_with(':') && !scheme.contains(['@', '?', '#']);
         let scheme = url.split_once("//").filter(|(scheme, _)| is_scheme(scheme));
@@ -114,7 +114,7 @@ impl Parts {
 
 /// Returns the byte ranges of a URL that are secret, in order.
 fn secrets(url: &str) -> impl Iterator<Item = Range<usize>> + use<> {
-    let Parts { userinfo, address } = Parts::of(url);
+    let Parts { userinfo, address } = Parts::split(url);
     let user = url.get(userinfo.clone()).and_then(|userinfo| userinfo.split_once(':'));
     // If the user name has a delimiter, the URL is malformed, and no part of the userinfo is safe to show.
     let user = user.filter(|(user, _)| !user.contains(['@', '/', '?', '#']));

@@ -66,8 +66,8 @@ impl WorkloadKind {
     }
 
     /// Parses a kind from its name, its plural or its kubectl short name, ignoring case.
-    pub fn from_name(word: &str) -> Option<Self> {
-        let word = word.to_ascii_lowercase();
+    pub fn from_name(text: &str) -> Option<Self> {
+        let text = text.to_ascii_lowercase();
         let short = |kind: Self| match kind {
             Self::CronJob => "cj",
             Self::Job => "job",
@@ -78,7 +78,7 @@ impl WorkloadKind {
         };
         Self::ALL.iter().copied().find(|kind| {
             let name = kind.as_str().to_ascii_lowercase();
-            word == name || word == short(*kind) || word.strip_suffix('s') == Some(&name)
+            text == name || text == short(*kind) || text.strip_suffix('s') == Some(&name)
         })
     }
 }
@@ -112,35 +112,6 @@ pub enum WorkloadSpec {
     DaemonSet(Box<DaemonSetSpec>),
 }
 
-/// The `status` fields of any workload that a controller cannot recompute.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
-pub struct WorkloadStatus {
-    #[serde(default, deserialize_with = "nullable")]
-    pub succeeded: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub failed: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub completed_indexes: String,
-    #[serde(default, deserialize_with = "nullable")]
-    pub conditions: Vec<Condition>,
-    #[serde(default)]
-    pub start_time: Option<Time>,
-    #[serde(default)]
-    pub last_schedule_time: Option<Time>,
-}
-
-/// The template of a workload's pods.
-#[derive(Clone, Debug, PartialEq, Default, Deserialize, serde::Serialize)]
-#[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
-pub struct PodTemplate {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: PodSpec,
-}
-
 macro_rules! specs {
     ($($(#[$doc:meta])* $name:ident { $($(#[$attr:meta])* $field:ident: $type:ty),+ $(,)? })+) => {
         $($(#[$doc])*
@@ -154,6 +125,21 @@ macro_rules! specs {
 }
 
 specs! {
+    /// The `status` fields of any workload that a controller cannot recompute.
+    #[derive(Eq)]
+    WorkloadStatus {
+        succeeded: i32,
+        failed: i32,
+        completed_indexes: String,
+        conditions: Vec<Condition>,
+        start_time: Option<Time>,
+        last_schedule_time: Option<Time>,
+    }
+    /// The template of a workload's pods.
+    PodTemplate {
+        metadata: ObjectMeta,
+        spec: PodSpec,
+    }
     /// `spec` of a Deployment.
     DeploymentSpec {
         replicas: Option<i32>,
@@ -346,8 +332,7 @@ impl Workload {
 
     /// Returns the parsed selector. A missing or invalid selector matches nothing.
     pub fn selector(&self) -> Selector {
-        let selector = self.label_selector().map(|selector| Selector::from_label_selector(Some(selector)));
-        selector.and_then(Result::ok).unwrap_or_else(Selector::nothing)
+        Selector::from_label_selector(self.label_selector()).unwrap_or_default()
     }
 
     /// Returns the desired replicas (`parallelism` for a Job), which default to 1. Returns `None` for a
@@ -381,10 +366,13 @@ impl Workload {
     pub fn check(&self) -> Result<(), WorkloadValidationError> {
         let invalid =
             |path: &str, reason: String| Err(WorkloadValidationError { path: path.to_owned(), reason });
+        let template = if self.kind() == WorkloadKind::CronJob {
+            "spec.jobTemplate.spec.template"
+        } else {
+            "spec.template"
+        };
         if let Some((field, reason)) = self.template().spec.negative_amount() {
-            let template =
-                if self.kind() == WorkloadKind::CronJob { "spec.jobTemplate.spec" } else { "spec" };
-            return invalid(&format!("{template}.template.spec.{field}"), reason);
+            return invalid(&format!("{template}.spec.{field}"), reason);
         }
         let negative = self.replicas().filter(|replicas| *replicas < 0);
         if let Some(replicas) = negative {
@@ -400,15 +388,14 @@ impl Workload {
             );
         }
         let restart = self.template().spec.restart_policy();
+        let restart_path = format!("{template}.spec.restartPolicy");
         match &self.spec {
             WorkloadSpec::CronJob(_) | WorkloadSpec::Job(_) => {
                 if restart == "Always" {
-                    let path = if self.kind() == WorkloadKind::Job {
-                        "spec.template.spec.restartPolicy"
-                    } else {
-                        "spec.jobTemplate.spec.template.spec.restartPolicy"
-                    };
-                    return invalid(path, "the pods of a job need OnFailure or Never here".to_owned());
+                    return invalid(
+                        &restart_path,
+                        "the pods of a job need OnFailure or Never here".to_owned(),
+                    );
                 }
                 if let WorkloadSpec::Job(spec) = &self.spec
                     && spec.completion_mode == "Indexed"
@@ -420,8 +407,10 @@ impl Workload {
             }
             _ => {
                 if restart != "Always" {
-                    let path = "spec.template.spec.restartPolicy";
-                    return invalid(path, format!("{restart:?} is not supported here, only Always is"));
+                    return invalid(
+                        &restart_path,
+                        format!("{restart:?} is not supported here, only Always is"),
+                    );
                 }
                 let Some(selector) = self.label_selector() else {
                     return invalid("spec.selector", "it is missing".to_owned());
@@ -497,10 +486,10 @@ pub enum ControllerObjectKind {
 impl ControllerObjectKind {
     /// Looks up a kind by name and API group, ignoring the version.
     pub fn find(api_version: &str, kind: &str) -> Option<Self> {
-        let is_own = api_version.split('/').next() == SANDBOX_API_VERSION.split('/').next();
+        let is_sandbox_group = api_version.split('/').next() == SANDBOX_API_VERSION.split('/').next();
         match WorkloadKind::find(api_version, kind) {
             Some(kind) => Some(Self::Workload(kind)),
-            None => (is_own && kind == "NodeGroup").then_some(Self::NodeGroup),
+            None => (is_sandbox_group && kind == "NodeGroup").then_some(Self::NodeGroup),
         }
     }
 

@@ -5,10 +5,10 @@
 
 use super::Features;
 use super::declarations::{FUNCTIONS, Overload, device_field, global_variable, named_type};
-use super::deep::deep;
 use super::inference::{Fit, Inference};
+use super::stack::with_stack;
 use super::syntax::ast::{Comprehension, Expr, ExprKind, Field, Id, Literal, operator};
-use super::syntax::source::{Issue, Place};
+use super::syntax::source::{Issue, Position};
 use super::types::{DEVICE, Type};
 
 /// What a name in an expression refers to.
@@ -35,13 +35,13 @@ pub(super) struct Checked {
 }
 
 /// Checks an expression and returns all of its type errors, if it has any.
-pub(super) fn check(root: &Expr, places: &[Place], features: Features) -> Result<Checked, Vec<Issue>> {
+pub(super) fn check(root: &Expr, positions: &[Position], features: Features) -> Result<Checked, Vec<Issue>> {
     let mut checker = Checker {
         features,
-        places,
+        positions,
         inference: Inference::default(),
         variables: Vec::new(),
-        checked: Checked { types: vec![Type::Dyn; places.len()], references: vec![None; places.len()] },
+        checked: Checked { types: vec![Type::Dyn; positions.len()], references: vec![None; positions.len()] },
         issues: Vec::new(),
     };
     checker.infer(root);
@@ -118,7 +118,7 @@ enum TypeError {
 
 struct Checker<'a> {
     features: Features,
-    places: &'a [Place],
+    positions: &'a [Position],
     inference: Inference,
     /// The variables of the enclosing comprehensions, innermost last.
     variables: Vec<(&'a str, Type)>,
@@ -129,7 +129,8 @@ struct Checker<'a> {
 impl<'a> Checker<'a> {
     /// Records an error and returns the type of an erroneous expression.
     fn report(&mut self, id: Id, error: &TypeError) -> Type {
-        self.issues.push(Issue { place: self.places.get(id).copied().flatten(), message: error.to_string() });
+        self.issues
+            .push(Issue { position: self.positions.get(id).copied().flatten(), message: error.to_string() });
         Type::Error
     }
 
@@ -141,7 +142,7 @@ impl<'a> Checker<'a> {
 
     /// Computes and records the type of a node.
     fn infer(&mut self, expr: &'a Expr) -> Type {
-        let ty = deep(|| self.apply_rule(expr));
+        let ty = with_stack(|| self.apply_rule(expr));
         let ty = ty
             .and_then(|ty| if self.inference.is_too_large(&ty) { Err(TypeError::TooLarge) } else { Ok(ty) });
         let ty = ty.unwrap_or_else(|error| self.report(expr.id, &error));

@@ -33,8 +33,8 @@ pub(super) fn compile(expression: &str, features: Features) -> Result<Plan, Comp
     let source = Source::new(expression);
     let failed = |issues| CompileError(Reason::Issues(source.render(issues)));
     let parsed = parse(&source).map_err(failed)?;
-    let checked = check(&parsed.root, &parsed.places, features).map_err(failed)?;
-    let issues = validate(&parsed.root, &checked, &parsed.places);
+    let checked = check(&parsed.root, &parsed.positions, features).map_err(failed)?;
+    let issues = validate(&parsed.root, &checked, &parsed.positions);
     if !issues.is_empty() {
         return Err(failed(issues));
     }

@@ -18,8 +18,9 @@ pub(super) const MAX_ELEMENTS: usize = 4_000_000;
 
 /// Returns whether an argument is too large for the function to traverse.
 pub(super) fn is_too_large(function: &str, args: &[Value]) -> bool {
-    let most = u64::try_from(MAX_ELEMENTS).unwrap_or(u64::MAX);
-    !matches!(function, "size" | operator::ADD | "dyn" | "type") && args.iter().any(|arg| arg.weight() > most)
+    let limit = u64::try_from(MAX_ELEMENTS).unwrap_or(u64::MAX);
+    !matches!(function, "size" | operator::ADD | "dyn" | "type")
+        && args.iter().any(|arg| arg.weight() > limit)
 }
 
 /// Returns the size of a value for the purpose of cost.
@@ -29,13 +30,8 @@ fn size(value: &Value) -> u64 {
         Value::Bytes(bytes) => bytes.len(),
         Value::List(list) => list.len(),
         Value::Map(map) => map.len(),
-        Value::Ip(ip) => {
-            if ip.is_ipv4() {
-                4
-            } else {
-                16
-            }
-        }
+        Value::Ip(ip) if ip.is_ipv4() => 4,
+        Value::Ip(_) => 16,
         Value::Cidr { bits, .. } => usize::from(*bits).div_ceil(8),
         _ => 1,
     };
@@ -66,7 +62,7 @@ fn scaled(size: u64, factor: f64) -> u64 {
     clippy::cast_sign_loss,
     reason = "upstream computes with doubles and truncates like this"
 )]
-fn scaled_down(size: u64, factor: f64) -> u64 {
+fn scaled_floor(size: u64, factor: f64) -> u64 {
     (size as f64 * factor) as u64
 }
 
@@ -79,8 +75,8 @@ fn regex_cost(text: u64, pattern: u64) -> u64 {
 
 fn traversal(value: &Value) -> u64 {
     match value {
-        Value::String(text) => scaled_down(u64::try_from(text.len()).unwrap_or(u64::MAX), TRAVERSAL),
-        Value::Bytes(bytes) => scaled_down(u64::try_from(bytes.len()).unwrap_or(u64::MAX), TRAVERSAL),
+        Value::String(text) => scaled_floor(u64::try_from(text.len()).unwrap_or(u64::MAX), TRAVERSAL),
+        Value::Bytes(bytes) => scaled_floor(u64::try_from(bytes.len()).unwrap_or(u64::MAX), TRAVERSAL),
         Value::List(list) => list.iter().map(|element| traversal(&element)).fold(0, u64::saturating_add),
         Value::Map(map) => map
             .entries()
@@ -91,12 +87,12 @@ fn traversal(value: &Value) -> u64 {
     }
 }
 
-fn allocating(size: u64, factor: f64) -> u64 {
-    scaled_down(size, factor).saturating_add(1 + LIST_CREATE)
+fn allocation_cost(size: u64, factor: f64) -> u64 {
+    scaled_floor(size, factor).saturating_add(1 + LIST_CREATE)
 }
 
 /// Returns the cost of comparing the elements of a list with each other.
-fn self_compare(list: &Value) -> u64 {
+fn pairwise_cost(list: &Value) -> u64 {
     let size = size(list);
     let first = match list {
         Value::List(list) => list.get(0),
@@ -106,7 +102,7 @@ fn self_compare(list: &Value) -> u64 {
         Some(Value::String(_) | Value::Bytes(_)) => 2.0 + TRAVERSAL,
         _ => 2.0,
     };
-    allocating(size.saturating_mul(size), factor)
+    allocation_cost(size.saturating_mul(size), factor)
 }
 
 /// Returns the cost of a completed call.
@@ -131,28 +127,14 @@ pub(super) fn call_cost(function: &str, overload: Option<&str>, args: &[Value], 
             _ => 1,
         },
         "fieldSelector" | "labelSelector" | "check" => 1,
-        "_==_"
-            if matches!(
-                args.first(),
-                Some(
-                    Value::Quantity { .. }
-                        | Value::Ip(_)
-                        | Value::Cidr { .. }
-                        | Value::Format(_)
-                        | Value::Url(_)
-                        | Value::Semver(_)
-                )
-            ) =>
-        {
-            1
-        }
+        "_==_" if args.first().is_some_and(Value::is_kubernetes_type) => 1,
         // The interpreter assigns the overloads of these two operators itself.
-        "_==_" | "_!=_" => smaller(args),
-        _ => by_overload(overload, args),
+        "_==_" | "_!=_" => comparison_cost(args),
+        _ => standard_cost(overload, args),
     }
 }
 
-fn smaller(args: &[Value]) -> u64 {
+fn comparison_cost(args: &[Value]) -> u64 {
     let arg = |index: usize| args.get(index).map_or(1, inner_size);
     scaled(arg(0).min(arg(1)), TRAVERSAL)
 }
@@ -176,8 +158,8 @@ fn overload_cost(overload: &str, args: &[Value], result: u64) -> Option<u64> {
             arg(0).saturating_mul(arg(1)).saturating_add(1)
         }
         "list_sets_equivalent_list" => arg(0).saturating_mul(arg(1)).saturating_mul(2).saturating_add(1),
-        "list_slice" | "lists_range" | "list_reverse" => allocating(result, 1.0),
-        "list_flatten" => allocating(arg(0), 1.0),
+        "list_slice" | "lists_range" | "list_reverse" => allocation_cost(result, 1.0),
+        "list_flatten" => allocation_cost(arg(0), 1.0),
         "list_flatten_int" => {
             let depth = match args.get(1) {
                 Some(Value::Int(depth)) => *depth,
@@ -186,14 +168,14 @@ fn overload_cost(overload: &str, args: &[Value], result: u64) -> Option<u64> {
             // A negative depth wraps around, as upstream's conversion does.
             arg(0).wrapping_mul(depth.cast_unsigned()).wrapping_add(1 + LIST_CREATE)
         }
-        "list_distinct" => self_compare(args.first()?),
-        _ if overload.starts_with("list_") && overload.ends_with("_sort") => self_compare(args.first()?),
-        _ if overload.ends_with("_sortByAssociatedKeys") => self_compare(args.get(1)?),
+        "list_distinct" => pairwise_cost(args.first()?),
+        _ if overload.starts_with("list_") && overload.ends_with("_sort") => pairwise_cost(args.first()?),
+        _ if overload.ends_with("_sortByAssociatedKeys") => pairwise_cost(args.get(1)?),
         _ => return None,
     })
 }
 
-fn by_overload(overload: Option<&str>, args: &[Value]) -> u64 {
+fn standard_cost(overload: Option<&str>, args: &[Value]) -> u64 {
     let arg = |index: usize| args.get(index).map_or(1, inner_size);
     match overload.unwrap_or_default() {
         "starts_with_string" | "ends_with_string" | "string_to_bytes" | "bytes_to_string"
@@ -206,7 +188,7 @@ fn by_overload(overload: Option<&str>, args: &[Value]) -> u64 {
         | "less_bytes"
         | "greater_bytes"
         | "less_equals_bytes"
-        | "greater_equals_bytes" => smaller(args),
+        | "greater_equals_bytes" => comparison_cost(args),
         "add_string" | "add_bytes" => scaled(arg(0).saturating_add(arg(1)), TRAVERSAL),
         "matches_string" => regex_cost(arg(0), arg(1)),
         "contains_string" => scaled(arg(0), TRAVERSAL).saturating_mul(scaled(arg(1), TRAVERSAL)),

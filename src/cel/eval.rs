@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use super::cost;
-use super::deep::deep;
 use super::device::DeviceData;
 use super::map::{Entries, Map};
 use super::plan::{
     Attribute, Base, Call, Fold, Node, Plan, Qualifier, QualifierKey, Slot, can_select, invoke,
 };
+use super::stack::with_stack;
 use super::text::{go_type, go_value};
 use super::value::{Fatal, Fault, Outcome, Value};
 
@@ -39,7 +39,7 @@ impl Evaluator<'_> {
         if let Node::Constant(value) = node {
             return Ok(value.clone());
         }
-        deep(|| self.eval_node(node))
+        with_stack(|| self.eval_node(node))
     }
 
     fn eval_node(&mut self, node: &Node) -> Outcome {
@@ -90,11 +90,7 @@ impl Evaluator<'_> {
         if matches!(value, Value::Semver(_) | Value::Bytes(_) | Value::Format(_)) {
             return Err(Fault::Fatal(Fatal::Unhashable(go_type(&value))));
         }
-        let found = match list {
-            Value::List(list) => list.contains(&value),
-            _ => false,
-        };
-        Ok(Value::Bool(found))
+        Ok(Value::Bool(matches!(list, Value::List(list) if list.contains(&value))))
     }
 
     fn list(&mut self, elements: &[(Node, bool)]) -> Outcome {
@@ -123,19 +119,13 @@ impl Evaluator<'_> {
 
     fn map(&mut self, entries: &[(Node, Node, bool)]) -> Outcome {
         let mut built = Entries::default();
-        let mut fault = None;
-        for (key, value, optional) in entries {
-            match self.entry(&mut built, key, value, *optional) {
-                Ok(()) => {}
-                Err(fatal @ Fault::Fatal(_)) => return Err(fatal),
-                Err(error) => {
-                    fault = Some(error);
-                    break;
-                }
-            }
+        let result = entries
+            .iter()
+            .try_for_each(|(key, value, optional)| self.entry(&mut built, key, value, *optional));
+        if !matches!(result, Err(Fault::Fatal(_))) {
+            self.charge(cost::MAP_CREATE)?;
         }
-        self.charge(cost::MAP_CREATE)?;
-        fault.map_or_else(|| Ok(Value::Map(Map::new(built))), Err)
+        result.map(|()| Value::Map(Map::new(built)))
     }
 
     fn entry(&mut self, built: &mut Entries, key: &Node, value: &Node, optional: bool) -> Result<(), Fault> {
@@ -177,7 +167,7 @@ impl Evaluator<'_> {
             }
         }
         if call.overload == Some("list_distinct") {
-            self.needs_list(&args, fault.is_some())?;
+            self.require_list(&args, fault.is_some())?;
         }
         let outcome = match fault {
             Some(fault) => Err(fault),
@@ -189,14 +179,14 @@ impl Evaluator<'_> {
     }
 
     /// Fails where upstream's cost tracker would treat a non-list value as a list.
-    fn needs_list(&self, args: &[Value], failed: bool) -> Result<(), Fault> {
-        let no_list = |type_name, method| Err(Fault::Fatal(Fatal::NoList(type_name, method)));
+    fn require_list(&self, args: &[Value], failed: bool) -> Result<(), Fault> {
+        let not_a_list = |type_name, method| Err(Fault::Fatal(Fatal::NotAList(type_name, method)));
         match args.first() {
-            _ if failed => no_list("*types.Err", "Add"),
+            _ if failed => not_a_list("*types.Err", "Add"),
             Some(Value::List(_)) | None => Ok(()),
             Some(value) => {
-                let adds = super::functions::has_add(value);
-                no_list(go_type(value), if adds { "Contains" } else { "Add" })
+                let has_add = super::functions::has_add(value);
+                not_a_list(go_type(value), if has_add { "Contains" } else { "Add" })
             }
         }
     }
@@ -218,8 +208,8 @@ impl Evaluator<'_> {
     }
 
     fn write(&mut self, slot: Slot, outcome: Option<Outcome>) {
-        if let Some(place) = self.slots.get_mut(slot) {
-            *place = outcome;
+        if let Some(stored) = self.slots.get_mut(slot) {
+            *stored = outcome;
         }
     }
 
@@ -361,8 +351,8 @@ impl Evaluator<'_> {
                 Base::Variable(slot) => break self.read(*slot)?,
                 Base::Value(node) => break self.eval(node)?,
                 Base::Conditional(conditional) => match self.eval(&conditional.condition)? {
-                    Value::Bool(true) => attribute = &conditional.yes,
-                    Value::Bool(false) => attribute = &conditional.no,
+                    Value::Bool(true) => attribute = &conditional.if_true,
+                    Value::Bool(false) => attribute = &conditional.if_false,
                     _ => return Err(Fault::no_overload()),
                 },
             }
@@ -411,7 +401,7 @@ impl Evaluator<'_> {
     fn key(&mut self, qualifier: &Qualifier) -> Outcome {
         let key = match &qualifier.key {
             QualifierKey::Constant(key) => key.clone(),
-            QualifierKey::Attribute(key) => deep(|| self.resolve(key))?,
+            QualifierKey::Attribute(key) => with_stack(|| self.resolve(key))?,
             QualifierKey::Value(key) => self.eval(key)?,
         };
         if can_select(&key) {

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::declarations::Overload;
-use super::deep::deep;
+use super::stack::with_stack;
 use super::types::Type;
 
 // DIVERGES: kube-scheduler lets the type of an expression in a device selector grow without limit; here a type with more
@@ -177,7 +177,7 @@ impl<'a> Attempt<'a> {
     }
 
     fn fit(&mut self, existing: &Type, new: &Type) -> Fit {
-        deep(|| match (&self.representative(existing), &self.representative(new)) {
+        with_stack(|| match (&self.representative(existing), &self.representative(new)) {
             (existing, new) if existing == new => Fit::Covers,
             (Type::Var(number), new @ (Type::Var(_) | Type::Dyn | Type::Any)) => self.constrain(*number, new),
             (Type::Var(number), new) => self.constrain(*number, new).min(Fit::Consistent),
@@ -213,7 +213,7 @@ impl<'a> Attempt<'a> {
     }
 
     fn occurs(&self, number: usize, within: &Type) -> bool {
-        deep(|| match within {
+        with_stack(|| match within {
             Type::Var(other) => {
                 *other == number || self.bound(*other).is_some_and(|bound| self.occurs(number, bound))
             }

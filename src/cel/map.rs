@@ -157,22 +157,17 @@ impl Map {
             (_, Value::String(name)) => Some(name),
             _ => None,
         };
+        let or_empty = |map: Option<Self>| Value::Map(map.unwrap_or_else(|| Self::new(Entries::default())));
         match self {
             Self::Entries(_) => None,
             Self::Device(device) => device_field(device, name?),
             Self::Attributes(device) => {
                 let domain = name.and_then(|name| position(&device.attributes, name));
-                Some(Value::Map(match domain {
-                    Some(domain) => Self::AttributesOf(device.clone(), domain),
-                    None => Self::new(Entries::default()),
-                }))
+                Some(or_empty(domain.map(|domain| Self::AttributesOf(device.clone(), domain))))
             }
             Self::Capacities(device) => {
                 let domain = name.and_then(|name| position(&device.capacity, name));
-                Some(Value::Map(match domain {
-                    Some(domain) => Self::CapacitiesOf(device.clone(), domain),
-                    None => Self::new(Entries::default()),
-                }))
+                Some(or_empty(domain.map(|domain| Self::CapacitiesOf(device.clone(), domain))))
             }
             Self::AttributesOf(device, domain) => {
                 let entries = &device.attributes.get(*domain)?.1;

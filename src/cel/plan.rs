@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use super::checker::{Checked, Reference};
 use super::declarations::{FUNCTIONS, Overload};
-use super::deep::deep;
 use super::functions;
 use super::map::{Entries, Map};
 use super::regex::{Regex, RegexError};
+use super::stack::with_stack;
 use super::syntax::ast::{Comprehension, Expr, ExprKind, Literal, operator};
 use super::text::go_type;
 use super::types::Type;
@@ -71,12 +71,12 @@ pub(super) enum Base {
     Conditional(Box<Conditional>),
 }
 
-/// `condition ? yes : no`. Qualifiers are applied to both branches.
+/// `condition ? if_true : if_false`. Qualifiers are applied to both branches.
 #[derive(Debug)]
 pub(super) struct Conditional {
     pub(super) condition: Node,
-    pub(super) yes: Attribute,
-    pub(super) no: Attribute,
+    pub(super) if_true: Attribute,
+    pub(super) if_false: Attribute,
 }
 
 /// A field or an index.
@@ -188,8 +188,8 @@ impl Attribute {
     fn qualify(&mut self, qualifier: Qualifier) {
         match &mut self.base {
             Base::Conditional(conditional) => {
-                conditional.yes.qualify(qualifier.clone());
-                conditional.no.qualify(qualifier);
+                conditional.if_true.qualify(qualifier.clone());
+                conditional.if_false.qualify(qualifier);
             }
             _ => self.qualifiers.push(qualifier),
         }
@@ -198,7 +198,7 @@ impl Attribute {
 
 impl Planner<'_> {
     fn node(&mut self, expr: &Expr) -> Planned {
-        deep(|| self.kind(expr))
+        with_stack(|| self.kind(expr))
     }
 
     fn kind(&mut self, expr: &Expr) -> Planned {
@@ -289,11 +289,11 @@ impl Planner<'_> {
         match (name.as_str(), args) {
             (operator::AND, _) => return Ok(Node::And(self.pair(args)?)),
             (operator::OR, _) => return Ok(Node::Or(self.pair(args)?)),
-            (operator::CONDITIONAL, [condition, yes, no]) => {
+            (operator::CONDITIONAL, [condition, if_true, if_false]) => {
                 let condition = self.node(condition)?;
-                let yes = Attribute::from_node(self.node(yes)?);
-                let no = Attribute::from_node(self.node(no)?);
-                let base = Base::Conditional(Box::new(Conditional { condition, yes, no }));
+                let if_true = Attribute::from_node(self.node(if_true)?);
+                let if_false = Attribute::from_node(self.node(if_false)?);
+                let base = Base::Conditional(Box::new(Conditional { condition, if_true, if_false }));
                 return Ok(Node::Attribute(Box::new(Attribute::new(base))));
             }
             (operator::INDEX, [operand, index]) => return self.index(operand, index, false),

@@ -98,11 +98,6 @@ pub(super) fn go_type(value: &Value) -> &'static str {
     }
 }
 
-/// Parses like `strconv.ParseInt` with base 10.
-pub(super) fn parse_int(text: &str) -> Option<i64> {
-    text.parse().ok()
-}
-
 /// Parses like `strconv.ParseUint` with base 10.
 pub(super) fn parse_uint(text: &str) -> Option<u64> {
     text.bytes().all(|b| b.is_ascii_digit()).then(|| text.parse().ok()).flatten()

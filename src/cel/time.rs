@@ -91,18 +91,18 @@ impl Timestamp {
         Self { offset, ..self }
     }
 
-    fn total(self) -> i128 {
+    fn total_nanos(self) -> i128 {
         i128::from(self.seconds) * 1_000_000_000 + i128::from(self.nanos)
     }
 
     pub(super) fn nanos_since(self, other: &Self) -> i128 {
-        self.total() - other.total()
+        self.total_nanos() - other.total_nanos()
     }
 
     pub(super) fn plus(self, nanos: i128) -> Result<Self, TimestampOverflow> {
-        let total = self.total() + nanos;
-        let seconds = i64::try_from(total.div_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
-        let nanos = u32::try_from(total.rem_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
+        let total_nanos = self.total_nanos() + nanos;
+        let seconds = i64::try_from(total_nanos.div_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
+        let nanos = u32::try_from(total_nanos.rem_euclid(1_000_000_000)).map_err(|_| TimestampOverflow)?;
         Self::new(seconds, nanos).map(|at| Self { offset: self.offset, ..at })
     }
 
@@ -152,52 +152,33 @@ impl Timestamp {
         }
     }
 
-    fn fraction(self) -> String {
-        if self.nanos == 0 {
-            return String::new();
-        }
-        format!(".{:09}", self.nanos).trim_end_matches('0').to_owned()
+    /// Formats the date and the time of day, with as many fractional digits as needed.
+    fn date_time(self, separator: char) -> String {
+        let Civil { year, month, day, hour, minute, second, .. } = self.civil();
+        let fraction = format!(".{:09}", self.nanos);
+        let fraction = fraction.trim_end_matches('0').trim_end_matches('.');
+        format!("{year:04}-{month:02}-{day:02}{separator}{hour:02}:{minute:02}:{second:02}{fraction}")
+    }
+
+    /// Formats the offset from UTC as a sign, hours and minutes.
+    fn offset_text(self, separator: &str) -> String {
+        let (sign, minutes) = (if self.offset < 0 { '-' } else { '+' }, self.offset.abs() / 60);
+        format!("{sign}{:02}{separator}{:02}", minutes / 60, minutes % 60)
     }
 
     /// Formats the timestamp like Go's `Time.String`.
     pub(super) fn go_text(self) -> String {
-        let c = self.civil();
-        let (sign, minutes) = (if self.offset < 0 { '-' } else { '+' }, self.offset.abs() / 60);
-        let offset = format!("{sign}{:02}{:02}", minutes / 60, minutes % 60);
+        let offset = self.offset_text("");
         let zone = if self.offset == 0 { "UTC" } else { offset.as_str() };
-        format!(
-            "{:04}-{:02}-{:02} {:02}:{:02}:{:02}{} {offset} {zone}",
-            c.year,
-            c.month,
-            c.day,
-            c.hour,
-            c.minute,
-            c.second,
-            self.fraction()
-        )
+        format!("{} {offset} {zone}", self.date_time(' '))
     }
 }
 
 /// Formats as RFC 3339 with as many fractional digits as needed.
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let c = self.civil();
-        write!(
-            f,
-            "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}",
-            c.year,
-            c.month,
-            c.day,
-            c.hour,
-            c.minute,
-            c.second,
-            self.fraction()
-        )?;
-        if self.offset == 0 {
-            return f.write_str("Z");
-        }
-        let (sign, minutes) = (if self.offset < 0 { '-' } else { '+' }, self.offset.abs() / 60);
-        write!(f, "{sign}{:02}:{:02}", minutes / 60, minutes % 60)
+        let zone = if self.offset == 0 { "Z".to_owned() } else { self.offset_text(":") };
+        write!(f, "{}{zone}", self.date_time('T'))
     }
 }
 
@@ -220,7 +201,7 @@ fn parse_offset(text: &str) -> Option<i32> {
 
 /// Parses a duration such as `-1.5h` or `2m3s`, in nanoseconds.
 pub(super) fn parse_duration(text: &str) -> Option<i64> {
-    let (negative, rest) = match text.strip_prefix('-') {
+    let (negative, mut rest) = match text.strip_prefix('-') {
         Some(rest) => (true, rest),
         None => (false, text.strip_prefix('+').unwrap_or(text)),
     };
@@ -231,8 +212,7 @@ pub(super) fn parse_duration(text: &str) -> Option<i64> {
         return None;
     }
     let limit = i128::from(i64::MAX) + 1;
-    let mut total: i128 = 0;
-    let mut rest = rest;
+    let mut total_nanos: i128 = 0;
     while !rest.is_empty() {
         let number = rest.bytes().take_while(|b| b.is_ascii_digit() || *b == b'.').count();
         let (amount, after) = rest.split_at_checked(number)?;
@@ -255,17 +235,17 @@ pub(super) fn parse_duration(text: &str) -> Option<i64> {
         if whole > limit / unit {
             return None;
         }
-        total += whole * unit + fraction_of(fraction, unit);
-        if total > limit {
+        total_nanos += whole * unit + fraction_nanos(fraction, unit);
+        if total_nanos > limit {
             return None;
         }
         rest = after;
     }
-    let total = if negative { -total } else { total };
-    i64::try_from(total).ok()
+    let total_nanos = if negative { -total_nanos } else { total_nanos };
+    i64::try_from(total_nanos).ok()
 }
 
-fn fraction_of(digits: &str, unit: i128) -> i128 {
+fn fraction_nanos(digits: &str, unit: i128) -> i128 {
     let significant: String = digits.chars().take(18).collect();
     let scale = 10_i128.pow(u32::try_from(significant.len()).unwrap_or(0));
     significant.parse::<i128>().map_or(0, |value| value * unit / scale)

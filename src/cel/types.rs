@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::deep::deep;
+use super::stack::with_stack;
 
 /// The static type of an expression.
 #[expect(clippy::enum_variant_names, reason = "CEL calls the type of types `type`")]
@@ -134,7 +134,7 @@ impl Type {
 
     /// Copies the type, replacing each part for which `replacement` returns a type.
     pub(super) fn replace(&self, replacement: &mut impl FnMut(&Self) -> Option<Self>) -> Self {
-        deep(|| {
+        with_stack(|| {
             replacement(self).unwrap_or_else(|| match self {
                 Self::List(element) => Self::list(element.replace(replacement)),
                 Self::Map(key, value) => Self::map(key.replace(replacement), value.replace(replacement)),

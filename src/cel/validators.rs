@@ -6,18 +6,18 @@
 
 use super::checker::Checked;
 use super::declarations::FUNCTIONS;
-use super::deep::deep;
 use super::functions::{check_format, fits, native};
 use super::plan::constant;
 use super::regex::Regex;
+use super::stack::with_stack;
 use super::syntax::ast::{Expr, ExprKind, Id, Literal};
-use super::syntax::source::{Issue, Place};
+use super::syntax::source::{Issue, Position};
 use super::types::Type;
 use super::value::Value;
 
 /// Returns all validation errors of an expression.
-pub(super) fn validate(root: &Expr, checked: &Checked, places: &[Place]) -> Vec<Issue> {
-    let mut validator = Validator { checked, places, issues: Vec::new() };
+pub(super) fn validate(root: &Expr, checked: &Checked, positions: &[Position]) -> Vec<Issue> {
+    let mut validator = Validator { checked, positions, issues: Vec::new() };
     let mut nodes = Vec::new();
     collect(root, false, &mut nodes);
     for function in ["duration", "timestamp", "matches"] {
@@ -47,7 +47,7 @@ fn collect<'a>(expr: &'a Expr, in_format: bool, nodes: &mut Vec<(&'a Expr, bool)
     let in_format =
         in_format || matches!(&expr.kind, ExprKind::Call { function, .. } if function == "format");
     for child in expr.children() {
-        deep(|| collect(child, in_format, nodes));
+        with_stack(|| collect(child, in_format, nodes));
     }
 }
 
@@ -60,14 +60,14 @@ fn converts(function: &str, arg: Value) -> bool {
 
 struct Validator<'a> {
     checked: &'a Checked,
-    places: &'a [Place],
+    positions: &'a [Position],
     issues: Vec<Issue>,
 }
 
 impl Validator<'_> {
     fn report(&mut self, id: Id, message: String) {
-        let place = self.places.get(id).copied().flatten();
-        self.issues.push(Issue { place, message });
+        let position = self.positions.get(id).copied().flatten();
+        self.issues.push(Issue { position, message });
     }
 
     fn type_of(&self, expr: &Expr) -> Type {
@@ -102,13 +102,8 @@ impl Validator<'_> {
         for element in elements {
             let ty = self.type_of(&element.value);
             let ty = if element.optional { ty.unwrap_optional().0 } else { ty };
-            match &expected {
-                None => expected = Some(ty),
-                Some(expected) => {
-                    if !self.compare(element.value.id, &expected.clone(), &ty) {
-                        break;
-                    }
-                }
+            if !self.compare(element.value.id, expected.get_or_insert_with(|| ty.clone()), &ty) {
+                break;
             }
         }
     }
@@ -120,13 +115,9 @@ impl Validator<'_> {
             let key = self.type_of(&entry.key);
             let value = self.type_of(&entry.value);
             let value = if entry.optional { value.unwrap_optional().0 } else { value };
-            match expected.clone() {
-                None => expected = Some((key, value)),
-                Some((expected_key, expected_value)) => {
-                    self.compare(entry.key.id, &expected_key, &key);
-                    self.compare(entry.value.id, &expected_value, &value);
-                }
-            }
+            let (expected_key, expected_value) = expected.get_or_insert_with(|| (key.clone(), value.clone()));
+            self.compare(entry.key.id, expected_key, &key);
+            self.compare(entry.value.id, expected_value, &value);
         }
     }
 

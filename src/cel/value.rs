@@ -40,7 +40,7 @@ pub(super) enum Fatal {
     /// Upstream's cost tracker panics when it treats a value as a list. Holds the Go type and the first
     /// method that it lacks.
     #[error("internal error: interface conversion: {0} is not traits.Lister: missing method {1}")]
-    NoList(&'static str, &'static str),
+    NotAList(&'static str, &'static str),
 }
 
 impl Fault {
@@ -299,39 +299,33 @@ impl Value {
             (Self::Quantity { amount: a, .. }, Self::Quantity { amount: b, computed: false }) => a == b,
             (Self::Semver(a), Self::Semver(b)) => a == b,
             (Self::Ip(a), Self::Ip(b)) => a == b,
-            (Self::Cidr { .. }, Self::Cidr { .. }) => {
-                matches!((self, other), (Self::Cidr { address: a, bits: x }, Self::Cidr { address: b, bits: y })
-                    if a == b && x == y)
-            }
+            (Self::Cidr { address: a, bits: x }, Self::Cidr { address: b, bits: y }) => a == b && x == y,
             (Self::Url(a), Self::Url(b)) => a.to_string() == b.to_string(),
             (Self::Format(a), Self::Format(b)) => a == b,
-            (
-                Self::Quantity { .. }
-                | Self::Semver(_)
-                | Self::Ip(_)
-                | Self::Cidr { .. }
-                | Self::Url(_)
-                | Self::Format(_),
-                _,
-            ) => return Err(Fault::no_overload()),
+            _ if self.is_kubernetes_type() => return Err(Fault::no_overload()),
             _ => false,
         })
     }
 
     /// Like `equal`, but without the special case for null on the right-hand side.
     pub(super) fn equal_method(&self, other: &Self) -> Result<bool, Fault> {
-        match (self, other) {
-            (
-                Self::Quantity { .. }
+        if self.is_kubernetes_type() && matches!(other, Self::Null) {
+            return Err(Fault::no_overload());
+        }
+        self.equal(other)
+    }
+
+    /// Returns whether a Kubernetes library, and not CEL itself, defines the value's type.
+    pub(super) fn is_kubernetes_type(&self) -> bool {
+        matches!(
+            self,
+            Self::Quantity { .. }
                 | Self::Semver(_)
                 | Self::Ip(_)
                 | Self::Cidr { .. }
                 | Self::Url(_)
-                | Self::Format(_),
-                Self::Null,
-            ) => Err(Fault::no_overload()),
-            _ => self.equal(other),
-        }
+                | Self::Format(_)
+        )
     }
 
     /// Compares two numbers of any numeric types. Returns `None` for NaN and for non-numeric values.
@@ -374,7 +368,7 @@ impl Value {
     /// Converts the content of an optional for a selection. Upstream passes on the native Go value, and for
     /// some types fails to convert it back.
     pub(super) fn unwrapped(&self) -> Outcome {
-        let plain = match self {
+        let go_type = match self {
             Self::Optional(None) => return Ok(Self::Null),
             Self::Optional(Some(value)) => return value.unwrapped(),
             Self::Map(map) => return Ok(Self::Map(map.plain())),
@@ -386,7 +380,7 @@ impl Value {
             other => return Ok(other.clone()),
         };
         Err(Fault::new(format!(
-            "unsupported conversion to ref.Val: ({plain}){}",
+            "unsupported conversion to ref.Val: ({go_type}){}",
             super::text::go_value(self)
         )))
     }

@@ -13,7 +13,7 @@ const CHECKSUM_SUFFIX: &[u8] = br#""}"#;
 /// Number of hexadecimal digits in a checksum.
 const DIGITS: usize = 8;
 /// Length in bytes of the checksum suffix of a line.
-const SEAL: usize = CHECKSUM_PREFIX.len() + DIGITS + CHECKSUM_SUFFIX.len();
+const SEAL_LEN: usize = CHECKSUM_PREFIX.len() + DIGITS + CHECKSUM_SUFFIX.len();
 
 /// The running checksum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,11 +65,11 @@ impl Chain {
         }
     }
 
-    fn seal_bytes(self) -> [u8; SEAL] {
-        let mut seal = [0; SEAL];
+    fn seal_bytes(self) -> [u8; SEAL_LEN] {
+        let mut seal = [0; SEAL_LEN];
         let parts =
             CHECKSUM_PREFIX.iter().chain(&self.digits()).chain(CHECKSUM_SUFFIX).copied().collect::<Vec<u8>>();
-        seal.copy_from_slice(parts.get(..SEAL).unwrap_or(&[0; SEAL]));
+        seal.copy_from_slice(parts.get(..SEAL_LEN).unwrap_or(&[0; SEAL_LEN]));
         seal
     }
 
@@ -91,7 +91,7 @@ impl Chain {
         if let [(at, 1)] = differences.as_slice() {
             return Mismatch::Flipped(text.len() + at);
         }
-        if let Some(checksum) = checksum_of(seal) {
+        if let Some(checksum) = parse_checksum(seal) {
             return flipped_byte(text, next.0 ^ checksum).map_or(Mismatch::Unknown, Mismatch::Flipped);
         }
         // The line does not end with a checksum suffix: a flipped bit turned a character into a line feed.
@@ -107,7 +107,7 @@ impl Chain {
             let rest = line.get(from..)?;
             let at =
                 from + rest.windows(CHECKSUM_PREFIX.len()).position(|window| window == CHECKSUM_PREFIX)?;
-            let end = at + SEAL;
+            let end = at + SEAL_LEN;
             let text = line.get(..at)?;
             if line.get(at..end)? == self.extend(text).seal_bytes()
                 && line.get(end).is_some_and(|byte| (byte ^ b'\n').count_ones() == 1)
@@ -121,11 +121,11 @@ impl Chain {
 
 /// Splits a line into its text and its checksum suffix.
 fn split(line: &[u8]) -> Option<(&[u8], &[u8])> {
-    line.split_at_checked(line.len().checked_sub(SEAL)?)
+    line.split_at_checked(line.len().checked_sub(SEAL_LEN)?)
 }
 
 /// Parses a checksum suffix. Returns `None` if it is malformed.
-fn checksum_of(seal: &[u8]) -> Option<u32> {
+fn parse_checksum(seal: &[u8]) -> Option<u32> {
     let digits = seal.strip_prefix(CHECKSUM_PREFIX)?.strip_suffix(CHECKSUM_SUFFIX)?;
     let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
     let text = std::str::from_utf8(digits).ok().filter(|_| digits.iter().all(is_digit))?;
@@ -148,14 +148,8 @@ pub(super) fn flipped_byte(text: &[u8], difference: u32) -> Option<usize> {
 }
 
 /// Shifts one zero byte through the CRC register (reflected IEEE 802.3 polynomial).
-const fn advance(register: u32) -> u32 {
-    let mut register = register;
-    let mut bit = 0;
-    while bit < 8 {
-        register = if register & 1 == 1 { (register >> 1) ^ 0xedb8_8320 } else { register >> 1 };
-        bit += 1;
-    }
-    register
+fn advance(register: u32) -> u32 {
+    (0..8).fold(register, |bits, _| if bits & 1 == 1 { (bits >> 1) ^ 0xedb8_8320 } else { bits >> 1 })
 }
 
 #[cfg(test)]

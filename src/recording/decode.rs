@@ -37,54 +37,39 @@ pub(super) enum DecodeError {
 /// All fields that a line may have.
 #[derive(Deserialize)]
 struct Fields<'a> {
-    #[serde(borrow)]
-    t: Option<Cow<'a, str>>,
-    #[serde(borrow, rename = "in")]
-    input: Option<Cow<'a, str>>,
+    t: Option<String>,
+    #[serde(rename = "in")]
+    input: Option<String>,
     #[serde(borrow)]
     object: Option<&'a RawValue>,
     #[serde(borrow)]
     old: Option<&'a RawValue>,
     #[serde(borrow)]
     objects: Option<Vec<&'a RawValue>>,
-    #[serde(borrow)]
-    kind: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    namespace: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    name: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    strand: Option<Cow<'a, str>>,
+    kind: Option<String>,
+    namespace: Option<String>,
+    name: Option<String>,
+    strand: Option<String>,
     id: Option<u64>,
     status: Option<u16>,
-    #[serde(borrow)]
-    body: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    failure: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    message: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    uid: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    plugin: Option<Cow<'a, str>>,
+    body: Option<String>,
+    failure: Option<String>,
+    message: Option<String>,
+    uid: Option<String>,
+    plugin: Option<String>,
     weight: Option<i64>,
-    #[serde(borrow)]
-    configuration: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    decided: Option<Cow<'a, str>>,
+    configuration: Option<String>,
+    decided: Option<String>,
     digest: Option<IndexMap<String, String>>,
     inputs: Option<u64>,
-    #[serde(borrow)]
-    marker: Option<Cow<'a, str>>,
-    #[serde(borrow)]
-    note: Option<Cow<'a, str>>,
+    marker: Option<String>,
+    note: Option<String>,
     rewind: Option<u64>,
-    #[serde(borrow)]
-    end: Option<Cow<'a, str>>,
+    end: Option<String>,
 }
 
 #[derive(Deserialize)]
-struct KindOf<'a> {
+struct TypeMeta<'a> {
     #[serde(borrow)]
     kind: Cow<'a, str>,
 }
@@ -96,35 +81,35 @@ pub(super) fn record(line: &[u8], store: &mut ObjectStore) -> Result<Record, Dec
     let inputs = || required(fields.inputs, "inputs");
     if fields.input.is_some() {
         let at = fields.time()?;
-        let decided = fields.decided.as_deref().map(checksum).transpose()?;
+        let decided = fields.decided.as_deref().map(parse_checksum).transpose()?;
         let input = Box::new(fields.into_input(store)?);
         return Ok(Record::Input { at, input, decided });
     }
     if let Some(digest) = &fields.digest {
-        let parts = digest.iter().map(|(name, text)| Ok((name.clone(), digest_number(text)?)));
+        let parts = digest.iter().map(|(name, text)| Ok((name.clone(), parse_digest(text)?)));
         return Ok(Record::Digest { inputs: inputs()?, parts: parts.collect::<Result<_, DecodeError>>()? });
     }
     if let Some(name) = &fields.marker {
-        return Ok(Record::Marker { at: fields.time()?, name: name.clone().into_owned() });
+        return Ok(Record::Marker { at: fields.time()?, name: name.clone() });
     }
     if let Some(text) = &fields.note {
-        return Ok(Record::Note { at: fields.time()?, text: text.clone().into_owned() });
+        return Ok(Record::Note { at: fields.time()?, text: text.clone() });
     }
     if let Some(input) = fields.rewind {
         *store = ObjectStore::default();
         return Ok(Record::Rewind { input });
     }
     match &fields.end {
-        Some(reason) => Ok(Record::End { inputs: inputs()?, reason: reason.clone().into_owned() }),
+        Some(reason) => Ok(Record::End { inputs: inputs()?, reason: reason.clone() }),
         None => Err(DecodeError::UnknownLineType),
     }
 }
 
-fn checksum(text: &str) -> Result<u32, DecodeError> {
+fn parse_checksum(text: &str) -> Result<u32, DecodeError> {
     u32::from_str_radix(text, 16).map_err(|_| invalid(text, "a checksum"))
 }
 
-fn digest_number(text: &str) -> Result<u64, DecodeError> {
+fn parse_digest(text: &str) -> Result<u64, DecodeError> {
     u64::from_str_radix(text, 16).map_err(|_| invalid(text, "a digest"))
 }
 
@@ -136,22 +121,18 @@ fn required<T>(field: Option<T>, name: &'static str) -> Result<T, DecodeError> {
     field.ok_or(DecodeError::MissingField(name))
 }
 
-fn text(field: Option<Cow<'_, str>>, name: &'static str) -> Result<String, DecodeError> {
-    required(field, name).map(Cow::into_owned)
-}
-
 fn last_recorded(store: &ObjectStore, kind: Kind, key: NamespacedName) -> Result<Object, DecodeError> {
     store.get(kind, &key).ok_or(DecodeError::UnknownObject { kind, key })
 }
 
 fn object(raw: &RawValue) -> Result<Object, DecodeError> {
-    let KindOf { kind } = serde_json::from_str(raw.get())?;
-    let kind = kind_named(&kind)?;
+    let TypeMeta { kind } = serde_json::from_str(raw.get())?;
+    let kind = parse_kind(&kind)?;
     let mut deserializer = serde_json::Deserializer::from_str(raw.get());
     Ok(Object::deserialize_kind(kind, &mut deserializer)?)
 }
 
-fn kind_named(name: &str) -> Result<Kind, DecodeError> {
+fn parse_kind(name: &str) -> Result<Kind, DecodeError> {
     let kind = Kind::ALL.iter().find(|kind| kind.as_str() == name);
     kind.copied().ok_or_else(|| invalid(name, "a supported kind"))
 }
@@ -177,7 +158,7 @@ impl Fields<'_> {
             "Other" => ApiFailureReason::Other,
             other => return Err(invalid(other, "a valid failure reason")),
         };
-        Ok(ApiFailure { reason, message: text(self.message, "message")? })
+        Ok(ApiFailure { reason, message: required(self.message, "message")? })
     }
 
     fn into_input(self, store: &mut ObjectStore) -> Result<Input, DecodeError> {
@@ -205,8 +186,8 @@ impl Fields<'_> {
             "answered" => {
                 let id = self.effect_id()?;
                 let answer = match self.status {
-                    Some(status) => ExtenderAnswer::Http { status, body: text(self.body, "body")? },
-                    None => ExtenderAnswer::Failed(text(self.message, "message")?),
+                    Some(status) => ExtenderAnswer::Http { status, body: required(self.body, "body")? },
+                    None => ExtenderAnswer::Failed(required(self.message, "message")?),
                 };
                 Input::ExtenderAnswered { id, answer }
             }
@@ -221,20 +202,20 @@ impl Fields<'_> {
             "goOn" => Input::Command(Command::ResumeTask(self.background_task()?)),
             "activate" => Input::Command(Command::Activate(self.pods()?)),
             "setWeight" => Input::Command(Command::SetWeight {
-                plugin: text(self.plugin, "plugin")?,
+                plugin: required(self.plugin, "plugin")?,
                 weight: required(self.weight, "weight")?,
             }),
             "configure" => Input::Command(Command::Configure {
-                configuration: text(self.configuration, "configuration")?,
+                configuration: required(self.configuration, "configuration")?,
             }),
             "allow" => Input::Command(Command::AllowWaitingPod {
-                uid: Str::from(text(self.uid, "uid")?),
-                plugin: text(self.plugin, "plugin")?,
+                uid: Str::from(required(self.uid, "uid")?),
+                plugin: required(self.plugin, "plugin")?,
             }),
             "reject" => Input::Command(Command::RejectWaitingPod {
-                uid: Str::from(text(self.uid, "uid")?),
-                plugin: text(self.plugin, "plugin")?,
-                message: text(self.message, "message")?,
+                uid: Str::from(required(self.uid, "uid")?),
+                plugin: required(self.plugin, "plugin")?,
+                message: required(self.message, "message")?,
             }),
             other => return Err(invalid(other, "a supported input")),
         };
@@ -242,7 +223,7 @@ impl Fields<'_> {
     }
 
     fn background_task(self) -> Result<BackgroundTask, DecodeError> {
-        let uid = |uid: Option<Cow<'_, str>>| text(uid, "uid").map(Str::from);
+        let uid = |uid: Option<String>| required(uid, "uid").map(Str::from);
         match required(self.strand.as_deref(), "strand")? {
             "preemption" => Ok(BackgroundTask::Preemption(uid(self.uid)?)),
             "binding" => Ok(BackgroundTask::Binding(uid(self.uid)?)),
@@ -256,7 +237,7 @@ impl Fields<'_> {
         let object = match self.object {
             Some(raw) => object(raw)?,
             None => {
-                let kind = kind_named(self.kind.as_deref().unwrap_or_default())?;
+                let kind = parse_kind(self.kind.as_deref().unwrap_or_default())?;
                 let namespace = self.namespace.as_deref().unwrap_or_default();
                 let key = NamespacedName::new(namespace, self.name.as_deref().unwrap_or_default());
                 last_recorded(store, kind, key)?

@@ -61,7 +61,7 @@ impl Line {
         self.bytes.extend_from_slice(b"\",\"kind\":\"");
         self.bytes.extend_from_slice(kind.as_str().as_bytes());
         let at = self.bytes.len();
-        self.value(&OwnFields(&object));
+        self.value(&ObjectFields(&object));
         // Replace the opening brace of the object's own fields with the closing quote of the kind.
         if self.bytes.get(at..).is_some_and(|fields| fields.starts_with(b"{\"")) {
             self.bytes.splice(at..=at, *b"\",");
@@ -217,9 +217,9 @@ fn is_last_recorded(objects: &ObjectStore, object: &Object) -> bool {
 }
 
 /// Serializes an object without `apiVersion` and `kind`.
-pub(super) struct OwnFields<'a>(pub &'a Object);
+pub(super) struct ObjectFields<'a>(pub &'a Object);
 
-impl Serialize for OwnFields<'_> {
+impl Serialize for ObjectFields<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.0.serialize_fields(serializer)
     }

@@ -40,12 +40,12 @@ pub struct InputBudget {
 impl Default for InputBudget {
     /// A budget of `--max-input-size`.
     fn default() -> Self {
-        Self::of_mib(MAX_INPUT_MIB.load(Ordering::Relaxed))
+        Self::from_mib(MAX_INPUT_MIB.load(Ordering::Relaxed))
     }
 }
 
 impl InputBudget {
-    const fn of_mib(limit_mib: u64) -> Self {
+    const fn from_mib(limit_mib: u64) -> Self {
         Self { limit_mib, remaining: Cell::new(limit_mib.saturating_mul(1 << 20)) }
     }
 
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_budget_is_shared_and_can_be_used_to_the_last_byte() {
-        let budget = InputBudget::of_mib(1);
+        let budget = InputBudget::from_mib(1);
         for _ in 0..2 {
             assert_eq!(budget.read(io::repeat(b'a').take(1 << 19)).unwrap().len(), 1 << 19);
         }
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn an_endless_stream_ends_at_the_limit() {
-        let error = InputBudget::of_mib(2).read(io::repeat(0)).unwrap_err();
+        let error = InputBudget::from_mib(2).read(io::repeat(0)).unwrap_err();
         assert_eq!(
             error.to_string(),
             "the input exceeds the limit of 2 MiB; raise the limit with --max-input-size"

@@ -134,7 +134,7 @@ impl<R: BufRead> Lines<R> {
             self.buffer.resize(old_len + READ_BYTES, 0);
             let free = self.buffer.get_mut(old_len..).unwrap_or_default();
             let read = match &mut self.source {
-                Source::Plain(reader) => read_some(reader, free).map_err(ReadError::Io),
+                Source::Plain(reader) => read_retrying(reader, free).map_err(ReadError::Io),
                 Source::Zstd(frames) => frames.read(free).map_err(|error| frame_error(error, self.count)),
             };
             self.buffer.truncate(old_len + read.as_ref().copied().unwrap_or(0));
@@ -326,7 +326,7 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
         }
     };
     let text = lines.text(line.clone());
-    let format = format_of(text);
+    let format = parse_format_version(text);
     let chain = match (lines.chain.check(text), format) {
         (Ok(chain), Some(FORMAT_VERSION)) => chain,
         (Ok(_) | Err(Mismatch::Unknown), Some(found)) if found != FORMAT_VERSION => {
@@ -349,7 +349,7 @@ fn unknown_format_error(text: &[u8]) -> ReadError {
     ReadError::NotARecording(format!("its first line begins with {excerpt:?}"))
 }
 
-fn read_some(reader: &mut impl BufRead, free: &mut [u8]) -> io::Result<usize> {
+fn read_retrying(reader: &mut impl BufRead, free: &mut [u8]) -> io::Result<usize> {
     loop {
         match reader.read(free) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -379,7 +379,7 @@ fn corrupt_magic_offset(prefix: &[u8]) -> Option<u64> {
 }
 
 /// Parses the format version from the first line.
-fn format_of(line: &[u8]) -> Option<u64> {
+fn parse_format_version(line: &[u8]) -> Option<u64> {
     let rest = line.strip_prefix(MAGIC.as_bytes())?;
     let digits = rest.iter().position(|byte| !byte.is_ascii_digit())?;
     std::str::from_utf8(rest.get(..digits)?).ok()?.parse().ok()

@@ -22,7 +22,7 @@ pub enum SegmentKind {
 }
 
 impl SegmentKind {
-    const fn of(input: &Input) -> Self {
+    const fn from_input(input: &Input) -> Self {
         match input {
             Input::Command(Command::ScheduleOne) => Self::Cycle,
             Input::Command(Command::NextPhase) => Self::Phase,
@@ -58,7 +58,7 @@ impl Segment {
     /// Creates an empty segment for `first`, which is input number `number` of the recording.
     pub const fn starting_with(number: u64, at: Time, first: &Input) -> Self {
         let is_load = number == 1 && matches!(first, Input::Added(_));
-        let kind = if is_load { SegmentKind::Load } else { SegmentKind::of(first) };
+        let kind = if is_load { SegmentKind::Load } else { SegmentKind::from_input(first) };
         Self { number, at, kind, records: Vec::new() }
     }
 
@@ -66,7 +66,7 @@ impl Segment {
     pub fn continues_with(&self, at: Time, input: &Input) -> bool {
         match self.kind {
             SegmentKind::Load => matches!(input, Input::Added(_)),
-            _ => SegmentKind::of(input) == SegmentKind::Other && self.at == at,
+            _ => SegmentKind::from_input(input) == SegmentKind::Other && self.at == at,
         }
     }
 

@@ -16,7 +16,8 @@ use super::scalar::{Scalar, resolve};
 use super::tree::{Node, Value};
 
 /// An error decoding a value into its target type.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
 pub(super) struct DecodeError {
     pub reason: String,
     /// The field path, innermost segment first.
@@ -36,14 +37,6 @@ impl DecodeError {
         self
     }
 }
-
-impl fmt::Display for DecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.reason)
-    }
-}
-
-impl std::error::Error for DecodeError {}
 
 impl serde::de::Error for DecodeError {
     fn custom<T: fmt::Display>(message: T) -> Self {
@@ -118,14 +111,10 @@ impl<'t, 'a> Decoder<'t, 'a> {
             Value::Plain(text) => match resolve(text) {
                 Scalar::Text => visitor.visit_str(text),
                 Scalar::Null => visitor.visit_str(""),
-                Scalar::Bool(_) => {
+                scalar => {
+                    let kind = if matches!(scalar, Scalar::Bool(_)) { "boolean" } else { "number" };
                     return Err(self.error(format_args!(
-                        "text is expected here, and {text} without quotes is a boolean: write \"{text}\""
-                    )));
-                }
-                _ => {
-                    return Err(self.error(format_args!(
-                        "text is expected here, and {text} without quotes is a number: write \"{text}\""
+                        "text is expected here, and {text} without quotes is a {kind}: write \"{text}\""
                     )));
                 }
             },

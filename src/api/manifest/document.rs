@@ -86,26 +86,17 @@ pub(super) fn read(text: &str, retains_unstructured: bool) -> Vec<Document> {
     for (base, part) in split(text) {
         let first = documents.len();
         let is_json = part.trim_start().starts_with(['{', '[']);
-        let result = if is_json {
-            read_part(Json::new(part, base), retains_unstructured, &mut documents)
-        } else {
-            Ok(())
-        };
-        let result = match result {
-            Ok(()) if is_json => Ok(()),
-            json => {
-                documents.truncate(first);
-                let yaml = read_part(Yaml::new(part, base), retains_unstructured, &mut documents);
-                match (yaml, json) {
-                    // If both parsers fail, a quoted key indicates that the input is meant to be JSON.
-                    (Err(_), Err(json)) if looks_like_json(part) => {
-                        documents.truncate(first);
-                        read_part(Json::new(part, base), retains_unstructured, &mut documents).and(Err(json))
-                    }
-                    (yaml, _) => yaml,
-                }
-            }
-        };
+        let json = is_json.then(|| read_part(Json::new(part, base), retains_unstructured, &mut documents));
+        if matches!(json, Some(Ok(()))) {
+            continue;
+        }
+        documents.truncate(first);
+        let mut result = read_part(Yaml::new(part, base), retains_unstructured, &mut documents);
+        // If both parsers fail, a quoted key indicates that the input is meant to be JSON.
+        if result.is_err() && looks_like_json(part) {
+            documents.truncate(first);
+            result = read_part(Json::new(part, base), retains_unstructured, &mut documents);
+        }
         if let Err(Syntax { reason, offset }) = result {
             let problem = DocumentProblem { object: String::new(), path: Vec::new(), reason, offset };
             documents.push(Document { problems: vec![problem], ..Document::default() });
@@ -225,7 +216,7 @@ struct BufferedItem<'a> {
 }
 
 fn next<'a>(events: &mut impl Events<'a>, offset: usize) -> Result<Token<'a>, Syntax> {
-    events.next()?.ok_or_else(|| Syntax { reason: "the document ends too early".to_owned(), offset })
+    events.next()?.ok_or_else(|| Syntax::new("the document ends too early", offset))
 }
 
 fn read_document<'a>(
@@ -313,7 +304,7 @@ fn item_type(nodes: &[Node<'_>], list: usize) -> Option<(String, String)> {
 
 fn read_items<'a>(
     events: &mut impl Events<'a>,
-    offset: usize,
+    mut offset: usize,
     list: &List,
     item: &mut Builder<'a>,
     anchors: &mut Anchors<'a>,
@@ -321,7 +312,6 @@ fn read_items<'a>(
     buffered: &mut Vec<BufferedItem<'a>>,
 ) -> Result<(), Syntax> {
     let List { name, default } = list;
-    let mut offset = offset;
     for position in 0.. {
         let mut token = next(events, offset)?;
         if token.event == Event::SeqEnd {
@@ -503,10 +493,8 @@ impl ObjectReader<'_, '_> {
             let mut location = root;
             for segment in &path {
                 let Segment::Key(key) = segment else { break };
-                match get(self.nodes, location, key) {
-                    Some(at) => location = at,
-                    None => break,
-                }
+                let Some(child) = get(self.nodes, location, key) else { break };
+                location = child;
             }
             path.reverse();
             DecodeError { reason: problem.reason, path, offset: Some(self.offset(location)) }

@@ -76,10 +76,7 @@ pub struct Place {
 impl Place {
     /// Returns the location of a byte offset in `text`.
     pub fn find(text: &str, offset: usize) -> Self {
-        let mut offset = offset.min(text.len());
-        while !text.is_char_boundary(offset) {
-            offset -= 1;
-        }
+        let offset = text.floor_char_boundary(offset);
         let (before, after) = text.split_at(offset);
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
         let left = before.get(line_start..).unwrap_or_default();
@@ -168,8 +165,8 @@ impl fmt::Display for ManifestError {
     /// Writes one line, followed by an excerpt with a caret if the location is known.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&printable_text(&self.source))?;
-        if let Some(place) = &self.place {
-            write!(f, ":{}:{}", place.line, place.column)?;
+        if let Some(location) = &self.place {
+            write!(f, ":{}:{}", location.line, location.column)?;
         }
         write!(f, ": document {}", self.document)?;
         for part in [&self.object, &self.path, &self.reason] {
@@ -177,10 +174,15 @@ impl fmt::Display for ManifestError {
                 write!(f, ": {}", printable_text(part))?;
             }
         }
-        if let Some(place) = &self.place {
-            let number = place.line.to_string();
+        if let Some(location) = &self.place {
+            let number = location.line.to_string();
             let margin = " ".repeat(number.len());
-            write!(f, "\n{margin} |\n{number} | {}\n{margin} | {}^", place.excerpt, " ".repeat(place.caret))?;
+            write!(
+                f,
+                "\n{margin} |\n{number} | {}\n{margin} | {}^",
+                location.excerpt,
+                " ".repeat(location.caret)
+            )?;
         }
         Ok(())
     }

@@ -47,6 +47,12 @@ pub struct Syntax {
     pub offset: usize,
 }
 
+impl Syntax {
+    pub(super) fn new(reason: impl Into<String>, offset: usize) -> Self {
+        Self { reason: reason.into(), offset }
+    }
+}
+
 /// A pull parser. It emits no document start or end events: each top-level value is a document.
 pub trait Events<'a> {
     /// Returns the next event, or `None` at the end of the input.

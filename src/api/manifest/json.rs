@@ -41,6 +41,13 @@ impl<'a> Json<'a> {
         self.text.as_bytes().get(self.at).copied()
     }
 
+    /// Consumes the next byte if it is one of `bytes`, and returns whether it did.
+    fn eat(&mut self, bytes: &[u8]) -> bool {
+        let matches = self.peek().is_some_and(|byte| bytes.contains(&byte));
+        self.at += usize::from(matches);
+        matches
+    }
+
     fn skip_space(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.at += 1;
@@ -84,10 +91,9 @@ impl<'a> Json<'a> {
         }
         let key = self.string()?;
         self.skip_space();
-        if self.peek() != Some(b':') {
+        if !self.eat(b":") {
             return self.unexpected("a colon");
         }
-        self.at += 1;
         self.expect = Expect::Value { first: false };
         Ok(Event::Text(key))
     }
@@ -98,18 +104,18 @@ impl<'a> Json<'a> {
             Some(b'[') => return Ok(self.open(false)),
             Some(b'"') => Event::Text(self.string()?),
             Some(b'-' | b'0'..=b'9') => Event::Plain(Cow::Borrowed(self.number()?)),
-            _ => Event::Plain(Cow::Borrowed(self.word()?)),
+            _ => Event::Plain(Cow::Borrowed(self.keyword()?)),
         };
         self.value_done();
         Ok(event)
     }
 
-    fn word(&mut self) -> Result<&'a str, Syntax> {
+    fn keyword(&mut self) -> Result<&'a str, Syntax> {
         let rest = self.text.get(self.at..).unwrap_or_default();
-        for word in ["null", "true", "false"] {
-            if rest.starts_with(word) {
-                self.at += word.len();
-                return Ok(word);
+        for keyword in ["null", "true", "false"] {
+            if rest.starts_with(keyword) {
+                self.at += keyword.len();
+                return Ok(keyword);
             }
         }
         self.unexpected("a value")
@@ -127,23 +133,15 @@ impl<'a> Json<'a> {
 
     fn number(&mut self) -> Result<&'a str, Syntax> {
         let start = self.at;
-        if self.peek() == Some(b'-') {
-            self.at += 1;
-        }
-        if self.peek() == Some(b'0') {
-            self.at += 1;
-        } else {
+        self.eat(b"-");
+        if !self.eat(b"0") {
             self.digits()?;
         }
-        if self.peek() == Some(b'.') {
-            self.at += 1;
+        if self.eat(b".") {
             self.digits()?;
         }
-        if matches!(self.peek(), Some(b'e' | b'E')) {
-            self.at += 1;
-            if matches!(self.peek(), Some(b'+' | b'-')) {
-                self.at += 1;
-            }
+        if self.eat(b"eE") {
+            self.eat(b"+-");
             self.digits()?;
         }
         Ok(self.text.get(start..self.at).unwrap_or_default())

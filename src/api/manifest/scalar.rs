@@ -25,12 +25,12 @@ pub fn resolve(text: &str) -> Scalar {
     let Some(first) = text.bytes().next() else { return Scalar::Null };
     match first {
         b'0'..=b'9' | b'+' | b'-' | b'.' => number(text),
-        b'y' | b'Y' | b'n' | b'N' | b't' | b'T' | b'f' | b'F' | b'o' | b'O' | b'~' => word(text),
+        b'y' | b'Y' | b'n' | b'N' | b't' | b'T' | b'f' | b'F' | b'o' | b'O' | b'~' => keyword(text),
         _ => Scalar::Text,
     }
 }
 
-fn word(text: &str) -> Scalar {
+fn keyword(text: &str) -> Scalar {
     match text {
         "y" | "Y" | "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => {
             Scalar::Bool(true)
@@ -44,9 +44,9 @@ fn word(text: &str) -> Scalar {
 }
 
 fn number(text: &str) -> Scalar {
-    match text.strip_prefix(['+', '-']).unwrap_or(text) {
-        ".nan" | ".NaN" | ".NAN" | ".inf" | ".Inf" | ".INF" => return Scalar::Float(f64::NAN),
-        _ => {}
+    if let ".nan" | ".NaN" | ".NAN" | ".inf" | ".Inf" | ".INF" = text.strip_prefix(['+', '-']).unwrap_or(text)
+    {
+        return Scalar::Float(f64::NAN);
     }
     let without_separators;
     let plain = if text.contains('_') && !text.starts_with('.') {
@@ -103,7 +103,7 @@ mod tests {
     /// The expected values are those of go.yaml.in/yaml/v2.
     #[test]
     fn unquoted_scalars_resolve_as_in_kubectl() {
-        for (text, meaning) in [
+        for (text, expected) in [
             ("", Scalar::Null),
             ("~", Scalar::Null),
             ("null", Scalar::Null),
@@ -145,7 +145,7 @@ mod tests {
             ("-inf", Scalar::Text),
             ("+nan", Scalar::Text),
         ] {
-            assert_eq!(resolve(text), meaning, "{text:?}");
+            assert_eq!(resolve(text), expected, "{text:?}");
         }
         assert!(matches!(resolve("-.inf"), Scalar::Float(float) if !float.is_finite()));
     }

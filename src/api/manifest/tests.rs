@@ -24,13 +24,13 @@ fn names(text: &str) -> Vec<String> {
     read(text).objects.iter().map(object_text).collect()
 }
 
-fn rejected(text: &str) -> String {
+fn load_error(text: &str) -> String {
     load(&[source("test.yaml", text)]).unwrap_err().to_string()
 }
 
 /// Returns the first line of the error for `text`.
 fn diagnostic(text: &str) -> String {
-    rejected(text).lines().next().unwrap_or_default().to_owned()
+    load_error(text).lines().next().unwrap_or_default().to_owned()
 }
 
 fn pod(text: &str) -> Pod {
@@ -40,7 +40,7 @@ fn pod(text: &str) -> Pod {
     }
 }
 
-const TWO: [&str; 2] = ["Node n1", "Pod shop/web"];
+const NODE_AND_POD: [&str; 2] = ["Node n1", "Pod shop/web"];
 
 #[test]
 fn all_kubectl_output_formats_are_loaded() {
@@ -53,9 +53,9 @@ fn all_kubectl_output_formats_are_loaded() {
         "{\"kind\":\"Node\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"n1\"}}\n---\nkind: Pod\napiVersion: v1\nmetadata: {name: web, namespace: shop}\n",
         "{kind: Node, apiVersion: v1, metadata: {name: n1}}\n---\n{\"kind\": \"Pod\", \"apiVersion\": \"v1\", \"metadata\": {\"name\": \"web\", \"namespace\": \"shop\",},}\n",
     ] {
-        assert_eq!(names(text), TWO, "{text}");
-        assert_eq!(names(&text.replace('\n', "\r\n")), TWO, "with CRLF: {text}");
-        assert_eq!(names(&format!("\u{feff}{text}")), TWO, "with a byte order mark: {text}");
+        assert_eq!(names(text), NODE_AND_POD, "{text}");
+        assert_eq!(names(&text.replace('\n', "\r\n")), NODE_AND_POD, "with CRLF: {text}");
+        assert_eq!(names(&format!("\u{feff}{text}")), NODE_AND_POD, "with a byte order mark: {text}");
     }
 }
 
@@ -75,7 +75,7 @@ fn empty_documents_and_comments_are_skipped() {
         assert_eq!((loaded.objects.len(), loaded.report.documents), (0, 0), "{text:?}");
     }
     let text = "# head\n---\n# more\nkind: Node\napiVersion: v1\nmetadata: {name: n1}\n...\n---\n# nothing\n...\n%YAML 1.1\n---\nkind: Pod\napiVersion: v1\nmetadata: {name: web, namespace: shop}\n---\n";
-    assert_eq!(names(text), TWO);
+    assert_eq!(names(text), NODE_AND_POD);
     assert!(names("apiVersion: v1\nkind: List\nitems: null\n").is_empty());
     assert!(names(r#"{"kind":"PodList","apiVersion":"v1","metadata":{},"items":[]}"#).is_empty());
 }
@@ -222,7 +222,7 @@ spec:
         example.com/gpu: x
 ";
     assert_eq!(
-        rejected(text),
+        load_error(text),
         "test.yaml:16:14: document 2: Pod shop/web: spec.containers[0].resources.requests.cpu: \"12Qm\" is not a \
          quantity: it must be a number and a suffix, like 500m, 1.5Gi or 2e3
    |
@@ -232,7 +232,7 @@ spec:
     let json = r#"{"apiVersion":"v1","kind":"Node","metadata":{"name":"n1"},"status":{"allocatable":{"cpu":"4","example.com/gpu":"many"},"padding":"012345678901234567890123456789"}}"#;
     // A long line is truncated around the location.
     assert_eq!(
-        rejected(json),
+        load_error(json),
         "test.yaml:1:112: document 1: Node n1: status.allocatable[\"example.com/gpu\"]: \"many\" is not a quantity: \
          it must be a number and a suffix, like 500m, 1.5Gi or 2e3
   |
@@ -427,7 +427,7 @@ fn report_lists_skipped_kinds_and_finished_pods() {
 fn excerpts_contain_no_control_characters() {
     let text =
         "kind: Pod\napiVersion: v1\nmetadata: {name: \"\u{202e}x\u{1b}[31m\", labels: [\u{4f60}\u{597d}]}\n";
-    let message = rejected(text);
+    let message = load_error(text);
     assert!(!message.contains(['\u{1b}', '\u{202e}']), "{message}");
     let wide = Place::find("\u{4f60}\u{597d}: x", "\u{4f60}\u{597d}: ".len());
     assert_eq!((wide.line, wide.column, wide.caret), (1, 5, 6));
@@ -440,31 +440,32 @@ fn hostile_input_is_rejected_in_bounded_time_and_space() {
     let deep_json = format!("{}1{}", "[".repeat(100_000), "]".repeat(100_000));
     let deep_flow = format!("kind: Pod\nx: {}", "{a: ".repeat(100_000));
     let deep_block: String = (0..2_000).map(|depth| format!("{}a:\n", " ".repeat(depth))).collect();
-    let mut laughs = "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n".to_owned();
+    let mut alias_bomb = "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n".to_owned();
     for level in 1..20 {
         let names = vec![format!("*a{}", level - 1); 10].join(", ");
-        laughs.push_str(&format!("a{level}: &a{level} [{names}]\n"));
+        alias_bomb.push_str(&format!("a{level}: &a{level} [{names}]\n"));
     }
     let huge = format!(
         "kind: Pod\napiVersion: v1\nmetadata: {{name: a}}\nspec: {{priority: {}}}",
         "9".repeat(100_000)
     );
-    for text in [deep_json, deep_flow, deep_block, laughs, huge, "a\0b: \0".to_owned(), "[".repeat(1_000_000)]
+    for text in
+        [deep_json, deep_flow, deep_block, alias_bomb, huge, "a\0b: \0".to_owned(), "[".repeat(1_000_000)]
     {
-        let message = rejected(&text);
+        let message = load_error(&text);
         assert!(message.len() < 100_000 + 1_000, "{} bytes", message.len());
     }
     let anchors: String = (0..200).map(|level| format!("&a{level} [")).collect();
-    let kept = format!("kind: Pod\nx: {anchors}{}{}", "y, ".repeat(10_000), "]".repeat(200));
-    assert!(rejected(&kept).contains("anchors keep more than 1000000 values"));
+    let anchored = format!("kind: Pod\nx: {anchors}{}{}", "y, ".repeat(10_000), "]".repeat(200));
+    assert!(load_error(&anchored).contains("anchors keep more than 1000000 values"));
     let pod = "kind: Pod\napiVersion: v1\nmetadata: {name: a}\nspec: {volumes: [{name: v, deep: ";
     let deep = format!("{pod}{}{}}}]}}", "[".repeat(250), "]".repeat(250));
     assert_eq!(names(&deep), ["Pod default/a"]);
-    assert!(rejected("kind: Pod\na0: &a [*a]\n").contains("inside the value that it refers to"));
+    assert!(load_error("kind: Pod\na0: &a [*a]\n").contains("inside the value that it refers to"));
 }
 
 /// Generates manifest fragments, so that random inputs resemble manifests.
-fn piece() -> impl Strategy<Value = String> {
+fn fragment() -> impl Strategy<Value = String> {
     prop_oneof![
         prop::sample::select(vec![
             "kind: Pod\n",
@@ -508,8 +509,8 @@ fn piece() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn load_never_panics(pieces in prop::collection::vec(piece(), 0..40)) {
-        let text = pieces.concat();
+    fn load_never_panics(fragments in prop::collection::vec(fragment(), 0..40)) {
+        let text = fragments.concat();
         if let Err(errors) = load(&[source("x", &text)]) {
             prop_assert!(errors.total > 0 && !errors.to_string().is_empty());
         }

@@ -92,7 +92,7 @@ impl<'a> Anchors<'a> {
         self.stored += weight(value);
         if self.stored > MAX_ANCHORED {
             let offset = value.first().map_or(0, |node| node.start as usize);
-            return Err(Syntax { reason: format!("anchors keep more than {MAX_ANCHORED} values"), offset });
+            return Err(Syntax::new(format!("anchors keep more than {MAX_ANCHORED} values"), offset));
         }
         let mut value = value.to_vec();
         rebase(&mut value, -i64::from(narrow(index)));
@@ -163,10 +163,7 @@ impl<'a> Builder<'a> {
         self.child(index);
         if let Some(map) = container {
             if self.frames.len() >= MAX_DEPTH {
-                return Err(Syntax {
-                    reason: format!("values are nested deeper than {MAX_DEPTH} levels"),
-                    offset,
-                });
+                return Err(Syntax::new(format!("values are nested deeper than {MAX_DEPTH} levels"), offset));
             }
             self.frames.push(Frame { node: index, map, children: 0, key: 0, merge: false, anchor });
         } else if anchor > 0 {
@@ -197,8 +194,8 @@ impl<'a> Builder<'a> {
                     node.value = Value::Text(std::mem::take(text));
                     None
                 }
-                Scalar::Bool(word) => {
-                    node.value = Value::Text(word.to_string().into());
+                Scalar::Bool(flag) => {
+                    node.value = Value::Text(flag.to_string().into());
                     None
                 }
                 Scalar::Int(number) => {
@@ -237,13 +234,18 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn close(&mut self, anchors: &mut Anchors<'a>) -> Result<(), Syntax> {
-        let Some(frame) = self.frames.last() else { return Ok(()) };
-        let (index, map, merge, anchor) = (frame.node, frame.map, frame.merge, frame.anchor);
+    /// Makes the container at `index` extend to the last node.
+    fn set_end(&mut self, index: usize) {
         let end = narrow(self.nodes.len());
         if let Some(node) = self.nodes.get_mut(index) {
             node.end = end;
         }
+    }
+
+    fn close(&mut self, anchors: &mut Anchors<'a>) -> Result<(), Syntax> {
+        let Some(frame) = self.frames.last() else { return Ok(()) };
+        let (index, map, merge, anchor) = (frame.node, frame.map, frame.merge, frame.anchor);
+        self.set_end(index);
         if map {
             if let Some((key, offset)) = self.duplicate(index) {
                 self.record_problem(format!("the key {key:?} appears twice in this mapping"), offset);
@@ -261,11 +263,11 @@ impl<'a> Builder<'a> {
 
     /// Returns the first duplicate key of a mapping and its offset.
     fn duplicate(&self, map: usize) -> Option<(String, usize)> {
-        let few = entries(&self.nodes, map).nth(MAX_PAIRWISE_KEYS).is_none();
+        let is_small = entries(&self.nodes, map).nth(MAX_PAIRWISE_KEYS).is_none();
         let mut seen = FxHashSet::default();
         for (position, (key, _)) in entries(&self.nodes, map).enumerate() {
             let text = self.text(key)?;
-            let is_duplicate = if few {
+            let is_duplicate = if is_small {
                 entries(&self.nodes, map).take(position).any(|(earlier, _)| self.text(earlier) == Some(text))
             } else {
                 !seen.insert(text)
@@ -280,17 +282,11 @@ impl<'a> Builder<'a> {
     /// Appends a copy of an anchor's value.
     fn alias(&mut self, id: usize, offset: usize, anchors: &mut Anchors<'a>) -> Result<(), Syntax> {
         let Some(value) = anchors.values.get(&id) else {
-            return Err(Syntax {
-                reason: "this alias is inside the value that it refers to".to_owned(),
-                offset,
-            });
+            return Err(Syntax::new("this alias is inside the value that it refers to", offset));
         };
         anchors.copied += weight(value);
         if anchors.copied > MAX_ALIASED {
-            return Err(Syntax {
-                reason: format!("aliases expand to more than {MAX_ALIASED} values"),
-                offset,
-            });
+            return Err(Syntax::new(format!("aliases expand to more than {MAX_ALIASED} values"), offset));
         }
         let start = self.nodes.len();
         self.nodes.extend(value.iter().cloned());
@@ -300,12 +296,12 @@ impl<'a> Builder<'a> {
 
     /// Resolves the merge key `<<` by adding the keys of the referenced mappings that this mapping lacks.
     fn merge(&mut self, map: usize) {
-        let own: Vec<(usize, usize)> = entries(&self.nodes, map).collect();
+        let declared: Vec<(usize, usize)> = entries(&self.nodes, map).collect();
         let is_merge = |nodes: &[Node<'a>], key: usize| matches!(nodes.get(key).map(|node| &node.value), Some(Value::Plain(text)) if text == "<<");
         let mut merged: Vec<(usize, usize)> =
-            own.iter().copied().filter(|(key, _)| !is_merge(&self.nodes, *key)).collect();
+            declared.iter().copied().filter(|(key, _)| !is_merge(&self.nodes, *key)).collect();
         let mut invalid = None;
-        for (key, value) in own {
+        for (key, value) in declared {
             if !is_merge(&self.nodes, key) {
                 continue;
             }
@@ -343,10 +339,7 @@ impl<'a> Builder<'a> {
         }
         self.nodes.truncate(map + 1);
         self.nodes.append(&mut tail);
-        let end = narrow(self.nodes.len());
-        if let Some(node) = self.nodes.get_mut(map) {
-            node.end = end;
-        }
+        self.set_end(map);
         if let Some(offset) = invalid {
             self.record_problem(
                 "<< must be given an alias of a mapping, or a list of those".to_owned(),

@@ -5,6 +5,19 @@
 
 #![expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
 
+/// Declares structs that are encoded like the API's: field names are in camel case, and a field that is missing or
+/// `null` decodes to its default value.
+macro_rules! api_types {
+    ($($(#[$attr:meta])* pub struct $name:ident { $($(#[$field_attr:meta])* pub $field:ident: $type:ty,)* })+) => {
+        $($(#[$attr])*
+        #[derive(Clone, Debug, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        pub struct $name {
+            $($(#[$field_attr])* #[serde(default, deserialize_with = "crate::objects::nullable")] pub $field: $type,)*
+        })+
+    };
+}
+
 mod devices;
 mod meta;
 mod node;

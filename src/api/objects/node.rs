@@ -5,20 +5,18 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::meta::{Condition, ObjectMeta, nullable_str, str_is_empty};
+use super::meta::{Condition, ObjectMeta, str_is_empty};
 use super::nullable;
 use super::pod::ResourceList;
 use crate::Str;
 
-/// A node of the cluster.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct Node {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: NodeSpec,
-    #[serde(default, deserialize_with = "nullable")]
-    pub status: NodeStatus,
+api_types! {
+    /// A node of the cluster.
+    pub struct Node {
+        pub metadata: ObjectMeta,
+        pub spec: NodeSpec,
+        pub status: NodeStatus,
+    }
 }
 
 impl Node {
@@ -33,62 +31,55 @@ impl Node {
     }
 }
 
-/// `spec` of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct NodeSpec {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
-    pub unschedulable: bool,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub taints: Vec<Taint>,
-}
+api_types! {
+    /// `spec` of a node.
+    pub struct NodeSpec {
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        pub unschedulable: bool,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub taints: Vec<Taint>,
+    }
 
-/// `status` of a node.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeStatus {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "ResourceList::is_empty")]
-    pub capacity: ResourceList,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "ResourceList::is_empty")]
-    pub allocatable: ResourceList,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub conditions: Vec<NodeCondition>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub images: Vec<ContainerImage>,
-    /// Features that the kubelet declares (KEP-5328); NodeDeclaredFeatures reads them.
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub declared_features: Vec<String>,
+    /// `status` of a node.
+    pub struct NodeStatus {
+        #[serde(skip_serializing_if = "ResourceList::is_empty")]
+        pub capacity: ResourceList,
+        #[serde(skip_serializing_if = "ResourceList::is_empty")]
+        pub allocatable: ResourceList,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub conditions: Vec<NodeCondition>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub images: Vec<ContainerImage>,
+        /// Features that the kubelet declares (KEP-5328); NodeDeclaredFeatures reads them.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub declared_features: Vec<String>,
+    }
 }
 
 /// A condition of a node.
 pub type NodeCondition = Condition;
 
-/// A container image that is present on a node.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ContainerImage {
-    /// All names of the image, with tags and digests.
-    #[serde(default, deserialize_with = "nullable")]
-    pub names: Vec<Arc<str>>,
-    /// The image size in bytes.
-    #[serde(default, deserialize_with = "nullable")]
-    pub size_bytes: i64,
+api_types! {
+    /// A container image that is present on a node.
+    pub struct ContainerImage {
+        /// All names of the image, with tags and digests.
+        pub names: Vec<Arc<str>>,
+        /// The image size in bytes.
+        pub size_bytes: i64,
+    }
 }
 
 /// A node taint, which affects pods that do not tolerate it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Taint {
     /// The taint's key.
-    #[serde(deserialize_with = "nullable_str")]
+    #[serde(deserialize_with = "nullable")]
     pub key: Str,
     /// The taint's value, often empty.
-    #[serde(default = "empty", deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "str_is_empty")]
     pub value: Str,
     /// The effect on pods that do not tolerate the taint.
     pub effect: TaintEffect,
-}
-
-fn empty() -> Str {
-    Str::from("")
 }
 
 impl fmt::Display for Taint {

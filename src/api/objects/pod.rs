@@ -5,22 +5,20 @@ use std::collections::BTreeMap;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-use super::meta::{Condition, LabelSelector, Labels, ObjectMeta, is_zero, nullable_str, str_is_empty};
+use super::meta::{Condition, LabelSelector, Labels, ObjectMeta, is_zero, str_is_empty};
 use super::nullable;
 use crate::{NamespacedName, Quantity, Str, Time, Uid};
 
 /// Quantities by resource name, sorted by name.
 pub type ResourceList = BTreeMap<Str, Quantity>;
 
-/// A pod.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct Pod {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: PodSpec,
-    #[serde(default, deserialize_with = "nullable")]
-    pub status: PodStatus,
+api_types! {
+    /// A pod.
+    pub struct Pod {
+        pub metadata: ObjectMeta,
+        pub spec: PodSpec,
+        pub status: PodStatus,
+    }
 }
 
 impl Pod {
@@ -82,12 +80,13 @@ impl Pod {
 }
 
 /// `spec` of a pod.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
+// Declared without `api_types!`, because `restart_policy` has its own deserializer.
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodSpec {
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "str_is_empty")]
     pub node_name: Str,
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "str_is_empty")]
     pub scheduler_name: Str,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<i32>,
@@ -145,22 +144,22 @@ impl PodSpec {
     /// Returns the first negative resource quantity as its field path relative to `spec` and the API server's
     /// error message.
     pub fn negative_amount(&self) -> Option<(String, String)> {
-        let in_list = |place: &str, list: &ResourceList| {
+        let in_list = |path: &str, list: &ResourceList| {
             let (name, amount) = list.iter().find(|(_, amount)| amount.signum() < 0)?;
             let reason = format!("Invalid value: \"{amount}\": must be greater than or equal to 0");
-            Some((format!("{place}[{name}]"), reason))
+            Some((format!("{path}[{name}]"), reason))
         };
-        let in_both = |place: &str, resources: &ResourceRequirements| {
-            in_list(&format!("{place}resources.limits"), &resources.limits)
-                .or_else(|| in_list(&format!("{place}resources.requests"), &resources.requests))
+        let in_resources = |path: &str, resources: &ResourceRequirements| {
+            in_list(&format!("{path}resources.limits"), &resources.limits)
+                .or_else(|| in_list(&format!("{path}resources.requests"), &resources.requests))
         };
         let in_containers = |field: &str, containers: &[Container]| {
-            let mut places = containers.iter().enumerate();
-            places.find_map(|(n, container)| in_both(&format!("{field}[{n}]."), &container.resources))
+            let mut indexed = containers.iter().enumerate();
+            indexed.find_map(|(n, container)| in_resources(&format!("{field}[{n}]."), &container.resources))
         };
         in_containers("containers", &self.containers)
             .or_else(|| in_containers("initContainers", &self.init_containers))
-            .or_else(|| self.resources.as_ref().and_then(|resources| in_both("", resources)))
+            .or_else(|| self.resources.as_ref().and_then(|resources| in_resources("", resources)))
             .or_else(|| in_list("overhead", &self.overhead))
     }
 }
@@ -170,78 +169,74 @@ fn not_always<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Optio
     Ok(policy.filter(|policy| !policy.is_empty() && policy != "Always"))
 }
 
-/// `status` of a pod.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodStatus {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
-    pub phase: String,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub conditions: Vec<PodCondition>,
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub nominated_node_name: Str,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub start_time: Option<Time>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub container_statuses: Vec<ContainerStatus>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub init_container_statuses: Vec<ContainerStatus>,
-    /// Pod-level resources that the kubelet has allocated.
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub allocated_resources: ResourceList,
-    /// Pod-level resources that are currently applied.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resources: Option<ResourceRequirements>,
-    /// The claims that were generated from templates.
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub resource_claim_statuses: Vec<PodResourceClaimStatus>,
-    /// The claim that backs the pod's extended resources (KEP-5004).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub extended_resource_claim_status: Option<PodExtendedResourceClaimStatus>,
-    /// The node allocatable resources that the pod's devices consume (KEP-5517).
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub node_allocatable_resource_claim_statuses: Vec<NodeAllocatableResourceClaimStatus>,
+api_types! {
+    /// `status` of a pod.
+    pub struct PodStatus {
+        #[serde(skip_serializing_if = "String::is_empty")]
+        pub phase: String,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub conditions: Vec<PodCondition>,
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub nominated_node_name: Str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub start_time: Option<Time>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub container_statuses: Vec<ContainerStatus>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub init_container_statuses: Vec<ContainerStatus>,
+        /// Pod-level resources that the kubelet has allocated.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub allocated_resources: ResourceList,
+        /// Pod-level resources that are currently applied.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resources: Option<ResourceRequirements>,
+        /// The claims that were generated from templates.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub resource_claim_statuses: Vec<PodResourceClaimStatus>,
+        /// The claim that backs the pod's extended resources (KEP-5004).
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub extended_resource_claim_status: Option<PodExtendedResourceClaimStatus>,
+        /// The node allocatable resources that the pod's devices consume (KEP-5517).
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub node_allocatable_resource_claim_statuses: Vec<NodeAllocatableResourceClaimStatus>,
+    }
 }
 
 /// A condition of a pod.
 pub type PodCondition = Condition;
 
-/// The fields of a container that affect scheduling.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Container {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub name: Str,
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub image: Str,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "ResourceRequirements::is_empty")]
-    pub resources: ResourceRequirements,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub ports: Vec<ContainerPort>,
-    /// `Always` on an init container makes it a sidecar (KEP-753).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub restart_policy: Option<String>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub restart_policy_rules: Vec<ContainerRestartRule>,
-}
+api_types! {
+    /// The fields of a container that affect scheduling.
+    pub struct Container {
+        pub name: Str,
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub image: Str,
+        #[serde(skip_serializing_if = "ResourceRequirements::is_empty")]
+        pub resources: ResourceRequirements,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub ports: Vec<ContainerPort>,
+        /// `Always` on an init container makes it a sidecar (KEP-753).
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub restart_policy: Option<String>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub restart_policy_rules: Vec<ContainerRestartRule>,
+    }
 
-/// A rule for handling a container exit (KEP-5307).
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ContainerRestartRule {
-    /// `Restart` or `RestartAllContainers`.
-    #[serde(default, deserialize_with = "nullable")]
-    pub action: String,
-}
+    /// A rule for handling a container exit (KEP-5307).
+    pub struct ContainerRestartRule {
+        /// `Restart` or `RestartAllContainers`.
+        pub action: String,
+    }
 
-/// Requests and limits.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct ResourceRequirements {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub requests: ResourceList,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub limits: ResourceList,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub claims: Vec<ContainerResourceClaim>,
+    /// Requests and limits.
+    pub struct ResourceRequirements {
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub requests: ResourceList,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub limits: ResourceList,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub claims: Vec<ContainerResourceClaim>,
+    }
 }
 
 impl ResourceRequirements {
@@ -250,273 +245,185 @@ impl ResourceRequirements {
     }
 }
 
-/// A reference from a container to one of the pod's claims, limited to one request if `request` is set.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ContainerResourceClaim {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub name: Str,
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub request: Str,
-}
+api_types! {
+    /// A reference from a container to one of the pod's claims, limited to one request if `request` is set.
+    pub struct ContainerResourceClaim {
+        pub name: Str,
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub request: Str,
+    }
 
-/// A port of a container.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ContainerPort {
-    #[serde(default, deserialize_with = "nullable")]
-    pub container_port: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub host_port: i32,
-    #[serde(
-        rename = "hostIP",
-        default,
-        deserialize_with = "nullable",
-        skip_serializing_if = "String::is_empty"
-    )]
-    pub host_ip: String,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
-    pub protocol: String,
-}
+    /// A port of a container.
+    pub struct ContainerPort {
+        pub container_port: i32,
+        pub host_port: i32,
+        #[serde(rename = "hostIP", skip_serializing_if = "String::is_empty")]
+        pub host_ip: String,
+        #[serde(skip_serializing_if = "String::is_empty")]
+        pub protocol: String,
+    }
 
-/// The status of a container. The scheduler reads its resources to account for in-place resizes.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ContainerStatus {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub name: Str,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub allocated_resources: ResourceList,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resources: Option<ResourceRequirements>,
-}
+    /// The status of a container. The scheduler reads its resources to account for in-path resizes.
+    pub struct ContainerStatus {
+        pub name: Str,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub allocated_resources: ResourceList,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resources: Option<ResourceRequirements>,
+    }
 
-/// A gate that holds a pod in PreEnqueue.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PodSchedulingGate {
-    /// The gate's name.
-    #[serde(default, deserialize_with = "nullable")]
-    pub name: String,
-}
+    /// A gate that holds a pod in PreEnqueue.
+    pub struct PodSchedulingGate {
+        /// The gate's name.
+        pub name: String,
+    }
 
-/// The group of a pod.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodSchedulingGroup {
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub pod_group_name: Str,
-}
+    /// The group of a pod.
+    pub struct PodSchedulingGroup {
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub pod_group_name: Str,
+    }
 
-/// A reference to a `ResourceClaim`, either by name or through a template.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodResourceClaim {
-    #[serde(default, deserialize_with = "nullable")]
-    pub name: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resource_claim_name: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resource_claim_template_name: Option<String>,
-}
+    /// A reference to a `ResourceClaim`, either by name or through a template.
+    pub struct PodResourceClaim {
+        pub name: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resource_claim_name: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resource_claim_template_name: Option<String>,
+    }
 
-/// The claim generated from a template. If the claim name is `None`, no claim was needed.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodResourceClaimStatus {
-    #[serde(default, deserialize_with = "nullable")]
-    pub name: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resource_claim_name: Option<String>,
-}
+    /// The claim generated from a template. If the claim name is `None`, no claim was needed.
+    pub struct PodResourceClaimStatus {
+        pub name: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resource_claim_name: Option<String>,
+    }
 
-/// The claim that backs a pod's extended resources, with the mapping from containers to its requests.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodExtendedResourceClaimStatus {
-    #[serde(default, deserialize_with = "nullable")]
-    pub request_mappings: Vec<ContainerExtendedResourceRequest>,
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub resource_claim_name: Str,
-}
+    /// The claim that backs a pod's extended resources, with the mapping from containers to its requests.
+    pub struct PodExtendedResourceClaimStatus {
+        pub request_mappings: Vec<ContainerExtendedResourceRequest>,
+        pub resource_claim_name: Str,
+    }
 
-/// The mapping from a container's extended resource to a device request.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ContainerExtendedResourceRequest {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub container_name: Str,
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub resource_name: Str,
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub request_name: Str,
-}
+    /// The mapping from a container's extended resource to a device request.
+    pub struct ContainerExtendedResourceRequest {
+        pub container_name: Str,
+        pub resource_name: Str,
+        pub request_name: Str,
+    }
 
-/// The node allocatable resources that the devices of a claim consume.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeAllocatableResourceClaimStatus {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub resource_claim_name: Str,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub containers: Vec<Str>,
-    #[serde(default, deserialize_with = "nullable")]
-    pub resources: ResourceList,
-}
+    /// The node allocatable resources that the devices of a claim consume.
+    pub struct NodeAllocatableResourceClaimStatus {
+        pub resource_claim_name: Str,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub containers: Vec<Str>,
+        pub resources: ResourceList,
+    }
 
-/// A toleration. An empty operator means `Equal`; an empty effect tolerates all effects.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Toleration {
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub key: Str,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
-    pub operator: String,
-    #[serde(default, deserialize_with = "nullable_str", skip_serializing_if = "str_is_empty")]
-    pub value: Str,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
-    pub effect: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub toleration_seconds: Option<i64>,
-}
+    /// A toleration. An empty operator means `Equal`; an empty effect tolerates all effects.
+    pub struct Toleration {
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub key: Str,
+        #[serde(skip_serializing_if = "String::is_empty")]
+        pub operator: String,
+        #[serde(skip_serializing_if = "str_is_empty")]
+        pub value: Str,
+        #[serde(skip_serializing_if = "String::is_empty")]
+        pub effect: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub toleration_seconds: Option<i64>,
+    }
 
-/// Affinity of a pod.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Affinity {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node_affinity: Option<NodeAffinity>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pod_affinity: Option<PodAffinity>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pod_anti_affinity: Option<PodAffinity>,
-}
+    /// Affinity of a pod.
+    pub struct Affinity {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub node_affinity: Option<NodeAffinity>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub pod_affinity: Option<PodAffinity>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub pod_anti_affinity: Option<PodAffinity>,
+    }
 
-/// Required and preferred node affinity.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeAffinity {
-    #[serde(
-        rename = "requiredDuringSchedulingIgnoredDuringExecution",
-        default,
-        skip_serializing_if = "Option::is_none"
-    )]
-    pub required: Option<NodeSelector>,
-    #[serde(
-        rename = "preferredDuringSchedulingIgnoredDuringExecution",
-        default,
-        deserialize_with = "nullable",
-        skip_serializing_if = "Vec::is_empty"
-    )]
-    pub preferred: Vec<PreferredSchedulingTerm>,
-}
+    /// Required and preferred node affinity.
+    pub struct NodeAffinity {
+        #[serde(rename = "requiredDuringSchedulingIgnoredDuringExecution", skip_serializing_if = "Option::is_none")]
+        pub required: Option<NodeSelector>,
+        #[serde(rename = "preferredDuringSchedulingIgnoredDuringExecution", skip_serializing_if = "Vec::is_empty")]
+        pub preferred: Vec<PreferredSchedulingTerm>,
+    }
 
-/// A node selector. Its terms are ORed.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeSelector {
-    #[serde(default, deserialize_with = "nullable")]
-    pub node_selector_terms: Vec<NodeSelectorTerm>,
-}
+    /// A node selector. Its terms are ORed.
+    pub struct NodeSelector {
+        pub node_selector_terms: Vec<NodeSelectorTerm>,
+    }
 
-/// A node selector term. Its expressions and fields are ANDed; an empty term matches nothing.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeSelectorTerm {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub match_expressions: Vec<NodeSelectorRequirement>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub match_fields: Vec<NodeSelectorRequirement>,
-}
+    /// A node selector term. Its expressions and fields are ANDed; an empty term matches nothing.
+    pub struct NodeSelectorTerm {
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub match_expressions: Vec<NodeSelectorRequirement>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub match_fields: Vec<NodeSelectorRequirement>,
+    }
 
-/// One requirement; `operator` is `In`, `NotIn`, `Exists`, `DoesNotExist`, `Gt` or `Lt`.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct NodeSelectorRequirement {
-    #[serde(default, deserialize_with = "nullable")]
-    pub key: String,
-    #[serde(default, deserialize_with = "nullable")]
-    pub operator: String,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub values: Vec<String>,
-}
+    /// One requirement; `operator` is `In`, `NotIn`, `Exists`, `DoesNotExist`, `Gt` or `Lt`.
+    pub struct NodeSelectorRequirement {
+        pub key: String,
+        pub operator: String,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub values: Vec<String>,
+    }
 
-/// A preferred term with its weight, 1 to 100.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PreferredSchedulingTerm {
-    #[serde(default, deserialize_with = "nullable")]
-    pub weight: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub preference: NodeSelectorTerm,
-}
+    /// A preferred term with its weight, 1 to 100.
+    pub struct PreferredSchedulingTerm {
+        pub weight: i32,
+        pub preference: NodeSelectorTerm,
+    }
 
-/// Required and preferred inter-pod affinity or anti-affinity.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PodAffinity {
-    #[serde(
-        rename = "requiredDuringSchedulingIgnoredDuringExecution",
-        default,
-        deserialize_with = "nullable",
-        skip_serializing_if = "Vec::is_empty"
-    )]
-    pub required: Vec<PodAffinityTerm>,
-    #[serde(
-        rename = "preferredDuringSchedulingIgnoredDuringExecution",
-        default,
-        deserialize_with = "nullable",
-        skip_serializing_if = "Vec::is_empty"
-    )]
-    pub preferred: Vec<WeightedPodAffinityTerm>,
-}
+    /// Required and preferred inter-pod affinity or anti-affinity.
+    pub struct PodAffinity {
+        #[serde(rename = "requiredDuringSchedulingIgnoredDuringExecution", skip_serializing_if = "Vec::is_empty")]
+        pub required: Vec<PodAffinityTerm>,
+        #[serde(rename = "preferredDuringSchedulingIgnoredDuringExecution", skip_serializing_if = "Vec::is_empty")]
+        pub preferred: Vec<WeightedPodAffinityTerm>,
+    }
 
-/// A term of pod affinity or anti-affinity.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodAffinityTerm {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub label_selector: Option<LabelSelector>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub namespaces: Vec<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub namespace_selector: Option<LabelSelector>,
-    #[serde(default, deserialize_with = "nullable")]
-    pub topology_key: String,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub match_label_keys: Vec<String>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub mismatch_label_keys: Vec<String>,
-}
+    /// A term of pod affinity or anti-affinity.
+    pub struct PodAffinityTerm {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub label_selector: Option<LabelSelector>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub namespaces: Vec<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub namespace_selector: Option<LabelSelector>,
+        pub topology_key: String,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub match_label_keys: Vec<String>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub mismatch_label_keys: Vec<String>,
+    }
 
-/// A preferred term with its weight, 1 to 100.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct WeightedPodAffinityTerm {
-    #[serde(default, deserialize_with = "nullable")]
-    pub weight: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub pod_affinity_term: PodAffinityTerm,
-}
+    /// A preferred term with its weight, 1 to 100.
+    pub struct WeightedPodAffinityTerm {
+        pub weight: i32,
+        pub pod_affinity_term: PodAffinityTerm,
+    }
 
-/// A constraint on how matching pods are spread across topology domains.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct TopologySpreadConstraint {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero_i32")]
-    pub max_skew: i32,
-    #[serde(default, deserialize_with = "nullable")]
-    pub topology_key: String,
-    #[serde(default, deserialize_with = "nullable")]
-    pub when_unsatisfiable: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub label_selector: Option<LabelSelector>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub min_domains: Option<i32>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node_affinity_policy: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node_taints_policy: Option<String>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub match_label_keys: Vec<String>,
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_zero_i32(value: &i32) -> bool {
-    is_zero(&i64::from(*value))
+    /// A constraint on how matching pods are spread across topology domains.
+    pub struct TopologySpreadConstraint {
+        #[serde(skip_serializing_if = "is_zero")]
+        pub max_skew: i32,
+        pub topology_key: String,
+        pub when_unsatisfiable: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub label_selector: Option<LabelSelector>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub min_domains: Option<i32>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub node_affinity_policy: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub node_taints_policy: Option<String>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub match_label_keys: Vec<String>,
+    }
 }

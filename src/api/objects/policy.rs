@@ -4,77 +4,58 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::meta::{LabelSelector, ObjectMeta};
-use super::nullable;
+use super::meta::{LabelSelector, ObjectMeta, is_zero};
 
-/// A namespace; the scheduler reads its labels.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct Namespace {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-}
+api_types! {
+    /// A namespace; the scheduler reads its labels.
+    pub struct Namespace {
+        pub metadata: ObjectMeta,
+    }
 
-/// A priority class. Only admission reads it: a scheduler sees `spec.priority` of the pod.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PriorityClass {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub value: i32,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
-    pub global_default: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub preemption_policy: Option<String>,
-}
+    /// A priority class. Only admission reads it: a scheduler sees `spec.priority` of the pod.
+    pub struct PriorityClass {
+        pub metadata: ObjectMeta,
+        pub value: i32,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        pub global_default: bool,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub preemption_policy: Option<String>,
+    }
 
-/// A disruption budget. The scheduler reads the selector and the status that the disruption controller wrote.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct PodDisruptionBudget {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: PodDisruptionBudgetSpec,
-    #[serde(default, deserialize_with = "nullable")]
-    pub status: PodDisruptionBudgetStatus,
-}
+    /// A disruption budget. The scheduler reads the selector and the status that the disruption controller wrote.
+    pub struct PodDisruptionBudget {
+        pub metadata: ObjectMeta,
+        pub spec: PodDisruptionBudgetSpec,
+        pub status: PodDisruptionBudgetStatus,
+    }
 
-/// `spec` of a disruption budget.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodDisruptionBudgetSpec {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub selector: Option<LabelSelector>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub min_available: Option<IntOrString>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_unavailable: Option<IntOrString>,
-    /// The eviction policy for pods that are not ready: `AlwaysAllow` or `IfHealthyBudget`. Only evictions
-    /// read it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unhealthy_pod_eviction_policy: Option<String>,
-}
+    /// `spec` of a disruption budget.
+    pub struct PodDisruptionBudgetSpec {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub selector: Option<LabelSelector>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub min_available: Option<IntOrString>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub max_unavailable: Option<IntOrString>,
+        /// The eviction policy for pods that are not ready: `AlwaysAllow` or `IfHealthyBudget`. Only evictions
+        /// read it.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub unhealthy_pod_eviction_policy: Option<String>,
+    }
 
-/// `status` of a disruption budget.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodDisruptionBudgetStatus {
-    #[serde(default, deserialize_with = "nullable")]
-    pub disruptions_allowed: i32,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero_i32")]
-    pub current_healthy: i32,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero_i32")]
-    pub desired_healthy: i32,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero_i32")]
-    pub expected_pods: i32,
-    /// Pods whose eviction was granted, by name, with the time of the eviction.
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub disrupted_pods: BTreeMap<String, serde_json::Value>,
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-const fn is_zero_i32(value: &i32) -> bool {
-    *value == 0
+    /// `status` of a disruption budget.
+    pub struct PodDisruptionBudgetStatus {
+        pub disruptions_allowed: i32,
+        #[serde(skip_serializing_if = "is_zero")]
+        pub current_healthy: i32,
+        #[serde(skip_serializing_if = "is_zero")]
+        pub desired_healthy: i32,
+        #[serde(skip_serializing_if = "is_zero")]
+        pub expected_pods: i32,
+        /// Pods whose eviction was granted, by name, with the time of the eviction.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub disrupted_pods: BTreeMap<String, serde_json::Value>,
+    }
 }
 
 /// An integer or a percentage.

@@ -1,20 +1,15 @@
 //! `PodGroup` (`scheduling.k8s.io/v1alpha2`): pods that are scheduled as a group (KEP-4671).
 
-use serde::{Deserialize, Serialize};
-
-use super::meta::{Condition, ObjectMeta, nullable_str};
-use super::nullable;
+use super::meta::{Condition, ObjectMeta};
 use crate::Str;
 
-/// A group of pods.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct PodGroup {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: PodGroupSpec,
-    #[serde(default, deserialize_with = "nullable")]
-    pub status: PodGroupStatus,
+api_types! {
+    /// A group of pods.
+    pub struct PodGroup {
+        pub metadata: ObjectMeta,
+        pub spec: PodGroupSpec,
+        pub status: PodGroupStatus,
+    }
 }
 
 impl PodGroup {
@@ -45,58 +40,50 @@ impl PodGroup {
     }
 }
 
-/// `spec` of a pod group.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodGroupSpec {
-    #[serde(default, deserialize_with = "nullable")]
-    pub scheduling_policy: PodGroupSchedulingPolicy,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scheduling_constraints: Option<PodGroupSchedulingConstraints>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disruption_mode: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub priority: Option<i32>,
-}
+api_types! {
+    /// `spec` of a pod group.
+    pub struct PodGroupSpec {
+        pub scheduling_policy: PodGroupSchedulingPolicy,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub scheduling_constraints: Option<PodGroupSchedulingConstraints>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub disruption_mode: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub priority: Option<i32>,
+    }
 
-/// `status` of a pod group.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PodGroupStatus {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub conditions: Vec<Condition>,
-}
+    /// `status` of a pod group.
+    pub struct PodGroupStatus {
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub conditions: Vec<Condition>,
+    }
 
-/// The scheduling policy of a group: basic (pod by pod) or gang (all or nothing).
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PodGroupSchedulingPolicy {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub basic: Option<BasicSchedulingPolicy>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub gang: Option<GangSchedulingPolicy>,
-}
+    /// The scheduling policy of a group: basic (pod by pod) or gang (all or nothing).
+    pub struct PodGroupSchedulingPolicy {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub basic: Option<BasicSchedulingPolicy>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub gang: Option<GangSchedulingPolicy>,
+    }
 
-/// The policy that schedules pods individually. It has no parameters.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct BasicSchedulingPolicy {}
+    /// The policy that schedules pods individually. It has no parameters.
+    #[derive(Copy)]
+    pub struct BasicSchedulingPolicy {}
 
-/// The policy that schedules pods all or nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct GangSchedulingPolicy {
-    #[serde(default, deserialize_with = "nullable")]
-    pub min_count: i32,
-}
+    /// The policy that schedules pods all or nothing.
+    #[derive(Copy)]
+    pub struct GangSchedulingPolicy {
+        pub min_count: i32,
+    }
 
-/// Placement constraints for the group as a whole.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PodGroupSchedulingConstraints {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub topology: Vec<TopologyConstraint>,
-}
+    /// Placement constraints for the group as a whole.
+    pub struct PodGroupSchedulingConstraints {
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub topology: Vec<TopologyConstraint>,
+    }
 
-/// Requires all pods of the group to run on nodes with the same value of a label.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct TopologyConstraint {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub key: Str,
+    /// Requires all pods of the group to run on nodes with the same value of a label.
+    pub struct TopologyConstraint {
+        pub key: Str,
+    }
 }

@@ -72,8 +72,8 @@ mod tests {
 
     fn assert_round_trip(text: &str) {
         let quantity: Quantity = text.parse().unwrap();
-        let read: Quantity = quantity.to_lossless_string().parse().unwrap();
-        assert!(read.is_identical(quantity), "{text} became {}", quantity.to_lossless_string());
+        let parsed: Quantity = quantity.to_lossless_string().parse().unwrap();
+        assert!(parsed.is_identical(quantity), "{text} became {}", quantity.to_lossless_string());
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::Format::{BinarySi, DecimalExponent, DecimalSi};
 use super::*;
 
 /// Text, Value, MilliValue, ScaledValue(Kilo), ScaledValue(Nano), canonical text, format.
-const READS: &[(&str, i64, i64, i64, i64, &str, Format)] = &[
+const VALID: &[(&str, i64, i64, i64, i64, &str, Format)] = &[
     ("0", 0, 0, 0, 0, "0", DecimalSi),
     ("1", 1, 1000, 1, 1_000_000_000, "1", DecimalSi),
     ("100m", 1, 100, 1, 100_000_000, "100m", DecimalSi),
@@ -261,7 +261,7 @@ const READS: &[(&str, i64, i64, i64, i64, &str, Format)] = &[
 ];
 
 /// Invalid input and the expected kind of error.
-const REFUSES: &[(&str, &str)] = &[
+const INVALID: &[(&str, &str)] = &[
     ("1e99999999999999999999", "suffix"),
     ("", "format"),
     (" 1", "format"),
@@ -340,7 +340,7 @@ const ROUNDED: &[(&str, &str, i64, i64)] = &[
     ("123456789012345678901n", "123456789012346m", 123456789013, 123456789012346),
 ];
 
-fn read(text: &str) -> Quantity {
+fn parse(text: &str) -> Quantity {
     text.parse().unwrap()
 }
 
@@ -378,8 +378,8 @@ impl Differences {
 #[test]
 fn values_match_upstream() {
     let mut differences = Differences::default();
-    for &(text, value, milli, kilo, nano, _, _) in READS {
-        let quantity = read(text);
+    for &(text, value, milli, kilo, nano, _, _) in VALID {
+        let quantity = parse(text);
         for (scale, upstream) in [(0, value), (-3, milli), (3, kilo), (-9, nano)] {
             differences.check(quantity, scale, upstream);
         }
@@ -393,7 +393,7 @@ fn values_match_upstream() {
 fn rounding_up_matches_upstream() {
     let mut differences = Differences::default();
     for &(text, canonical, value, milli) in ROUNDED {
-        let rounded = read(text).round_up(-3);
+        let rounded = parse(text).round_up(-3);
         assert_eq!(rounded.to_string(), canonical);
         differences.check(rounded, 0, value);
         differences.check(rounded, -3, milli);
@@ -403,27 +403,27 @@ fn rounding_up_matches_upstream() {
 
 #[test]
 fn text_is_the_canonical_form() {
-    for &(text, _, _, _, _, canonical, format) in READS {
-        let quantity = read(text);
+    for &(text, _, _, _, _, canonical, format) in VALID {
+        let quantity = parse(text);
         assert_eq!(quantity.format(), format, "{text:?}");
         assert_eq!(quantity.to_string(), canonical, "{text:?}");
     }
     // Upstream has no suffix for 10^21 and drops it; here the amount stays right.
-    assert_eq!(read("1000E").to_string(), "1000E");
-    assert_eq!(format!("{:>7}", read("1500m")), "  1500m");
+    assert_eq!(parse("1000E").to_string(), "1000E");
+    assert_eq!(format!("{:>7}", parse("1500m")), "  1500m");
 }
 
 #[test]
 fn canonical_text_parses_to_the_same_amount() {
-    for &(text, ..) in READS {
-        let quantity = read(text);
-        assert_eq!(read(&quantity.to_string()), quantity, "{text:?}");
+    for &(text, ..) in VALID {
+        let quantity = parse(text);
+        assert_eq!(parse(&quantity.to_string()), quantity, "{text:?}");
     }
 }
 
 #[test]
 fn rejects_what_upstream_rejects() {
-    for &(text, kind) in REFUSES {
+    for &(text, kind) in INVALID {
         let reason = text.parse::<Quantity>().unwrap_err().reason;
         let found = match reason {
             QuantityReason::Format => "format",
@@ -437,7 +437,7 @@ fn rejects_what_upstream_rejects() {
 #[test]
 fn sums_differences_and_ordering_match_upstream() {
     for &(left, right, sum, difference, order) in SUMS {
-        let (a, b) = (read(left), read(right));
+        let (a, b) = (parse(left), parse(right));
         assert_eq!((a + b).to_string(), sum, "{left} + {right}");
         assert_eq!((a - b).to_string(), difference, "{left} - {right}");
         assert_eq!(a.cmp(&b) as i32, order, "{left} <=> {right}");
@@ -452,13 +452,13 @@ fn equal_amounts_are_equal_and_hash_alike() {
     for (left, right) in
         [("1Gi", "1024Mi"), ("0.5", "500m"), ("1.1Ki", "1126400m"), ("0", "0Ki"), ("1e3", "1k")]
     {
-        let (a, b) = (read(left), read(right));
+        let (a, b) = (parse(left), parse(right));
         assert_eq!(a, b);
         assert_eq!(hasher.hash_one(a), hasher.hash_one(b));
     }
-    assert!(read("1e100") > read("1e99"));
-    assert!(read("-1e100") < read("-1e99"));
-    assert!(read("1e100") > read("1.1Ki"));
+    assert!(parse("1e100") > parse("1e99"));
+    assert!(parse("-1e100") < parse("-1e99"));
+    assert!(parse("1e100") > parse("1.1Ki"));
 }
 
 #[test]
@@ -514,10 +514,10 @@ fn hostile_input_neither_panics_nor_hangs() {
                 quantity.to_string(),
             );
             for other in ["1n", "-9999Ei", "1e2147483647", "-9223372036854775808"] {
-                let _ = (quantity + read(other), quantity - read(other), quantity.cmp(&read(other)));
+                let _ = (quantity + parse(other), quantity - parse(other), quantity.cmp(&parse(other)));
             }
         }
     }
     assert_eq!("e-20".parse::<Quantity>().unwrap_err().reason, QuantityReason::Number);
-    assert_eq!(read(&format!("0.{}Ki", "9".repeat(50))), read("1Ki"));
+    assert_eq!(parse(&format!("0.{}Ki", "9".repeat(50))), parse("1Ki"));
 }

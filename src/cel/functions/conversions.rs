@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::super::text::{go_general, parse_bool, parse_double, parse_int, parse_uint, plain_double};
+use super::super::text::{go_general, parse_bool, parse_double, parse_uint, plain_double};
 use super::super::time::{Timestamp, parse_duration};
 use super::super::value::{Fault, Native, Outcome, Value};
 
@@ -21,7 +21,7 @@ pub(super) fn native(overload: &str) -> Option<Native> {
             |args| from_text(args, "bytes", |text| Some(Value::Bytes(text.as_bytes().into())))
         }
         "string_to_double" => |args| from_text(args, "double", |text| parse_double(text).map(Value::Double)),
-        "string_to_int64" => |args| from_text(args, "int", |text| parse_int(text).map(Value::Int)),
+        "string_to_int64" => |args| from_text(args, "int", |text| text.parse().ok().map(Value::Int)),
         "string_to_uint64" => |args| from_text(args, "uint", |text| parse_uint(text).map(Value::Uint)),
         "string_to_duration" => |args| {
             from_text(args, "google.protobuf.Duration", |text| parse_duration(text).map(Value::Duration))

@@ -13,11 +13,13 @@ pub(super) fn native(overload: &str) -> Option<Native> {
         "string_to_quantity" => |args| with_string(args, |text| parse(text).map(Value::quantity)),
         "is_quantity_string" => |args| with_string(args, |text| Ok(Value::Bool(parse(text).is_ok()))),
         "quantity_sign" => |args| amount(args, |a| Ok(Value::Int(i64::from(a.signum())))),
-        "quantity_is_greater_than" => |args| compare(args, |order| Value::Bool(order.is_gt())),
-        "quantity_is_less_than" => |args| compare(args, |order| Value::Bool(order.is_lt())),
+        "quantity_is_greater_than" | "semver_is_greater_than" => {
+            |args| compare(args, |order| Value::Bool(order.is_gt()))
+        }
+        "quantity_is_less_than" | "semver_is_less_than" => {
+            |args| compare(args, |order| Value::Bool(order.is_lt()))
+        }
         "quantity_compare_to" | "semver_compare_to" => |args| compare(args, |order| Value::Int(order as i64)),
-        "semver_is_greater_than" => |args| compare(args, |order| Value::Bool(order.is_gt())),
-        "semver_is_less_than" => |args| compare(args, |order| Value::Bool(order.is_lt())),
         "quantity_get_float" => |args| amount(args, |a| Ok(Value::Double(a.as_approximate_f64()))),
         "quantity_get_int" => |args| {
             amount(args, |a| {
@@ -50,10 +52,10 @@ fn amount(args: &[Value], apply: impl Fn(Quantity) -> Outcome) -> Outcome {
     }
 }
 
-fn compare(args: &[Value], show: impl Fn(Ordering) -> Value) -> Outcome {
+fn compare(args: &[Value], to_value: impl Fn(Ordering) -> Value) -> Outcome {
     match args {
-        [Value::Quantity { amount: a, .. }, Value::Quantity { amount: b, .. }] => Ok(show(a.cmp(b))),
-        [Value::Semver(a), Value::Semver(b)] => Ok(show(a.cmp(b))),
+        [Value::Quantity { amount: a, .. }, Value::Quantity { amount: b, .. }] => Ok(to_value(a.cmp(b))),
+        [Value::Semver(a), Value::Semver(b)] => Ok(to_value(a.cmp(b))),
         _ => Err(Fault::no_overload()),
     }
 }
@@ -77,9 +79,9 @@ fn semver(args: &[Value]) -> Result<Result<Version, VersionError>, Fault> {
     }
 }
 
-fn part(args: &[Value], take: fn(&Version) -> u64) -> Outcome {
+fn part(args: &[Value], component: fn(&Version) -> u64) -> Outcome {
     match args {
-        [Value::Semver(version)] => Ok(Value::Int(take(version).cast_signed())),
+        [Value::Semver(version)] => Ok(Value::Int(component(version).cast_signed())),
         _ => Err(Fault::no_overload()),
     }
 }

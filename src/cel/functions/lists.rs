@@ -124,16 +124,16 @@ fn sum(args: &[Value], zero: Value) -> Outcome {
     Ok(total)
 }
 
-/// Returns the first minimum or maximum. The best element so far is replaced if it compares as `loses` to the
+/// Returns the first minimum or maximum. The best element so far is replaced if it compares as `replace_if` to the
 /// next one.
-fn extreme(args: &[Value], name: &str, loses: Ordering) -> Outcome {
+fn extreme(args: &[Value], name: &str, replace_if: Ordering) -> Outcome {
     let [Value::List(list)] = args else { return Err(Fault::no_overload()) };
     let mut best: Option<Value> = None;
     for value in list.iter() {
         if !value.is_comparable() {
             return Err(Fault::no_overload());
         }
-        if best.as_ref().is_none_or(|best| best.compare(&value) == Ok(loses)) {
+        if best.as_ref().is_none_or(|best| best.compare(&value) == Ok(replace_if)) {
             best = Some(value);
         }
     }

@@ -74,8 +74,8 @@ pub(super) fn with_regex(function: &str, regex: &Regex, args: &[Value]) -> Outco
     match (function, args) {
         ("matches", [_, _]) => Ok(Value::Bool(regex.is_match(text))),
         ("find", [_, _]) => Ok(Value::string(regex.find(text).unwrap_or_default())),
-        ("findAll", [_, _]) => Ok(strings::found(regex, text, -1)),
-        ("findAll", [_, _, Value::Int(limit)]) => Ok(strings::found(regex, text, *limit)),
+        ("findAll", [_, _]) => Ok(strings::match_list(regex, text, -1)),
+        ("findAll", [_, _, Value::Int(limit)]) => Ok(strings::match_list(regex, text, *limit)),
         _ => Err(Fault::no_overload()),
     }
 }

@@ -87,29 +87,19 @@ fn add(args: &[Value]) -> Outcome {
         [Value::Duration(by), Value::Timestamp(at)] | [Value::Timestamp(at), Value::Duration(by)] => {
             at.plus(i128::from(*by)).map(Value::Timestamp).map_err(Fault::from_error)
         }
-        [first, _] => Err(missing(operator::ADD, first, has_add(first))),
+        [first, _] => Err(operand_error(operator::ADD, first, has_add(first))),
         _ => Err(Fault::no_overload()),
     }
 }
 
 /// Returns the error for mismatched operands, which depends on whether the first one supports the operator at
 /// all.
-fn missing(function: &str, first: &Value, has: bool) -> Fault {
-    if has { Fault::no_overload() } else { unsupported_operator(function, first) }
+fn operand_error(function: &str, first: &Value, is_supported: bool) -> Fault {
+    if is_supported { Fault::no_overload() } else { unsupported_operator(function, first) }
 }
 
 pub(in super::super) fn has_add(value: &Value) -> bool {
-    matches!(
-        value,
-        Value::Int(_)
-            | Value::Uint(_)
-            | Value::Double(_)
-            | Value::String(_)
-            | Value::Bytes(_)
-            | Value::List(_)
-            | Value::Duration(_)
-            | Value::Timestamp(_)
-    )
+    matches!(value, Value::List(_)) || value.is_comparable() && !matches!(value, Value::Bool(_))
 }
 
 /// Adds two values, for `sum`.
@@ -132,8 +122,8 @@ fn subtract(args: &[Value]) -> Outcome {
             at.plus(-i128::from(*by)).map(Value::Timestamp).map_err(Fault::from_error)
         }
         [first, _] => {
-            let has = is_number(first) || matches!(first, Value::Duration(_) | Value::Timestamp(_));
-            Err(missing(operator::SUBTRACT, first, has))
+            let is_supported = is_number(first) || matches!(first, Value::Duration(_) | Value::Timestamp(_));
+            Err(operand_error(operator::SUBTRACT, first, is_supported))
         }
         _ => Err(Fault::no_overload()),
     }
@@ -144,7 +134,7 @@ fn multiply(args: &[Value]) -> Outcome {
         [Value::Int(a), Value::Int(b)] => int(a.checked_mul(*b)),
         [Value::Uint(a), Value::Uint(b)] => uint(a.checked_mul(*b)),
         [Value::Double(a), Value::Double(b)] => Ok(Value::Double(a * b)),
-        [first, _] => Err(missing(operator::MULTIPLY, first, is_number(first))),
+        [first, _] => Err(operand_error(operator::MULTIPLY, first, is_number(first))),
         _ => Err(Fault::no_overload()),
     }
 }
@@ -156,7 +146,7 @@ fn divide(args: &[Value]) -> Outcome {
         [Value::Int(a), Value::Int(b)] => int(a.checked_div(*b)),
         [Value::Uint(a), Value::Uint(b)] => uint(a.checked_div(*b)),
         [Value::Double(a), Value::Double(b)] => Ok(Value::Double(a / b)),
-        [first, _] => Err(missing(operator::DIVIDE, first, is_number(first))),
+        [first, _] => Err(operand_error(operator::DIVIDE, first, is_number(first))),
         _ => Err(Fault::no_overload()),
     }
 }
@@ -167,7 +157,9 @@ fn modulo(args: &[Value]) -> Outcome {
         [Value::Int(_), Value::Int(0)] | [Value::Uint(_), Value::Uint(0)] => Err(Fault::new(BY_ZERO)),
         [Value::Int(a), Value::Int(b)] => int(a.checked_rem(*b)),
         [Value::Uint(a), Value::Uint(b)] => uint(a.checked_rem(*b)),
-        [first, _] => Err(missing(operator::MODULO, first, matches!(first, Value::Int(_) | Value::Uint(_)))),
+        [first, _] => {
+            Err(operand_error(operator::MODULO, first, matches!(first, Value::Int(_) | Value::Uint(_))))
+        }
         _ => Err(Fault::no_overload()),
     }
 }

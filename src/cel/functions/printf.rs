@@ -73,8 +73,7 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
             literal.push(c);
             continue;
         }
-        if chars.peek() == Some(&'%') {
-            chars.next();
+        if chars.next_if_eq(&'%').is_some() {
             literal.push('%');
             continue;
         }
@@ -85,17 +84,8 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
         let mut kind = chars.next().ok_or(FormatError::UnexpectedEnd)?;
         let mut precision = DEFAULT_PRECISION;
         if kind == '.' {
-            let mut digits = String::new();
-            loop {
-                match chars.next() {
-                    None => return Err(FormatError::UnterminatedPrecision),
-                    Some(c) if c.is_ascii_digit() => digits.push(c),
-                    Some(c) => {
-                        kind = c;
-                        break;
-                    }
-                }
-            }
+            let digits: String = std::iter::from_fn(|| chars.next_if(char::is_ascii_digit)).collect();
+            kind = chars.next().ok_or(FormatError::UnterminatedPrecision)?;
             let Ok(number) = digits.parse::<i64>() else {
                 return Err(FormatError::InvalidPrecision { digits });
             };
@@ -122,12 +112,12 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
 /// Formats `values` according to `pattern`.
 pub(super) fn format(pattern: &str, values: &List) -> Result<String, FormatError> {
     let mut out = String::new();
-    let mut values = (values.len(), values.iter());
-    for piece in pieces(pattern, values.0)? {
+    let mut arguments = values.iter();
+    for piece in pieces(pattern, values.len())? {
         match piece {
             Piece::Literal(text) => out.push_str(&text),
             Piece::Clause(clause) => {
-                let value = values.1.next().unwrap_or(Value::Null);
+                let value = arguments.next().unwrap_or(Value::Null);
                 out.push_str(&apply(clause, &value)?);
             }
         }
@@ -152,19 +142,13 @@ fn wrong_type(clause: Clause, name: &str) -> FormatError {
 }
 
 fn apply(clause: Clause, value: &Value) -> Result<String, FormatError> {
-    let mismatch = || Err(wrong_type(clause, value.type_name()));
+    let mismatch = || wrong_type(clause, value.type_name());
     Ok(match (clause, value) {
         (Clause::Text, value) => return as_text(value),
         (Clause::Decimal, Value::Int(value)) => value.to_string(),
         (Clause::Decimal, Value::Uint(value)) => value.to_string(),
-        (Clause::Fixed(precision), value) => match number(value) {
-            Some(number) => fixed(number, precision),
-            None => return mismatch(),
-        },
-        (Clause::Scientific(precision), value) => match number(value) {
-            Some(number) => scientific(number, precision),
-            None => return mismatch(),
-        },
+        (Clause::Fixed(precision), value) => fixed(number(value).ok_or_else(mismatch)?, precision),
+        (Clause::Scientific(precision), value) => scientific(number(value).ok_or_else(mismatch)?, precision),
         (Clause::Binary, Value::Int(value)) => signed(*value, |n| format!("{n:b}")),
         (Clause::Binary, Value::Uint(value)) => format!("{value:b}"),
         (Clause::Binary, Value::Bool(value)) => u8::from(*value).to_string(),
@@ -174,7 +158,7 @@ fn apply(clause: Clause, value: &Value) -> Result<String, FormatError> {
         (Clause::Hex(upper), Value::Bytes(bytes)) => cased(upper, hex(bytes)),
         (Clause::Octal, Value::Int(value)) => signed(*value, |n| format!("{n:o}")),
         (Clause::Octal, Value::Uint(value)) => format!("{value:o}"),
-        _ => return mismatch(),
+        _ => return Err(mismatch()),
     })
 }
 
@@ -203,7 +187,7 @@ fn number(value: &Value) -> Option<f64> {
     }
 }
 
-fn special(value: f64) -> Option<String> {
+fn non_finite(value: f64) -> Option<String> {
     if value.is_nan() {
         Some("NaN".to_owned())
     } else if value.is_infinite() {
@@ -215,7 +199,7 @@ fn special(value: f64) -> Option<String> {
 
 /// Formats in fixed-point notation with English thousands separators.
 fn fixed(value: f64, precision: usize) -> String {
-    special(value).unwrap_or_else(|| {
+    non_finite(value).unwrap_or_else(|| {
         let text = format!("{value:.precision$}");
         let (sign, text) = text.strip_prefix('-').map_or(("", text.as_str()), |rest| ("-", rest));
         let (whole, fraction) = text.split_once('.').map_or((text, None), |(w, f)| (w, Some(f)));
@@ -236,16 +220,16 @@ fn fixed(value: f64, precision: usize) -> String {
 
 /// Formats in scientific notation as the English locale does.
 fn scientific(value: f64, precision: usize) -> String {
-    special(value).unwrap_or_else(|| {
+    non_finite(value).unwrap_or_else(|| {
         let text = format!("{value:.precision$e}");
         let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
         let negative = exponent.starts_with('-');
         let digits = exponent.trim_start_matches('-');
-        let raised: String = format!("{digits:0>2}")
+        let superscript: String = format!("{digits:0>2}")
             .chars()
             .filter_map(|c| "⁰¹²³⁴⁵⁶⁷⁸⁹".chars().nth(c.to_digit(10)? as usize))
             .collect();
-        format!("{mantissa}\u{202f}×\u{202f}10{}{raised}", if negative { "⁻" } else { "" })
+        format!("{mantissa}\u{202f}×\u{202f}10{}{superscript}", if negative { "⁻" } else { "" })
     })
 }
 
@@ -328,9 +312,9 @@ pub(in super::super) fn check(
         })
         .collect();
     for (clause, arg) in clauses.iter().zip(args) {
-        if let Some(bad) = find_rejected_argument(*clause, arg, checked) {
-            let name = checked.types.get(bad).map(Type::name).unwrap_or_default();
-            return Some((bad, wrong_type(*clause, &name)));
+        if let Some(rejected) = find_rejected_argument(*clause, arg, checked) {
+            let name = checked.types.get(rejected).map(Type::name).unwrap_or_default();
+            return Some((rejected, wrong_type(*clause, &name)));
         }
     }
     let (expected, actual) = (clauses.len(), args.len());

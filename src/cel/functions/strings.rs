@@ -114,8 +114,8 @@ fn replace(args: &[Value]) -> Outcome {
         }
         _ => return Err(Fault::no_overload()),
     };
-    let places = if old.is_empty() { text.len() + 1 } else { text.len() / old.len() };
-    if places.saturating_mul(new.len()).saturating_add(text.len()) > MAX_TEXT {
+    let max_matches = if old.is_empty() { text.len() + 1 } else { text.len() / old.len() };
+    if max_matches.saturating_mul(new.len()).saturating_add(text.len()) > MAX_TEXT {
         return Err(Fault::Fatal(Fatal::CostLimit));
     }
     Ok(Value::string(match usize::try_from(limit) {
@@ -240,16 +240,16 @@ fn find(args: &[Value]) -> Outcome {
 
 fn find_all(args: &[Value]) -> Outcome {
     match args {
-        [Value::String(text), Value::String(pattern)] => Ok(found(&compile(pattern)?, text, -1)),
+        [Value::String(text), Value::String(pattern)] => Ok(match_list(&compile(pattern)?, text, -1)),
         [Value::String(text), Value::String(pattern), Value::Int(limit)] => {
-            Ok(found(&compile(pattern)?, text, *limit))
+            Ok(match_list(&compile(pattern)?, text, *limit))
         }
         _ => Err(Fault::no_overload()),
     }
 }
 
 /// Returns up to `limit` matches, or all of them if `limit` is negative.
-pub(super) fn found(regex: &Regex, text: &str, limit: i64) -> Value {
+pub(super) fn match_list(regex: &Regex, text: &str, limit: i64) -> Value {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     Value::list(regex.find_all(text).take(limit).map(Value::string).collect())
 }

@@ -40,13 +40,13 @@ fn whole(args: &[Value], unit: i64) -> Outcome {
     }
 }
 
-fn part(args: &[Value], take: fn(&Civil, Timestamp) -> i64) -> Outcome {
+fn part(args: &[Value], component: fn(&Civil, Timestamp) -> i64) -> Outcome {
     let at = match args {
         [Value::Timestamp(at)] => at.at_offset(0),
         [Value::Timestamp(at), Value::String(zone)] => at.at_offset(offset(zone)?),
         _ => return Err(Fault::no_overload()),
     };
-    Ok(Value::Int(take(&at.civil(), at)))
+    Ok(Value::Int(component(&at.civil(), at)))
 }
 
 /// Parses a time zone, either `UTC` or hours and minutes, into an offset in seconds.

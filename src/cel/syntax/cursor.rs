@@ -101,7 +101,7 @@ impl<'a> Cursor<'a> {
     /// Formats the current token for an error message.
     fn found(&self) -> String {
         match self.kind(0) {
-            Kind::Eof => quoted(Kind::Eof.name()),
+            Kind::Eof => quoted(&Kind::Eof.name()),
             _ => quoted(&self.text(self.current())),
         }
     }
@@ -112,7 +112,7 @@ impl<'a> Cursor<'a> {
             Kind::Invalid => format!("Syntax error: token recognition error at: '{}'", self.text(at)),
             _ => format!("Syntax error: {message}"),
         };
-        Issue { place: Some(at.start), message }
+        Issue { position: Some(at.start), message }
     }
 }
 
@@ -124,9 +124,9 @@ fn quoted(text: &str) -> String {
 fn names(kinds: &[Kind]) -> String {
     let mut kinds = kinds.to_vec();
     kinds.sort();
-    let names: Vec<&str> = kinds.into_iter().map(Kind::name).collect();
+    let names: Vec<String> = kinds.into_iter().map(Kind::name).collect();
     match names.as_slice() {
-        [only] => (*only).to_owned(),
+        [only] => only.clone(),
         _ => format!("{{{}}}", names.join(", ")),
     }
 }

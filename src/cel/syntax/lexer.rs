@@ -75,34 +75,10 @@ const SYMBOLS: [(&str, Kind); 24] = [
 
 impl Kind {
     /// Returns the name used in syntax errors.
-    pub(super) fn name(self) -> &'static str {
-        match self {
+    pub(super) fn name(self) -> String {
+        let name = match self {
             Self::Eof => "<EOF>",
-            Self::Equals => "'=='",
-            Self::NotEquals => "'!='",
             Self::In => "'in'",
-            Self::Less => "'<'",
-            Self::LessEquals => "'<='",
-            Self::GreaterEquals => "'>='",
-            Self::Greater => "'>'",
-            Self::And => "'&&'",
-            Self::Or => "'||'",
-            Self::LeftBracket => "'['",
-            Self::RightBracket => "']'",
-            Self::LeftBrace => "'{'",
-            Self::RightBrace => "'}'",
-            Self::LeftParen => "'('",
-            Self::RightParen => "')'",
-            Self::Dot => "'.'",
-            Self::Comma => "','",
-            Self::Minus => "'-'",
-            Self::Not => "'!'",
-            Self::Question => "'?'",
-            Self::Colon => "':'",
-            Self::Plus => "'+'",
-            Self::Star => "'*'",
-            Self::Slash => "'/'",
-            Self::Percent => "'%'",
             Self::True => "'true'",
             Self::False => "'false'",
             Self::Null => "'null'",
@@ -113,8 +89,12 @@ impl Kind {
             Self::Bytes => "BYTES",
             Self::Ident => "IDENTIFIER",
             Self::EscapedIdent => "ESC_IDENTIFIER",
-            Self::Invalid => "<INVALID>",
-        }
+            _ => match SYMBOLS.iter().find(|(_, kind)| *kind == self) {
+                Some((symbol, _)) => return format!("'{symbol}'"),
+                None => "<INVALID>",
+            },
+        };
+        name.to_owned()
     }
 }
 
@@ -132,7 +112,7 @@ pub(super) fn tokens(source: &Source) -> Vec<Token> {
     let mut at = 0;
     while at < source.chars.len() {
         let scan = Scan { chars: &source.chars, start: at };
-        if let Some(end) = scan.hidden() {
+        if let Some(end) = scan.trivia_end() {
             at = end;
             continue;
         }
@@ -161,7 +141,7 @@ impl Scan<'_> {
         self.chars.get(index).copied()
     }
 
-    fn while_from(&self, from: usize, accept: impl Fn(char) -> bool) -> usize {
+    fn skip_while(&self, from: usize, accept: impl Fn(char) -> bool) -> usize {
         let rest = self.chars.get(from..).unwrap_or_default();
         from + rest.iter().take_while(|c| accept(**c)).count()
     }
@@ -171,11 +151,11 @@ impl Scan<'_> {
     }
 
     /// Returns the end of the white space or comment here, if there is any.
-    fn hidden(&self) -> Option<usize> {
+    fn trivia_end(&self) -> Option<usize> {
         if self.starts(self.start, "//") {
-            return Some(self.while_from(self.start, |c| c != '\n'));
+            return Some(self.skip_while(self.start, |c| c != '\n'));
         }
-        let end = self.while_from(self.start, |c| matches!(c, '\t' | ' ' | '\r' | '\n' | '\u{c}'));
+        let end = self.skip_while(self.start, |c| matches!(c, '\t' | ' ' | '\r' | '\n' | '\u{c}'));
         (end > self.start).then_some(end)
     }
 
@@ -183,19 +163,19 @@ impl Scan<'_> {
     fn token(&self) -> Result<Token, usize> {
         let mut failed = self.start;
         let mut best: Option<(Kind, usize)> = None;
-        let mut offer = |kind, result: Result<usize, usize>| match result {
+        let mut consider = |kind, result: Result<usize, usize>| match result {
             Ok(end) if best.is_none_or(|(_, longest)| end > longest) => best = Some((kind, end)),
             Ok(_) => {}
             Err(at) => failed = failed.max(at),
         };
         for (symbol, kind) in SYMBOLS {
             if self.starts(self.start, symbol) {
-                offer(kind, Ok(self.start + symbol.len()));
+                consider(kind, Ok(self.start + symbol.len()));
             } else if symbol.len() == 2 && self.at(self.start) == symbol.chars().next() {
-                offer(kind, Err(self.start + 1));
+                consider(kind, Err(self.start + 1));
             }
         }
-        offer(Kind::Ident, self.ident());
+        consider(Kind::Ident, self.ident());
         for (word, kind) in
             [("in", Kind::In), ("true", Kind::True), ("false", Kind::False), ("null", Kind::Null)]
         {
@@ -205,12 +185,12 @@ impl Scan<'_> {
             }
         }
         for (kind, end) in self.numbers() {
-            offer(kind, Ok(end));
+            consider(kind, Ok(end));
         }
         let bytes = matches!(self.at(self.start), Some('b' | 'B'));
         let (kind, from) = if bytes { (Kind::Bytes, self.start + 1) } else { (Kind::String, self.start) };
-        offer(kind, self.string(from));
-        offer(Kind::EscapedIdent, self.escaped_ident());
+        consider(kind, self.string(from));
+        consider(Kind::EscapedIdent, self.escaped_ident());
         match best {
             Some((kind, end)) => Ok(Token { kind, start: self.start, end }),
             None => Err(failed),
@@ -220,7 +200,7 @@ impl Scan<'_> {
     fn ident(&self) -> Result<usize, usize> {
         match self.at(self.start) {
             Some(c) if c.is_ascii_alphabetic() || c == '_' => {
-                Ok(self.while_from(self.start, |c| c.is_ascii_alphanumeric() || c == '_'))
+                Ok(self.skip_while(self.start, |c| c.is_ascii_alphanumeric() || c == '_'))
             }
             _ => Err(self.start),
         }
@@ -231,13 +211,13 @@ impl Scan<'_> {
             return Err(self.start);
         }
         let inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/' | ' ');
-        let end = self.while_from(self.start + 1, inside);
+        let end = self.skip_while(self.start + 1, inside);
         if end > self.start + 1 && self.at(end) == Some('`') { Ok(end + 1) } else { Err(end) }
     }
 
     fn numbers(&self) -> Vec<(Kind, usize)> {
         let mut found = Vec::new();
-        let whole = self.while_from(self.start, |c| c.is_ascii_digit());
+        let whole = self.skip_while(self.start, |c| c.is_ascii_digit());
         let mut integer = |end: usize| {
             found.push((Kind::Int, end));
             if matches!(self.at(end), Some('u' | 'U')) {
@@ -248,13 +228,13 @@ impl Scan<'_> {
             integer(whole);
         }
         if self.starts(self.start, "0x") {
-            let end = self.while_from(self.start + 2, |c| c.is_ascii_hexdigit());
+            let end = self.skip_while(self.start + 2, |c| c.is_ascii_hexdigit());
             if end > self.start + 2 {
                 integer(end);
             }
         }
         let fraction = match self.at(whole) {
-            Some('.') => self.while_from(whole + 1, |c| c.is_ascii_digit()),
+            Some('.') => self.skip_while(whole + 1, |c| c.is_ascii_digit()),
             _ => whole,
         };
         let has_fraction = fraction > whole + 1;
@@ -265,7 +245,7 @@ impl Scan<'_> {
             let mantissa = if has_fraction { fraction } else { whole };
             if matches!(self.at(mantissa), Some('e' | 'E')) {
                 let digits = mantissa + if matches!(self.at(mantissa + 1), Some('+' | '-')) { 2 } else { 1 };
-                let end = self.while_from(digits, |c| c.is_ascii_digit());
+                let end = self.skip_while(digits, |c| c.is_ascii_digit());
                 if end > digits {
                     found.push((Kind::Float, end));
                 }
@@ -310,8 +290,8 @@ impl Scan<'_> {
     /// Returns the end of an escape sequence whose backslash precedes `at`.
     fn escape(&self, at: usize) -> Result<usize, usize> {
         let digits = |from: usize, count: usize, radix: u32| {
-            let bad = (from..from + count).find(|i| !self.at(*i).is_some_and(|c| c.is_digit(radix)));
-            bad.map_or(Ok(from + count), Err)
+            let invalid = (from..from + count).find(|i| !self.at(*i).is_some_and(|c| c.is_digit(radix)));
+            invalid.map_or(Ok(from + count), Err)
         };
         match self.at(at) {
             Some('a' | 'b' | 'f' | 'n' | 'r' | 't' | 'v' | '"' | '\'' | '\\' | '?' | '`') => Ok(at + 1),

@@ -3,9 +3,9 @@
 //! Supports cel-go's standard macros (`has`, `all`, `exists`, `exists_one`, `map`, `filter`), the macros for
 //! optional values (`optMap`, `optFlatMap`), two-variable comprehensions, `sortBy` and `cel.bind`.
 
-use super::super::deep::deep;
+use super::super::stack::with_stack;
 use super::ast::{Comprehension, Element, Entry, Expr, ExprKind, Field, Id, Literal, operator};
-use super::source::{Issue, Place};
+use super::source::{Issue, Position};
 
 /// The name of the hidden accumulator, which no expression can use.
 const ACCUMULATOR: &str = "@result";
@@ -21,27 +21,30 @@ const MAX_NODES: usize = 200_000;
 
 /// Returns the number of nodes in an expression.
 fn size(expr: &Expr) -> usize {
-    1 + expr.children().into_iter().map(|child| deep(|| size(child))).sum::<usize>()
+    1 + expr.children().into_iter().map(|child| with_stack(|| size(child))).sum::<usize>()
 }
+
+/// The first and the optional second variable of a comprehension.
+type Variables = (String, Option<String>);
 
 type Expanded = Result<Expr, Issue>;
 
 /// Creates nodes at the source position of the call being expanded.
 struct Expander<'a> {
     /// The source position of each node, indexed by id.
-    places: &'a mut Vec<Place>,
+    positions: &'a mut Vec<Position>,
     call: Id,
 }
 
 /// Expands a call if its name and arity match a macro. Otherwise returns the plain call.
 pub(super) fn expand(
-    places: &mut Vec<Place>,
+    positions: &mut Vec<Position>,
     id: Id,
     function: String,
     target: Option<Expr>,
     args: Vec<Expr>,
 ) -> Expanded {
-    let mut expander = Expander { places, call: id };
+    let mut expander = Expander { positions, call: id };
     match (function.as_str(), target, args.len()) {
         ("has", None, 1) => expander.has(args),
         ("all" | "exists" | "exists_one", Some(target), 2) => expander.quantifier(&function, target, args),
@@ -66,18 +69,18 @@ pub(super) fn expand(
 }
 
 impl Expander<'_> {
-    fn place(&self, id: Id) -> Place {
-        self.places.get(id).copied().flatten()
+    fn position(&self, id: Id) -> Position {
+        self.positions.get(id).copied().flatten()
     }
 
-    fn new_id(&mut self, place: Place) -> Id {
-        self.places.push(place);
-        self.places.len() - 1
+    fn new_id(&mut self, position: Position) -> Id {
+        self.positions.push(position);
+        self.positions.len() - 1
     }
 
     fn make(&mut self, kind: ExprKind) -> Expr {
-        let place = self.place(self.call);
-        Expr { id: self.new_id(place), kind }
+        let position = self.position(self.call);
+        Expr { id: self.new_id(position), kind }
     }
 
     fn literal(&mut self, literal: Literal) -> Expr {
@@ -106,29 +109,38 @@ impl Expander<'_> {
         self.make(ExprKind::List(elements))
     }
 
-    fn fold(&mut self, fold: Comprehension) -> Expr {
+    fn fold(
+        &mut self,
+        range: Expr,
+        (variable, second_variable): Variables,
+        accumulator: &str,
+        [init, condition, step, result]: [Expr; 4],
+    ) -> Expr {
+        let accumulator = accumulator.to_owned();
+        let fold =
+            Comprehension { range, variable, second_variable, accumulator, init, condition, step, result };
         self.make(ExprKind::Comprehension(Box::new(fold)))
     }
 
     fn issue(&self, id: Id, message: impl Into<String>) -> Issue {
-        Issue { place: self.place(id), message: message.into() }
+        Issue { position: self.position(id), message: message.into() }
     }
 
     /// Returns the name of a variable that a macro declares.
-    fn variable(&self, expr: &Expr, not_a_name: &str) -> Result<String, Issue> {
+    fn variable(&self, expr: &Expr, error_message: &str) -> Result<String, Issue> {
         match &expr.kind {
             ExprKind::Ident(name) if name == ACCUMULATOR || name == OLD_ACCUMULATOR => {
                 Err(self.issue(expr.id, "iteration variable overwrites accumulator variable"))
             }
             ExprKind::Ident(name) => Ok(name.clone()),
-            _ => Err(self.issue(expr.id, not_a_name)),
+            _ => Err(self.issue(expr.id, error_message)),
         }
     }
 
-    fn simple_name(&self, expr: &Expr, not_a_name: &str) -> Result<String, Issue> {
+    fn simple_name(&self, expr: &Expr, error_message: &str) -> Result<String, Issue> {
         match &expr.kind {
             ExprKind::Ident(name) => Ok(name.clone()),
-            _ => Err(self.issue(expr.id, not_a_name)),
+            _ => Err(self.issue(expr.id, error_message)),
         }
     }
 
@@ -145,35 +157,28 @@ impl Expander<'_> {
     fn quantifier(&mut self, function: &str, range: Expr, args: Vec<Expr>) -> Expanded {
         let [variable, predicate] = self.take(args)?;
         let variable = self.variable(&variable, "argument must be a simple name")?;
-        Ok(self.quantified(function, range, variable, None, predicate))
+        Ok(self.quantified(function, range, (variable, None), predicate))
     }
 
     fn quantifier_two(&mut self, function: &str, range: Expr, args: Vec<Expr>) -> Expanded {
         let [first, second, predicate] = self.take(args)?;
         let (first, second) = self.two_variables(&first, &second)?;
-        Ok(self.quantified(function, range, first, Some(second), predicate))
+        Ok(self.quantified(function, range, (first, Some(second)), predicate))
     }
 
     fn two_variables(&self, first: &Expr, second: &Expr) -> Result<(String, String), Issue> {
-        const NO_NAME: &str = "argument must be a simple name";
-        let first_name = self.simple_name(first, NO_NAME)?;
-        let second_name = self.simple_name(second, NO_NAME)?;
+        const NOT_A_NAME: &str = "argument must be a simple name";
+        let first_name = self.simple_name(first, NOT_A_NAME)?;
+        let second_name = self.simple_name(second, NOT_A_NAME)?;
         if first_name == second_name {
             return Err(self.issue(second.id, format!("duplicate variable name: {first_name}")));
         }
-        self.variable(first, NO_NAME)?;
-        self.variable(second, NO_NAME)?;
+        self.variable(first, NOT_A_NAME)?;
+        self.variable(second, NOT_A_NAME)?;
         Ok((first_name, second_name))
     }
 
-    fn quantified(
-        &mut self,
-        function: &str,
-        range: Expr,
-        variable: String,
-        second_variable: Option<String>,
-        predicate: Expr,
-    ) -> Expr {
+    fn quantified(&mut self, function: &str, range: Expr, variables: Variables, predicate: Expr) -> Expr {
         let (init, condition, step, result);
         match function {
             "all" => {
@@ -197,24 +202,14 @@ impl Expander<'_> {
                 init = self.literal(Literal::Int(0));
                 condition = self.literal(Literal::Bool(true));
                 let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
-                let more = self.call(operator::ADD, vec![accumulated, one]);
+                let incremented = self.call(operator::ADD, vec![accumulated, one]);
                 let accumulated = self.accumulator();
-                step = self.call(operator::CONDITIONAL, vec![predicate, more, accumulated]);
+                step = self.call(operator::CONDITIONAL, vec![predicate, incremented, accumulated]);
                 let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
                 result = self.call(operator::EQUALS, vec![accumulated, one]);
             }
         }
-        let accumulator = ACCUMULATOR.to_owned();
-        self.fold(Comprehension {
-            range,
-            variable,
-            second_variable,
-            accumulator,
-            init,
-            condition,
-            step,
-            result,
-        })
+        self.fold(range, variables, ACCUMULATOR, [init, condition, step, result])
     }
 
     fn map(&mut self, range: Expr, args: Vec<Expr>) -> Expanded {
@@ -227,33 +222,33 @@ impl Expander<'_> {
             Some(value) => (Some(second), value),
             None => (None, second),
         };
-        let init = self.list(None);
-        let condition = self.literal(Literal::Bool(true));
-        let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
-        let step = self.call(operator::ADD, vec![accumulated, element]);
-        Ok(self.filtered(range, (variable, None), init, condition, step, filter))
+        Ok(self.collect_list(range, (variable, None), value, filter))
     }
 
     fn filter(&mut self, range: Expr, args: Vec<Expr>) -> Expanded {
         let [element, predicate] = self.take(args)?;
         let variable = self.variable(&element, "argument is not an identifier")?;
+        Ok(self.collect_list(range, (variable, None), element, Some(predicate)))
+    }
+
+    /// Builds a fold that appends `value` to a list for each element that passes `filter`, if there is one.
+    fn collect_list(&mut self, range: Expr, variables: Variables, value: Expr, filter: Option<Expr>) -> Expr {
         let init = self.list(None);
-        let condition = self.literal(Literal::Bool(true));
-        let (accumulated, element) = (self.accumulator(), self.list(Some(element)));
+        let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
         let step = self.call(operator::ADD, vec![accumulated, element]);
-        Ok(self.filtered(range, (variable, None), init, condition, step, Some(predicate)))
+        self.filtered(range, variables, init, step, filter)
     }
 
     /// Builds a fold that applies `step` only to the elements that pass `filter`, if there is one.
     fn filtered(
         &mut self,
         range: Expr,
-        (variable, second_variable): (String, Option<String>),
+        variables: Variables,
         init: Expr,
-        condition: Expr,
         step: Expr,
         filter: Option<Expr>,
     ) -> Expr {
+        let condition = self.literal(Literal::Bool(true));
         let step = match filter {
             Some(filter) => {
                 let accumulated = self.accumulator();
@@ -262,17 +257,7 @@ impl Expander<'_> {
             None => step,
         };
         let result = self.accumulator();
-        let accumulator = ACCUMULATOR.to_owned();
-        self.fold(Comprehension {
-            range,
-            variable,
-            second_variable,
-            accumulator,
-            init,
-            condition,
-            step,
-            result,
-        })
+        self.fold(range, variables, ACCUMULATOR, [init, condition, step, result])
     }
 
     fn transform(&mut self, function: &str, range: Expr, args: Vec<Expr>) -> Expanded {
@@ -287,39 +272,30 @@ impl Expander<'_> {
             Some(value) => (Some(third), value),
             None => (None, third),
         };
-        let (init, step);
-        match function {
-            "transformList" => {
-                let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
-                step = self.call(operator::ADD, vec![accumulated, element]);
-                init = self.list(None);
-            }
-            "transformMap" => {
-                let (accumulated, key) = (self.accumulator(), self.ident(&first));
-                step = self.call(operator::MAP_INSERT, vec![accumulated, key, value]);
-                init = self.make(ExprKind::Map(Vec::new()));
-            }
-            _ => {
-                let accumulated = self.accumulator();
-                step = self.call(operator::MAP_INSERT, vec![accumulated, value]);
-                init = self.make(ExprKind::Map(Vec::new()));
-            }
+        if function == "transformList" {
+            return Ok(self.collect_list(range, (first, Some(second)), value, filter));
         }
-        let condition = self.literal(Literal::Bool(true));
-        Ok(self.filtered(range, (first, Some(second)), init, condition, step, filter))
+        let accumulated = self.accumulator();
+        let key = (function == "transformMap").then(|| self.ident(&first));
+        let step = self.call(
+            operator::MAP_INSERT,
+            [Some(accumulated), key, Some(value)].into_iter().flatten().collect(),
+        );
+        let init = self.make(ExprKind::Map(Vec::new()));
+        Ok(self.filtered(range, (first, Some(second)), init, step, filter))
     }
 
     fn optional_map(&mut self, function: &str, target: Expr, args: Vec<Expr>) -> Expanded {
         let [variable, value] = self.take(args)?;
         let message = format!("{function}() variable name must be a simple identifier");
         let variable = self.simple_name(&variable, &message)?;
-        if self.places.len() + size(&target) > MAX_NODES {
+        if self.positions.len() + size(&target) > MAX_NODES {
             return Err(self.issue(self.call, "expression expands to too many nodes"));
         }
         let copy = self.copy(&target);
         let present = self.member("hasValue", target, Vec::new());
         let init = self.member("value", copy, Vec::new());
-        let mut mapped = self.bound(variable, init, value);
+        let mut mapped = self.bound(&variable, init, value);
         if function == "optMap" {
             mapped = self.call("optional.of", vec![mapped]);
         }
@@ -330,24 +306,15 @@ impl Expander<'_> {
     fn bind(&mut self, args: Vec<Expr>) -> Expanded {
         let [variable, init, result] = self.take(args)?;
         let name = self.simple_name(&variable, "cel.bind() variable names must be simple identifiers")?;
-        Ok(self.bound(name, init, result))
+        Ok(self.bound(&name, init, result))
     }
 
     /// Binds a variable for `result`, using a fold over an empty list.
-    fn bound(&mut self, variable: String, init: Expr, result: Expr) -> Expr {
+    fn bound(&mut self, variable: &str, init: Expr, result: Expr) -> Expr {
         let range = self.list(None);
         let condition = self.literal(Literal::Bool(false));
-        let step = self.ident(&variable);
-        self.fold(Comprehension {
-            range,
-            variable: UNUSED.to_owned(),
-            second_variable: None,
-            accumulator: variable,
-            init,
-            condition,
-            step,
-            result,
-        })
+        let step = self.ident(variable);
+        self.fold(range, (UNUSED.to_owned(), None), variable, [init, condition, step, result])
     }
 
     fn sort_by(&mut self, target: Expr, args: Vec<Expr>) -> Expanded {
@@ -363,7 +330,7 @@ impl Expander<'_> {
         let keys = self.map(range, args)?;
         let input = self.ident(SORT_INPUT);
         let sorted = self.member(operator::SORT_BY_KEYS, input, vec![keys]);
-        Ok(self.bound(SORT_INPUT.to_owned(), target, sorted))
+        Ok(self.bound(SORT_INPUT, target, sorted))
     }
 
     /// Checks that there are exactly `N` arguments and returns them as an array.
@@ -373,9 +340,9 @@ impl Expander<'_> {
 
     /// Copies an expression, assigning new ids.
     fn copy(&mut self, expr: &Expr) -> Expr {
-        let place = self.place(expr.id);
-        let id = self.new_id(place);
-        let kind = deep(|| self.copy_kind(&expr.kind));
+        let position = self.position(expr.id);
+        let id = self.new_id(position);
+        let kind = with_stack(|| self.copy_kind(&expr.kind));
         Expr { id, kind }
     }
 
@@ -408,9 +375,9 @@ impl Expander<'_> {
                 ExprKind::Map(entries.iter().map(copy).collect())
             }
             ExprKind::Struct { name, fields } => {
-                let place = self.place(self.call);
+                let position = self.position(self.call);
                 let copy = |field: &Field| Field {
-                    id: self.new_id(place),
+                    id: self.new_id(position),
                     name: field.name.clone(),
                     value: self.copy(&field.value),
                     optional: field.optional,

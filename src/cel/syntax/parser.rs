@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::super::deep::deep;
+use super::super::stack::with_stack;
 use super::ast::{Element, Entry, Expr, ExprKind, Field, Id, Literal, operator};
 use super::cursor::Cursor;
 use super::escape::unescape;
 use super::lexer::{Kind, Token};
 use super::macros::expand;
-use super::source::{Issue, Place, Source};
+use super::source::{Issue, Position, Source};
 
 /// The maximum length of an expression, in characters.
 const MAX_LENGTH: usize = 100_000;
@@ -19,7 +19,7 @@ const MAX_DEPTH: u32 = 250;
 #[derive(Debug)]
 pub(crate) struct Parsed {
     pub(crate) root: Expr,
-    pub(crate) places: Vec<Place>,
+    pub(crate) positions: Vec<Position>,
 }
 
 /// Parses an expression.
@@ -29,17 +29,17 @@ pub(crate) fn parse(source: &Source) -> Result<Parsed, Vec<Issue>> {
             "expression code point size exceeds limit: size: {}, limit {MAX_LENGTH}",
             source.chars.len()
         );
-        return Err(vec![Issue { place: None, message }]);
+        return Err(vec![Issue { position: None, message }]);
     }
     let mut parser = Parser {
         tokens: Cursor::new(source),
-        places: Vec::new(),
+        positions: Vec::new(),
         issues: Vec::new(),
         depth: [0; 5],
         after: vec![Kind::Eof],
     };
     match parser.start() {
-        Ok(root) if parser.issues.is_empty() => return Ok(Parsed { root, places: parser.places }),
+        Ok(root) if parser.issues.is_empty() => return Ok(Parsed { root, positions: parser.positions }),
         Ok(_) => {}
         // DIVERGES: kube-scheduler continues after a syntax error in a device selector and reports follow-up errors;
         // here parsing stops at the first one. The same expressions are rejected. If invalid characters come directly
@@ -57,7 +57,7 @@ struct Node {
 
 struct Parser<'a> {
     tokens: Cursor<'a>,
-    places: Vec<Place>,
+    positions: Vec<Position>,
     /// Errors in well-formed text, such as an integer that is out of range. They do not stop the parser.
     issues: Vec<Issue>,
     /// The current nesting depth of each [`Rule`].
@@ -152,29 +152,35 @@ const RESERVED: [&str; 21] = [
 ];
 
 /// A parse result. The error is a syntax error or an exceeded limit.
-type Read<T> = Result<T, Issue>;
+type ParseResult<T> = Result<T, Issue>;
 
 impl Parser<'_> {
-    fn new_id(&mut self, place: Place) -> Id {
-        self.places.push(place);
-        self.places.len() - 1
+    fn new_id(&mut self, position: Position) -> Id {
+        self.positions.push(position);
+        self.positions.len() - 1
     }
 
-    fn leaf(&mut self, place: usize, kind: ExprKind) -> Node {
-        self.node(Some(place), kind, 0)
+    /// Consumes a token and creates a node id at its position.
+    fn take_as_id(&mut self) -> Id {
+        let token = self.tokens.take();
+        self.new_id(Some(token.start))
     }
 
-    fn node(&mut self, place: Place, kind: ExprKind, depth: u32) -> Node {
-        Node { expr: Expr { id: self.new_id(place), kind }, depth }
+    fn leaf(&mut self, position: usize, kind: ExprKind) -> Node {
+        self.node(Some(position), kind, 0)
+    }
+
+    fn node(&mut self, position: Position, kind: ExprKind, depth: u32) -> Node {
+        Node { expr: Expr { id: self.new_id(position), kind }, depth }
     }
 
     /// Records an error that does not stop the parser, and returns a placeholder node.
-    fn report(&mut self, place: Place, message: String) -> Node {
-        self.issues.push(Issue { place, message });
-        self.node(place, ExprKind::Broken, 0)
+    fn report(&mut self, position: Position, message: String) -> Node {
+        self.issues.push(Issue { position, message });
+        self.node(position, ExprKind::Broken, 0)
     }
 
-    fn start(&mut self) -> Read<Expr> {
+    fn start(&mut self) -> ParseResult<Expr> {
         let node = self.expr()?;
         self.tokens.require(&[Kind::Eof])?;
         if node.depth > MAX_DEPTH {
@@ -183,64 +189,73 @@ impl Parser<'_> {
         Ok(node.expr)
     }
 
-    fn enter(&mut self, rule: Rule) -> Read<()> {
-        let Some(depth) = self.depth.get_mut(rule as usize) else { return Ok(()) };
-        *depth += 1;
-        if *depth > MAX_DEPTH {
-            let message = format!("expression recursion limit exceeded: {MAX_DEPTH}");
-            return Err(Issue { place: None, message });
-        }
-        Ok(())
-    }
-
-    fn leave(&mut self, rule: Rule) {
+    /// Parses one nesting level of `rule`.
+    fn nested(
+        &mut self,
+        rule: Rule,
+        parse: impl FnOnce(&mut Self) -> ParseResult<Node>,
+    ) -> ParseResult<Node> {
+        let outer = self.depth;
         if let Some(depth) = self.depth.get_mut(rule as usize) {
-            *depth = depth.saturating_sub(1);
+            *depth += 1;
+            if *depth > MAX_DEPTH {
+                let message = format!("expression recursion limit exceeded: {MAX_DEPTH}");
+                return Err(Issue { position: None, message });
+            }
         }
+        let result = parse(self);
+        self.depth = outer;
+        result
     }
 
     /// Parses something that must be followed by one of `after`.
-    fn followed_by(&mut self, after: &[Kind], read: impl FnOnce(&mut Self) -> Read<Node>) -> Read<Node> {
+    fn followed_by(
+        &mut self,
+        after: &[Kind],
+        parse: impl FnOnce(&mut Self) -> ParseResult<Node>,
+    ) -> ParseResult<Node> {
         let outer = std::mem::replace(&mut self.after, after.to_vec());
-        let result = read(self);
+        let result = parse(self);
         self.after = outer;
         result
     }
 
     /// Consumes the bracket that ends an operand.
-    fn close(&mut self, bracket: Kind) -> Read<Token> {
+    fn close(&mut self, bracket: Kind) -> ParseResult<Token> {
         let follow = [SUFFIX, PRODUCTS, SUMS, RELATION, &[Kind::And, Kind::Or], &self.after].concat();
         self.tokens.expect(bracket, &follow)
     }
 
-    fn expr(&mut self) -> Read<Node> {
-        self.enter(Rule::Expr)?;
-        let node = deep(|| self.conditional())?;
-        self.leave(Rule::Expr);
-        Ok(node)
+    fn expr(&mut self) -> ParseResult<Node> {
+        self.nested(Rule::Expr, |parser| with_stack(|| parser.conditional()))
     }
 
-    fn conditional(&mut self) -> Read<Node> {
+    fn conditional(&mut self) -> ParseResult<Node> {
         let condition = self.followed_by(&[self.after.as_slice(), QUESTION].concat(), Self::or)?;
         let Some(question) = self.tokens.take_if(Kind::Question) else { return Ok(condition) };
         let id = self.new_id(Some(question.start));
-        let yes = self.followed_by(&[Kind::Colon], Self::or)?;
+        let if_true = self.followed_by(&[Kind::Colon], Self::or)?;
         self.tokens.expect(Kind::Colon, FIRST)?;
-        let no = self.expr()?;
-        let depth = 1 + condition.depth.max(yes.depth).max(no.depth);
-        let args = vec![condition.expr, yes.expr, no.expr];
+        let if_false = self.expr()?;
+        let depth = 1 + condition.depth.max(if_true.depth).max(if_false.depth);
+        let args = vec![condition.expr, if_true.expr, if_false.expr];
         let expr = self.call_or_macro(id, operator::CONDITIONAL.to_owned(), None, args);
         Ok(Node { expr, depth })
     }
 
-    fn or(&mut self) -> Read<Node> {
+    fn or(&mut self) -> ParseResult<Node> {
         self.logical(Kind::Or, operator::OR, |parser| {
-            parser.logical(Kind::And, operator::AND, Self::relation)
+            parser.logical(Kind::And, operator::AND, |parser| parser.nested(Rule::Relation, Self::relation))
         })
     }
 
     /// Parses terms joined by `&&` or `||` into a balanced tree.
-    fn logical(&mut self, kind: Kind, function: &str, term: impl Fn(&mut Self) -> Read<Node>) -> Read<Node> {
+    fn logical(
+        &mut self,
+        kind: Kind,
+        function: &str,
+        term: impl Fn(&mut Self) -> ParseResult<Node>,
+    ) -> ParseResult<Node> {
         let first = term(self)?;
         let mut depth = first.depth;
         let mut terms = vec![Some(first.expr)];
@@ -254,9 +269,8 @@ impl Parser<'_> {
         Ok(Node { expr: balanced(function, &mut terms, &operators), depth })
     }
 
-    fn relation(&mut self) -> Read<Node> {
-        self.enter(Rule::Relation)?;
-        let mut left = self.calc(0)?;
+    fn relation(&mut self) -> ParseResult<Node> {
+        let mut left = self.sum()?;
         while RELATION.contains(&self.tokens.kind(0)) {
             let token = self.tokens.take();
             let function = match token.kind {
@@ -269,12 +283,9 @@ impl Parser<'_> {
                 _ => operator::IN,
             };
             let id = self.new_id(Some(token.start));
-            self.enter(Rule::Relation)?;
-            let right = self.calc(0)?;
-            self.leave(Rule::Relation);
+            let right = self.nested(Rule::Relation, Self::sum)?;
             left = self.binary(id, function, left, right);
         }
-        self.leave(Rule::Relation);
         Ok(left)
     }
 
@@ -284,46 +295,39 @@ impl Parser<'_> {
         Node { expr, depth }
     }
 
-    /// Parses a sum (`level` 0) or a product (`level` 1).
-    fn calc(&mut self, level: u32) -> Read<Node> {
-        self.enter(Rule::Calc)?;
+    fn sum(&mut self) -> ParseResult<Node> {
+        self.nested(Rule::Calc, |parser| parser.arithmetic(SUMS))
+    }
+
+    /// Parses operands that are joined by [`PRODUCTS`] or by `sums`, which is empty within a product.
+    fn arithmetic(&mut self, sums: &[Kind]) -> ParseResult<Node> {
         let mut left = self.unary()?;
-        loop {
-            let kind = self.tokens.kind(0);
-            if !(PRODUCTS.contains(&kind) || level == 0 && SUMS.contains(&kind)) {
-                break;
-            }
+        while PRODUCTS.contains(&self.tokens.kind(0)) || sums.contains(&self.tokens.kind(0)) {
             let token = self.tokens.take();
-            let (function, right_level) = match token.kind {
-                Kind::Plus => (operator::ADD, 1),
-                Kind::Minus => (operator::SUBTRACT, 1),
-                Kind::Star => (operator::MULTIPLY, 2),
-                Kind::Slash => (operator::DIVIDE, 2),
-                _ => (operator::MODULO, 2),
+            let function = match token.kind {
+                Kind::Plus => operator::ADD,
+                Kind::Minus => operator::SUBTRACT,
+                Kind::Star => operator::MULTIPLY,
+                Kind::Slash => operator::DIVIDE,
+                _ => operator::MODULO,
             };
             let id = self.new_id(Some(token.start));
-            let right = if right_level == 1 { self.calc(1)? } else { self.factor()? };
+            let is_sum = SUMS.contains(&token.kind);
+            let right = self
+                .nested(Rule::Calc, |parser| if is_sum { parser.arithmetic(&[]) } else { parser.unary() })?;
             left = self.binary(id, function, left, right);
         }
-        self.leave(Rule::Calc);
         Ok(left)
     }
 
-    fn factor(&mut self) -> Read<Node> {
-        self.enter(Rule::Calc)?;
-        let result = self.unary();
-        self.leave(Rule::Calc);
-        result
-    }
-
-    fn unary(&mut self) -> Read<Node> {
+    fn unary(&mut self) -> ParseResult<Node> {
         self.tokens.require(FIRST)?;
         let kind = self.tokens.kind(0);
         let next = self.tokens.kind(1);
         let function = match kind {
             Kind::Not => operator::NOT,
             Kind::Minus if !matches!(next, Kind::Int | Kind::Float) => operator::NEGATE,
-            _ => return self.member(),
+            _ => return self.nested(Rule::Member, Self::member),
         };
         let mut operators = Vec::new();
         while self.tokens.kind(0) == kind {
@@ -335,7 +339,7 @@ impl Parser<'_> {
         if !FIRST.contains(&self.tokens.kind(0)) {
             return Err(self.tokens.extraneous(FIRST));
         }
-        let operand = self.member()?;
+        let operand = self.nested(Rule::Member, Self::member)?;
         match operators.first() {
             Some(first) if operators.len() % 2 == 1 => {
                 let id = self.new_id(Some(first.start));
@@ -346,34 +350,25 @@ impl Parser<'_> {
         }
     }
 
-    fn member(&mut self) -> Read<Node> {
-        self.enter(Rule::Member)?;
-        let node = self.member_inner()?;
-        self.leave(Rule::Member);
-        Ok(node)
-    }
-
-    fn member_inner(&mut self) -> Read<Node> {
-        let mut node = self.primary()?;
-        loop {
-            if !SUFFIX.contains(&self.tokens.kind(0)) {
-                return Ok(node);
-            }
+    fn member(&mut self) -> ParseResult<Node> {
+        let mut node = self.nested(Rule::Primary, Self::primary)?;
+        while SUFFIX.contains(&self.tokens.kind(0)) {
             let next = self.tokens.kind(1);
             if self.tokens.kind(0) == Kind::Dot && next != Kind::Question && !NAMES.contains(&next) {
                 return Err(self.tokens.invalid_name());
             }
             node = if self.tokens.kind(0) == Kind::LeftBracket {
-                self.index_of(node)?
+                self.index(node)?
             } else if next == Kind::Ident && self.tokens.kind(2) == Kind::LeftParen {
                 self.member_call(node)?
             } else {
                 self.select(node)?
             };
         }
+        Ok(node)
     }
 
-    fn select(&mut self, operand: Node) -> Read<Node> {
+    fn select(&mut self, operand: Node) -> ParseResult<Node> {
         let dot = self.tokens.take();
         let optional = self.tokens.take_if(Kind::Question).is_some();
         let depth = operand.depth + 1;
@@ -393,7 +388,7 @@ impl Parser<'_> {
     }
 
     /// Parses a field name, after a dot or in a message.
-    fn field_name(&mut self) -> Read<(Token, String)> {
+    fn field_name(&mut self) -> ParseResult<(Token, String)> {
         self.tokens.require(NAMES)?;
         let token = self.tokens.take();
         let text = self.tokens.text(token);
@@ -404,21 +399,19 @@ impl Parser<'_> {
         Ok((token, text))
     }
 
-    fn member_call(&mut self, target: Node) -> Read<Node> {
+    fn member_call(&mut self, target: Node) -> ParseResult<Node> {
         self.tokens.take();
         let name = self.tokens.take();
         let function = self.tokens.text(name);
-        let open = self.tokens.take();
-        let id = self.new_id(Some(open.start));
+        let id = self.take_as_id();
         let (args, depth) = self.arguments()?;
         let depth = 1 + depth.max(target.depth);
         let expr = self.call_or_macro(id, function, Some(target.expr), args);
         Ok(Node { expr, depth })
     }
 
-    fn index_of(&mut self, target: Node) -> Read<Node> {
-        let open = self.tokens.take();
-        let id = self.new_id(Some(open.start));
+    fn index(&mut self, target: Node) -> ParseResult<Node> {
+        let id = self.take_as_id();
         self.tokens.require(&[FIRST, QUESTION].concat())?;
         let optional = self.tokens.take_if(Kind::Question).is_some();
         let index = self.followed_by(&[Kind::RightBracket], Self::expr)?;
@@ -428,7 +421,7 @@ impl Parser<'_> {
     }
 
     /// Parses call arguments through the closing parenthesis. Also returns their maximum depth.
-    fn arguments(&mut self) -> Read<(Vec<Expr>, u32)> {
+    fn arguments(&mut self) -> ParseResult<(Vec<Expr>, u32)> {
         let close: &[Kind] = &[Kind::RightParen];
         self.tokens.require(&[FIRST, close].concat())?;
         let mut args = Vec::new();
@@ -447,14 +440,7 @@ impl Parser<'_> {
         Ok((args, depth))
     }
 
-    fn primary(&mut self) -> Read<Node> {
-        self.enter(Rule::Primary)?;
-        let node = self.primary_inner()?;
-        self.leave(Rule::Primary);
-        Ok(node)
-    }
-
-    fn primary_inner(&mut self) -> Read<Node> {
+    fn primary(&mut self) -> ParseResult<Node> {
         let token = self.tokens.current();
         match token.kind {
             Kind::Dot | Kind::Ident => self.named(),
@@ -533,7 +519,7 @@ impl Parser<'_> {
     }
 
     /// Parses a variable, a function call or a message, with an optional leading dot.
-    fn named(&mut self) -> Read<Node> {
+    fn named(&mut self) -> ParseResult<Node> {
         let first = self.tokens.current();
         let n_dots = usize::from(first.kind == Kind::Dot);
         if n_dots == 1 && self.tokens.kind(1) != Kind::Ident {
@@ -568,62 +554,57 @@ impl Parser<'_> {
         Ok(Node { expr: self.call_or_macro(id, full, None, args), depth })
     }
 
-    fn list(&mut self) -> Read<Node> {
-        let open = self.tokens.take();
-        let id = self.new_id(Some(open.start));
-        let close: &[Kind] = &[Kind::Comma, Kind::RightBracket];
-        let element = [FIRST, QUESTION].concat();
-        self.tokens.require(&[element.as_slice(), close].concat())?;
-        let mut elements = Vec::new();
+    /// Parses the comma-separated items of a literal, through its closing `bracket`. An item starts with `?` or one of
+    /// `first`. `item` receives whether there was a `?`, and returns the item and its depth. Also returns the maximum depth.
+    fn items<T>(
+        &mut self,
+        first: &[Kind],
+        bracket: Kind,
+        item: impl Fn(&mut Self, bool) -> ParseResult<(T, u32)>,
+    ) -> ParseResult<(Vec<T>, u32)> {
+        let close: &[Kind] = &[Kind::Comma, bracket];
+        let first = [first, QUESTION].concat();
+        self.tokens.require(&[first.as_slice(), close].concat())?;
+        let mut items = Vec::new();
         let mut depth = 0;
-        if element.contains(&self.tokens.kind(0)) {
-            loop {
-                let optional = self.tokens.take_if(Kind::Question).is_some();
-                let node = self.followed_by(close, Self::expr)?;
-                depth = depth.max(node.depth);
-                elements.push(Element { value: node.expr, optional });
-                if self.tokens.kind(0) != Kind::Comma || !element.contains(&self.tokens.kind(1)) {
-                    break;
-                }
-                self.tokens.take();
+        while first.contains(&self.tokens.kind(0)) {
+            let optional = self.tokens.take_if(Kind::Question).is_some();
+            let (parsed, item_depth) = item(self, optional)?;
+            items.push(parsed);
+            depth = depth.max(item_depth);
+            if self.tokens.kind(0) != Kind::Comma || !first.contains(&self.tokens.kind(1)) {
+                break;
             }
+            self.tokens.take();
         }
         self.tokens.require(close)?;
         self.tokens.take_if(Kind::Comma);
-        self.close(Kind::RightBracket)?;
+        self.close(bracket)?;
+        Ok((items, depth))
+    }
+
+    fn list(&mut self) -> ParseResult<Node> {
+        let id = self.take_as_id();
+        let (elements, depth) = self.items(FIRST, Kind::RightBracket, |parser, optional| {
+            let value = parser.followed_by(&[Kind::Comma, Kind::RightBracket], Self::expr)?;
+            Ok((Element { value: value.expr, optional }, value.depth))
+        })?;
         Ok(Node { expr: Expr { id, kind: ExprKind::List(elements) }, depth })
     }
 
-    fn map(&mut self) -> Read<Node> {
-        let open = self.tokens.take();
-        let id = self.new_id(Some(open.start));
-        let close: &[Kind] = &[Kind::Comma, Kind::RightBrace];
-        let key = [FIRST, QUESTION].concat();
-        self.tokens.require(&[key.as_slice(), close].concat())?;
-        let mut entries = Vec::new();
-        let mut depth = 0;
-        if key.contains(&self.tokens.kind(0)) {
-            loop {
-                let optional = self.tokens.take_if(Kind::Question).is_some();
-                let key_node = self.followed_by(&[Kind::Colon], Self::expr)?;
-                self.tokens.expect(Kind::Colon, FIRST)?;
-                let value = self.followed_by(close, Self::expr)?;
-                depth = depth.max(key_node.depth).max(value.depth);
-                entries.push(Entry { key: key_node.expr, value: value.expr, optional });
-                if self.tokens.kind(0) != Kind::Comma || !key.contains(&self.tokens.kind(1)) {
-                    break;
-                }
-                self.tokens.take();
-            }
-        }
-        self.tokens.require(close)?;
-        self.tokens.take_if(Kind::Comma);
-        self.close(Kind::RightBrace)?;
+    fn map(&mut self) -> ParseResult<Node> {
+        let id = self.take_as_id();
+        let (entries, depth) = self.items(FIRST, Kind::RightBrace, |parser, optional| {
+            let key = parser.followed_by(&[Kind::Colon], Self::expr)?;
+            parser.tokens.expect(Kind::Colon, FIRST)?;
+            let value = parser.followed_by(&[Kind::Comma, Kind::RightBrace], Self::expr)?;
+            Ok((Entry { key: key.expr, value: value.expr, optional }, key.depth.max(value.depth)))
+        })?;
         Ok(Node { expr: Expr { id, kind: ExprKind::Map(entries) }, depth })
     }
 
     /// Parses a message whose name ends with the token at `last`.
-    fn message(&mut self, leading_dot: bool, last: usize) -> Read<Node> {
+    fn message(&mut self, leading_dot: bool, last: usize) -> ParseResult<Node> {
         let mut name = String::new();
         for index in 0..=last {
             let token = self.tokens.take();
@@ -631,38 +612,21 @@ impl Parser<'_> {
                 name.push_str(&self.tokens.text(token));
             }
         }
-        let open = self.tokens.take();
-        let id = self.new_id(Some(open.start));
-        let close: &[Kind] = &[Kind::Comma, Kind::RightBrace];
-        let first = [NAMES, QUESTION].concat();
-        self.tokens.require(&[first.as_slice(), close].concat())?;
-        let mut fields = Vec::new();
-        let mut depth = 0;
-        if first.contains(&self.tokens.kind(0)) {
-            loop {
-                let optional = self.tokens.take_if(Kind::Question).is_some();
-                let (_, field) = self.field_name()?;
-                let colon = self.tokens.expect(Kind::Colon, FIRST)?;
-                let field_id = self.new_id(Some(colon.start));
-                let value = self.followed_by(close, Self::expr)?;
-                depth = depth.max(value.depth);
-                fields.push(Field { id: field_id, name: field, value: value.expr, optional });
-                if self.tokens.kind(0) != Kind::Comma || !first.contains(&self.tokens.kind(1)) {
-                    break;
-                }
-                self.tokens.take();
-            }
-        }
-        self.tokens.require(close)?;
-        self.tokens.take_if(Kind::Comma);
-        self.close(Kind::RightBrace)?;
+        let id = self.take_as_id();
+        let (fields, depth) = self.items(NAMES, Kind::RightBrace, |parser, optional| {
+            let (_, name) = parser.field_name()?;
+            let colon = parser.tokens.expect(Kind::Colon, FIRST)?;
+            let id = parser.new_id(Some(colon.start));
+            let value = parser.followed_by(&[Kind::Comma, Kind::RightBrace], Self::expr)?;
+            Ok((Field { id, name, value: value.expr, optional }, value.depth))
+        })?;
         Ok(Node { expr: Expr { id, kind: ExprKind::Struct { name, fields } }, depth })
     }
 
     fn call_or_macro(&mut self, id: Id, function: String, target: Option<Expr>, args: Vec<Expr>) -> Expr {
-        match expand(&mut self.places, id, function, target, args) {
+        match expand(&mut self.positions, id, function, target, args) {
             Ok(expr) => expr,
-            Err(issue) => self.report(issue.place, issue.message).expr,
+            Err(issue) => self.report(issue.position, issue.message).expr,
         }
     }
 }

@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 
 /// A source position as an offset in characters, or `None` if there is none.
-pub(crate) type Place = Option<usize>;
+pub(crate) type Position = Option<usize>;
 
 /// A compile error at a source position.
 #[derive(Clone, Debug)]
 pub(crate) struct Issue {
-    pub(crate) place: Place,
+    pub(crate) position: Position,
     pub(crate) message: String,
 }
 
@@ -48,7 +48,7 @@ impl Source {
     pub(crate) fn render(&self, mut issues: Vec<Issue>) -> String {
         let total = issues.len();
         issues.truncate(MAX_ISSUES);
-        issues.sort_by_key(|issue| issue.place.map(|offset| self.position(offset)));
+        issues.sort_by_key(|issue| issue.position.map(|offset| self.position(offset)));
         let mut texts: Vec<String> = issues.iter().map(|issue| self.render_one(issue)).collect();
         if total > MAX_ISSUES {
             texts.push(format!("{} more errors were truncated", total - MAX_ISSUES));
@@ -57,7 +57,7 @@ impl Source {
     }
 
     fn render_one(&self, issue: &Issue) -> String {
-        let Some(offset) = issue.place else { return format!("ERROR: <input>:-1:0: {}", issue.message) };
+        let Some(offset) = issue.position else { return format!("ERROR: <input>:-1:0: {}", issue.message) };
         let (line, column) = self.position(offset);
         let display_column = if self.chars.is_empty() { 0 } else { column + 1 };
         let mut text = format!("ERROR: <input>:{}:{display_column}: {}", line + 1, issue.message);

@@ -1,19 +1,18 @@
-//! Tests of the size and cost limits, and of termination. Expected results are upstream's where upstream
+//! Tests level the size and cost limits, and level termination. Expected results are upstream's where upstream
 //! finishes in time.
 
-use crate::{Device, DeviceSelector, Features};
+use super::matches;
+use crate::Device;
 
 fn evaluate_source(expression: &str) -> Result<bool, String> {
-    let selector =
-        DeviceSelector::compile(expression, Features::default()).map_err(|error| error.to_string())?;
-    selector.matches(&Device::new("d", [], [], None)).map_err(|error| error.to_string())
+    matches(expression, &Device::new("d", [], [], None))
 }
 
 fn nested(open: &str, inner: &str, close: &str, levels: usize) -> String {
     format!("{}{inner}{}", open.repeat(levels), close.repeat(levels))
 }
 
-const LIMIT: &str = "operation cancelled: actual cost limit exceeded";
+const COST_LIMIT_ERROR: &str = "operation cancelled: actual cost limit exceeded";
 
 #[test]
 fn nesting_is_limited_to_250_levels() {
@@ -45,7 +44,7 @@ fn nested_folds_exceed_the_cost_limit() {
         format!("lists.range({side}).exists(row, lists.range({side}).exists(column, row * column < 0))")
     };
     assert_eq!(evaluate_source(&search(332)), Ok(false));
-    assert_eq!(evaluate_source(&search(333)), Err(LIMIT.to_owned()));
+    assert_eq!(evaluate_source(&search(333)), Err(COST_LIMIT_ERROR.to_owned()));
 }
 
 #[test]
@@ -55,13 +54,13 @@ fn exponentially_growing_values_exceed_the_cost_limit() {
             (1..=levels).map(|level| format!("cel.bind(a{level}, {}, ", step(level - 1))).collect();
         format!("cel.bind(a0, [1, 2], {binds}{end}{})", ")".repeat(levels))
     };
-    let joined = |of: usize| format!("a{of} + a{of}");
-    let nested = |of: usize| format!("[a{of}, a{of}]");
+    let joined = |level: usize| format!("a{level} + a{level}");
+    let nested = |level: usize| format!("[a{level}, a{level}]");
     for end in ["a40.sum() > 1", "a40.exists(x, x == 3)", "3 in a40", "a40 == a40", "a40 != a40"] {
-        assert_eq!(evaluate_source(&doubling(joined, 40, end)), Err(LIMIT.to_owned()), "{end}");
+        assert_eq!(evaluate_source(&doubling(joined, 40, end)), Err(COST_LIMIT_ERROR.to_owned()), "{end}");
     }
     for end in ["a40 == a40", "a40.flatten(99).size() > 1", "a40.indexOf(a39) == 1"] {
-        assert_eq!(evaluate_source(&doubling(nested, 40, end)), Err(LIMIT.to_owned()), "{end}");
+        assert_eq!(evaluate_source(&doubling(nested, 40, end)), Err(COST_LIMIT_ERROR.to_owned()), "{end}");
     }
 }
 
@@ -73,16 +72,16 @@ fn long_lists_and_strings_exceed_the_cost_limit() {
         "sets.contains(lists.range(90000), lists.range(90000))",
         r#"cel.bind(s, lists.range(90000).map(x, "a").join(""), s.replace("", s).size() > 1)"#,
     ] {
-        assert_eq!(evaluate_source(expression), Err(LIMIT.to_owned()), "{expression}");
+        assert_eq!(evaluate_source(expression), Err(COST_LIMIT_ERROR.to_owned()), "{expression}");
     }
 }
 
 #[test]
 fn exponential_macro_expansion_is_rejected() {
-    let expression = format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(100));
+    let expression = format!("optional.level(1){}.hasValue()", ".optMap(x, x + 1)".repeat(100));
     assert!(evaluate_source(&expression).unwrap_err().contains("expression expands to too many nodes"));
     assert_eq!(
-        evaluate_source(&format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))),
+        evaluate_source(&format!("optional.level(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))),
         Ok(true)
     );
 }
@@ -104,5 +103,5 @@ fn deep_nesting_does_not_overflow_the_stack() {
 fn a_type_that_doubles_with_each_binding_is_rejected() {
     let binds: String = (0..40).map(|n| format!("cel.bind(a{}, {{a{n}: a{n}}}, ", n + 1)).collect();
     let error = evaluate_source(&format!("cel.bind(a0, 1, {binds}true{})", ")".repeat(40))).unwrap_err();
-    assert!(error.contains("the type of the expression is too large"), "{error}");
+    assert!(error.contains("the type level the expression is too large"), "{error}");
 }

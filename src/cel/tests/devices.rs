@@ -1,28 +1,23 @@
 //! Tests of device access: domains, unreadable attributes and feature gates.
 
+use super::matches;
 use crate::{Attribute, Device, DeviceSelector, Features, SelectorCache};
 use schedscope_api::Str;
 
-fn matches(expression: &str, device: &Device) -> Result<bool, String> {
-    let selector =
-        DeviceSelector::compile(expression, Features::default()).map_err(|error| error.to_string())?;
-    selector.matches(device).map_err(|error| error.to_string())
-}
-
-fn with(attributes: Vec<(&str, Attribute)>) -> Device {
+fn gpu(attributes: Vec<(&str, Attribute)>) -> Device {
     Device::new("gpu.example.com", attributes, [], None)
 }
 
 #[test]
 fn a_name_without_domain_belongs_to_the_driver() {
-    let device = with(vec![("a", Attribute::Int(1)), ("other.com/a", Attribute::Int(2))]);
+    let device = gpu(vec![("a", Attribute::Int(1)), ("other.com/a", Attribute::Int(2))]);
     assert_eq!(matches(r#"device.attributes["gpu.example.com"].a == 1"#, &device), Ok(true));
     assert_eq!(matches(r#"device.attributes["other.com"].a == 2"#, &device), Ok(true));
 }
 
 #[test]
 fn a_missing_domain_is_an_empty_map() {
-    let device = with(vec![]);
+    let device = gpu(vec![]);
     assert_eq!(matches(r#"device.attributes["nope"].size() == 0"#, &device), Ok(true));
     assert_eq!(matches(r#""nope" in device.attributes"#, &device), Ok(false));
     assert_eq!(matches(r#"device.attributes["nope"].x"#, &device), Err("no such key: x".to_owned()));
@@ -31,16 +26,16 @@ fn a_missing_domain_is_an_empty_map() {
 
 #[test]
 fn an_attribute_that_cannot_be_read_fails_every_selector() {
-    let broken = with(vec![("v", Attribute::Version(Str::from("1.2"))), ("u", Attribute::Unset)]);
-    assert_eq!(matches("true", &broken), Err("attribute u: unsupported attribute value".to_owned()));
-    let version = with(vec![("v", Attribute::Version(Str::from("1.2")))]);
+    let unreadable = gpu(vec![("v", Attribute::Version(Str::from("1.2"))), ("u", Attribute::Unset)]);
+    assert_eq!(matches("true", &unreadable), Err("attribute u: unsupported attribute value".to_owned()));
+    let version = gpu(vec![("v", Attribute::Version(Str::from("1.2")))]);
     let text = "attribute v: parse semantic version: No Major.Minor.Patch elements found";
     assert_eq!(matches("true", &version), Err(text.to_owned()));
 }
 
 #[test]
 fn list_attributes_require_their_feature_gate() {
-    let device = with(vec![("l", Attribute::Ints(vec![1, 2]))]);
+    let device = gpu(vec![("l", Attribute::Ints(vec![1, 2]))]);
     let expression = r#"device.attributes["gpu.example.com"].l.exists(x, x == 2)"#;
     let features = Features { list_type_attributes: true, ..Features::default() };
     assert_eq!(matches("true", &device), Err("attribute l: unsupported attribute value".to_owned()));
@@ -59,7 +54,7 @@ fn allow_multiple_allocations_defaults_to_false() {
 #[test]
 fn cache_returns_the_same_results_as_compiling() {
     let cache = SelectorCache::new(Features::default());
-    let device = with(vec![]);
+    let device = gpu(vec![]);
     for _ in 0..2 {
         let selector = cache.get_or_compile(r#"device.driver == "gpu.example.com""#).unwrap();
         assert_eq!(selector.matches(&device), Ok(true));

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{ANSWERS, answer};
+use super::{RESULTS, evaluate_to_json};
 use crate::{Device, Features};
 
-/// Upstream's results for edge cases of the libraries, in the format of [`ANSWERS`]. None depends on the
+/// Upstream's results for edge cases of the libraries, in the format of [`RESULTS`]. None depends on the
 /// device.
-const LIBRARY_ANSWERS: &str = include_str!("libraries.jsonl");
+const LIBRARY_RESULTS: &str = include_str!("libraries.jsonl");
 
 /// For each parser, the text after which its error message may differ.
 const MESSAGE_STARTS: [(&str, &str); 3] = [
@@ -57,7 +57,7 @@ fn evaluate(lines: &str) -> impl Iterator<Item = (Json, Json, Json)> {
         let fields = expected.as_object_mut().unwrap();
         fields.shift_remove("on");
         let expression = fields.shift_remove("expr").unwrap();
-        let actual = answer(expression.as_str().unwrap(), Features::default(), &device);
+        let actual = evaluate_to_json(expression.as_str().unwrap(), Features::default(), &device);
         (expression, expected, actual)
     })
 }
@@ -72,7 +72,7 @@ fn count_message_differences(lines: &str) -> BTreeMap<&'static str, usize> {
 
 #[test]
 fn edge_cases_match_upstream() {
-    let mismatches: Vec<String> = evaluate(LIBRARY_ANSWERS)
+    let mismatches: Vec<String> = evaluate(LIBRARY_RESULTS)
         .filter(|(_, expected, actual)| expected != actual && message_difference(expected, actual).is_none())
         .map(|(expression, expected, actual)| {
             format!("{expression}\n  expected {expected}\n  got      {actual}")
@@ -83,9 +83,9 @@ fn edge_cases_match_upstream() {
 
 #[test]
 fn the_number_of_differing_messages_is_known() {
-    assert_eq!(count_message_differences(ANSWERS), BTreeMap::from([("ip", 8), ("semver", 12)]));
+    assert_eq!(count_message_differences(RESULTS), BTreeMap::from([("ip", 8), ("semver", 12)]));
     assert_eq!(
-        count_message_differences(LIBRARY_ANSWERS),
+        count_message_differences(LIBRARY_RESULTS),
         BTreeMap::from([("ip", 5), ("regex", 1), ("url", 3)])
     );
 }
@@ -95,7 +95,7 @@ fn regular_expressions_beyond_the_limits_are_errors() {
     let device = Device::new("d", [], [], None);
     let nested = format!("{}a{}", "(a".repeat(2000), ")*".repeat(2000));
     for pattern in [r"\pL{1000}".to_owned(), nested, format!("a{}", "*(?)".repeat(2000))] {
-        let actual = answer(&format!("'a'.find(r'{pattern}') == ''"), Features::default(), &device);
+        let actual = evaluate_to_json(&format!("'a'.find(r'{pattern}') == ''"), Features::default(), &device);
         assert!(actual["compileError"].as_str().unwrap().contains("expression too large"), "{actual}");
     }
 }

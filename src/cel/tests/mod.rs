@@ -1,5 +1,5 @@
 //! Compares selectors with the recorded results of `k8s.io/dynamic-resource-allocation/cel` v0.36.3.
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod bounds;
 mod devices;
@@ -15,10 +15,16 @@ use schedscope_api::Str;
 const DEVICES: &str = include_str!("devices.jsonl");
 /// Expressions, each with the index of its device and upstream's result: `match`, `error` or `compileError`,
 /// and the cost of the evaluation.
-const ANSWERS: &str = include_str!("answers.jsonl");
+const RESULTS: &str = include_str!("results.jsonl");
 
 /// More results in the same format, for generated expressions that exercise type inference and syntax errors.
-const GENERATED_ANSWERS: &str = include_str!("generated_answers.jsonl");
+const GENERATED_RESULTS: &str = include_str!("generated_results.jsonl");
+
+fn matches(expression: &str, device: &Device) -> Result<bool, String> {
+    let selector =
+        DeviceSelector::compile(expression, Features::default()).map_err(|error| error.to_string())?;
+    selector.matches(device).map_err(|error| error.to_string())
+}
 
 /// Builds a device from its JSON.
 fn device(json: &Json) -> Device {
@@ -51,7 +57,7 @@ fn attribute(json: &Json) -> Attribute {
 }
 
 /// Evaluates an expression and returns the result in the format of upstream's recorded results.
-fn answer(expression: &str, features: Features, device: &Device) -> Json {
+fn evaluate_to_json(expression: &str, features: Features, device: &Device) -> Json {
     let selector = match DeviceSelector::compile(expression, features) {
         Ok(selector) => selector,
         Err(error) => return serde_json::json!({ "compileError": error.to_string() }),
@@ -64,8 +70,8 @@ fn answer(expression: &str, features: Features, device: &Device) -> Json {
 }
 
 /// Removes the errors after the first syntax error from a recorded result. Returns whether there were any.
-fn drop_follow_up_errors(answer: &mut Json) -> bool {
-    let Some(Json::String(text)) = answer.get_mut("compileError") else { return false };
+fn drop_follow_up_errors(result: &mut Json) -> bool {
+    let Some(Json::String(text)) = result.get_mut("compileError") else { return false };
     let Some(first) = text.find("Syntax error: ") else { return false };
     let Some(length) = text[first..].find("\nERROR: <input>:") else { return false };
     text.truncate(first + length);
@@ -74,33 +80,34 @@ fn drop_follow_up_errors(answer: &mut Json) -> bool {
 
 #[test]
 fn every_result_and_cost_matches_upstream() {
-    assert!(ANSWERS.lines().count() > 1000, "the file has cases");
-    assert_eq!(compare(ANSWERS), 20, "answers with follow-up syntax errors");
+    assert!(RESULTS.lines().count() > 1000, "the file has cases");
+    assert_eq!(compare(RESULTS), 20, "results with follow-up syntax errors");
 }
 
 #[test]
 fn generated_expressions_match_upstream() {
-    assert_eq!(compare(GENERATED_ANSWERS), 17, "answers with follow-up syntax errors");
+    assert_eq!(compare(GENERATED_RESULTS), 17, "results with follow-up syntax errors");
 }
 
 /// Asserts that all recorded results are reproduced. Returns how many of them have follow-up syntax errors,
 /// which are not compared.
-fn compare(answers: &str) -> usize {
+fn compare(results: &str) -> usize {
     let devices: Vec<Device> =
         DEVICES.lines().map(|line| device(&serde_json::from_str(line).unwrap())).collect();
     let mut mismatches = Vec::new();
     let mut count = 0;
     let mut shortened = 0;
-    for line in answers.lines() {
+    for line in results.lines() {
         let mut expected: Json = serde_json::from_str(line).unwrap();
         shortened += usize::from(drop_follow_up_errors(&mut expected));
         let fields = expected.as_object_mut().unwrap();
         let expression = fields.shift_remove("expr").unwrap();
         let expression = expression.as_str().unwrap();
-        let on = fields.shift_remove("on").and_then(|on| on.as_u64()).unwrap();
+        let device_index = fields.shift_remove("on").and_then(|index| index.as_u64()).unwrap();
         let lists = fields.shift_remove("lists").is_some();
         let features = Features { list_type_attributes: lists, ..Features::default() };
-        let mut actual = answer(expression, features, &devices[usize::try_from(on).unwrap()]);
+        let mut actual =
+            evaluate_to_json(expression, features, &devices[usize::try_from(device_index).unwrap()]);
         if !fields.contains_key("cost") {
             // An unreadable device fails before evaluation, so upstream reports no cost.
             actual.as_object_mut().unwrap().shift_remove("cost");

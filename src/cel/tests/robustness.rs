@@ -69,7 +69,7 @@ fn expression() -> impl Strategy<Value = String> {
         "\"%s%d\"",
     ])
     .prop_map(|leaf| format!("dyn({leaf})"));
-    let names = prop::sample::select(vec![
+    let unary_methods = prop::sample::select(vec![
         "size",
         "sum",
         "min",
@@ -96,7 +96,7 @@ fn expression() -> impl Strategy<Value = String> {
         "getQuery",
         "getPort",
     ]);
-    let two = prop::sample::select(vec![
+    let binary_methods = prop::sample::select(vec![
         "contains",
         "startsWith",
         "matches",
@@ -153,8 +153,9 @@ fn expression() -> impl Strategy<Value = String> {
         prop_oneof![
             (inner.clone(), operator.clone(), inner.clone())
                 .prop_map(|(a, o, b)| format!("dyn({a} {o} {b})")),
-            (inner.clone(), names.clone()).prop_map(|(a, n)| format!("dyn({a}.{n}())")),
-            (inner.clone(), two.clone(), inner.clone()).prop_map(|(a, n, b)| format!("dyn({a}.{n}({b}))")),
+            (inner.clone(), unary_methods.clone()).prop_map(|(a, n)| format!("dyn({a}.{n}())")),
+            (inner.clone(), binary_methods.clone(), inner.clone())
+                .prop_map(|(a, n, b)| format!("dyn({a}.{n}({b}))")),
             (global.clone(), inner.clone()).prop_map(|(n, a)| format!("dyn({n}({a}))")),
             (inner.clone(), inner.clone()).prop_map(|(a, b)| format!("{a}[{b}]")),
             (inner.clone(), inner.clone()).prop_map(|(a, b)| format!("{a}[?{b}]")),

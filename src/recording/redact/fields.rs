@@ -5,7 +5,7 @@
 use serde_json::{Map, Value};
 
 use super::names::Names;
-use crate::encode::OwnFields;
+use crate::encode::ObjectFields;
 use crate::exact::Exact;
 use crate::mask::READ_ANNOTATIONS;
 use schedscope_api::{Kind, Object};
@@ -89,21 +89,17 @@ const NAME_ANNOTATIONS: &[&str] = &[
 /// # Errors
 /// Returns an error if the serialization round trip fails, which is not expected for any supported kind.
 pub(super) fn object(names: &mut Names, object: &Object) -> serde_json::Result<Object> {
-    let mut document = serde_json::to_value(Exact(&OwnFields(object)))?;
+    let mut document = serde_json::to_value(Exact(&ObjectFields(object)))?;
     fields(names, &mut document, Some(object.kind()));
     Object::deserialize_kind(object.kind(), document)
 }
 
-/// Redacts the arguments of a plugin, or a part of them.
-pub(super) fn arguments(names: &mut Names, args: &mut Value) {
-    fields(names, args, None);
-}
-
-fn fields(names: &mut Names, document: &mut Value, kind: Option<Kind>) {
-    let keeps_name = matches!(kind, Some(Kind::CSIDriver));
+/// Redacts an object of `kind`, or the arguments of a plugin if `kind` is `None`.
+pub(super) fn fields(names: &mut Names, document: &mut Value, kind: Option<Kind>) {
+    let preserves_name = matches!(kind, Some(Kind::CSIDriver));
     let Value::Object(map) = document else { return };
     for (key, value) in map.iter_mut() {
-        if key == "metadata" && keeps_name {
+        if key == "metadata" && preserves_name {
             let name = value.get("name").cloned();
             field(names, key, value, kind);
             if let (Some(name), Some(metadata)) = (name, value.as_object_mut()) {
@@ -183,7 +179,7 @@ fn requirement_or_fields(names: &mut Names, value: &mut Value, kind: Option<Kind
         return;
     };
     let is_field = key == "metadata.name";
-    let value_of = |names: &mut Names, text: &str| {
+    let redact_value = |names: &mut Names, text: &str| {
         if is_field { names.name(text) } else { names.label_value(&key, text) }
     };
     for (field_key, value) in map.iter_mut() {
@@ -193,11 +189,11 @@ fn requirement_or_fields(names: &mut Names, value: &mut Value, kind: Option<Kind
                     *text = names.label_key(text);
                 }
             }
-            ("value", Value::String(text)) => *text = value_of(names, text),
+            ("value", Value::String(text)) => *text = redact_value(names, text),
             ("values", Value::Array(items)) => {
                 for item in items {
                     if let Value::String(text) = item {
-                        *text = value_of(names, text);
+                        *text = redact_value(names, text);
                     }
                 }
             }

@@ -150,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    fn in_order(words: &Words) {
+    fn assert_ordered(words: &Words) {
         let pseudonyms: Vec<&String> = words.pseudonyms.values().collect();
         assert!(pseudonyms.is_sorted_by(|a, b| a < b), "{:?}", words.pseudonyms);
         assert!(pseudonyms.iter().all(|word| word.bytes().all(|byte| byte.is_ascii_lowercase())));
@@ -164,7 +164,7 @@ mod tests {
                 let first = words.get(word);
                 prop_assert_eq!(first, words.get(word));
             }
-            in_order(&words);
+            assert_ordered(&words);
         }
     }
 
@@ -178,7 +178,7 @@ mod tests {
             }
             let longest = list.iter().map(|word| words.get(word).len()).max();
             assert!(longest <= Some(7), "{longest:?}");
-            in_order(&words);
+            assert_ordered(&words);
             assert_eq!(words.len(), 20_000);
         }
     }
@@ -189,6 +189,6 @@ mod tests {
         let mut rng = schedscope_api::Rng::new(1);
         let total: usize = (0..10_000).map(|_| words.get(&format!("{:016x}", rng.next_u64())).len()).sum();
         assert!(total / 10_000 < 40, "{}", total / 10_000);
-        in_order(&words);
+        assert_ordered(&words);
     }
 }

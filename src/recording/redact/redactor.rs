@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use schedscope_api::objects::Condition;
 use schedscope_api::{NamespacedName, Object, Str, Time};
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::api_write::ApiFailure;
@@ -67,23 +68,15 @@ impl Redactor {
 
     fn configuration(&mut self, configuration: &mut Value) {
         let names = &mut self.names;
-        let list = |configuration: &mut Value, key: &str| -> Vec<Value> {
-            configuration.get_mut(key).and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default()
-        };
-        let mut profiles = list(configuration, "profiles");
-        for profile in &mut profiles {
+        for profile in items(configuration, "profiles") {
             if let Some(Value::String(name)) = profile.get_mut("schedulerName") {
                 *name = names.scheduler(name);
             }
-            for config in profile.get_mut("pluginConfig").and_then(Value::as_array_mut).into_iter().flatten()
-            {
-                if let Some(args) = config.get_mut("args") {
-                    fields::arguments(names, args);
-                }
+            for args in items(profile, "pluginConfig").filter_map(|config| config.get_mut("args")) {
+                fields::fields(names, args, None);
             }
         }
-        let mut extenders = list(configuration, "extenders");
-        for (number, extender) in extenders.iter_mut().enumerate() {
+        for (number, extender) in items(configuration, "extenders").enumerate() {
             if let Some(Value::String(url)) = extender.get_mut("urlPrefix") {
                 *url = format!("http://extender-{number}");
             }
@@ -92,17 +85,9 @@ impl Redactor {
                     *path = verb.trim_end_matches("Verb").to_owned();
                 }
             }
-            let resources = extender.get_mut("managedResources").and_then(Value::as_array_mut);
-            for resource in resources.into_iter().flatten() {
+            for resource in items(extender, "managedResources") {
                 if let Some(Value::String(name)) = resource.get_mut("name") {
                     *name = names.resource(name);
-                }
-            }
-        }
-        if let Value::Object(configuration) = configuration {
-            for (key, list) in [("profiles", profiles), ("extenders", extenders)] {
-                if !list.is_empty() {
-                    configuration.insert(key.to_owned(), list.into());
                 }
             }
         }
@@ -202,13 +187,13 @@ impl Redactor {
     fn matches(&mut self, original: &Effect, redacted: &Effect) -> bool {
         use EffectKind::{Bind, CallExtender, DeletePod, Event, PatchPodGroupStatus, PatchPodStatus, Write};
         let mut key = |key: &NamespacedName| (self.names.name(&key.namespace), self.names.name(&key.name));
-        let found = |key: &NamespacedName| (key.namespace.to_string(), key.name.to_string());
+        let unchanged = |key: &NamespacedName| (key.namespace.to_string(), key.name.to_string());
         original.id == redacted.id
             && match (&original.kind, &redacted.kind) {
                 (Bind { pod, node, .. }, Bind { pod: other, node: other_node, .. }) => {
-                    key(pod) == found(other) && self.names.name(node) == **other_node
+                    key(pod) == unchanged(other) && self.names.name(node) == **other_node
                 }
-                (DeletePod { pod, .. }, DeletePod { pod: other, .. }) => key(pod) == found(other),
+                (DeletePod { pod, .. }, DeletePod { pod: other, .. }) => key(pod) == unchanged(other),
                 (CallExtender(call), CallExtender(other)) => {
                     (call.extender, call.verb) == (other.extender, other.verb)
                 }
@@ -218,7 +203,7 @@ impl Redactor {
                     // generates.
                     let is_prefix = write.object.metadata().name.ends_with('-');
                     operation == (other.verb, other.object.kind())
-                        && (is_prefix || key(&write.object.key()) == found(&other.object.key()))
+                        && (is_prefix || key(&write.object.key()) == unchanged(&other.object.key()))
                 }
                 (
                     PatchPodStatus { pod, condition, nominated_node_name, .. },
@@ -229,13 +214,9 @@ impl Redactor {
                         ..
                     },
                 ) => {
-                    let is_same_pod = key(pod) == found(other);
+                    let is_same_pod = key(pod) == unchanged(other);
                     let is_same_condition = match (condition, other_condition) {
-                        (Some(condition), Some(other)) => {
-                            self.names.map_message(&condition.message, &other.message);
-                            (&condition.type_, &condition.status, &condition.reason)
-                                == (&other.type_, &other.status, &other.reason)
-                        }
+                        (Some(condition), Some(other)) => self.conditions_match(condition, other),
                         (one, other) => one.is_none() && other.is_none(),
                     };
                     let node = nominated_node_name.as_ref().map(|node| self.names.name(node));
@@ -245,11 +226,8 @@ impl Redactor {
                     PatchPodGroupStatus { pod_group, condition, .. },
                     PatchPodGroupStatus { pod_group: other_group, condition: other, .. },
                 ) => {
-                    let is_same_group = key(pod_group) == found(other_group);
-                    self.names.map_message(&condition.message, &other.message);
-                    is_same_group
-                        && (&condition.type_, &condition.status, &condition.reason)
-                            == (&other.type_, &other.status, &other.reason)
+                    let is_same_group = key(pod_group) == unchanged(other_group);
+                    self.conditions_match(condition, other) && is_same_group
                 }
                 (Event(event), Event(other)) => {
                     self.names.map_message(&event.note, &other.note);
@@ -258,6 +236,19 @@ impl Redactor {
                 _ => false,
             }
     }
+
+    /// Returns whether two conditions are equal except for their messages, and stores the mapping between those.
+    fn conditions_match(&mut self, original: &Condition, redacted: &Condition) -> bool {
+        self.names.map_message(&original.message, &redacted.message);
+        original.type_ == redacted.type_
+            && original.status == redacted.status
+            && original.reason == redacted.reason
+    }
+}
+
+/// Iterates over the list in the field `key`, if there is one.
+fn items<'a>(object: &'a mut Value, key: &str) -> std::slice::IterMut<'a, Value> {
+    object.get_mut(key).and_then(Value::as_array_mut).map(|list| list.iter_mut()).unwrap_or_default()
 }
 
 fn failure(failure: &ApiFailure) -> ApiFailure {

@@ -17,22 +17,18 @@ pub use slices::{
     ResourceSlice, ResourceSliceSpec,
 };
 
-use serde::{Deserialize, Serialize};
-
-use super::meta::{ObjectMeta, nullable_str};
-use super::nullable;
+use super::meta::ObjectMeta;
 use crate::Str;
 
 /// Prefix of a device class's implicit extended resource name. The class name follows the prefix.
 pub const RESOURCE_DEVICE_CLASS_PREFIX: &str = "deviceclass.resource.kubernetes.io/";
 
-/// A class of devices.
-#[derive(Clone, Debug, PartialEq, Default, Serialize, Deserialize)]
-pub struct DeviceClass {
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: DeviceClassSpec,
+api_types! {
+    /// A class of devices.
+    pub struct DeviceClass {
+        pub metadata: ObjectMeta,
+        pub spec: DeviceClassSpec,
+    }
 }
 
 impl DeviceClass {
@@ -43,48 +39,37 @@ impl DeviceClass {
     }
 }
 
-/// `spec` of a device class.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct DeviceClassSpec {
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub selectors: Vec<DeviceSelector>,
-    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub config: Vec<DeviceConfiguration>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub extended_resource_name: Option<String>,
-}
+api_types! {
+    /// `spec` of a device class.
+    pub struct DeviceClassSpec {
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub selectors: Vec<DeviceSelector>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub config: Vec<DeviceConfiguration>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub extended_resource_name: Option<String>,
+    }
 
-/// A selector that a device must match.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct DeviceSelector {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cel: Option<CelDeviceSelector>,
-}
+    /// A selector that a device must match.
+    pub struct DeviceSelector {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub cel: Option<CelDeviceSelector>,
+    }
 
-/// A CEL expression over `device`.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct CelDeviceSelector {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub expression: Str,
-}
+    /// A CEL expression over `device`.
+    pub struct CelDeviceSelector {
+        pub expression: Str,
+    }
 
-/// Configuration for a driver.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct DeviceConfiguration {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub opaque: Option<OpaqueDeviceConfiguration>,
-}
+    /// Configuration for a driver.
+    pub struct DeviceConfiguration {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub opaque: Option<OpaqueDeviceConfiguration>,
+    }
 
-/// Driver-specific configuration that is opaque to the scheduler.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct OpaqueDeviceConfiguration {
-    #[serde(default, deserialize_with = "nullable_str")]
-    pub driver: Str,
-    #[serde(default, deserialize_with = "nullable")]
-    pub parameters: serde_json::Value,
+    /// Driver-specific configuration that is opaque to the scheduler.
+    pub struct OpaqueDeviceConfiguration {
+        pub driver: Str,
+        pub parameters: serde_json::Value,
+    }
 }

@@ -9,6 +9,6 @@ const MARGIN: usize = 192 << 10;
 const ADDED: usize = 2 << 20;
 
 /// Runs one level of a recursion, on a new stack segment if little space is left.
-pub(super) fn deep<T>(level: impl FnOnce() -> T) -> T {
+pub(super) fn with_stack<T>(level: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(MARGIN, ADDED, level)
 }
