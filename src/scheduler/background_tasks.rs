@@ -34,7 +34,7 @@ impl Scheduler {
             .preemption_runs
             .iter()
             .filter_map(|run| {
-                let task = BackgroundTask::Preemption(run.preemptor.uid().clone());
+                let task = BackgroundTask::Preemption(run.preemptor.uid.clone());
                 Some(ReadyTask { task, since: run.ready_since?, has_waited: false, waited_in: None })
             })
             .collect();
@@ -50,10 +50,11 @@ impl Scheduler {
             .collect();
         preemptions.sort_by_key(|task| task.since);
         bindings.sort_by_key(|task| task.since);
-        let first = self.binding_cycles.iter().find(|binding| binding.has_priority);
-        let first = first.map(|binding| BackgroundTask::Binding(binding.cycle.queued.uid().clone()));
+        let prioritized = self.binding_cycles.iter().find(|binding| binding.has_priority);
+        let prioritized =
+            prioritized.map(|binding| BackgroundTask::Binding(binding.cycle.queued.uid().clone()));
         let (mut tasks, others): (Vec<ReadyTask>, Vec<ReadyTask>) =
-            bindings.into_iter().partition(|ready| Some(&ready.task) == first.as_ref());
+            bindings.into_iter().partition(|ready| Some(&ready.task) == prioritized.as_ref());
         tasks.append(&mut preemptions);
         tasks.extend(others);
         tasks

@@ -55,7 +55,7 @@ impl Ranking {
 #[derive(Clone, Debug, PartialEq)]
 struct LastCycle {
     number: u64,
-    chosen: Str,
+    selected: Str,
 }
 
 impl Batch {
@@ -79,7 +79,7 @@ impl Batch {
         if shared.now > ranking.created + BATCH_AGE_MAX {
             return Err(Some("expired"));
         }
-        let last_node = shared.snapshot.get(&last.chosen).ok_or(Some("node_missing"))?;
+        let last_node = shared.snapshot.get(&last.selected).ok_or(Some("node_missing"))?;
         let status = framework.run_filter_plugins(&shared.handle(framework), state, pod, last_node);
         if status.is_rejected() { ranking.take_best().ok_or(None) } else { Err(Some("node_not_full")) }
     }
@@ -91,12 +91,12 @@ impl Batch {
         now: Time,
         signature: Option<&Str>,
         hint: Option<&Str>,
-        chosen: &Str,
+        selected: &Str,
         others: Vec<RankedNode>,
         cycle_number: u64,
     ) {
-        self.last = Some(LastCycle { number: cycle_number, chosen: chosen.clone() });
-        if hint == Some(chosen) {
+        self.last = Some(LastCycle { number: cycle_number, selected: selected.clone() });
+        if hint == Some(selected) {
             return;
         }
         self.ranking = match signature {
@@ -115,7 +115,7 @@ impl Digestible for Batch {
             digest.str(&ranking.signature).u64(ranking.created.as_nanos()).len(ranking.nodes.len());
         }
         if let Some(last) = &self.last {
-            digest.u64(last.number).str(&last.chosen);
+            digest.u64(last.number).str(&last.selected);
         }
     }
 }

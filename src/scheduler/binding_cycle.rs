@@ -120,11 +120,6 @@ impl Scheduler {
         self.advance_binding_cycle(&uid)
     }
 
-    /// Lets stepped binding cycles run automatically from now on.
-    pub(super) fn release_stepped_binding_cycles(&mut self) {
-        self.binding_cycles.release();
-    }
-
     /// Runs one stage. Returns `false` if the cycle made no progress.
     pub(super) fn advance_binding_cycle(&mut self, uid: &Uid) -> bool {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return false };
@@ -133,11 +128,10 @@ impl Scheduler {
         let stage = binding.stage;
         let progress = match stage {
             BindingStage::Begin => self.begin_binding(&mut binding, framework),
-            BindingStage::NominationCalled => Progress::Blocked,
+            BindingStage::NominationCalled | BindingStage::BindCalled => Progress::Blocked,
             BindingStage::WaitOnPermit => self.wait_on_permit(&mut binding),
             BindingStage::PreBind => self.pre_bind(&mut binding, framework),
             BindingStage::Bind => self.bind(&mut binding, framework),
-            BindingStage::BindCalled => Progress::Blocked,
             BindingStage::PostBind => self.post_bind(&mut binding, framework),
         };
         match progress {
@@ -178,12 +172,9 @@ impl Scheduler {
             let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
             return if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) };
         }
-        let (status, _) = framework.run_pre_bind_pre_flights(
-            &self.shared.handle(framework),
-            &mut binding.cycle.state,
-            &assumed,
-            &binding.host,
-        );
+        let handle = self.shared.handle(framework);
+        let (status, _) =
+            framework.run_pre_bind_pre_flights(&handle, &mut binding.cycle.state, &assumed, &binding.host);
         if !status.is_success() && !status.is_skip() {
             return Progress::Failed(Failure::Status(status));
         }
@@ -305,10 +296,7 @@ impl Scheduler {
         result: Result<(), ApiFailure>,
     ) {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
-        let status = match result {
-            Ok(()) => Status::SUCCESS,
-            Err(failure) => Status::error(failure),
-        };
+        let status = result.map_or_else(Status::error, |()| Status::SUCCESS);
         let verdict = PluginVerdict::new(plugin, &status);
         binding.cycle.update_trace(|trace| {
             if let Some(last) = trace.bind.as_mut().and_then(|verdicts| verdicts.last_mut()) {
@@ -323,20 +311,17 @@ impl Scheduler {
             Some(failure) => {
                 let (profile, since) = (&binding.cycle.profile_name, binding.stage_stamp);
                 self.shared.metering().point(profile, "Bind", Code::Error, since);
-                let profiles = Arc::clone(&self.shared.profiles);
-                if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
-                    self.handle_binding_cycle_error(binding, framework, failure);
-                }
+                self.fail_bind(binding, failure);
             }
         }
     }
 
     /// Handles the response of a binder extender.
-    pub(super) fn handle_extender_bind_result(&mut self, uid: &Uid, index: usize, answer: &ExtenderAnswer) {
+    pub(super) fn handle_extender_bind_result(&mut self, uid: &Uid, index: usize, response: &ExtenderAnswer) {
         let extenders = Arc::clone(&self.shared.extenders);
         let Some(extender) = extenders.get(index) else { return };
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
-        match extender.bind_answer(answer) {
+        match extender.bind_answer(response) {
             Ok(()) => {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);
@@ -345,13 +330,14 @@ impl Scheduler {
                 binding.stage = BindingStage::Bind;
                 self.resume_after_bind(number, binding);
             }
-            Err(error) => {
-                let profiles = Arc::clone(&self.shared.profiles);
-                if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
-                    let failure = Failure::Status(Status::error(error));
-                    self.handle_binding_cycle_error(binding, framework, failure);
-                }
-            }
+            Err(error) => self.fail_bind(binding, Failure::Status(Status::error(error))),
+        }
+    }
+
+    fn fail_bind(&mut self, binding: BindingCycle, failure: Failure) {
+        let profiles = Arc::clone(&self.shared.profiles);
+        if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
+            self.handle_binding_cycle_error(binding, framework, failure);
         }
     }
 
@@ -366,15 +352,8 @@ impl Scheduler {
 
     fn binding_done(&mut self, binding: &mut BindingCycle) -> Progress {
         let pod = &binding.cycle.assumed_pod().pod;
-        self.record_event(ObjectEvent {
-            at: self.shared.now,
-            type_: "Normal",
-            reason: "Scheduled",
-            action: "Binding",
-            regarding: pod.key(),
-            related: None,
-            note: format!("Successfully assigned {} to {}", pod.key(), binding.host),
-        });
+        let note = format!("Successfully assigned {} to {}", pod.key(), binding.host);
+        self.record_event(ObjectEvent::normal(self.shared.now, "Scheduled", "Binding", pod.key(), note));
         self.last_messages.remove(pod.uid());
         self.record_bound_metrics(binding);
         let node = binding.host.clone();
@@ -407,12 +386,8 @@ impl Scheduler {
 
     fn post_bind(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
         let assumed = binding.cycle.assumed_pod();
-        framework.run_post_bind_plugins(
-            &self.shared.handle(framework),
-            &mut binding.cycle.state,
-            &assumed,
-            &binding.host,
-        );
+        let handle = self.shared.handle(framework);
+        framework.run_post_bind_plugins(&handle, &mut binding.cycle.state, &assumed, &binding.host);
         self.execute_requests();
         self.activate_after_cycle();
         let plugins = framework.plugins.post_bind.iter().map(|plugin| plugin.name()).collect();
@@ -454,8 +429,8 @@ impl Scheduler {
     /// itself.
     pub(super) fn requeue_for_released_capacity(&mut self, rejected: &Arc<Pod>) {
         let object = Object::Pod(Arc::clone(rejected));
-        let is_another = |pod: &Pod| pod.uid() != rejected.uid();
-        self.move_all(ClusterEvent::ASSIGNED_POD_DELETE, Some(&object), None, Some(&is_another));
+        let is_other_pod = |pod: &Pod| pod.uid() != rejected.uid();
+        self.move_all(ClusterEvent::ASSIGNED_POD_DELETE, Some(&object), None, Some(&is_other_pod));
     }
 
     /// Registers a pod that Permit plugins are delaying.
@@ -477,7 +452,7 @@ impl Scheduler {
 
     /// Rejects waiting pods whose Permit timeout has expired.
     pub(super) fn time_out_waiting_pods(&mut self, now: Time) {
-        let late: Vec<(Time, Uid, Str, Duration)> = self
+        let expired: Vec<(Time, Uid, Str, Duration)> = self
             .shared
             .waiting_pods
             .late(now)
@@ -487,7 +462,7 @@ impl Scheduler {
                 Some((deadline, waiting.pod_info.uid().clone(), plugin.clone(), timeout))
             })
             .collect();
-        for (deadline, uid, plugin, timeout) in late {
+        for (deadline, uid, plugin, timeout) in expired {
             let message = format!(
                 "rejected due to timeout after waiting {} at plugin {plugin}",
                 schedscope_api::time::go_duration(timeout)
@@ -502,12 +477,5 @@ impl Scheduler {
 
 /// Converts the status of a Bind plugin to a failure, or `None` on success.
 fn bind_failure(plugin: &'static str, status: Status) -> Option<Failure> {
-    if status.is_success() {
-        return None;
-    }
-    if status.is_rejected() {
-        return Some(Failure::Status(status.with_plugin(plugin)));
-    }
-    let text = format!("running Bind plugin {plugin:?}: {}", status.message());
-    Some(Failure::Status(Status::error(text)))
+    (!status.is_success()).then(|| Failure::Status(status.into_failure("Bind", plugin)))
 }

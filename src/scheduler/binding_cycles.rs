@@ -21,7 +21,7 @@ pub(super) struct BindingCycles {
     /// The cycles that may be able to make progress.
     ready: BTreeSet<BindingNumber>,
     /// The deadlines of the cycles that wait for a timer.
-    wake_ups: BTreeSet<(Time, BindingNumber)>,
+    timers: BTreeSet<(Time, BindingNumber)>,
     /// The cycles that wait for a change to an object, by kind.
     watchers: BTreeSet<(Kind, BindingNumber)>,
 }
@@ -42,7 +42,7 @@ impl BindingCycles {
         self.numbers.remove(&(uid.clone(), number));
         self.ready.remove(&number);
         if let Some(at) = binding.wake_at {
-            self.wake_ups.remove(&(at, number));
+            self.timers.remove(&(at, number));
         }
         for kind in &binding.watched {
             self.watchers.remove(&(*kind, number));
@@ -54,7 +54,7 @@ impl BindingCycles {
     pub fn put_back(&mut self, number: BindingNumber, binding: BindingCycle) {
         self.numbers.insert((binding.cycle.queued.uid().clone(), number));
         if let Some(at) = binding.wake_at {
-            self.wake_ups.insert((at, number));
+            self.timers.insert((at, number));
         }
         self.watchers.extend(binding.watched.iter().map(|kind| (*kind, number)));
         self.cycles.insert(number, binding);
@@ -103,8 +103,8 @@ impl BindingCycles {
 
     /// Marks the cycles whose timer has expired as ready.
     pub fn wake_expired(&mut self, now: Time) {
-        let late = self.wake_ups.iter().take_while(|(at, _)| *at <= now);
-        self.ready.extend(late.map(|(_, number)| *number));
+        let expired = self.timers.iter().take_while(|(at, _)| *at <= now);
+        self.ready.extend(expired.map(|(_, number)| *number));
     }
 
     /// Marks the cycles that watch objects of `kind` as ready.
@@ -115,7 +115,7 @@ impl BindingCycles {
 
     /// Returns the earliest timer deadline.
     pub fn next_wake_up(&self) -> Option<Time> {
-        self.wake_ups.first().map(|(at, _)| *at)
+        self.timers.first().map(|(at, _)| *at)
     }
 
     /// Returns the first ready cycle numbered `from` or higher that is not being stepped.
@@ -134,7 +134,7 @@ impl BindingCycles {
     }
 
     /// Lets stepped cycles run automatically from now on.
-    pub fn release(&mut self) {
+    pub fn release_stepped(&mut self) {
         for (number, binding) in &mut self.cycles {
             if std::mem::take(&mut binding.cycle.is_stepped) {
                 self.ready.insert(*number);

@@ -85,6 +85,13 @@ pub(super) enum Next {
     Tried(Status),
 }
 
+impl Next {
+    /// Fails the cycle with a status and clears the pod's nomination.
+    pub fn failed(status: Status) -> Self {
+        Self::Failed(Failure::Status(status), NominatingInfo::clear())
+    }
+}
+
 /// A cycle that is waiting for its preemption victims to be evicted.
 #[derive(Clone, Debug)]
 pub(super) struct Suspended {

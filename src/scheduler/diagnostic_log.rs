@@ -4,8 +4,6 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
-
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
 use super::pod_names::PodNames;
@@ -40,14 +38,6 @@ pub(super) struct DiagnosticLog {
 }
 
 impl DiagnosticLog {
-    pub fn record_foreign_pod(&mut self, pod: Arc<Pod>) {
-        self.foreign_pods.insert(pod.key(), pod);
-    }
-
-    pub fn remove_foreign_pod(&mut self, pod: &Pod) {
-        self.foreign_pods.remove(&pod.key());
-    }
-
     pub fn add_history(&mut self, entry: CycleSummary) {
         self.n_dropped += push_bounded(&mut self.history, entry);
     }

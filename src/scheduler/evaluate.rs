@@ -18,22 +18,18 @@ impl Scheduler {
     ///
     /// Costs one clone of the scheduler, which shares all objects, and one cycle.
     pub fn evaluate(&self, pod: &Arc<Pod>) -> Option<CycleTrace> {
-        self.dry_run_on_clone(pod, false)
+        self.clone().dry_run_in_place(pod, false)
     }
 
     /// Like `evaluate`, but also runs PostFilter if no node is feasible, to find the preemption victims.
     /// Evicts no pods.
     pub fn evaluate_with_post_filter(&self, pod: &Arc<Pod>) -> Option<CycleTrace> {
-        self.dry_run_on_clone(pod, true)
+        self.clone().dry_run_in_place(pod, true)
     }
 
     /// Returns whether extenders are configured. Dry runs never call them.
     pub fn has_extenders(&self) -> bool {
         !self.shared.extenders.is_empty()
-    }
-
-    fn dry_run_on_clone(&self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
-        self.clone().dry_run_in_place(pod, has_post_filter)
     }
 
     /// Runs the dry run in place. `self` must be a clone: afterward it is usable only for further queries.

@@ -140,7 +140,7 @@ impl Scheduler {
     }
 
     /// Records the latency of handling an event for an unscheduled pod.
-    fn report_queue(&self, event: &'static str, since: Option<Stamp>) {
+    fn record_event_latency(&self, event: &'static str, since: Option<Stamp>) {
         if let Some(since) = since {
             self.shared.metering().take(Measurement::EventHandled { event, since });
         }
@@ -162,17 +162,13 @@ impl Scheduler {
     }
 
     fn add_node_to_cache(&mut self, node: &Arc<Node>) {
-        self.cache.add_node(Arc::clone(node));
-        self.dispatch_event_to_queue(
-            ClusterEvent::NODE_ADD,
-            None,
-            Some(&Object::Node(Arc::clone(node))),
-            None,
-        );
+        self.cache.put_node(Arc::clone(node));
+        let object = Object::Node(Arc::clone(node));
+        self.dispatch_event_to_queue(ClusterEvent::NODE_ADD, None, Some(&object), None);
     }
 
     fn update_node_in_cache(&mut self, old: &Arc<Node>, new: &Arc<Node>) {
-        self.cache.update_node(Arc::clone(new));
+        self.cache.put_node(Arc::clone(new));
         let (old_object, new_object) = (Object::Node(Arc::clone(old)), Object::Node(Arc::clone(new)));
         for event in node_scheduling_properties_change(new, old) {
             self.dispatch_event_to_queue(event, Some(&old_object), Some(&new_object), None);
@@ -192,7 +188,7 @@ impl Scheduler {
         } else if self.is_responsible_for(&pod) {
             self.add_pod_to_scheduling_queue(pod);
         } else {
-            self.log.record_foreign_pod(pod);
+            self.log.foreign_pods.insert(pod.key(), pod);
         }
     }
 
@@ -204,18 +200,18 @@ impl Scheduler {
             if self.is_responsible_for(old) {
                 self.remove_from_queue_and_nominator(old);
             } else {
-                self.log.remove_foreign_pod(old);
+                self.log.foreign_pods.remove(&old.key());
             }
         } else if self.is_responsible_for(old) {
             self.update_pod_in_scheduling_queue(old, &new);
         } else {
-            self.log.record_foreign_pod(new);
+            self.log.foreign_pods.insert(new.key(), new);
         }
     }
 
     fn delete_pod(&mut self, pod: &Arc<Pod>) {
         self.log.pods.forget(&pod.key());
-        self.log.remove_foreign_pod(pod);
+        self.log.foreign_pods.remove(&pod.key());
         if pod.is_assigned() {
             self.delete_assigned_pod_from_cache(pod);
         } else if self.is_responsible_for(pod) {
@@ -234,14 +230,10 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.add(&self.shared.queue_env(), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.report_queue("UnschedulablePodAdd", since);
+        self.record_event_latency("UnschedulablePodAdd", since);
         if self.options.gates.is_enabled(Gate::GangScheduling) {
-            self.dispatch_event_to_queue(
-                ClusterEvent::UNSCHEDULED_POD_ADD,
-                None,
-                Some(&Object::Pod(pod)),
-                None,
-            );
+            let object = Object::Pod(pod);
+            self.dispatch_event_to_queue(ClusterEvent::UNSCHEDULED_POD_ADD, None, Some(&object), None);
         }
     }
 
@@ -261,7 +253,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.report_queue("UnschedulablePodUpdate", since);
+        self.record_event_latency("UnschedulablePodUpdate", since);
         let nominated = &old.status.nominated_node_name;
         if !nominated.is_empty() && *nominated != new.status.nominated_node_name {
             self.requeue_after_nomination_removed(old);
@@ -286,7 +278,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.delete(pod);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.report_queue("UnschedulablePodDelete", since);
+        self.record_event_latency("UnschedulablePodDelete", since);
         self.last_messages.remove(pod.uid());
     }
 

@@ -28,9 +28,9 @@ impl Scheduler {
         cycle: &mut Cycle,
         framework: &Framework,
         mut feasible: Vec<Arc<NodeInfo>>,
-        evidence: &mut FilterTrace,
+        trace: &mut FilterTrace,
     ) -> Result<Vec<Arc<NodeInfo>>, Status> {
-        let before = if evidence.verdicts.is_empty() { Vec::new() } else { feasible.clone() };
+        let before = if trace.verdicts.is_empty() { Vec::new() } else { feasible.clone() };
         let pod = Arc::clone(cycle.queued.pod());
         let handle = self.shared.handle(framework);
         let mut statuses: BTreeMap<Str, Status> = BTreeMap::new();
@@ -42,10 +42,10 @@ impl Scheduler {
                 continue;
             }
             // Without a response the phase is abandoned, so the return value is ignored.
-            let Some(answer) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
+            let Some(response) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
                 return Ok(Vec::new());
             };
-            match extender.filter_answer(&answer, &feasible) {
+            match extender.filter_answer(&response, &feasible) {
                 Ok(result) => {
                     let unresolvable = &result.failed_and_unresolvable;
                     for (node, reason) in unresolvable {
@@ -60,7 +60,7 @@ impl Scheduler {
                 }
                 Err(_) if extender.ignorable => {}
                 Err(error) => {
-                    record_statuses(cycle, evidence, statuses);
+                    record_statuses(cycle, trace, statuses);
                     return Err(Status::error(error));
                 }
             }
@@ -68,7 +68,7 @@ impl Scheduler {
         for node in before {
             let position = self.shared.snapshot.position(node.name());
             let is_feasible = feasible.iter().any(|feasible_node| feasible_node.name() == node.name());
-            let Some(verdict) = position.and_then(|position| evidence.verdicts.get_mut(position)) else {
+            let Some(verdict) = position.and_then(|position| trace.verdicts.get_mut(position)) else {
                 continue;
             };
             if !is_feasible {
@@ -78,7 +78,7 @@ impl Scheduler {
                 *verdict = NodeVerdict::Rejected(status.with_plugin(EXTENDER_NAME));
             }
         }
-        record_statuses(cycle, evidence, statuses);
+        record_statuses(cycle, trace, statuses);
         Ok(feasible)
     }
 
@@ -102,10 +102,12 @@ impl Scheduler {
                 (index, handle.call_extender(extender.prioritize_call(index, pod, &cycle.feasible)))
             })
             .collect();
-        let mut evidence = Vec::new();
-        for (index, answer) in responses {
-            let (Some(extender), Some(answer)) = (self.shared.extenders.get(index), answer) else { continue };
-            let Ok(scores) = extender.prioritize_answer(&answer) else { continue };
+        let mut trace = Vec::new();
+        for (index, response) in responses {
+            let (Some(extender), Some(response)) = (self.shared.extenders.get(index), response) else {
+                continue;
+            };
+            let Ok(scores) = extender.prioritize_answer(&response) else { continue };
             let mut by_node: BTreeMap<&str, i64> = BTreeMap::new();
             for (host, score) in &scores {
                 let weighted = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
@@ -120,9 +122,9 @@ impl Scheduler {
             for (total, weighted) in totals.iter_mut().zip(&weighted) {
                 *total = total.wrapping_add(*weighted);
             }
-            evidence.push((Str::from(extender.name()), weighted));
+            trace.push((Str::from(extender.name()), weighted));
         }
-        evidence
+        trace
     }
 
     /// Calls the next binder extender that is interested in the pod. Returns `false` if there is none left.
@@ -144,10 +146,10 @@ impl Scheduler {
     }
 }
 
-fn record_statuses(cycle: &mut Cycle, evidence: &mut FilterTrace, statuses: BTreeMap<Str, Status>) {
+fn record_statuses(cycle: &mut Cycle, trace: &mut FilterTrace, statuses: BTreeMap<Str, Status>) {
     for (node, status) in statuses {
         if cycle.trace.is_some() {
-            evidence.by_extenders.insert(node.clone(), status.clone());
+            trace.by_extenders.insert(node.clone(), status.clone());
         }
         cycle.diagnosis.node_to_status.set(node, status);
     }

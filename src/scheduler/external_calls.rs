@@ -43,17 +43,17 @@ impl Scheduler {
 
     /// Rolls the phase back and emits its external calls, if any lack a response. Returns `false` if none do,
     /// which means that the phase is complete.
-    pub(super) fn emit_external_calls(&mut self, before: PhaseCheckpoint) -> bool {
+    pub(super) fn emit_external_calls(&mut self, checkpoint: PhaseCheckpoint) -> bool {
         if !self.shared.call_results.borrow().has_missing() {
             self.shared.call_results.borrow_mut().clear();
             return false;
         }
         let external_calls = self.shared.call_results.borrow_mut().take_missing();
         self.shared.take_requests();
-        self.shared.rng.replace(before.rng);
-        self.shared.states = before.states;
-        self.next_start_node_index = before.next_start_node_index;
-        self.cycle = Some(before.cycle);
+        self.shared.rng.replace(checkpoint.rng);
+        self.shared.states = checkpoint.states;
+        self.next_start_node_index = checkpoint.next_start_node_index;
+        self.cycle = Some(checkpoint.cycle);
         for call in external_calls {
             let id = self.emit(match call.clone() {
                 ExternalCall::Extender(call) => EffectKind::CallExtender(call),
@@ -66,13 +66,13 @@ impl Scheduler {
     }
 
     /// Handles the response of an extender.
-    pub(super) fn handle_extender_response(&mut self, id: EffectId, answer: ExtenderAnswer) {
+    pub(super) fn handle_extender_response(&mut self, id: EffectId, response: ExtenderAnswer) {
         match self.pending_effects.remove(&id) {
             Some(PendingEffect::ExternalCall(call)) => {
-                self.handle_call_response(id, call, CallResult::Extender(answer));
+                self.handle_call_response(id, call, CallResult::Extender(response));
             }
             Some(PendingEffect::ExtenderBind { uid, extender }) => {
-                self.handle_extender_bind_result(&uid, extender, &answer);
+                self.handle_extender_bind_result(&uid, extender, &response);
             }
             Some(_) | None => {}
         }

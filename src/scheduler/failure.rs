@@ -63,15 +63,8 @@ impl Scheduler {
         self.shared.nominator.add_nominated_pod(&self.shared.objects, Arc::clone(&pod_info), nominating_info);
 
         let pod = &pod_info.pod;
-        self.record_event(ObjectEvent {
-            at: self.shared.now,
-            type_: "Warning",
-            reason: "FailedScheduling",
-            action: "Scheduling",
-            regarding: pod.key(),
-            related: None,
-            note: truncate_message(&message),
-        });
+        let note = truncate_message(&message);
+        self.record_event(ObjectEvent::failed_scheduling(self.shared.now, pod.key(), note));
         let condition = PodCondition {
             type_: "PodScheduled".to_owned(),
             status: "False".to_owned(),
@@ -80,13 +73,13 @@ impl Scheduler {
             last_transition_time: None,
             observed_generation: pod.metadata.generation,
         };
-        let report = self.patch_pod(pod, Some(condition), nominating_info);
+        let patch = self.patch_pod(pod, Some(condition), nominating_info);
         if self.shared.objects.pods.contains_key(&pod.key()) {
             self.last_messages.insert(pod.uid().clone(), Str::from(message.as_str()));
         }
         cycle.queued.pod_info = pod_info;
         self.finish_failed(cycle, message, is_rejection, nominating_info);
-        report
+        patch
     }
 
     fn finish_failed(

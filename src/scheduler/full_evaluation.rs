@@ -114,21 +114,21 @@ impl Scheduler {
         let handle = scheduler.shared.handle(framework);
         let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
         evaluator.pre_filter();
-        let listed = handle.snapshot.list();
-        let mut all: Vec<NodeEvaluation> = Vec::with_capacity(listed.len());
-        for (at, node) in listed.iter().enumerate() {
-            if !on_progress(at, listed.len()) {
+        let node_infos = handle.snapshot.list();
+        let mut evaluations: Vec<NodeEvaluation> = Vec::with_capacity(node_infos.len());
+        for (at, node) in node_infos.iter().enumerate() {
+            if !on_progress(at, node_infos.len()) {
                 return None;
             }
-            all.push(evaluator.node(node));
+            evaluations.push(evaluator.node(node));
         }
-        let n_feasible = all.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
+        let n_feasible = evaluations.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
         let (nodes, scores) = match node {
-            None => (all, None),
+            None => (evaluations, None),
             Some(name) => {
-                let at = all.iter().position(|evaluation| evaluation.node == *name)?;
-                let scores = evaluator.scores(&all, at);
-                (all.into_iter().nth(at).into_iter().collect(), Some(scores))
+                let at = evaluations.iter().position(|evaluation| evaluation.node == *name)?;
+                let scores = evaluator.scores(&evaluations, at);
+                (evaluations.into_iter().nth(at).into_iter().collect(), Some(scores))
             }
         };
         Some(PodEvaluation {
@@ -239,7 +239,7 @@ impl<'a> Evaluator<'a> {
 
     fn node(&self, node: &NodeInfo) -> NodeEvaluation {
         let mut rejections = Vec::new();
-        let with_nominated = self.with_nominated(node);
+        let with_nominated = self.framework.add_nominated_pods(&self.handle, &self.state, &self.pod, node);
         for plugin in &self.framework.plugins.filter {
             let name = plugin.name();
             let Some(filter) = plugin.as_filter() else { continue };
@@ -248,7 +248,9 @@ impl<'a> Evaluator<'a> {
             }
             let mut status = filter.filter(&self.handle, &self.state, &self.pod, node);
             let mut is_for_nominated = false;
-            if let (true, Some((state, node))) = (status.is_success(), &with_nominated) {
+            if status.is_success()
+                && let Some(Ok((state, node))) = &with_nominated
+            {
                 status = filter.filter(&self.handle, state, &self.pod, node);
                 is_for_nominated = true;
             }
@@ -280,37 +282,14 @@ impl<'a> Evaluator<'a> {
         NodeEvaluation { node: node.name().clone(), rejections }
     }
 
-    /// Returns the cycle state and the node with its nominated pods of equal or higher priority added, or
-    /// `None` if there are none.
-    fn with_nominated(&self, node: &NodeInfo) -> Option<(CycleState, NodeInfo)> {
-        let nominated = self.handle.nominator.nominated_pods_for_node(node.name());
-        let ahead = |other: &&Arc<PodInfo>| {
-            other.pod.priority() >= self.pod.pod.priority() && other.uid() != self.pod.uid()
-        };
-        if !nominated.iter().any(|other| ahead(&other)) {
-            return None;
-        }
-        let (mut state, mut node) = (self.state.clone(), node.clone());
-        for other in nominated.iter().filter(ahead) {
-            node.add_pod(Arc::clone(other));
-            let run = |state: &mut CycleState| {
-                self.framework.run_pre_filter_extension_add_pod(&self.handle, state, &self.pod, other, &node)
-            };
-            if !run(&mut state).is_success() {
-                return None;
-            }
-        }
-        Some((state, node))
-    }
-
     /// Scores the node at index `at` together with all feasible nodes.
-    fn scores(&mut self, all: &[NodeEvaluation], at: usize) -> Result<PairScores, Status> {
+    fn scores(&mut self, evaluations: &[NodeEvaluation], at: usize) -> Result<PairScores, Status> {
         let list = self.handle.snapshot.list();
         let scored: Vec<(usize, &Arc<NodeInfo>)> = list
             .iter()
             .enumerate()
             .filter(|(i, _)| {
-                *i == at || all.get(*i).is_some_and(|evaluation| evaluation.rejections.is_empty())
+                *i == at || evaluations.get(*i).is_some_and(|evaluation| evaluation.rejections.is_empty())
             })
             .collect();
         let index = scored.iter().position(|(i, _)| *i == at).unwrap_or_default();

@@ -117,17 +117,17 @@ impl Scheduler {
             .map(|node| (node.name(), node.as_ref()))
             .collect();
         let objects = &self.shared.objects;
-        let mut on_nodes: BTreeMap<&Str, usize> = BTreeMap::new();
+        let mut n_pods_by_node: BTreeMap<&Str, usize> = BTreeMap::new();
         for pod in objects.pods.values().filter(|pod| !pod.spec.node_name.is_empty() && !pod.is_terminal()) {
-            *on_nodes.entry(&pod.spec.node_name).or_default() += 1;
+            *n_pods_by_node.entry(&pod.spec.node_name).or_default() += 1;
         }
         let list = self.shared.snapshot.list();
         Internals {
             cache: (cached.len(), cached.values().map(|node| node.pods().len()).sum()),
             snapshot: (list.len(), list.iter().map(|node| node.pods().len()).sum()),
-            reported: (objects.nodes.len(), on_nodes.values().sum()),
+            reported: (objects.nodes.len(), n_pods_by_node.values().sum()),
             snapshot_diff: self.snapshot_diff(&cached),
-            watch_diff: self.watch_diff(&cached, &on_nodes),
+            watch_diff: self.watch_diff(&cached, &n_pods_by_node),
             assumed: self.assumed_pods().map(|pod| (pod.key(), pod.spec.node_name.clone())).collect(),
             nominated: self.nominations().map(|(node, pod)| (pod.key(), node.clone())).collect(),
             in_flight: self.in_flight_pods().iter().map(|pod| pod.key()).collect(),
@@ -150,15 +150,15 @@ impl Scheduler {
         for (name, node) in cached {
             match snapshot.get(name) {
                 None => differences.add((*name).clone(), "only in the cache"),
-                Some(seen) if seen.pods().len() != node.pods().len() => {
-                    let (in_cache, in_snapshot) = (node.pods().len(), seen.pods().len());
+                Some(snapshot_node) if snapshot_node.pods().len() != node.pods().len() => {
+                    let (in_cache, in_snapshot) = (node.pods().len(), snapshot_node.pods().len());
                     differences
                         .add((*name).clone(), format!("pods: cache {in_cache}, snapshot {in_snapshot}"));
                 }
-                Some(seen) if seen.requested() != node.requested() => {
+                Some(snapshot_node) if snapshot_node.requested() != node.requested() => {
                     differences.add((*name).clone(), "requested resources differ");
                 }
-                Some(seen) if seen.node() != node.node() => {
+                Some(snapshot_node) if snapshot_node.node() != node.node() => {
                     differences.add((*name).clone(), "the Node object differs");
                 }
                 Some(_) => {}
@@ -173,11 +173,11 @@ impl Scheduler {
     fn watch_diff(
         &self,
         cached: &BTreeMap<&Str, &NodeInfo>,
-        on_nodes: &BTreeMap<&Str, usize>,
+        n_pods_by_node: &BTreeMap<&Str, usize>,
     ) -> Differences {
         let mut differences = Differences::default();
         for (name, node) in cached {
-            let n_reported = on_nodes.get(name).copied().unwrap_or_default();
+            let n_reported = n_pods_by_node.get(name).copied().unwrap_or_default();
             let n_cached = node.pods().len();
             if n_cached != n_reported {
                 let n_assumed =
@@ -193,7 +193,7 @@ impl Scheduler {
                 differences.add(key.name.clone(), "missing from the cache");
             }
         }
-        for (name, n) in on_nodes {
+        for (name, n) in n_pods_by_node {
             if !cached.contains_key(*name) {
                 differences.add((*name).clone(), format!("node not found; assigned pods: {n}"));
             }

@@ -38,6 +38,7 @@ pub mod full_evaluation;
 pub mod gauges;
 pub mod input;
 pub mod internals;
+mod named_enum;
 mod options;
 mod pending_effect;
 mod plugin_query;

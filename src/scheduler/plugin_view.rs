@@ -68,7 +68,7 @@ fn devices(claim: &ResourceClaim) -> Vec<String> {
 impl Scheduler {
     /// Returns the changes that plugins have assumed and no watch event has confirmed.
     pub(super) fn assumptions(&self) -> Vec<Assumption> {
-        let mut all = Vec::new();
+        let mut assumptions = Vec::new();
         self.shared.states.read(|state: &VolumeState| {
             for profile in self.shared.profiles.keys() {
                 let assumed = state.assumed(profile);
@@ -93,7 +93,7 @@ impl Scheduler {
                         None => "bound".to_owned(),
                     },
                 });
-                all.extend(volumes.chain(claims));
+                assumptions.extend(volumes.chain(claims));
             }
         });
         self.shared.states.read(|state: &DeviceState| {
@@ -103,16 +103,16 @@ impl Scheduler {
                 object: claim.metadata.key(),
                 change,
             };
-            all.extend(state.claims.in_flight().map(|(_, claim)| {
+            assumptions.extend(state.claims.in_flight().map(|(_, claim)| {
                 assumption(claim, format!("allocated {}, not written yet", devices(claim).join(", ")))
             }));
-            all.extend(state.claims.assumed().map(|claim| {
+            assumptions.extend(state.claims.assumed().map(|claim| {
                 let devices = devices(claim);
-                let has = if devices.is_empty() { "no devices".to_owned() } else { devices.join(", ") };
-                assumption(claim, format!("has {has}, written but not observed yet"))
+                let allocated = if devices.is_empty() { "no devices".to_owned() } else { devices.join(", ") };
+                assumption(claim, format!("has {allocated}, written but not observed yet"))
             }));
         });
-        all
+        assumptions
     }
 
     /// Returns the claims that have allocated devices, including in-flight allocations.

@@ -2,58 +2,37 @@
 //!
 //! Like [`CycleTrace`], it is output only: the scheduler never reads it.
 
-use std::fmt;
 use std::sync::Arc;
 
 use crate::framework::Status;
-use crate::framework::runtime::PlacementScoreOutcome;
+use crate::framework::runtime::ScoreOutcome;
+use crate::named_enum::named_enum;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
 
 use super::trace::{CycleTrace, PoppedFrom, SelectionTrace};
 
-/// The phases of a group cycle. In [`GroupStep::Members`], each member runs the phases of a scheduling cycle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum GroupStep {
-    /// Pops all members and updates the snapshot.
-    Pop,
-    /// PlacementGenerate partitions the nodes.
-    Generate,
-    /// Starts evaluating a placement.
-    Place,
-    /// Evaluates the next member in the placement.
-    Members,
-    /// Reverts the members' reservations after all have been evaluated.
-    EndPlacement,
-    /// Selects one of the feasible placements.
-    Choose,
-    /// Searches for victims, because no placement is feasible (`WorkloadAwarePreemption`).
-    Preempt,
-    /// Binds or requeues one member.
-    Submit,
-    /// Updates the group's condition.
-    Condition,
-}
-
-impl GroupStep {
-    /// Returns the name of the phase.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Pop => "Pop",
-            Self::Generate => "PlacementGenerate",
-            Self::Place => "Placement",
-            Self::Members => "Member",
-            Self::EndPlacement => "EndPlacement",
-            Self::Choose => "PlacementScore",
-            Self::Preempt => "PodGroupPostFilter",
-            Self::Submit => "Submit",
-            Self::Condition => "Condition",
-        }
-    }
-}
-
-impl fmt::Display for GroupStep {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// The phases of a group cycle. In [`GroupStep::Members`], each member runs the phases of a scheduling cycle.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum GroupStep {
+        /// Pops all members and updates the snapshot.
+        Pop,
+        /// PlacementGenerate partitions the nodes.
+        Generate => "PlacementGenerate",
+        /// Starts evaluating a placement.
+        Place => "Placement",
+        /// Evaluates the next member in the placement.
+        Members => "Member",
+        /// Reverts the members' reservations after all have been evaluated.
+        EndPlacement,
+        /// Selects one of the feasible placements.
+        Choose => "PlacementScore",
+        /// Searches for victims, because no placement is feasible (`WorkloadAwarePreemption`).
+        Preempt => "PodGroupPostFilter",
+        /// Binds or requeues one member.
+        Submit,
+        /// Updates the group's condition.
+        Condition,
     }
 }
 
@@ -152,7 +131,7 @@ pub struct RunTrace {
     /// The placements evaluated so far.
     pub placements: Vec<PlacementTrace>,
     /// The names and scores of the feasible placements, if there are several.
-    pub scores: Option<(Vec<Str>, PlacementScoreOutcome)>,
+    pub scores: Option<(Vec<Str>, ScoreOutcome)>,
     /// The selected placement.
     pub chosen: Option<Str>,
     /// The group's status, or `None` while the pass is in progress.

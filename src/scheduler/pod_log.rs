@@ -241,7 +241,7 @@ impl PodLogs {
         if !self.logs.contains_key(&pod) {
             return;
         }
-        let verdicts = trace.filter.as_ref().map(|filter| NodeVerdicts::new(self.nodes_of(trace), filter));
+        let verdicts = trace.filter.as_ref().map(|filter| NodeVerdicts::new(self.node_names(trace), filter));
         let triggered_by = self.log_mut(&pod).in_progress.take();
         let attempt = Attempt {
             number: trace.number,
@@ -283,7 +283,7 @@ impl PodLogs {
         self.logs.remove(pod);
     }
 
-    fn nodes_of(&mut self, trace: &CycleTrace) -> Arc<[Str]> {
+    fn node_names(&mut self, trace: &CycleTrace) -> Arc<[Str]> {
         let names = || trace.nodes().iter().map(|node| node.name());
         let nodes = self.nodes.take().filter(|nodes| nodes.iter().eq(names()));
         let nodes = nodes.unwrap_or_else(|| names().cloned().collect());
@@ -374,10 +374,10 @@ fn find_trigger(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
     });
     let (index, at, event) = entered?;
     // A requeue after a failed attempt may be due to an in-flight event.
-    let is_any = event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
+    let is_after_failure = event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
     let evaluated = moves.iter().take(index).rev().find_map(|moved| match &moved.entry {
         QueueMove::HintsEvaluated { event: evaluated, strategy, object, answers, .. }
-            if *strategy != QueueingStrategy::Skip && (is_any || *evaluated == event) =>
+            if *strategy != QueueingStrategy::Skip && (is_after_failure || *evaluated == event) =>
         {
             Some((*evaluated, object.clone(), answers.clone()))
         }
@@ -389,21 +389,11 @@ fn find_trigger(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
 
     fn filter(verdicts: Vec<NodeVerdict>) -> FilterTrace {
-        FilterTrace {
-            plugins: Vec::new(),
-            skipped: BTreeSet::new(),
-            verdicts,
-            by_extenders: BTreeMap::new(),
-            start_index: 0,
-            n_to_find: 1,
-            node_hint: None,
-            nominated_node: None,
-        }
+        FilterTrace { verdicts, n_to_find: 1, ..FilterTrace::default() }
     }
 
     fn names(n: usize) -> Arc<[Str]> {

@@ -47,16 +47,16 @@ struct Entry {
     len: usize,
     slash: usize,
     is_assigned: bool,
-    letters: Letters,
+    chars: CharSet,
 }
 
 /// A case-insensitive set of the characters that a string may contain: one bit per letter, digit and common
 /// punctuation mark.
 #[derive(Clone, Copy, Debug)]
-struct Letters(u64);
+struct CharSet(u64);
 
-impl Letters {
-    fn of(text: &str) -> Self {
+impl CharSet {
+    fn new(text: &str) -> Self {
         let bits = text.bytes().map(|byte| match byte.to_ascii_lowercase() {
             letter @ b'a'..=b'z' => 1 << (letter - b'a'),
             sign @ b' '..=b'?' => 1 << sign,
@@ -67,7 +67,7 @@ impl Letters {
         Self(bits.fold(0, |all, bit| all | bit))
     }
 
-    const fn include(self, other: Self) -> bool {
+    const fn contains(self, other: Self) -> bool {
         self.0 & other.0 == other.0
     }
 }
@@ -91,7 +91,7 @@ impl Page {
         self.text.extend([namespace, "/", name]);
         let full = &self.text[start..];
         let entry =
-            Entry { start, len: full.len(), slash: namespace.len(), is_assigned, letters: Letters::of(full) };
+            Entry { start, len: full.len(), slash: namespace.len(), is_assigned, chars: CharSet::new(full) };
         self.entries.insert(at, entry);
     }
 
@@ -129,23 +129,23 @@ impl PodNames {
     /// Returns, in order, the names that contain every character of `text`, ignoring case. May include a few
     /// false positives. Does not read the text of the other names.
     pub fn with_letters(&self, text: &str) -> impl Iterator<Item = PodName<'_>> + use<'_> {
-        let required = Letters::of(text);
+        let required = CharSet::new(text);
         self.pages.iter().flat_map(move |page| {
             page.entries
                 .iter()
-                .filter(move |entry| entry.letters.include(required))
+                .filter(move |entry| entry.chars.contains(required))
                 .map(|entry| page.name(entry))
         })
     }
 
     /// Adds or updates a pod.
     pub fn insert(&mut self, pod: &Pod) {
-        let (number, place) = self.locate(pod);
+        let (number, position) = self.locate(pod);
         if self.pages.is_empty() {
             self.pages.push(Arc::default());
         }
         let page = &mut self.pages[number];
-        match place {
+        match position {
             Ok(at) if page.entries[at].is_assigned == pod.is_assigned() => {}
             Ok(at) => Arc::make_mut(page).entries[at].is_assigned = pod.is_assigned(),
             Err(at) => Arc::make_mut(page).insert(at, parts(pod), pod.is_assigned()),
@@ -199,7 +199,7 @@ mod tests {
         pod
     }
 
-    fn listed(names: &PodNames) -> Vec<(NamespacedName, bool)> {
+    fn entries(names: &PodNames) -> Vec<(NamespacedName, bool)> {
         names.iter().map(|name| (name.key(), name.is_assigned)).collect()
     }
 
@@ -235,7 +235,7 @@ mod tests {
             let copy = names.clone();
             model.keys().for_each(|key| names.remove(&pod(key, false)));
             prop_assert!(names.pages.is_empty() && copy.pages.len() > 1);
-            prop_assert_eq!(listed(&copy), Vec::from_iter(model));
+            prop_assert_eq!(entries(&copy), Vec::from_iter(model));
         }
     }
 }

@@ -61,10 +61,7 @@ impl Scheduler {
         if is_pending {
             return None;
         }
-        Some(match binding.pre_bind_failure.take() {
-            Some(status) => Err(Failure::Status(status)),
-            None => Ok(()),
-        })
+        Some(binding.pre_bind_failure.take().map(Failure::Status).map_or(Ok(()), Err))
     }
 
     /// Polls plugins in order until the next one cannot run in parallel with a pending one, or the
@@ -117,7 +114,7 @@ impl Scheduler {
                         .update_trace(|trace| trace.pre_bind.get_or_insert_with(Vec::new).push(verdict));
                     // Only the first failure is reported.
                     if !status.is_success() && !has_failed {
-                        binding.pre_bind_failure = Some(failure_of(name, status));
+                        binding.pre_bind_failure = Some(status.into_failure("PreBind", name));
                     }
                 }
             }
@@ -152,12 +149,4 @@ impl Scheduler {
             self.binding_cycles.put_back(number, binding);
         }
     }
-}
-
-/// Returns the status to report for a failed PreBind plugin.
-fn failure_of(plugin: &'static str, status: Status) -> Status {
-    if status.is_rejected() {
-        return status.with_plugin(plugin);
-    }
-    Status::error(format!("running PreBind plugin {plugin:?}: {}", status.message()))
 }

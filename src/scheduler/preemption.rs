@@ -34,14 +34,14 @@ impl Scheduler {
         is_async: bool,
     ) {
         let victims = candidate.victims.pods.iter().map(|victim| &victim.pod);
-        let mut first: VecDeque<Arc<Pod>> =
+        let mut queued_victims: VecDeque<Arc<Pod>> =
             victims.filter(|victim| !victim.is_terminating()).cloned().collect();
-        let last = if is_async { first.pop_back() } else { None };
+        let last = if is_async { queued_victims.pop_back() } else { None };
         if is_async {
             if last.is_none() {
                 return;
             }
-            self.shared.preemption.preempting.insert(preemptor.uid().clone());
+            self.shared.preemption.preempting.insert(preemptor.uid.clone());
         }
         // Look up lower-priority nominations before the cycle ends, as kube-scheduler's goroutine does, so
         // that the cycle's own nomination is not included.
@@ -59,12 +59,12 @@ impl Scheduler {
             node: candidate.node_name,
             plugin,
             is_async,
-            first,
+            queued_victims,
             last,
-            active: BTreeMap::new(),
+            evicting: BTreeMap::new(),
             clearing: Vec::new(),
             to_clear,
-            is_cleared: false,
+            has_started_clearing: false,
             failure: None,
             should_activate_preemptor: false,
             is_started: false,
@@ -79,7 +79,7 @@ impl Scheduler {
             let mut run = self.preemption_runs.remove(index);
             run.is_started = true;
             if run.is_async {
-                run.is_cleared = true;
+                run.has_started_clearing = true;
                 self.clear_next_nomination(&mut run);
             }
             self.advance_preemption(run, index);
@@ -92,10 +92,16 @@ impl Scheduler {
         use crate::framework::PodNominator as _;
         let nominated = self.shared.nominator.nominated_pods_for_node(node).iter();
         nominated
-            .filter(|other| other.pod.priority() < preemptor.priority())
+            .filter(|other| other.pod.priority() < preemptor.priority)
             .filter(|other| !other.pod.status.nominated_node_name.is_empty())
             .map(|other| Arc::clone(&other.pod))
             .collect()
+    }
+
+    /// Removes a preemption for modification and returns it with its index.
+    fn take_preemption(&mut self, number: u64) -> Option<(usize, PreemptionRun)> {
+        let index = self.preemption_runs.iter().position(|run| run.number == number)?;
+        Some((index, self.preemption_runs.remove(index)))
     }
 
     fn clear_next_nomination(&mut self, run: &mut PreemptionRun) {
@@ -113,10 +119,7 @@ impl Scheduler {
 
     /// Handles the result of clearing a nomination.
     pub(super) fn nomination_cleared(&mut self, id: EffectId, number: u64, result: Result<(), ApiFailure>) {
-        let Some(index) = self.preemption_runs.iter().position(|run| run.number == number) else {
-            return;
-        };
-        let mut run = self.preemption_runs.remove(index);
+        let Some((index, mut run)) = self.take_preemption(number) else { return };
         run.clearing.retain(|pending| *pending != id);
         if let Err(failure) = result {
             self.record_internal_error(&format!("clearing a nomination: {failure}"));
@@ -129,7 +132,11 @@ impl Scheduler {
     /// Advances a preemption as far as possible and finishes it if no work remains.
     fn advance_preemption(&mut self, mut run: PreemptionRun, index: usize) {
         let parallelism = self.options.parallelism;
-        if run.is_started && run.clearing.is_empty() && run.first.is_empty() && run.active.is_empty() {
+        if run.is_started
+            && run.clearing.is_empty()
+            && run.queued_victims.is_empty()
+            && run.evicting.is_empty()
+        {
             self.publish_last_victim(&run);
         }
         let is_automatic = self.options.task_mode == TaskMode::AtOnce || !run.is_async;
@@ -141,8 +148,9 @@ impl Scheduler {
         } else if run.ready_since.is_none() {
             run.ready_since = Some(self.wait_clock_now());
         }
-        let has_victims = run.failure.is_none() && !(run.first.is_empty() && run.last.is_none());
-        let is_finished = run.is_started && run.active.is_empty() && run.clearing.is_empty() && !has_victims;
+        let has_victims = run.failure.is_none() && !(run.queued_victims.is_empty() && run.last.is_none());
+        let is_finished =
+            run.is_started && run.evicting.is_empty() && run.clearing.is_empty() && !has_victims;
         if !is_finished {
             self.preemption_runs.insert(index.min(self.preemption_runs.len()), run);
             return;
@@ -152,7 +160,7 @@ impl Scheduler {
         }
         let is_success = run.failure.is_none();
         self.shared.metering().take(Measurement::PreemptionEnded { is_success, since: run.stamp });
-        let uid = run.preemptor.uid();
+        let uid = &run.preemptor.uid;
         self.shared.preemption.preempting.remove(uid);
         self.shared.preemption.last_victims_pending_preemption.remove(uid);
         if run.should_activate_preemptor || run.failure.is_some() {
@@ -166,8 +174,8 @@ impl Scheduler {
         if let Some(failure) = run.failure {
             return self.resume_after_preemption(Err(failure));
         }
-        if !run.is_cleared {
-            run.is_cleared = true;
+        if !run.has_started_clearing {
+            run.has_started_clearing = true;
             run.to_clear = self.lower_nominations(&run.preemptor, &run.node);
             self.clear_next_nomination(&mut run);
             if !run.clearing.is_empty() {
@@ -182,7 +190,7 @@ impl Scheduler {
     fn publish_last_victim(&mut self, run: &PreemptionRun) {
         let Some(last) = run.last.as_ref().filter(|_| run.failure.is_none()) else { return };
         self.shared.preemption.last_victims_pending_preemption.insert(
-            run.preemptor.uid().clone(),
+            run.preemptor.uid.clone(),
             PendingVictim {
                 namespace: last.metadata.namespace.clone(),
                 name: last.metadata.name.clone(),
@@ -192,13 +200,13 @@ impl Scheduler {
     }
 
     fn preempt_next(&mut self, run: &mut PreemptionRun) {
-        let victim = run.first.pop_front();
-        let Some(victim) = victim.or_else(|| if run.active.is_empty() { run.last.take() } else { None })
+        let victim = run.queued_victims.pop_front();
+        let Some(victim) = victim.or_else(|| if run.evicting.is_empty() { run.last.take() } else { None })
         else {
             return;
         };
         self.preempt_pod(run, victim);
-        if run.first.is_empty() && run.active.is_empty() {
+        if run.queued_victims.is_empty() && run.evicting.is_empty() {
             self.publish_last_victim(run);
         }
     }
@@ -208,7 +216,7 @@ impl Scheduler {
         let parallelism = self.options.parallelism;
         let runs = self.preemption_runs.iter().enumerate();
         let ready =
-            runs.filter(|(_, run)| run.preemptor.uid() == preemptor && run.can_evict_next(parallelism));
+            runs.filter(|(_, run)| run.preemptor.uid == *preemptor && run.can_evict_next(parallelism));
         let Some((index, _)) = ready.min_by_key(|(_, run)| (run.ready_since, run.number)) else {
             return;
         };
@@ -243,7 +251,7 @@ impl Scheduler {
         };
         let is_marked = !is_new_condition(&victim, &condition);
         let kind = if is_marked {
-            delete(&victim)
+            delete_effect(&victim)
         } else {
             EffectKind::PatchPodStatus {
                 pod: victim.key(),
@@ -254,7 +262,7 @@ impl Scheduler {
             }
         };
         self.emit_for_victim(run, kind, victim.uid());
-        run.active.insert(victim.uid().clone(), Victim { pod: victim, is_deleting: is_marked });
+        run.evicting.insert(victim.uid().clone(), Victim { pod: victim, is_deleting: is_marked });
     }
 
     fn emit_for_victim(&mut self, run: &PreemptionRun, kind: EffectKind, victim: &Uid) {
@@ -283,11 +291,8 @@ impl Scheduler {
         victim: &Uid,
         result: Result<(), ApiFailure>,
     ) {
-        let Some(index) = self.preemption_runs.iter().position(|run| run.number == number) else {
-            return;
-        };
-        let mut run = self.preemption_runs.remove(index);
-        if let Some(mut entry) = run.active.remove(victim) {
+        let Some((index, mut run)) = self.take_preemption(number) else { return };
+        if let Some(mut entry) = run.evicting.remove(victim) {
             match result {
                 Ok(()) if entry.is_deleting => {
                     self.counts.preempted += 1;
@@ -295,8 +300,8 @@ impl Scheduler {
                 }
                 Ok(()) => {
                     entry.is_deleting = true;
-                    self.emit_for_victim(&run, delete(&entry.pod), victim);
-                    run.active.insert(victim.clone(), entry);
+                    self.emit_for_victim(&run, delete_effect(&entry.pod), victim);
+                    run.evicting.insert(victim.clone(), entry);
                 }
                 // The victim is already deleted, which counts as success.
                 Err(failure) if failure.reason == ApiFailureReason::NotFound => {}
@@ -310,23 +315,13 @@ impl Scheduler {
     }
 
     fn record_preempted(&mut self, run: &PreemptionRun, victim: &Pod, suffix: &str) {
-        self.record_event(ObjectEvent {
-            at: self.shared.now,
-            type_: "Normal",
-            reason: "Preempted",
-            action: "Preempting",
-            regarding: victim.key(),
-            related: run.preemptor.pod_key(),
-            note: format!(
-                "Preempted by {} {} on node {}{suffix}",
-                run.preemptor.kind,
-                run.preemptor.uid(),
-                run.node
-            ),
-        });
+        let Preemptor { kind, uid, .. } = &run.preemptor;
+        let note = format!("Preempted by {kind} {uid} on node {}{suffix}", run.node);
+        let event = ObjectEvent::normal(self.shared.now, "Preempted", "Preempting", victim.key(), note);
+        self.record_event(ObjectEvent { related: run.preemptor.pod_key(), ..event });
     }
 }
 
-fn delete(victim: &Pod) -> EffectKind {
+fn delete_effect(victim: &Pod) -> EffectKind {
     EffectKind::DeletePod { pod: victim.key(), uid: victim.uid().clone() }
 }

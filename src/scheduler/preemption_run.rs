@@ -21,17 +21,17 @@ pub(super) struct PreemptionRun {
     /// Whether the cycle continues without waiting for the evictions.
     pub is_async: bool,
     /// The victims, except `last`, whose eviction has not started.
-    pub first: VecDeque<Arc<Pod>>,
+    pub queued_victims: VecDeque<Arc<Pod>>,
     /// The victim that is evicted after all others.
     pub last: Option<Arc<Pod>>,
     /// The victims whose eviction is in progress.
-    pub active: BTreeMap<Uid, Victim>,
+    pub evicting: BTreeMap<Uid, Victim>,
     /// The in-flight patches that clear nominations.
     pub clearing: Vec<EffectId>,
     /// The lower-priority pods whose nominations are cleared next.
     pub to_clear: VecDeque<Arc<Pod>>,
     /// Whether clearing the nominations has started.
-    pub is_cleared: bool,
+    pub has_started_clearing: bool,
     /// The error from the first failed eviction.
     pub failure: Option<ApiFailure>,
     /// Whether to activate the preemptor at the end, because no event may arrive that requeues it.
@@ -53,7 +53,7 @@ pub(super) struct Victim {
 
 impl PreemptionRun {
     fn is_blocked(&self, parallelism: usize) -> bool {
-        !self.clearing.is_empty() || self.active.len() >= parallelism.max(1)
+        !self.clearing.is_empty() || self.evicting.len() >= parallelism.max(1)
     }
 
     /// Returns whether the next eviction can start now.
@@ -61,6 +61,6 @@ impl PreemptionRun {
         self.is_started
             && self.failure.is_none()
             && !self.is_blocked(parallelism)
-            && (!self.first.is_empty() || self.active.is_empty() && self.last.is_some())
+            && (!self.queued_victims.is_empty() || self.evicting.is_empty() && self.last.is_some())
     }
 }

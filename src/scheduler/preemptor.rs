@@ -10,8 +10,8 @@ use schedscope_api::{NamespacedName, Str, Uid};
 /// A pod or a pod group that preempts.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Preemptor {
-    uid: Uid,
-    priority: i32,
+    pub uid: Uid,
+    pub priority: i32,
     /// The `schedulerName` of the pods.
     pub scheduler_name: Str,
     /// The kind as it appears in Events and conditions: `pod` or `podgroup`.
@@ -49,15 +49,5 @@ impl Preemptor {
             kind: "podgroup",
             pods,
         }
-    }
-
-    /// Returns the UID of the pod or group.
-    pub const fn uid(&self) -> &Uid {
-        &self.uid
-    }
-
-    /// Returns the priority of the pod or group.
-    pub const fn priority(&self) -> i32 {
-        self.priority
     }
 }

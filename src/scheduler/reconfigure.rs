@@ -60,7 +60,7 @@ impl Scheduler {
     /// Restarts with another configuration. On error, records an internal error and keeps the current one.
     pub(super) fn configure(&mut self, configuration: &str) {
         match self.restarted_with(configuration) {
-            Ok(fresh) => *self = fresh,
+            Ok(restarted) => *self = restarted,
             Err(error) => self.record_internal_error(&error.to_string()),
         }
     }
@@ -88,30 +88,30 @@ impl Scheduler {
             .map_err(ReconfigureError::Profiles)?;
         let is_batching = self.options.is_batching;
         let options = SchedulerOptions { is_batching, ..self.options.clone().configured(&config) };
-        let mut fresh =
+        let mut restarted =
             Self::new(profiles.into_values().collect(), options).map_err(ReconfigureError::Scheduler)?;
-        fresh.inherit_meter(self);
-        fresh.shared.rng = self.shared.rng.clone();
-        fresh.next_effect_id = self.next_effect_id;
-        fresh.counts = self.counts;
-        fresh.n_outcomes = self.n_outcomes;
-        fresh.log = self.log.clone();
+        restarted.inherit_meter(self);
+        restarted.shared.rng = self.shared.rng.clone();
+        restarted.next_effect_id = self.next_effect_id;
+        restarted.counts = self.counts;
+        restarted.n_outcomes = self.n_outcomes;
+        restarted.log = self.log.clone();
         // The new profiles determine which pods belong to other schedulers.
-        fresh.log.foreign_pods.clear();
-        fresh.internal_errors = self.internal_errors.clone();
+        restarted.log.foreign_pods.clear();
+        restarted.internal_errors = self.internal_errors.clone();
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
-        let (pending, settled): (Vec<Object>, Vec<Object>) = self.shared.objects.iter().partition(is_pending);
+        let (pending, others): (Vec<Object>, Vec<Object>) = self.shared.objects.iter().partition(is_pending);
         let mut now = self.shared.now;
-        for object in settled {
-            fresh.handle(now, Input::Added(object));
+        for object in others {
+            restarted.handle(now, Input::Added(object));
         }
         for object in pending {
             // Give each pod a distinct queue timestamp.
             now += Duration::from_nanos(1);
-            fresh.handle(now, Input::Added(object));
+            restarted.handle(now, Input::Added(object));
         }
-        fresh.effects.extend(self.effects.iter().cloned());
-        Ok(fresh)
+        restarted.effects.extend(self.effects.iter().cloned());
+        Ok(restarted)
     }
 }

@@ -3,14 +3,14 @@
 //! Mirrors `pkg/scheduler/schedule_one.go` up to Permit. Each phase runs separately, so that the user can
 //! pause between phases. Phases before Assume change only the cycle's own state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::config::Gate;
 use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::{
     CycleState, Diagnosis, FitError, Framework, NodeInfo, NodeToStatus, NominatingInfo, PodInfo,
-    QueuedPodInfo, Status,
+    QueuedPodInfo, Status, TieBreak,
 };
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
@@ -191,15 +191,7 @@ impl Scheduler {
         }
         if pod.is_terminating() {
             let note = format!("skip schedule deleting pod: {}", pod.key());
-            self.record_event(ObjectEvent {
-                at: self.shared.now,
-                type_: "Warning",
-                reason: "FailedScheduling",
-                action: "Scheduling",
-                regarding: pod.key(),
-                related: None,
-                note: note.clone(),
-            });
+            self.record_event(ObjectEvent::failed_scheduling(self.shared.now, pod.key(), note.clone()));
             return Some(note);
         }
         self.cache.is_assumed_pod(pod).then(|| "the pod is already assumed".to_owned())
@@ -228,7 +220,7 @@ impl Scheduler {
             return Next::Phase(Phase::Filter);
         }
         if !status.is_rejected() {
-            return Next::Failed(Failure::Status(Status::error(status.message())), NominatingInfo::clear());
+            return Next::failed(Status::error(status.message()));
         }
         cycle.diagnosis.pre_filter_msg = status.message();
         cycle.diagnosis.add_plugin_status(&status);
@@ -268,14 +260,9 @@ impl Scheduler {
         let is_in_placement =
             |position: &usize| placement.as_ref().is_none_or(|positions| positions.contains(position));
         let mut evidence = FilterTrace {
-            plugins: Vec::new(),
-            skipped: BTreeSet::new(),
-            verdicts: Vec::new(),
-            by_extenders: BTreeMap::new(),
             start_index: self.next_start_node_index,
-            n_to_find: 0,
             node_hint: cycle.node_hint.clone(),
-            nominated_node: None,
+            ..FilterTrace::default()
         };
         if cycle.trace.is_some() {
             evidence.plugins = framework.plugins.filter.iter().map(|plugin| plugin.name()).collect();
@@ -296,10 +283,8 @@ impl Scheduler {
             let passed =
                 self.filter_nodes(cycle, framework, Some(&[position]), 1, 0, &mut statuses, &mut evidence);
             self.record_statuses(cycle, statuses);
-            let passed = match passed {
-                Ok(feasible) => self.run_extender_filters(cycle, framework, feasible, &mut evidence),
-                Err(status) => Err(status),
-            };
+            let passed =
+                passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
             if self.shared.call_results.borrow().has_missing() {
                 // The phase reruns when the response arrives. Make no other calls until then.
                 return Next::Phase(Phase::Filter);
@@ -347,10 +332,8 @@ impl Scheduler {
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
-        let passed = match passed {
-            Ok(feasible) => self.run_extender_filters(cycle, framework, feasible, &mut evidence),
-            Err(status) => Err(status),
-        };
+        let passed =
+            passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
         cycle.update_trace(|trace| trace.filter = Some(evidence));
         match passed {
             Ok(feasible) => {
@@ -361,7 +344,7 @@ impl Scheduler {
                 cycle.feasible = feasible;
                 self.after_filter(cycle, framework)
             }
-            Err(status) => Next::Failed(Failure::Status(status), NominatingInfo::clear()),
+            Err(status) => Next::failed(status),
         }
     }
 
@@ -396,8 +379,8 @@ impl Scheduler {
             let mut rng = self.shared.rng.borrow_mut();
             for (node, total) in cycle.feasible.iter().zip(totals).filter(|(node, _)| node.name() != host) {
                 let randomizer = match self.options.tie_break {
-                    super::TieBreak::Random => rng.next_u64(),
-                    super::TieBreak::ByName => 0,
+                    TieBreak::Random => rng.next_u64(),
+                    TieBreak::ByName => 0,
                 };
                 others.push(RankedNode { total: *total, randomizer, name: node.name().clone() });
             }
@@ -436,10 +419,10 @@ impl Scheduler {
             }
         }
         let nodes = self.shared.snapshot.list();
-        let named = statuses
+        let by_name = statuses
             .into_iter()
             .filter_map(|(position, status)| Some((nodes.get(position)?.name().clone(), status)));
-        diagnosis.node_to_status.set_each(named);
+        diagnosis.node_to_status.set_each(by_name);
     }
 
     /// Filters the nodes at `positions`, or all nodes, starting at index `start` and wrapping around
@@ -522,8 +505,9 @@ impl Scheduler {
 
     pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let pod_info = Arc::clone(cycle.pod_info());
+        let handle = self.shared.handle(framework);
         let (result, status, verdicts) = framework.run_post_filter_plugins(
-            &self.shared.handle(framework),
+            &handle,
             &mut cycle.state,
             &pod_info,
             &cycle.diagnosis.node_to_status,
@@ -554,8 +538,7 @@ impl Scheduler {
             cycle.diagnosis.post_filter_msg = format!("preemption: {reason}");
             nominating_info = NominatingInfo::Noop;
         }
-        let fit_error = self.fit_error(&mut cycle);
-        let failure = Failure::Fit(fit_error);
+        let failure = Failure::Fit(self.fit_error(&mut cycle));
         if cycle.state.pod_group_cycle.is_some() {
             return self.handle_member_result(cycle, Next::Failed(failure, nominating_info));
         }
@@ -565,20 +548,11 @@ impl Scheduler {
 
     pub(super) fn pre_score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let pod_info = Arc::clone(cycle.pod_info());
-        let nodes = std::mem::take(&mut cycle.feasible);
-        let (status, verdicts) = framework.run_pre_score_plugins(
-            &self.shared.handle(framework),
-            &mut cycle.state,
-            &pod_info,
-            &nodes,
-        );
-        cycle.feasible = nodes;
+        let handle = self.shared.handle(framework);
+        let (status, verdicts) =
+            framework.run_pre_score_plugins(&handle, &mut cycle.state, &pod_info, &cycle.feasible);
         cycle.update_trace(|trace| trace.pre_score = Some(verdicts));
-        if status.is_success() {
-            Next::Phase(Phase::Score)
-        } else {
-            Next::Failed(Failure::Status(status), NominatingInfo::clear())
-        }
+        if status.is_success() { Next::Phase(Phase::Score) } else { Next::failed(status) }
     }
 
     pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
@@ -598,7 +572,7 @@ impl Scheduler {
                 cycle.scores = Some(scores);
                 Next::Phase(Phase::Select)
             }
-            Err(status) => Next::Failed(Failure::Status(status), NominatingInfo::clear()),
+            Err(status) => Next::failed(status),
         }
     }
 
@@ -609,18 +583,15 @@ impl Scheduler {
             None => vec![1; cycle.feasible.len()],
         };
         let Some(best) = totals.iter().max().copied() else {
-            return Next::Failed(
-                Failure::Status(Status::error("no node to choose from")),
-                NominatingInfo::clear(),
-            );
+            return Next::failed(Status::error("no node to choose from"));
         };
         let names = || cycle.feasible.iter().map(|node| node.name()).zip(&totals);
         let mut ties: Vec<&Str> =
             names().filter(|(_, total)| **total == best).map(|(name, _)| name).collect();
         let n_ties = ties.len();
         let choice = match (n_ties, self.options.tie_break) {
-            (0 | 1, _) | (_, super::TieBreak::ByName) => 0,
-            (n, super::TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
+            (0 | 1, _) | (_, TieBreak::ByName) => 0,
+            (n, TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
         let host = Str::clone(ties.select_nth_unstable(choice).1);
@@ -658,7 +629,8 @@ impl Scheduler {
     /// completes.
     pub(super) fn assume(&mut self, cycle: &mut Cycle) -> Next {
         let host = cycle.host.clone().unwrap_or_default();
-        let mut assumed = assumed_pod_info(cycle.pod_info(), &host);
+        let mut assumed = PodInfo::clone(cycle.pod_info());
+        Arc::make_mut(&mut assumed.pod).spec.node_name = host.clone();
         if self.options.gates.is_enabled(Gate::DRANodeAllocatableResources) {
             let statuses = node_allocatable_claim_statuses(&cycle.state, &host);
             Arc::make_mut(&mut assumed.pod).status.node_allocatable_resource_claim_statuses = statuses;
@@ -671,7 +643,7 @@ impl Scheduler {
             return Next::Phase(Phase::Reserve);
         }
         if let Err(error) = self.cache.assume_pod(Arc::clone(&assumed)) {
-            return Next::Failed(Failure::Status(Status::error(error)), NominatingInfo::clear());
+            return Next::failed(Status::error(error));
         }
         if self.options.gates.is_enabled(Gate::GenericWorkload) {
             self.shared.pod_groups.assume(&assumed.pod);
@@ -682,12 +654,9 @@ impl Scheduler {
 
     pub(super) fn reserve(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let (assumed, host) = assumed_and_host(cycle);
-        let (status, verdicts) = framework.run_reserve_plugins_reserve(
-            &self.shared.handle(framework),
-            &mut cycle.state,
-            &assumed,
-            &host,
-        );
+        let handle = self.shared.handle(framework);
+        let (status, verdicts) =
+            framework.run_reserve_plugins_reserve(&handle, &mut cycle.state, &assumed, &host);
         cycle.update_trace(|trace| trace.reserve = Some(verdicts));
         self.execute_requests();
         if status.is_success() {
@@ -722,12 +691,8 @@ impl Scheduler {
     /// Runs Unreserve and removes the assumed pod from the cache. Returns whether the pod was removed.
     pub(super) fn unreserve_and_forget(&mut self, cycle: &mut Cycle, framework: &Framework) -> bool {
         let (assumed, host) = assumed_and_host(cycle);
-        framework.run_reserve_plugins_unreserve(
-            &self.shared.handle(framework),
-            &mut cycle.state,
-            &assumed,
-            &host,
-        );
+        let handle = self.shared.handle(framework);
+        framework.run_reserve_plugins_unreserve(&handle, &mut cycle.state, &assumed, &host);
         self.execute_requests();
         if cycle.state.pod_group_cycle.is_some() {
             self.forget_in_snapshot(cycle);
@@ -739,13 +704,6 @@ impl Scheduler {
         self.forget_pod_group_member(&assumed.pod);
         is_forgotten
     }
-}
-
-/// Returns a copy of the pod with `host` as its node name.
-fn assumed_pod_info(pod_info: &PodInfo, host: &Str) -> PodInfo {
-    let mut assumed = pod_info.clone();
-    Arc::make_mut(&mut assumed.pod).spec.node_name = host.clone();
-    assumed
 }
 
 fn assumed_and_host(cycle: &Cycle) -> (Arc<PodInfo>, Str) {

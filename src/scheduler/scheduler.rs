@@ -12,9 +12,9 @@ use crate::config::Gate;
 use crate::framework::extender::EXTENDER_NAME;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::{QueueingHintMap, Registry};
-use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, RequestOptions, Snapshot};
+use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, Snapshot};
 use crate::queue::{
-    HintResult, MoveLogLevel, QueueMove, QueueName, QueueOptions, QueueProfile, SchedulingQueue,
+    HintResult, MoveLogLevel, PluginHint, QueueMove, QueueName, QueueOptions, QueueProfile, SchedulingQueue,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, SharedHashMap, Str, Time, Uid};
@@ -115,13 +115,7 @@ impl Scheduler {
             by_name.values().any(|profile: &QueueProfile| profile.framework.metering.is_enabled());
         queue.set_move_log_level(move_log_level(options.is_tracing, has_metrics));
         Ok(Self {
-            shared: SharedState::new(
-                by_name,
-                options.extenders.clone(),
-                options.seed,
-                options.tie_break,
-                RequestOptions::from_gates(&options.gates),
-            ),
+            shared: SharedState::new(by_name, &options),
             queue,
             cache: Cache::default(),
             options,
@@ -282,19 +276,15 @@ impl Scheduler {
             Command::NextPhase => {
                 // A blocked binding cycle must not prevent the user from stepping.
                 if self.is_in_cycle() || !self.step_binding_cycle() {
-                    self.release_stepped_binding_cycles();
+                    self.binding_cycles.release_stepped();
                     self.next_phase(true);
                 }
             }
             Command::ResumeTask(task) => self.resume_task(&task),
-            Command::Activate(pods) => {
-                self.queue.activate(&self.shared.queue_env(), &pods);
-            }
+            Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),
             Command::Configure { configuration } => self.configure(&configuration),
-            Command::AllowWaitingPod { uid, plugin } => {
-                self.shared.waiting_pods.allow(&uid, &plugin);
-            }
+            Command::AllowWaitingPod { uid, plugin } => self.shared.waiting_pods.allow(&uid, &plugin),
             Command::RejectWaitingPod { uid, plugin, message } => {
                 self.shared.waiting_pods.reject(&uid, &plugin, &message);
             }
@@ -304,7 +294,7 @@ impl Scheduler {
     /// Finishes the current cycle, including a binding cycle that is being stepped, or runs a new one.
     fn schedule_one(&mut self) {
         let had_stepped = self.has_stepped_binding_cycle();
-        self.release_stepped_binding_cycles();
+        self.binding_cycles.release_stepped();
         if !self.is_in_cycle() && (had_stepped || !self.next_phase(false)) {
             return;
         }
@@ -340,9 +330,7 @@ impl Scheduler {
             Some(PendingEffect::Write { .. }) => {
                 self.record_internal_error("a write completed without the written object");
             }
-            Some(PendingEffect::ClearNomination { run }) => {
-                self.nomination_cleared(id, run, result);
-            }
+            Some(PendingEffect::ClearNomination { run }) => self.nomination_cleared(id, run, result),
             Some(PendingEffect::Nomination { uid }) => self.handle_nomination_result(&uid, result),
             Some(PendingEffect::RejectionReport { pod }) => {
                 if let Err(failure) = result {
@@ -376,9 +364,7 @@ impl Scheduler {
                 HandleRequest::RejectWaitingPod { uid, plugin, message } => {
                     self.shared.waiting_pods.reject(&uid, &plugin, &message);
                 }
-                HandleRequest::Activate(pods) => {
-                    self.queue.activate(&self.shared.queue_env(), &pods);
-                }
+                HandleRequest::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
                 HandleRequest::ActivateAfterCycle(pods) => self.pods_to_activate.extend(pods),
                 HandleRequest::Preempt { preemptor, candidate, plugin, is_async } => {
                     self.prepare_candidate(Preemptor::pod(preemptor), candidate, plugin, is_async);
@@ -388,17 +374,7 @@ impl Scheduler {
                     self.pending_effects.insert(id, PendingEffect::Write { uid: pod, plugin, write });
                 }
                 HandleRequest::Event { pod, reason, action, note } => {
-                    let at = self.shared.now;
-                    let (type_, regarding) = ("Normal", pod);
-                    self.record_event(ObjectEvent {
-                        at,
-                        type_,
-                        reason,
-                        action,
-                        regarding,
-                        related: None,
-                        note,
-                    });
+                    self.record_event(ObjectEvent::normal(self.shared.now, reason, action, pod, note));
                 }
                 HandleRequest::NotifyQueue((old, new)) => {
                     self.notify_queue_of_change(old.as_ref(), new.as_ref())
@@ -487,16 +463,13 @@ impl Scheduler {
                 }
                 QueueMove::HintsEvaluated { pod, event, object, answers, strategy, .. } => {
                     let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
-                    let answers: Vec<String> = answers
-                        .iter()
-                        .map(|answer| match &answer.result {
-                            HintResult::Skip => format!("{} Skip", answer.plugin),
-                            HintResult::Queue => format!("{} Queue", answer.plugin),
-                            HintResult::Error(error) => format!("{} Queue ({error})", answer.plugin),
-                        })
-                        .collect();
-                    let (event, answers) = (event.label(), answers.join(", "));
-                    (pod.clone(), format!("{event}{object}: {answers} => {strategy}"))
+                    let format_hint = |hint: &PluginHint| match &hint.result {
+                        HintResult::Skip => format!("{} Skip", hint.plugin),
+                        HintResult::Queue => format!("{} Queue", hint.plugin),
+                        HintResult::Error(error) => format!("{} Queue ({error})", hint.plugin),
+                    };
+                    let hints = answers.iter().map(format_hint).collect::<Vec<_>>().join(", ");
+                    (pod.clone(), format!("{}{object}: {hints} => {strategy}", event.label()))
                 }
             };
             if self.shared.objects.pods.contains_key(&pod) && self.options.is_tracing {

@@ -20,6 +20,7 @@ use crate::queue::{Nominator, QueueEnv, QueueProfile};
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Rng, Str, Time};
 
+use super::options::SchedulerOptions;
 use super::view::{OutOfTreePlugin, RegisteredEvents};
 
 /// The scheduler state that plugins can read.
@@ -52,13 +53,7 @@ pub(super) struct SharedState {
 }
 
 impl SharedState {
-    pub fn new(
-        profiles: BTreeMap<Str, QueueProfile>,
-        extenders: Vec<Extender>,
-        seed: u64,
-        tie_break: TieBreak,
-        request_options: RequestOptions,
-    ) -> Self {
+    pub fn new(profiles: BTreeMap<Str, QueueProfile>, options: &SchedulerOptions) -> Self {
         let mut states = PluginStates::default();
         for plugin in profiles.values().flat_map(|profile| &profile.framework.all) {
             plugin.add_states(&mut states);
@@ -74,14 +69,14 @@ impl SharedState {
             preemption: PreemptionState::default(),
             states,
             call_results: RefCell::default(),
-            tie_break,
-            rng: RefCell::new(Rng::new(seed)),
+            tie_break: options.tie_break,
+            rng: RefCell::new(Rng::new(options.seed)),
             requests: RefCell::new(Vec::new()),
             out_of_tree_plugins: out_of_tree_plugins(&profiles),
-            listeners: Arc::new(registered_events(&profiles, !extenders.is_empty())),
+            listeners: Arc::new(registered_events(&profiles, !options.extenders.is_empty())),
             profiles: Arc::new(profiles),
-            extenders: Arc::new(extenders),
-            request_options,
+            extenders: Arc::new(options.extenders.clone()),
+            request_options: RequestOptions::from_gates(&options.gates),
             no_framework: Arc::new(Framework::default()),
         }
     }
@@ -119,10 +114,7 @@ impl SharedState {
 
     /// Returns the framework of the first profile, for settings that all profiles share.
     pub fn any_framework(&self) -> &Framework {
-        match self.profiles.values().next() {
-            Some(profile) => &profile.framework,
-            None => &self.no_framework,
-        }
+        self.profiles.values().next().map_or(&self.no_framework, |profile| &profile.framework)
     }
 
     /// Returns the context for a queue operation.
@@ -148,20 +140,20 @@ impl SharedState {
 
 /// Returns the out-of-tree plugins of all profiles, sorted by name.
 fn out_of_tree_plugins(profiles: &BTreeMap<Str, QueueProfile>) -> Arc<[OutOfTreePlugin]> {
-    let mut own: BTreeMap<&'static str, OutOfTreePlugin> = BTreeMap::new();
+    let mut by_name: BTreeMap<&'static str, OutOfTreePlugin> = BTreeMap::new();
     for plugin in profiles.values().flat_map(|profile| &profile.framework.all) {
         let name = plugin.name();
         if is_in_tree(name) {
             continue;
         }
-        own.entry(name).or_insert_with(|| OutOfTreePlugin {
+        by_name.entry(name).or_insert_with(|| OutOfTreePlugin {
             name,
             about: plugin.as_explain().map(|plugin| plugin.about()),
             filters: plugin.as_filter().is_some(),
             scores: plugin.as_score().is_some(),
         });
     }
-    own.into_values().collect()
+    by_name.into_values().collect()
 }
 
 /// Returns the registered events, by profile and plugin.

@@ -4,93 +4,49 @@
 //! were during the cycle, so that every number can be explained later.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
 
 use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
 use crate::framework::{CycleState, NodeInfo, PodInfo, Snapshot, Status};
+use crate::named_enum::named_enum;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
 pub use crate::queue::PoppedFrom;
 
-/// The phases of a cycle, in order. If no node is feasible, PostFilter replaces all later phases.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Phase {
-    /// Pops the pod and updates the snapshot.
-    Pop,
-    /// Runs the PreFilter plugins on the pod.
-    PreFilter,
-    /// Runs the Filter plugins on each node.
-    Filter,
-    /// Runs the PostFilter plugins, such as preemption, because no node is feasible.
-    PostFilter,
-    /// Runs the PreScore plugins on the feasible nodes.
-    PreScore,
-    /// Runs the Score plugins to rank the feasible nodes.
-    Score,
-    /// Selects one of the highest-scoring nodes.
-    Select,
-    /// Assumes the pod on its node in the cache.
-    Assume,
-    /// Runs the Reserve plugins, which reserve resources for the pod.
-    Reserve,
-    /// Runs the Permit plugins, which allow, delay or reject the pod.
-    Permit,
-    /// Waits for the Permit plugins that delay the pod.
-    WaitOnPermit,
-    /// Runs the PreBind plugins.
-    PreBind,
-    /// Writes the Binding to the API server.
-    Bind,
-    /// Runs the PostBind plugins.
-    PostBind,
-}
-
-impl Phase {
-    /// Every phase in order.
-    pub const ALL: [Self; 14] = [
-        Self::Pop,
-        Self::PreFilter,
-        Self::Filter,
-        Self::PostFilter,
-        Self::PreScore,
-        Self::Score,
-        Self::Select,
-        Self::Assume,
-        Self::Reserve,
-        Self::Permit,
-        Self::WaitOnPermit,
-        Self::PreBind,
-        Self::Bind,
-        Self::PostBind,
-    ];
-
-    /// Returns the phase's name. Extension points have upstream's names.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Pop => "Pop",
-            Self::PreFilter => "PreFilter",
-            Self::Filter => "Filter",
-            Self::PostFilter => "PostFilter",
-            Self::PreScore => "PreScore",
-            Self::Score => "Score",
-            Self::Select => "Select",
-            Self::Assume => "Assume",
-            Self::Reserve => "Reserve",
-            Self::Permit => "Permit",
-            Self::WaitOnPermit => "WaitOnPermit",
-            Self::PreBind => "PreBind",
-            Self::Bind => "Bind",
-            Self::PostBind => "PostBind",
-        }
-    }
-}
-
-impl fmt::Display for Phase {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// The phases of a cycle, in order. If no node is feasible, PostFilter replaces all later phases.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Phase {
+        /// Pops the pod and updates the snapshot.
+        Pop,
+        /// Runs the PreFilter plugins on the pod.
+        PreFilter,
+        /// Runs the Filter plugins on each node.
+        Filter,
+        /// Runs the PostFilter plugins, such as preemption, because no node is feasible.
+        PostFilter,
+        /// Runs the PreScore plugins on the feasible nodes.
+        PreScore,
+        /// Runs the Score plugins to rank the feasible nodes.
+        Score,
+        /// Selects one of the highest-scoring nodes.
+        Select,
+        /// Assumes the pod on its node in the cache.
+        Assume,
+        /// Runs the Reserve plugins, which reserve resources for the pod.
+        Reserve,
+        /// Runs the Permit plugins, which allow, delay or reject the pod.
+        Permit,
+        /// Waits for the Permit plugins that delay the pod.
+        WaitOnPermit,
+        /// Runs the PreBind plugins.
+        PreBind,
+        /// Writes the Binding to the API server.
+        Bind,
+        /// Runs the PostBind plugins.
+        PostBind,
     }
 }
 
@@ -108,7 +64,7 @@ pub enum NodeVerdict {
 }
 
 /// The trace of the Filter phase.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct FilterTrace {
     /// The Filter plugins in the profile's order.
     pub plugins: Vec<&'static str>,

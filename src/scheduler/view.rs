@@ -136,6 +136,24 @@ pub struct ObjectEvent {
     pub note: String,
 }
 
+impl ObjectEvent {
+    /// Creates an Event of type `Normal` without a related pod.
+    pub(crate) const fn normal(
+        at: Time,
+        reason: &'static str,
+        action: &'static str,
+        regarding: NamespacedName,
+        note: String,
+    ) -> Self {
+        Self { at, type_: "Normal", reason, action, regarding, related: None, note }
+    }
+
+    /// Creates the warning for a failed or skipped attempt.
+    pub(crate) fn failed_scheduling(at: Time, pod: NamespacedName, note: String) -> Self {
+        Self { type_: "Warning", ..Self::normal(at, "FailedScheduling", "Scheduling", pod, note) }
+    }
+}
+
 /// A move between queues, or a hint evaluation that may or may not have moved the pod.
 #[derive(Clone, Debug)]
 pub struct QueueMoveRecord {

@@ -190,29 +190,15 @@ impl Scheduler {
 
     /// Returns the number of pending pods, including those in a scheduling or binding cycle.
     pub fn n_pending(&self) -> usize {
-        self.n_queued()
-            + self.binding_cycles.len()
-            + match &self.group {
-                Some(group) => group.n_pending(),
-                None => usize::from(self.is_in_cycle()),
-            }
-    }
-
-    fn n_queued(&self) -> usize {
-        [QueueName::Active, QueueName::Backoff, QueueName::Unschedulable]
-            .into_iter()
-            .map(|queue| self.queue.len(queue))
-            .sum()
+        let queued = QueueName::ALL.map(|queue| self.queue.len(queue));
+        let in_cycle = self.group.as_ref().map_or(usize::from(self.is_in_cycle()), |group| group.n_pending());
+        queued.iter().sum::<usize>() + self.binding_cycles.len() + in_cycle
     }
 
     /// Returns whether there is unfinished work: a cycle, a binding, a backoff, a wait at Permit or a
     /// preemption.
     pub fn has_pending_work(&self) -> bool {
-        self.is_in_cycle()
-            || !self.binding_cycles.is_empty()
-            || !self.preemption_runs.is_empty()
-            || !self.pending_effects.is_empty()
-            || self.queue.len(QueueName::Backoff) > 0
+        self.is_in_cycle() || self.has_background_work() || self.queue.len(QueueName::Backoff) > 0
     }
 
     /// Returns whether there is background work: a binding, a wait at Permit or a preemption.

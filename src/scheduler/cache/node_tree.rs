@@ -13,7 +13,7 @@ use schedscope_api::objects::Node;
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeTree {
     zones: Vec<(String, Vec<Str>)>,
-    zone_of: BTreeMap<Str, String>,
+    zone_by_node: BTreeMap<Str, String>,
 }
 
 /// Returns a key for the node's region and zone, or an empty string if it has neither. The deprecated beta
@@ -28,13 +28,13 @@ fn zone_key(node: &Node) -> String {
 impl NodeTree {
     /// Returns the number of nodes.
     pub(super) fn len(&self) -> usize {
-        self.zone_of.len()
+        self.zone_by_node.len()
     }
 
     /// Appends a node to its zone, or moves it there if its zone changed.
     pub(super) fn add_or_update(&mut self, node: &Node) {
         let zone = zone_key(node);
-        if self.zone_of.get(node.name()) == Some(&zone) {
+        if self.zone_by_node.get(node.name()) == Some(&zone) {
             return;
         }
         self.remove(node.name());
@@ -42,12 +42,12 @@ impl NodeTree {
             Some((_, names)) => names.push(node.name().clone()),
             None => self.zones.push((zone.clone(), vec![node.name().clone()])),
         }
-        self.zone_of.insert(node.name().clone(), zone);
+        self.zone_by_node.insert(node.name().clone(), zone);
     }
 
     /// Removes a node, and its zone if that becomes empty.
     pub(super) fn remove(&mut self, name: &str) {
-        let Some(zone) = self.zone_of.remove(name) else { return };
+        let Some(zone) = self.zone_by_node.remove(name) else { return };
         for (_, names) in self.zones.iter_mut().filter(|(key, _)| *key == zone) {
             names.retain(|other| other.as_ref() != name);
         }

@@ -81,23 +81,9 @@ pub struct Cache {
 }
 
 impl Cache {
-    /// Creates an empty cache.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    /// Adds a node (`AddNode`) and returns its `NodeInfo`, which includes pods that were added before the
-    /// node.
-    pub fn add_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
-        self.put_node(node)
-    }
-
-    /// Updates a node (`UpdateNode`) and returns its `NodeInfo`.
-    pub fn update_node(&mut self, new: Arc<Node>) -> Arc<NodeInfo> {
-        self.put_node(new)
-    }
-
-    fn put_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
+    /// Adds or updates a node (`AddNode`, `UpdateNode`) and returns its `NodeInfo`, which includes pods that were
+    /// added before the node.
+    pub fn put_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
         let name = node.name().clone();
         let images = Arc::make_mut(&mut self.images);
         if let Some(old) = self.nodes.get(&name).and_then(|entry| entry.info.node()) {
@@ -133,7 +119,7 @@ impl Cache {
     /// # Errors
     /// Returns an error if the pod is already in the cache and is not assumed.
     pub fn add_pod(&mut self, pod_info: Arc<PodInfo>) -> Result<(), CacheError> {
-        let uid = uid_of(&pod_info.pod)?;
+        let uid = pod_uid(&pod_info.pod)?;
         match self.pods.get(uid).map(Arc::clone) {
             None => {}
             Some(assumed) if self.assumed.contains(uid) => self.remove_pod_from_node(&assumed.pod),
@@ -151,7 +137,7 @@ impl Cache {
     /// Returns an error if the pod is not in the cache or is only assumed. An assumed pod must be added
     /// first.
     pub fn update_pod(&mut self, old: &Pod, new: Arc<PodInfo>) -> Result<(), CacheError> {
-        let uid = uid_of(old)?;
+        let uid = pod_uid(old)?;
         let Some(cached) = self.pods.get(uid).map(Arc::clone) else {
             return Err(CacheError::UpdateOfUnknown { uid: uid.clone(), pod: old.key() });
         };
@@ -169,7 +155,7 @@ impl Cache {
     /// # Errors
     /// Returns an error if the pod is not in the cache.
     pub fn remove_pod(&mut self, pod: &Pod) -> Result<(), CacheError> {
-        let uid = uid_of(pod)?;
+        let uid = pod_uid(pod)?;
         let Some(cached) = self.pods.get(uid).map(Arc::clone) else {
             return Err(CacheError::RemovalOfUnknown { uid: uid.clone(), pod: pod.key() });
         };
@@ -184,7 +170,7 @@ impl Cache {
     /// # Errors
     /// Returns an error if the pod is already in the cache.
     pub fn assume_pod(&mut self, pod_info: Arc<PodInfo>) -> Result<(), CacheError> {
-        let uid = uid_of(&pod_info.pod)?.clone();
+        let uid = pod_uid(&pod_info.pod)?.clone();
         if self.pods.contains_key(&uid) {
             return Err(CacheError::AlreadyInCache { uid, pod: pod_info.pod.key() });
         }
@@ -199,7 +185,7 @@ impl Cache {
     /// # Errors
     /// Returns an error if the cached pod is not assumed or is on a different node.
     pub fn forget_pod(&mut self, pod: &Pod) -> Result<(), CacheError> {
-        let uid = uid_of(pod)?;
+        let uid = pod_uid(pod)?;
         let Some(cached) = self.pods.get(uid).map(Arc::clone) else { return Ok(()) };
         if cached.pod.spec.node_name != pod.spec.node_name {
             return Err(CacheError::AssumedElsewhere {
@@ -231,7 +217,7 @@ impl Cache {
     /// # Errors
     /// Returns an error if the pod is not in the cache.
     pub fn get_pod(&self, pod: &Pod) -> Result<&Arc<PodInfo>, CacheError> {
-        let uid = uid_of(pod)?;
+        let uid = pod_uid(pod)?;
         self.pods.get(uid).ok_or_else(|| CacheError::UnknownPod { uid: uid.clone(), pod: pod.key() })
     }
 
@@ -334,7 +320,7 @@ impl Cache {
     }
 }
 
-fn uid_of(pod: &Pod) -> Result<&Uid, CacheError> {
+fn pod_uid(pod: &Pod) -> Result<&Uid, CacheError> {
     if pod.uid().is_empty() { Err(CacheError::EmptyUid) } else { Ok(pod.uid()) }
 }
 

@@ -156,13 +156,8 @@ impl<'a> Fields<'a> {
             if entries[..i].iter().any(|earlier| earlier.key == entry.key) {
                 errors.list.push(DecodeError::duplicate(&path.to_string(), entry.offset));
             } else if !self.known.contains(&entry.key.as_str()) {
-                let hint = self
-                    .known
-                    .iter()
-                    .filter(|name| is_likely_misspelling(name, &entry.key))
-                    .map(|name| format!(", did you mean {name:?}?"))
-                    .next();
-                let hint = hint.unwrap_or_default();
+                let similar = self.known.iter().find(|name| is_likely_misspelling(name, &entry.key));
+                let hint = similar.map(|name| format!(", did you mean {name:?}?")).unwrap_or_default();
                 errors.strict(&path, entry.offset, format!("unknown field \"{path}\"{hint}"));
             }
         }

@@ -65,7 +65,7 @@ fn merge_plugin_set(defaults: &PluginSet, custom: &PluginSet) -> PluginSet {
     if !is_disabled("*") {
         for plugin in defaults.enabled.iter().filter(|plugin| !is_disabled(&plugin.name)) {
             // If a plugin is listed twice, the last entry wins.
-            match custom.enabled.iter().rposition(|own| own.name == plugin.name) {
+            match custom.enabled.iter().rposition(|entry| entry.name == plugin.name) {
                 Some(i) => {
                     replacing[i] = true;
                     enabled.push(custom.enabled[i].clone());

@@ -33,12 +33,12 @@ pub struct Diagnostic {
 impl Diagnostic {
     /// Writes the source name and the message on one line, followed by an excerpt with a caret for each
     /// location.
-    fn write(&self, f: &mut fmt::Formatter<'_>, source: &str, word: &str) -> fmt::Result {
+    fn write(&self, f: &mut fmt::Formatter<'_>, source: &str, prefix: &str) -> fmt::Result {
         f.write_str(&printable_text(source))?;
         if let Some(place) = self.places.first() {
             write!(f, ":{}:{}", place.line, place.column)?;
         }
-        write!(f, ": {word}{}", printable_text(&self.text))?;
+        write!(f, ": {prefix}{}", printable_text(&self.text))?;
         for place in &self.places {
             let number = place.line.to_string();
             let margin = " ".repeat(number.len());
@@ -71,12 +71,12 @@ impl Diagnostics {
 
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let word = if self.are_warnings { "warning: " } else { "" };
+        let prefix = if self.are_warnings { "warning: " } else { "" };
         for (i, diagnostic) in self.list.iter().enumerate() {
             if i > 0 {
                 f.write_str("\n")?;
             }
-            diagnostic.write(f, &self.source, word)?;
+            diagnostic.write(f, &self.source, prefix)?;
         }
         Ok(())
     }

@@ -89,26 +89,26 @@ fn check_queue_sort<'a>(
     plugins: &EffectivePlugins,
     first: &mut Option<(String, Option<&'a PluginArgs>)>,
 ) -> Option<BuildProblem> {
-    let sorter = plugins.at(ExtensionPoint::QueueSort).first().map(|plugin| plugin.name.clone());
-    let sorter = sorter.unwrap_or_default();
-    let config = profile.plugin_config.iter().find(|config| config.name == sorter);
+    let queue_sort = plugins.at(ExtensionPoint::QueueSort).first().map(|plugin| plugin.name.clone());
+    let queue_sort = queue_sort.unwrap_or_default();
+    let config = profile.plugin_config.iter().find(|config| config.name == queue_sort);
     // Null args are equivalent to no args.
     let args = config.map(|config| &config.args).filter(|args| **args != PluginArgs::default());
     let name = quoted(profile.scheduler_name.as_deref().unwrap_or(""));
     match first {
         None => {
-            *first = Some((sorter, args));
+            *first = Some((queue_sort, args));
             None
         }
-        Some((other, _)) if *other != sorter => {
-            let (own, other) = (quoted(&sorter), quoted(other));
-            let text = format!("different queue sort plugins for profile {name}: {own}, first: {other}");
+        Some((other, _)) if *other != queue_sort => {
+            let (plugin, other) = (quoted(&queue_sort), quoted(other));
+            let text = format!("different queue sort plugins for profile {name}: {plugin}, first: {other}");
             let subject = Subject::Point { profile: index, point: "queueSort" };
             Some(BuildProblem { text, subject })
         }
         Some((_, other)) if *other != args => {
             let text = format!("different queue sort plugin args for profile {name}");
-            let subject = Subject::Args { profile: index, plugin: sorter, fields: Vec::new() };
+            let subject = Subject::Args { profile: index, plugin: queue_sort, fields: Vec::new() };
             Some(BuildProblem { text, subject })
         }
         Some(_) => None,

@@ -254,10 +254,10 @@ fn expanded_at(
     extends: ExtendsFn<'_>,
 ) -> Result<Vec<PluginRef>, ExpansionError> {
     let set = plugins.at(point);
-    let own: Vec<&str> = set.enabled.iter().map(|plugin| plugin.name.as_str()).collect();
+    let explicit: Vec<&str> = set.enabled.iter().map(|plugin| plugin.name.as_str()).collect();
     let refs = |names: Vec<&str>| names.into_iter().map(PluginRef::new).collect();
     if set.disabled.iter().any(|name| name == "*") {
-        return Ok(refs(own));
+        return Ok(refs(explicit));
     }
     let mut in_both: Vec<&str> = Vec::new();
     let mut added: Vec<&str> = Vec::new();
@@ -269,7 +269,7 @@ fn expanded_at(
         if !has_point || set.disabled.contains(name) {
             continue;
         }
-        if own.contains(&name.as_str()) {
+        if explicit.contains(&name.as_str()) {
             in_both.push(name);
         } else if added.contains(&name.as_str()) {
             return Err(ExpansionError::Repeated { place });
@@ -277,6 +277,6 @@ fn expanded_at(
             added.push(name);
         }
     }
-    let (first, last): (Vec<&str>, Vec<&str>) = own.into_iter().partition(|name| in_both.contains(name));
+    let (first, last): (Vec<&str>, Vec<&str>) = explicit.into_iter().partition(|name| in_both.contains(name));
     Ok(refs(first.into_iter().chain(added).chain(last).collect()))
 }

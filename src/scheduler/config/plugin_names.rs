@@ -57,22 +57,21 @@ pub fn is_in_tree(name: &str) -> bool {
 /// The in-tree and out-of-tree plugins that a configuration may enable, with their extension points.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PluginCatalog {
-    others: Vec<(String, Vec<ExtensionPoint>)>,
+    out_of_tree: Vec<(String, Vec<ExtensionPoint>)>,
 }
 
 impl PluginCatalog {
     /// Adds an out-of-tree plugin to the catalog.
     #[must_use]
     pub fn with(mut self, name: impl Into<String>, points: impl Into<Vec<ExtensionPoint>>) -> Self {
-        self.others.push((name.into(), points.into()));
+        self.out_of_tree.push((name.into(), points.into()));
         self
     }
 
     /// Returns the extension points of a plugin, or `None` if it is not in the catalog.
     pub fn points(&self, name: &str) -> Option<&[ExtensionPoint]> {
         in_tree_points(name).or_else(|| {
-            let own = self.others.iter().find(|(own, _)| own == name);
-            own.map(|(_, points)| points.as_slice())
+            self.out_of_tree.iter().find(|(other, _)| other == name).map(|(_, points)| points.as_slice())
         })
     }
 
@@ -83,7 +82,7 @@ impl PluginCatalog {
 
     /// Returns whether the catalog has out-of-tree plugins.
     pub fn has_out_of_tree_plugins(&self) -> bool {
-        !self.others.is_empty()
+        !self.out_of_tree.is_empty()
     }
 
     /// Returns whether the plugin implements the extension point.

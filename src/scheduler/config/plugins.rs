@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::decode::{Decode, DecodeErrors, Encode, Fields, Path, object};
 use super::document::Node;
+use crate::named_enum::named_enum;
 
 /// An enabled plugin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,65 +33,29 @@ pub struct PluginSet {
     pub disabled: Vec<String>,
 }
 
-/// The extension points at which plugins are configured.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "the names are those of the Scheduling Framework")]
-pub enum ExtensionPoint {
-    PreEnqueue,
-    QueueSort,
-    PreFilter,
-    Filter,
-    PostFilter,
-    PreScore,
-    Score,
-    Reserve,
-    Permit,
-    PreBind,
-    Bind,
-    PostBind,
-    PlacementGenerate,
-    PlacementScore,
+named_enum! {
+    /// The extension points at which plugins are configured, in execution order, with those for pod groups last.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[expect(missing_docs, reason = "the names are those of the Scheduling Framework")]
+    pub enum ExtensionPoint {
+        PreEnqueue,
+        QueueSort,
+        PreFilter,
+        Filter,
+        PostFilter,
+        PreScore,
+        Score,
+        Reserve,
+        Permit,
+        PreBind,
+        Bind,
+        PostBind,
+        PlacementGenerate,
+        PlacementScore,
+    }
 }
 
 impl ExtensionPoint {
-    /// Every extension point in execution order, with those for pod groups last.
-    pub const ALL: [Self; 14] = [
-        Self::PreEnqueue,
-        Self::QueueSort,
-        Self::PreFilter,
-        Self::Filter,
-        Self::PostFilter,
-        Self::PreScore,
-        Self::Score,
-        Self::Reserve,
-        Self::Permit,
-        Self::PreBind,
-        Self::Bind,
-        Self::PostBind,
-        Self::PlacementGenerate,
-        Self::PlacementScore,
-    ];
-
-    /// Returns the extension point's name.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::PreEnqueue => "PreEnqueue",
-            Self::QueueSort => "QueueSort",
-            Self::PreFilter => "PreFilter",
-            Self::Filter => "Filter",
-            Self::PostFilter => "PostFilter",
-            Self::PreScore => "PreScore",
-            Self::Score => "Score",
-            Self::Reserve => "Reserve",
-            Self::Permit => "Permit",
-            Self::PreBind => "PreBind",
-            Self::Bind => "Bind",
-            Self::PostBind => "PostBind",
-            Self::PlacementGenerate => "PlacementGenerate",
-            Self::PlacementScore => "PlacementScore",
-        }
-    }
-
     /// Returns the extension point's field name in a configuration.
     pub const fn field_name(self) -> &'static str {
         match self {

@@ -207,7 +207,7 @@ fn assemble(
         percentage_of_nodes_to_score: document.percentage_of_nodes_to_score.unwrap_or(0),
         pod_initial_backoff: seconds(document.pod_initial_backoff_seconds),
         pod_max_backoff: seconds(document.pod_max_backoff_seconds),
-        profiles: profiles.into_iter().map(running_profile).collect(),
+        profiles: profiles.into_iter().map(runtime_profile).collect(),
         extenders: document.extenders.clone(),
         gates: *gates,
         effective_plugins,
@@ -361,14 +361,15 @@ impl Reader<'_> {
         let paths = match subject {
             Subject::Fields(paths) => paths.clone(),
             Subject::Args { profile, plugin, fields } => {
-                let args = child(&self.named(&index("profiles", *profile), "pluginConfig", plugin), "args");
+                let args =
+                    child(&self.entry_path(&index("profiles", *profile), "pluginConfig", plugin), "args");
                 let fields = fields.iter().map(|field| child(&args, field));
                 let fields: Vec<String> = fields.collect();
                 if fields.is_empty() { vec![args] } else { fields }
             }
             Subject::Plugin { profile, point, plugin } => {
                 let plugins = child(&index("profiles", *profile), "plugins");
-                vec![self.named(&child(&plugins, point), "enabled", plugin)]
+                vec![self.entry_path(&child(&plugins, point), "enabled", plugin)]
             }
             Subject::Point { profile, point } => {
                 vec![child(&child(&index("profiles", *profile), "plugins"), point)]
@@ -386,7 +387,7 @@ impl Reader<'_> {
 
     /// Returns the path of the last list entry whose name is `name`, or the path of the list if there is
     /// none.
-    fn named(&self, parent: &str, list: &str, name: &str) -> String {
+    fn entry_path(&self, parent: &str, list: &str, name: &str) -> String {
         let path = child(parent, list);
         let node = self.root.resolve(&path);
         let position = match node.map(|node| &node.value) {
@@ -402,7 +403,7 @@ impl Reader<'_> {
     }
 }
 
-fn running_profile(profile: KubeSchedulerProfile) -> Profile {
+fn runtime_profile(profile: KubeSchedulerProfile) -> Profile {
     Profile {
         scheduler_name: Str::from(profile.scheduler_name.unwrap_or_default()),
         percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,

@@ -10,18 +10,18 @@ pub(super) fn warnings(
     config: &KubeSchedulerConfiguration,
     catalog: &PluginCatalog,
 ) -> Vec<(String, String)> {
-    let mut found = Vec::new();
+    let mut warnings = Vec::new();
     for (i, profile) in config.profiles.iter().enumerate() {
-        in_profile(profile, &index("profiles", i), catalog, &mut found);
+        add_profile_warnings(profile, &index("profiles", i), catalog, &mut warnings);
     }
-    found
+    warnings
 }
 
-fn in_profile(
+fn add_profile_warnings(
     profile: &KubeSchedulerProfile,
     path: &str,
     catalog: &PluginCatalog,
-    found: &mut Vec<(String, String)>,
+    warnings: &mut Vec<(String, String)>,
 ) {
     let Some(plugins) = &profile.plugins else { return };
     let plugins_path = child(path, "plugins");
@@ -37,19 +37,19 @@ fn in_profile(
                 }
                 _ => continue,
             };
-            found.push((index(&disabled_path, i), text));
+            warnings.push((index(&disabled_path, i), text));
         }
     }
     let enabled = plugins.enabled_names();
     for (i, config) in profile.plugin_config.iter().enumerate() {
         let path = index(&child(path, "pluginConfig"), i);
         if !enabled.contains(&config.name.as_str()) {
-            found.push((
+            warnings.push((
                 path,
                 format!("plugin {:?} is not enabled, so these arguments have no effect", config.name),
             ));
         } else if is_in_tree(&config.name) && config.args.is_untyped_and_set() {
-            found.push((path, format!("plugin {:?} takes no arguments", config.name)));
+            warnings.push((path, format!("plugin {:?} takes no arguments", config.name)));
         }
     }
 }

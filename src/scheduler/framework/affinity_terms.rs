@@ -97,26 +97,19 @@ impl PodAffinityTerms {
         }
         let namespace = &pod.metadata.namespace;
         let mut errors = Vec::new();
-        let mut terms = Self::default();
+        let none = PodAffinity::default();
+        let anti_affinity = affinity.pod_anti_affinity.as_ref().unwrap_or(&none);
+        let affinity = affinity.pod_affinity.as_ref().unwrap_or(&none);
         // Errors are reported for the required lists first, then for the preferred ones.
-        if let Some(affinity) = &affinity.pod_affinity {
-            let parsed = required(namespace, &affinity.required);
-            terms.required_affinity = terms_or_record_error(parsed, "requiredAffinityTerms", &mut errors);
-        }
-        if let Some(affinity) = &affinity.pod_anti_affinity {
-            let parsed = required(namespace, &affinity.required);
-            terms.required_anti_affinity =
-                terms_or_record_error(parsed, "requiredAntiAffinityTerms", &mut errors);
-        }
-        if let Some(affinity) = &affinity.pod_affinity {
-            let parsed = preferred(namespace, &affinity.preferred);
-            terms.preferred_affinity = terms_or_record_error(parsed, "preferredAffinityTerms", &mut errors);
-        }
-        if let Some(affinity) = &affinity.pod_anti_affinity {
-            let parsed = preferred(namespace, &affinity.preferred);
-            terms.preferred_anti_affinity =
-                terms_or_record_error(parsed, "preferredAntiAffinityTerms", &mut errors);
-        }
+        let mut terms = Self::default();
+        let parsed = required(namespace, &affinity.required);
+        terms.required_affinity = or_record_error(parsed, "requiredAffinityTerms", &mut errors);
+        let parsed = required(namespace, &anti_affinity.required);
+        terms.required_anti_affinity = or_record_error(parsed, "requiredAntiAffinityTerms", &mut errors);
+        let parsed = preferred(namespace, &affinity.preferred);
+        terms.preferred_affinity = or_record_error(parsed, "preferredAffinityTerms", &mut errors);
+        let parsed = preferred(namespace, &anti_affinity.preferred);
+        terms.preferred_anti_affinity = or_record_error(parsed, "preferredAntiAffinityTerms", &mut errors);
         terms.error = match errors.as_slice() {
             [] => None,
             [only] => Some(only.clone()),
@@ -156,11 +149,7 @@ fn preferred(
     terms.iter().map(parse).collect()
 }
 
-fn terms_or_record_error<T>(
-    parsed: Result<Vec<T>, SelectorError>,
-    list: &str,
-    errors: &mut Vec<String>,
-) -> Vec<T> {
+fn or_record_error<T>(parsed: Result<Vec<T>, SelectorError>, list: &str, errors: &mut Vec<String>) -> Vec<T> {
     parsed.unwrap_or_else(|error| {
         errors.push(format!("{list}: {error}"));
         Vec::new()
@@ -179,26 +168,22 @@ mod tests {
     }
 
     fn term(yaml: &str) -> AffinityTerm {
-        AffinityTerm::new(&Str::from("own"), &serde_saphyr::from_str(yaml).unwrap()).unwrap()
+        AffinityTerm::new(&Str::from("ns"), &serde_saphyr::from_str(yaml).unwrap()).unwrap()
     }
 
     #[test]
     fn term_without_namespaces_matches_the_pods_own_namespace() {
         let term = term("{topologyKey: zone, labelSelector: {matchLabels: {app: web}}}");
         let web = labels(&[("app", "web")]);
-        assert!(term.matches("own", &web, &Labels::new()));
+        assert!(term.matches("ns", &web, &Labels::new()));
         assert!(!term.matches("other", &web, &Labels::new()));
-        assert!(!term.matches("own", &labels(&[("app", "db")]), &Labels::new()));
+        assert!(!term.matches("ns", &labels(&[("app", "db")]), &Labels::new()));
     }
 
     #[test]
     fn missing_label_selector_matches_no_pod_and_empty_one_matches_all() {
-        assert!(!term("{topologyKey: zone}").matches("own", &Labels::new(), &Labels::new()));
-        assert!(term("{topologyKey: zone, labelSelector: {}}").matches(
-            "own",
-            &Labels::new(),
-            &Labels::new()
-        ));
+        assert!(!term("{topologyKey: zone}").matches("ns", &Labels::new(), &Labels::new()));
+        assert!(term("{topologyKey: zone, labelSelector: {}}").matches("ns", &Labels::new(), &Labels::new()));
     }
 
     #[test]
@@ -209,7 +194,7 @@ mod tests {
         let none = Labels::new();
         assert!(term.matches("a", &none, &none));
         assert!(term.matches("b", &none, &labels(&[("team", "x")])));
-        assert!(!term.matches("own", &none, &none), "the pod's own namespace is only the default");
+        assert!(!term.matches("ns", &none, &none), "the pod's own namespace is only the default");
         let mut objects = ObjectStore::default();
         let mut selected = Namespace::default();
         selected.metadata.name = Str::from("b");

@@ -6,60 +6,41 @@ use std::fmt;
 use std::ops::BitOr;
 use std::sync::Arc;
 
+use crate::named_enum::named_enum;
 use schedscope_api::Object;
 use schedscope_api::objects::Pod;
 
 use super::handle::Handle;
 use super::plugin_error::PluginError;
 
-/// The kind of object that an event is about.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "the names are Kubernetes kinds")]
-pub enum EventResource {
-    Pod,
-    Node,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    CsiNode,
-    CsiDriver,
-    VolumeAttachment,
-    CsiStorageCapacity,
-    StorageClass,
-    ResourceClaim,
-    ResourceSlice,
-    DeviceClass,
-    PodGroup,
-    /// A pod that is assigned to a node. Used only in incoming events.
-    AssignedPod,
-    /// A pod that is waiting to be scheduled. Used only in incoming events.
-    UnschedulablePod,
-    /// Any resource.
-    WildCard,
+named_enum! {
+    /// The kind of object that an event is about.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[expect(missing_docs, reason = "the names are Kubernetes kinds")]
+    pub enum EventResource {
+        Pod,
+        Node,
+        PersistentVolume,
+        PersistentVolumeClaim,
+        CsiNode => "storage.k8s.io/CSINode",
+        CsiDriver => "storage.k8s.io/CSIDriver",
+        VolumeAttachment => "storage.k8s.io/VolumeAttachment",
+        CsiStorageCapacity => "storage.k8s.io/CSIStorageCapacity",
+        StorageClass => "storage.k8s.io/StorageClass",
+        ResourceClaim => "resource.k8s.io/ResourceClaim",
+        ResourceSlice => "resource.k8s.io/ResourceSlice",
+        DeviceClass => "resource.k8s.io/DeviceClass",
+        PodGroup => "scheduling.k8s.io/PodGroup",
+        /// A pod that is assigned to a node. Used only in incoming events.
+        AssignedPod,
+        /// A pod that is waiting to be scheduled. Used only in incoming events.
+        UnschedulablePod,
+        /// Any resource.
+        WildCard => "*",
+    }
 }
 
 impl EventResource {
-    /// Returns the resource as spelled in upstream's event labels.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Pod => "Pod",
-            Self::Node => "Node",
-            Self::PersistentVolume => "PersistentVolume",
-            Self::PersistentVolumeClaim => "PersistentVolumeClaim",
-            Self::CsiNode => "storage.k8s.io/CSINode",
-            Self::CsiDriver => "storage.k8s.io/CSIDriver",
-            Self::VolumeAttachment => "storage.k8s.io/VolumeAttachment",
-            Self::CsiStorageCapacity => "storage.k8s.io/CSIStorageCapacity",
-            Self::StorageClass => "storage.k8s.io/StorageClass",
-            Self::ResourceClaim => "resource.k8s.io/ResourceClaim",
-            Self::ResourceSlice => "resource.k8s.io/ResourceSlice",
-            Self::DeviceClass => "resource.k8s.io/DeviceClass",
-            Self::PodGroup => "scheduling.k8s.io/PodGroup",
-            Self::AssignedPod => "AssignedPod",
-            Self::UnschedulablePod => "UnschedulablePod",
-            Self::WildCard => "*",
-        }
-    }
-
     /// Returns whether a registration for `self` matches events of `incoming`.
     fn matches(self, incoming: Self) -> bool {
         self == Self::WildCard

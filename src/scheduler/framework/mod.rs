@@ -11,6 +11,8 @@ mod events;
 pub mod explain;
 pub mod extender;
 mod external_call;
+#[cfg(test)]
+pub(crate) mod fake_plugin;
 mod handle;
 mod label_bits;
 pub mod meter;

@@ -76,7 +76,7 @@ pub struct PodGroupStates {
 #[error("pod group state not found for pod group {0}")]
 pub struct PodGroupNotFound(pub NamespacedName);
 
-fn group_of(pod: &Pod) -> Option<NamespacedName> {
+fn group_key(pod: &Pod) -> Option<NamespacedName> {
     let name = pod.pod_group_name()?.clone();
     Some(NamespacedName { namespace: pod.metadata.namespace.clone(), name })
 }
@@ -101,7 +101,7 @@ impl PodGroupStates {
     /// Adds or updates a pod, taking its stage from its spec. An assumed pod stays assumed until it is
     /// assigned.
     pub fn put(&mut self, pod: &Arc<Pod>) {
-        let Some(key) = group_of(pod) else { return };
+        let Some(key) = group_key(pod) else { return };
         let group = self.groups.entry(key).or_default();
         if !group.arrivals.contains_key(pod.uid()) {
             self.n_arrived += 1;
@@ -116,7 +116,7 @@ impl PodGroupStates {
 
     /// Removes a pod, and its group if that becomes empty.
     pub fn remove(&mut self, pod: &Pod) {
-        let Some(key) = group_of(pod) else { return };
+        let Some(key) = group_key(pod) else { return };
         let Some(group) = self.groups.get_mut(&key) else { return };
         group.pods.remove(pod.uid());
         group.arrivals.remove(pod.uid());
@@ -135,7 +135,7 @@ impl PodGroupStates {
     /// If the pod was the last of its group and was deleted during its cycle, this recreates the group and
     /// counts the pod as assigned from then on, as upstream does.
     pub fn assume(&mut self, pod: &Arc<Pod>) {
-        let has_group = group_of(pod).is_none_or(|key| self.groups.contains_key(&key));
+        let has_group = group_key(pod).is_none_or(|key| self.groups.contains_key(&key));
         if has_group {
             self.assume_member(pod);
         } else {
@@ -149,7 +149,7 @@ impl PodGroupStates {
     }
 
     fn change(&mut self, pod: &Arc<Pod>, stage: PodGroupStage) {
-        let Some(group) = group_of(pod).and_then(|key| self.groups.get_mut(&key)) else { return };
+        let Some(group) = group_key(pod).and_then(|key| self.groups.get_mut(&key)) else { return };
         // Leave deleted and bound pods unchanged.
         if group.pods.get(pod.uid()).is_some_and(|(stage, _)| *stage != PodGroupStage::Assigned) {
             group.put(stage, Arc::clone(pod));

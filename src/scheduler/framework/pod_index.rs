@@ -55,11 +55,11 @@ impl PodClass {
     }
 
     fn contains(&self, pod: &PodInfo) -> bool {
-        let (own, other) = (&self.sample, pod);
-        own.pod.metadata.labels == other.pod.metadata.labels
-            && own.pod.metadata.namespace == other.pod.metadata.namespace
-            && own.pod.is_terminating() == other.pod.is_terminating()
-            && own.affinity == other.affinity
+        let (sample, other) = (&self.sample, pod);
+        sample.pod.metadata.labels == other.pod.metadata.labels
+            && sample.pod.metadata.namespace == other.pod.metadata.namespace
+            && sample.pod.is_terminating() == other.pod.is_terminating()
+            && sample.affinity == other.affinity
     }
 }
 
@@ -117,7 +117,7 @@ impl PodIndex {
 
     /// Counts a pod on the node at `position` and returns its class.
     fn add_pod(&mut self, position: usize, pod: &Arc<PodInfo>) -> u32 {
-        let hash = hash_of(pod);
+        let hash = class_hash(pod);
         let candidates = self.by_hash.entry(hash).or_default();
         let existing = candidates
             .iter()
@@ -160,7 +160,7 @@ impl PodIndex {
             class.nodes.remove(i);
         }
         if class.nodes.is_empty() {
-            let hash = hash_of(&class.sample);
+            let hash = class_hash(&class.sample);
             if let Some(classes) = self.by_hash.get_mut(&hash) {
                 classes.retain(|other| *other != id);
                 if classes.is_empty() {
@@ -172,7 +172,7 @@ impl PodIndex {
     }
 }
 
-fn hash_of(pod: &PodInfo) -> u64 {
+fn class_hash(pod: &PodInfo) -> u64 {
     let mut hasher = FxHasher::default();
     pod.pod.metadata.namespace.hash(&mut hasher);
     pod.pod.metadata.labels.hash(&mut hasher);
@@ -250,6 +250,6 @@ mod tests {
             index.replace_node(position, &old, &nodes[position]);
             assert_eq!(index, PodIndex::new(&nodes), "after step {step}");
         }
-        assert!(index.classes.len() <= 6, "classes that are empty are used again");
+        assert!(index.classes.len() <= 6, "the slots of empty classes are reused");
     }
 }

@@ -167,9 +167,15 @@ impl<'a> RequestSources<'a> {
             let mut statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
             // An init container that runs to completion cannot be resized.
             let is_resizable = options.use_status && keeps_running;
-            let found = if is_resizable { statuses.find(|found| found.name == container.name) } else { None };
-            let requests = found.map_or(Requests::desired(desired), |found| {
-                Requests::with_status(pod, desired, &found.allocated_resources, found.resources.as_ref())
+            let reported =
+                if is_resizable { statuses.find(|reported| reported.name == container.name) } else { None };
+            let requests = reported.map_or(Requests::desired(desired), |reported| {
+                Requests::with_status(
+                    pod,
+                    desired,
+                    &reported.allocated_resources,
+                    reported.resources.as_ref(),
+                )
             });
             (requests, keeps_running)
         });

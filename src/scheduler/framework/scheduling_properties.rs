@@ -31,7 +31,7 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod) -> Vec<ClusterEven
             ActionType::UPDATE_POD_GENERATED_RESOURCE_CLAIM,
         ),
     ];
-    let events = events_of(resource, changes);
+    let events = events_for_changes(resource, changes);
     if events.is_empty() { vec![ClusterEvent::new(resource, ActionType::UPDATE)] } else { events }
 }
 
@@ -51,10 +51,13 @@ pub fn node_scheduling_properties_change(new: &Node, old: &Node) -> Vec<ClusterE
             ActionType::UPDATE_NODE_DECLARED_FEATURE,
         ),
     ];
-    events_of(EventResource::Node, changes)
+    events_for_changes(EventResource::Node, changes)
 }
 
-fn events_of<const N: usize>(resource: EventResource, changes: [(bool, ActionType); N]) -> Vec<ClusterEvent> {
+fn events_for_changes<const N: usize>(
+    resource: EventResource,
+    changes: [(bool, ActionType); N],
+) -> Vec<ClusterEvent> {
     changes
         .into_iter()
         .filter(|(has_changed, _)| *has_changed)

@@ -132,13 +132,9 @@ impl Snapshot {
     /// Replaces a node with a newer version. Returns false if the snapshot has no such node.
     pub fn replace(&mut self, node: Arc<NodeInfo>) -> bool {
         let Some(position) = self.position(node.name()) else { return false };
-        match self.nodes.get_mut(position) {
-            Some(slot) => {
-                let old = std::mem::replace(slot, node);
-                self.derived.update(position, &old, slot);
-            }
-            None => return false,
-        }
+        let Some(slot) = self.nodes.get_mut(position) else { return false };
+        let old = std::mem::replace(slot, node);
+        self.derived.update(position, &old, slot);
         true
     }
 
@@ -290,7 +286,7 @@ mod tests {
         a.remove_pod(&one.pod);
         snapshot.replace(Arc::new(a.clone()));
         assert_eq!(used(&snapshot), [true, false, false]);
-        assert_eq!(a, NodeInfo::with_node(node("a", "x")), "nothing is left");
+        assert_eq!(a, NodeInfo::with_node(node("a", "x")), "no claim count remains");
         b.remove_pod(&two.pod);
         snapshot.replace(Arc::new(b));
         assert_eq!(used(&snapshot), [false, false, false]);

@@ -4,44 +4,27 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-/// The result codes of the Scheduling Framework, in upstream's order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub enum Code {
-    /// The plugin ran successfully and did not reject the pod.
-    #[default]
-    Success,
-    /// An internal error. The cycle ends and the pod is retried after the error backoff.
-    Error,
-    /// The pod cannot run here now; preemption may help.
-    Unschedulable,
-    /// The pod cannot run here and preemption would not change that.
-    UnschedulableAndUnresolvable,
-    /// Returned by Permit to make the pod wait.
-    Wait,
-    /// The plugin has nothing to do for this pod; its later extension points are not called.
-    Skip,
-    /// The pod is waiting for an external component. The plugin is recorded in `PendingPlugins`.
-    Pending,
-}
+use crate::named_enum::named_enum;
 
-impl Code {
-    /// Returns the code's name as upstream prints it.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Success => "Success",
-            Self::Error => "Error",
-            Self::Unschedulable => "Unschedulable",
-            Self::UnschedulableAndUnresolvable => "UnschedulableAndUnresolvable",
-            Self::Wait => "Wait",
-            Self::Skip => "Skip",
-            Self::Pending => "Pending",
-        }
-    }
-}
-
-impl fmt::Display for Code {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// The result codes of the Scheduling Framework, in upstream's order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+    pub enum Code {
+        /// The plugin ran successfully and did not reject the pod.
+        #[default]
+        Success,
+        /// An internal error. The cycle ends and the pod is retried after the error backoff.
+        Error,
+        /// The pod cannot run here now; preemption may help.
+        Unschedulable,
+        /// The pod cannot run here and preemption would not change that.
+        UnschedulableAndUnresolvable,
+        /// Returned by Permit to make the pod wait.
+        Wait,
+        /// The plugin has nothing to do for this pod; its later extension points are not called.
+        Skip,
+        /// The pod is waiting for an external component. The plugin is recorded in `PendingPlugins`.
+        Pending,
     }
 }
 
@@ -109,6 +92,15 @@ impl Status {
         self
     }
 
+    /// Converts a plugin's failure at an extension point: a rejection is attributed to the plugin, and any other
+    /// status becomes an error that names it.
+    pub(crate) fn into_failure(self, point: &str, plugin: &'static str) -> Self {
+        if self.is_rejected() {
+            return self.with_plugin(plugin);
+        }
+        Self::error(format!("running {point} plugin {plugin:?}: {}", self.message()))
+    }
+
     /// Returns the code.
     pub fn code(&self) -> Code {
         self.0.as_ref().map_or(Code::Success, |inner| inner.code)
@@ -134,7 +126,7 @@ impl Status {
     pub fn is_same_as(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (None, None) => true,
-            (Some(own), Some(other)) => Arc::ptr_eq(own, other),
+            (Some(a), Some(b)) => Arc::ptr_eq(a, b),
             (Some(_), None) | (None, Some(_)) => false,
         }
     }

@@ -162,13 +162,13 @@ pub struct ShowCounts<'a> {
 
 impl fmt::Debug for ShowCounts<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const SHOWN_MAX: usize = 20;
+        const ENTRIES_MAX: usize = 20;
         let mut map = f.debug_map();
-        for (domain, count) in self.counts.iter().take(SHOWN_MAX) {
+        for (domain, count) in self.counts.iter().take(ENTRIES_MAX) {
             let value = self.domains.values().get(domain as usize).map_or("", AsRef::as_ref);
             map.entry(&format_args!("{}={value}", self.domains.key()), &count);
         }
-        if self.counts.iter().nth(SHOWN_MAX).is_some() { map.finish_non_exhaustive() } else { map.finish() }
+        if self.counts.iter().nth(ENTRIES_MAX).is_some() { map.finish_non_exhaustive() } else { map.finish() }
     }
 }
 

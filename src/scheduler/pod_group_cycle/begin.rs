@@ -51,12 +51,12 @@ impl Scheduler {
             let env = self.shared.queue_env();
             members.extend(self.queue.pop_specific_pod(&env, other));
         }
-        let arrival_of = |info: &QueuedPodInfo| {
+        let arrival_order = |info: &QueuedPodInfo| {
             let found = unscheduled.iter().find(|(_, pod)| pod.uid() == info.uid());
             found.map_or(u64::MAX, |(arrival, _)| *arrival)
         };
         members.sort_by_cached_key(|info| {
-            (Reverse(info.pod().priority()), info.initial_attempt_timestamp, arrival_of(info))
+            (Reverse(info.pod().priority()), info.initial_attempt_timestamp, arrival_order(info))
         });
         for member in &members {
             self.record_attempt_start(&member.pod().key());
@@ -110,18 +110,18 @@ impl Scheduler {
         self.shared.snapshot_pod_groups = self.shared.pod_groups.snapshot_of(&namespace, &name);
         self.shared.nominator.mark_group_in_flight(members.iter().map(|info| info.uid().clone()));
         let unscheduled_pods = members.iter().map(|info| Arc::clone(info.pod())).collect();
-        let is_mixed = mixed_profiles.is_some();
+        let has_mixed_profiles = mixed_profiles.is_some();
         self.group = Some(Box::new(GroupCycle {
             info: PodGroupInfo { namespace, name, unscheduled_pods },
             profile_name: scheduler_name,
             members,
             number: self.counts.cycles,
-            step: if is_mixed { GroupStep::Submit } else { GroupStep::Generate },
+            step: if has_mixed_profiles { GroupStep::Submit } else { GroupStep::Generate },
             run: Run::default(),
             result: mixed_profiles.map(GroupResult::from_status),
             search: None,
             pending_nomination: None,
-            is_mixed,
+            has_mixed_profiles,
             n_submitted: 0,
             calls: None,
             is_evicting: false,

@@ -49,7 +49,7 @@ impl Scheduler {
         let Some(framework) = framework_of(&profiles, &group.profile_name) else {
             let text = format!("profile not found for scheduler name {:?}", group.profile_name);
             group.result.get_or_insert_with(|| GroupResult::from_status(Status::error(text)));
-            group.is_mixed = true;
+            group.has_mixed_profiles = true;
             group.step = group.step.max(GroupStep::Submit);
             return self.submit_step(group, &Framework::default());
         };

@@ -10,7 +10,7 @@ use crate::pod_group_trace::{GroupStep, PlacementTrace, RunPurpose, RunTrace};
 use crate::{Scheduler, TieBreak};
 use schedscope_api::Str;
 
-use super::state::{GroupCycle, GroupResult, MemberEnd, Trial};
+use super::state::{GroupCycle, GroupResult, MemberOutcome, Trial};
 
 impl Scheduler {
     pub(super) fn generate_placements(&mut self, group: &mut GroupCycle, framework: &Framework) {
@@ -128,18 +128,15 @@ impl Scheduler {
                 proposed: result
                     .members
                     .iter()
-                    .filter(|member| !matches!(member.end, MemberEnd::Failed { .. }))
+                    .filter(|member| !matches!(member.outcome, MemberOutcome::Failed { .. }))
                     .filter_map(|member| {
                         Some((Arc::clone(member.cycle.queued.pod()), member.cycle.host.clone()?))
                     })
                     .collect(),
             })
             .collect();
-        let outcome = framework.run_placement_score_plugins(
-            &self.shared.handle(framework),
-            &group.info,
-            &assignments,
-        )?;
+        let handle = self.shared.handle(framework);
+        let outcome = framework.run_placement_score_plugins(&handle, &group.info, &assignments)?;
         let best = outcome.totals.iter().max().copied();
         let mut ties: Vec<(&Str, usize)> = assignments
             .iter()

@@ -35,7 +35,7 @@ pub(crate) struct GroupCycle {
     /// The failure and nomination of the current member, if it fits only after preemption.
     pub pending_nomination: Option<(Failure, NominatingInfo)>,
     /// Whether the members have no common profile. The group's condition is then not updated.
-    pub is_mixed: bool,
+    pub has_mixed_profiles: bool,
     /// Number of members submitted.
     pub n_submitted: usize,
     /// The range of effect IDs for the last submitted member. They must complete before the next member is
@@ -123,14 +123,14 @@ impl GroupResult {
 #[derive(Clone, Debug)]
 pub(crate) struct MemberResult {
     pub cycle: Cycle,
-    pub end: MemberEnd,
+    pub outcome: MemberOutcome,
     /// Pods that plugins requested to activate once the member is assumed in the cache.
     pub pods_to_activate: Vec<Arc<Pod>>,
 }
 
 /// How a member's cycle ended.
 #[derive(Clone, Debug)]
-pub(crate) enum MemberEnd {
+pub(crate) enum MemberOutcome {
     /// The member was rejected, or an error occurred.
     Failed { failure: Failure, nominating_info: NominatingInfo },
     /// The member fits, and Permit returned Success or Wait.
@@ -196,8 +196,8 @@ impl Trial {
 
     /// Returns the error that ended the evaluation. A rejection is not an error.
     pub fn error(&self) -> Option<&Failure> {
-        match &self.members.last()?.end {
-            MemberEnd::Failed { failure, .. } if !failure.is_rejection() => Some(failure),
+        match &self.members.last()?.outcome {
+            MemberOutcome::Failed { failure, .. } if !failure.is_rejection() => Some(failure),
             _ => None,
         }
     }
@@ -205,9 +205,11 @@ impl Trial {
     /// Returns the members that form the group's quorum: those up to the last one that Permit allowed. Empty
     /// without a quorum.
     pub fn quorum(&self) -> &[MemberResult] {
-        let is_allowed = |member: &MemberResult| match &member.end {
-            MemberEnd::Fits { permit } | MemberEnd::NeedsPreemption { permit, .. } => permit.is_success(),
-            MemberEnd::Failed { .. } => false,
+        let is_allowed = |member: &MemberResult| match &member.outcome {
+            MemberOutcome::Fits { permit } | MemberOutcome::NeedsPreemption { permit, .. } => {
+                permit.is_success()
+            }
+            MemberOutcome::Failed { .. } => false,
         };
         self.members
             .iter()
@@ -218,7 +220,10 @@ impl Trial {
 
     pub fn needs_preemption(&self) -> bool {
         self.error().is_none()
-            && self.quorum().iter().any(|member| matches!(member.end, MemberEnd::NeedsPreemption { .. }))
+            && self
+                .quorum()
+                .iter()
+                .any(|member| matches!(member.outcome, MemberOutcome::NeedsPreemption { .. }))
     }
 
     /// Returns the status of the group, given the results so far.
@@ -248,14 +253,14 @@ impl Trial {
 
 /// A unit of eviction: a single pod, or all pods of a group.
 #[derive(Clone, Debug)]
-pub(crate) struct Unit {
+pub(crate) struct EvictionUnit {
     pub pods: Vec<Arc<PodInfo>>,
     pub priority: i32,
     /// The start time of the first pod found.
     pub started: Time,
 }
 
-impl Unit {
+impl EvictionUnit {
     /// Returns whether the pods belong to a group, regardless of its disruption mode.
     pub fn is_grouped(&self) -> bool {
         self.pods.first().is_some_and(|info| info.pod.pod_group_name().is_some())
@@ -280,11 +285,11 @@ pub(crate) struct VictimSearch {
     /// The snapshot from before the search.
     pub backup: Snapshot,
     /// The removed units that have not been considered for reprieve yet, in reprieve order.
-    pub waiting: VecDeque<Unit>,
+    pub waiting: VecDeque<EvictionUnit>,
     /// The unit that was added back and is reprieved if the group still fits.
-    pub reprieve_candidate: Option<Unit>,
+    pub reprieve_candidate: Option<EvictionUnit>,
     /// The units that must be evicted.
-    pub victims: Vec<Unit>,
+    pub victims: Vec<EvictionUnit>,
 }
 
 /// The action for a member.
@@ -297,8 +302,8 @@ fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission 
     let group_failure = || Failure::Status(group.status.clone());
     if group.status.is_error() {
         // Prefer the member's own error to the group's.
-        let failure = match member.map(|member| &member.end) {
-            Some(MemberEnd::Failed { failure, .. }) if !failure.is_rejection() => failure.clone(),
+        let failure = match member.map(|member| &member.outcome) {
+            Some(MemberOutcome::Failed { failure, .. }) if !failure.is_rejection() => failure.clone(),
             Some(_) | None => group_failure(),
         };
         return Submission::Return(failure, NominatingInfo::clear());
@@ -309,18 +314,18 @@ fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission 
         Submission::Return(failure, NominatingInfo::clear())
     };
     let Some(member) = member else { return Submission::Return(group_failure(), NominatingInfo::Noop) };
-    match &member.end {
-        MemberEnd::Fits { .. } if group.status.is_success() => Submission::Bind,
-        MemberEnd::Fits { .. } if group.is_waiting_on_preemption => {
+    match &member.outcome {
+        MemberOutcome::Fits { .. } if group.status.is_success() => Submission::Bind,
+        MemberOutcome::Fits { .. } if group.is_waiting_on_preemption => {
             let node = member.cycle.host.clone().unwrap_or_default();
             Submission::Return(group_failure(), NominatingInfo::Override(node))
         }
-        MemberEnd::NeedsPreemption { permit, .. } if !group.is_waiting_on_preemption => {
+        MemberOutcome::NeedsPreemption { permit, .. } if !group.is_waiting_on_preemption => {
             rejected_with_group(permit)
         }
-        MemberEnd::Fits { permit } => rejected_with_group(permit),
-        MemberEnd::NeedsPreemption { failure, nominating_info, .. }
-        | MemberEnd::Failed { failure, nominating_info } => {
+        MemberOutcome::Fits { permit } => rejected_with_group(permit),
+        MemberOutcome::NeedsPreemption { failure, nominating_info, .. }
+        | MemberOutcome::Failed { failure, nominating_info } => {
             Submission::Return(failure.clone(), nominating_info.clone())
         }
     }

@@ -36,7 +36,7 @@ impl Scheduler {
             return;
         }
         let result = group.result.take().unwrap_or_else(|| GroupResult::from_status(Status::SUCCESS));
-        if !group.is_mixed {
+        if !group.has_mixed_profiles {
             self.update_pod_group_condition(&group, &result.status);
         }
         let message = result.status.message();
@@ -65,7 +65,7 @@ impl Scheduler {
         // Each member's result is used only once.
         let member = result.members.get_mut(index).map(|member| MemberResult {
             cycle: member.cycle.clone(),
-            end: member.end.clone(),
+            outcome: member.outcome.clone(),
             pods_to_activate: std::mem::take(&mut member.pods_to_activate),
         });
         let popped_from = group.popped_from();

@@ -9,7 +9,7 @@ use crate::pod_group_trace::{GroupStep, MemberTrial, MemberVerdict, RunPurpose};
 use crate::trace::{CycleOutcome, Phase};
 use schedscope_api::Str;
 
-use super::state::{GroupCycle, GroupResult, MemberEnd, MemberResult};
+use super::state::{GroupCycle, GroupResult, MemberOutcome, MemberResult};
 
 impl Scheduler {
     /// Starts the cycle of the next member, or ends the placement.
@@ -34,7 +34,7 @@ impl Scheduler {
     pub(crate) fn handle_member_result(&mut self, mut cycle: Cycle, next: Next) {
         let Some(mut group) = self.group.take() else { return };
         cycle.is_stepped = false;
-        let end = match next {
+        let outcome = match next {
             Next::Failed(failure, NominatingInfo::Override(node)) if !node.is_empty() => {
                 // Later members must see this one on its nominated node, as if the preemption had completed.
                 cycle.host = Some(node.clone());
@@ -45,22 +45,22 @@ impl Scheduler {
                 self.group = Some(group);
                 return;
             }
-            Next::Failed(failure, nominating_info) => MemberEnd::Failed { failure, nominating_info },
+            Next::Failed(failure, nominating_info) => MemberOutcome::Failed { failure, nominating_info },
             Next::Tried(permit) => match group.pending_nomination.take() {
                 Some((failure, nominating_info)) => {
-                    MemberEnd::NeedsPreemption { failure, nominating_info, permit }
+                    MemberOutcome::NeedsPreemption { failure, nominating_info, permit }
                 }
-                None => MemberEnd::Fits { permit },
+                None => MemberOutcome::Fits { permit },
             },
-            Next::Phase(_) | Next::Suspended(_) | Next::Bind => MemberEnd::Failed {
+            Next::Phase(_) | Next::Suspended(_) | Next::Bind => MemberOutcome::Failed {
                 failure: Failure::Status(Status::error("the attempt did not end with Permit")),
                 nominating_info: NominatingInfo::clear(),
             },
         };
         group.pending_nomination = None;
-        record_member_trace(&mut group, &mut cycle, &end);
+        record_member_trace(&mut group, &mut cycle, &outcome);
         let pods_to_activate = std::mem::take(&mut self.pods_to_activate);
-        group.run.trial.members.push(MemberResult { cycle, end, pods_to_activate });
+        group.run.trial.members.push(MemberResult { cycle, outcome, pods_to_activate });
         self.group = Some(group);
     }
 
@@ -94,27 +94,27 @@ impl Scheduler {
     /// Unreserves and forgets all members that were assumed in the placement.
     pub(super) fn revert_trial(&mut self, result: &mut GroupResult, framework: &Framework) {
         for member in result.members.iter_mut().rev() {
-            if !matches!(member.end, MemberEnd::Failed { .. }) {
+            if !matches!(member.outcome, MemberOutcome::Failed { .. }) {
                 self.unreserve_and_forget(&mut member.cycle, framework);
             }
         }
     }
 }
 
-fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, end: &MemberEnd) {
+fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &MemberOutcome) {
     let keeps_trace = group.run.purpose == RunPurpose::Schedule;
     let Some(trace) = &mut group.trace else { return };
     let Some(placement) = trace.runs.last_mut().and_then(|run| run.placements.last_mut()) else { return };
     let node = cycle.host.clone().unwrap_or_default();
-    let verdict = match end {
-        MemberEnd::Fits { permit } => MemberVerdict::Fits { node, permit: permit.clone() },
-        MemberEnd::NeedsPreemption { failure, permit, .. } => {
+    let verdict = match outcome {
+        MemberOutcome::Fits { permit } => MemberVerdict::Fits { node, permit: permit.clone() },
+        MemberOutcome::NeedsPreemption { failure, permit, .. } => {
             MemberVerdict::NeedsPreemption { node, message: failure.message(), permit: permit.clone() }
         }
-        MemberEnd::Failed { failure, .. } if failure.is_rejection() => {
+        MemberOutcome::Failed { failure, .. } if failure.is_rejection() => {
             MemberVerdict::Rejected { message: failure.message() }
         }
-        MemberEnd::Failed { failure, .. } => MemberVerdict::Error { message: failure.message() },
+        MemberOutcome::Failed { failure, .. } => MemberVerdict::Error { message: failure.message() },
     };
     cycle.update_trace(|trace| {
         trace.next = None;

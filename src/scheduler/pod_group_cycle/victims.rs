@@ -19,7 +19,7 @@ use crate::effect::ApiFailure;
 use crate::pod_group_trace::{GroupStep, RunPurpose};
 use crate::preemptor::Preemptor;
 
-use super::state::{GroupCycle, Run, Unit, VictimSearch};
+use super::state::{EvictionUnit, GroupCycle, Run, VictimSearch};
 
 impl Scheduler {
     /// Returns the phase that follows the pass that schedules the group.
@@ -52,7 +52,11 @@ impl Scheduler {
         group.step = GroupStep::Generate;
     }
 
-    fn potential_victims(&self, group: &GroupCycle, framework: &Framework) -> Result<Vec<Unit>, Status> {
+    fn potential_victims(
+        &self,
+        group: &GroupCycle,
+        framework: &Framework,
+    ) -> Result<Vec<EvictionUnit>, Status> {
         if !framework.all.iter().any(|plugin| plugin.name() == names::DEFAULT_PREEMPTION) {
             let text = "default preemption plugin is not registered, workload aware preemption is disabled";
             return Err(Status::unschedulable(text));
@@ -69,14 +73,15 @@ impl Scheduler {
                 "workload aware preemption is not supported for pod groups with scheduling constraints";
             return Err(Status::unschedulable(text));
         }
-        let never = |info: &crate::framework::QueuedPodInfo| {
+        let never_preempts = |info: &crate::framework::QueuedPodInfo| {
             info.pod().spec.preemption_policy.as_deref() == Some("Never")
         };
-        if group.members.iter().any(never) {
+        if group.members.iter().any(never_preempts) {
             return Err(Status::unschedulable("not eligible due to preemptionPolicy=Never."));
         }
         let priority = object.priority();
-        let units: Vec<Unit> = self.units().into_iter().filter(|unit| unit.priority < priority).collect();
+        let units: Vec<EvictionUnit> =
+            self.units().into_iter().filter(|unit| unit.priority < priority).collect();
         if units.is_empty() {
             return Err(Status::unresolvable("No preemption victims found for incoming preemptor"));
         }
@@ -84,8 +89,8 @@ impl Scheduler {
     }
 
     /// Returns all assigned pods, grouped into units of eviction, in node order.
-    fn units(&self) -> Vec<Unit> {
-        let mut units: Vec<Unit> = Vec::new();
+    fn units(&self) -> Vec<EvictionUnit> {
+        let mut units: Vec<EvictionUnit> = Vec::new();
         let mut by_group: BTreeMap<Uid, usize> = BTreeMap::new();
         for info in self.shared.snapshot.list().iter().flat_map(|node| node.pods()) {
             let object = info.pod.pod_group_name().and_then(|name| {
@@ -94,7 +99,8 @@ impl Scheduler {
                 self.shared.objects.pod_groups.get(&key)
             });
             let started = info.pod.status.start_time.unwrap_or(self.shared.now);
-            let mut unit = Unit { pods: vec![Arc::clone(info)], priority: info.pod.priority(), started };
+            let mut unit =
+                EvictionUnit { pods: vec![Arc::clone(info)], priority: info.pod.priority(), started };
             if let Some(object) = object.filter(|object| object.is_disrupted_as_one()) {
                 let existing = by_group.get(&object.metadata.uid).and_then(|index| units.get_mut(*index));
                 if let Some(existing) = existing {
@@ -139,7 +145,7 @@ impl Scheduler {
             None => {
                 self.shared.snapshot = search.backup;
                 let mut victims = search.victims;
-                victims.sort_by_key(Unit::rank);
+                victims.sort_by_key(EvictionUnit::rank);
                 self.preempt_for_group(group, victims.into_iter().flat_map(|unit| unit.pods).collect());
             }
         }
@@ -147,8 +153,8 @@ impl Scheduler {
 
     /// Sorts units for reprieve: those whose eviction violates a PodDisruptionBudget first, then by
     /// importance.
-    fn sort_for_reprieve(&self, mut units: Vec<Unit>) -> VecDeque<Unit> {
-        units.sort_by_key(Unit::rank);
+    fn sort_for_reprieve(&self, mut units: Vec<EvictionUnit>) -> VecDeque<EvictionUnit> {
+        units.sort_by_key(EvictionUnit::rank);
         let budgets = DisruptionBudget::all(&self.shared.objects);
         let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
         let mut violates = |info: &Arc<PodInfo>| {
@@ -160,12 +166,12 @@ impl Scheduler {
                 *allowed < 0
             })
         };
-        let (violating, others): (Vec<Unit>, Vec<Unit>) =
+        let (violating, others): (Vec<EvictionUnit>, Vec<EvictionUnit>) =
             units.into_iter().partition(|unit| unit.pods.iter().any(&mut violates));
         violating.into_iter().chain(others).collect()
     }
 
-    fn remove_unit(&mut self, unit: &Unit) {
+    fn remove_unit(&mut self, unit: &EvictionUnit) {
         for info in &unit.pods {
             self.change_node(info, |node| {
                 node.remove_pod(&info.pod);
@@ -173,7 +179,7 @@ impl Scheduler {
         }
     }
 
-    fn restore_unit(&mut self, unit: &Unit) {
+    fn restore_unit(&mut self, unit: &EvictionUnit) {
         for info in &unit.pods {
             self.change_node(info, |node| node.add_pod(Arc::clone(info)));
         }

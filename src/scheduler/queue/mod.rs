@@ -31,10 +31,10 @@ pub use pending::{BackoffPod, InFlightPod, PendingPods, UnschedulablePod};
 pub use scheduling_queue::SchedulingQueue;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::framework::runtime::QueueingHintMap;
 use crate::framework::{Framework, Handle, QueuedPodInfo};
+use crate::named_enum::named_enum;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 /// Backoff and timeout settings of the queue.
@@ -85,78 +85,40 @@ pub struct QueueEnv<'a> {
     pub profiles: &'a BTreeMap<Str, QueueProfile>,
 }
 
-/// One of the queues that a pod can enter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum QueueName {
-    /// activeQ.
-    Active,
-    /// backoffQ, including its error queue.
-    Backoff,
-    /// unschedulablePods.
-    Unschedulable,
-}
-
-impl QueueName {
-    /// Returns the queue's name in logs and metrics.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Active => "Active",
-            Self::Backoff => "Backoff",
-            Self::Unschedulable => "Unschedulable",
-        }
+named_enum! {
+    /// One of the queues that a pod can enter.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum QueueName {
+        /// activeQ.
+        Active,
+        /// backoffQ, including its error queue.
+        Backoff,
+        /// unschedulablePods.
+        Unschedulable,
     }
 }
 
-impl fmt::Display for QueueName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// How to requeue a pod after an event, combining the hints of all plugins.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum QueueingStrategy {
+        /// The pod stays in unschedulablePods.
+        Skip,
+        /// The pod moves to activeQ, or to backoffQ if its backoff has not expired.
+        AfterBackoff => "QueueAfterBackoff",
+        /// The pod moves to activeQ, ignoring its backoff.
+        Immediately => "QueueImmediately",
     }
 }
 
-/// How to requeue a pod after an event, combining the hints of all plugins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum QueueingStrategy {
-    /// The pod stays in unschedulablePods.
-    Skip,
-    /// The pod moves to activeQ, or to backoffQ if its backoff has not expired.
-    AfterBackoff,
-    /// The pod moves to activeQ, ignoring its backoff.
-    Immediately,
-}
-
-impl QueueingStrategy {
-    /// Returns upstream's name for the strategy.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Skip => "Skip",
-            Self::AfterBackoff => "QueueAfterBackoff",
-            Self::Immediately => "QueueImmediately",
-        }
-    }
-}
-
-impl fmt::Display for QueueingStrategy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
-
-/// The queue that a pod was popped from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PoppedFrom {
-    /// activeQ.
-    ActiveQ,
-    /// backoffQ, because activeQ was empty.
-    BackoffQ,
-}
-
-impl PoppedFrom {
-    /// Returns the queue's name.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::ActiveQ => "activeQ",
-            Self::BackoffQ => "backoffQ",
-        }
+named_enum! {
+    /// The queue that a pod was popped from.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum PoppedFrom {
+        /// activeQ.
+        ActiveQ => "activeQ",
+        /// backoffQ, because activeQ was empty.
+        BackoffQ => "backoffQ",
     }
 }
 
@@ -174,7 +136,7 @@ pub struct Popped {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QueueError {
     /// A pod with the same name is already queued.
-    #[error("Pod {pod} is already present in {}", place(*.queue))]
+    #[error("Pod {pod} is already present in {}", description(*.queue))]
     AlreadyPresent {
         /// The pod.
         pod: NamespacedName,
@@ -183,7 +145,7 @@ pub enum QueueError {
     },
 }
 
-const fn place(queue: QueueName) -> &'static str {
+const fn description(queue: QueueName) -> &'static str {
     match queue {
         QueueName::Active => "the active queue",
         QueueName::Backoff => "the backoff queue",

@@ -79,7 +79,7 @@ impl Nominator {
         }
         self.node_by_pod.insert(pod_info.uid().clone(), node_name.clone());
         let is_in_flight = self.in_flight.contains(pod_info.uid());
-        let pod_info = if is_in_flight { Arc::new(bare(&pod_info)) } else { pod_info };
+        let pod_info = if is_in_flight { Arc::new(identity_only(&pod_info)) } else { pod_info };
         self.pods_by_node.entry(node_name).or_default().push(pod_info);
     }
 
@@ -89,7 +89,7 @@ impl Nominator {
         self.in_flight = members.collect();
         for pod_info in self.pods_by_node.values_mut().flatten() {
             if self.in_flight.contains(pod_info.uid()) {
-                *pod_info = Arc::new(bare(pod_info));
+                *pod_info = Arc::new(identity_only(pod_info));
             }
         }
     }
@@ -146,7 +146,7 @@ impl Nominator {
 }
 
 /// Returns a copy of the pod with only its namespace, name and UID.
-fn bare(pod_info: &PodInfo) -> PodInfo {
+fn identity_only(pod_info: &PodInfo) -> PodInfo {
     let mut pod = Pod::default();
     pod.metadata.namespace = pod_info.pod.metadata.namespace.clone();
     pod.metadata.name = pod_info.pod.metadata.name.clone();

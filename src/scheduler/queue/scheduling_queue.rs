@@ -167,7 +167,7 @@ impl SchedulingQueue {
             .or_else(|| self.backoff.remove(&key))
             .or_else(|| self.unschedulable.remove(&key));
         if let Some(info) = removed {
-            self.unindex_key(info.uid());
+            self.keys.remove(info.uid());
         }
         NominationChanges(vec![NominationChange::Delete(pod.uid().clone())])
     }
@@ -203,14 +203,19 @@ impl SchedulingQueue {
                 None if self.options.pop_from_backoff_q => (self.backoff.pop_first()?, PoppedFrom::BackoffQ),
                 None => return None,
             };
-            self.unindex_key(info.uid());
-            let mut info = Arc::unwrap_or_clone(info);
-            info.attempts += 1;
-            // Drop a pod that is already in flight, so that it is not scheduled twice.
-            if self.active.mark_in_flight(Arc::clone(info.pod()), now) {
+            if let Some(info) = self.begin_attempt(info, now) {
                 return Some(Popped { info, from });
             }
         }
+    }
+
+    /// Counts the attempt of a popped pod and marks it as in flight. Drops a pod that is already in flight, so
+    /// that it is not scheduled twice.
+    fn begin_attempt(&mut self, info: Arc<QueuedPodInfo>, now: Time) -> Option<QueuedPodInfo> {
+        self.keys.remove(info.uid());
+        let mut info = Arc::unwrap_or_clone(info);
+        info.attempts += 1;
+        self.active.mark_in_flight(Arc::clone(info.pod()), now).then_some(info)
     }
 
     /// Returns the number of in-flight events.
@@ -328,15 +333,6 @@ impl SchedulingQueue {
         changes
     }
 
-    /// Handles an update of an assigned pod, with one event per changed property.
-    pub fn assigned_pod_updated(&mut self, env: &QueueEnv<'_>, old: &Arc<Pod>, new: &Arc<Pod>) {
-        let (old_object, new_object) = (Object::Pod(Arc::clone(old)), Object::Pod(Arc::clone(new)));
-        for event in pod_scheduling_properties_change(new, old) {
-            let (old, new) = (Some(&old_object), Some(&new_object));
-            let _none = self.move_all_to_active_or_backoff_queue(env, event, old, new, None);
-        }
-    }
-
     /// Moves to activeQ all pods whose backoff had expired at the last whole second
     /// (`flushBackoffQCompleted`). May be called at any time, and must be called at every whole second that
     /// [`SchedulingQueue::next_timeout`] returns.
@@ -451,9 +447,7 @@ impl SchedulingQueue {
 
     /// Returns whether all queues are empty, ignoring pods in flight.
     pub fn is_empty(&self) -> bool {
-        [QueueName::Active, QueueName::Backoff, QueueName::Unschedulable]
-            .into_iter()
-            .all(|queue| self.len(queue) == 0)
+        QueueName::ALL.into_iter().all(|queue| self.len(queue) == 0)
     }
 
     /// Returns the pod with this UID and its queue, or `None` if the pod is in flight or unknown.
@@ -493,15 +487,11 @@ impl SchedulingQueue {
 
     fn index_key(&mut self, uid: Uid, key: &NamespacedName, replaced: Option<&QueuedPodInfo>) {
         if let Some(replaced) = replaced.filter(|replaced| *replaced.uid() != uid) {
-            self.unindex_key(replaced.uid());
+            self.keys.remove(replaced.uid());
         }
         if !self.keys.contains_key(&uid) {
             self.keys.insert(uid, key.clone());
         }
-    }
-
-    fn unindex_key(&mut self, uid: &Uid) {
-        self.keys.remove(uid);
     }
 
     fn move_pods(&mut self, env: &QueueEnv<'_>, moves: Vec<Move>, event: ClusterEvent) -> NominationChanges {
@@ -598,11 +588,7 @@ impl SchedulingQueue {
         let key = pod.key();
         self.activate_one(env, &key);
         let info = self.active.remove(&key)?;
-        self.unindex_key(info.uid());
-        let mut info = Arc::unwrap_or_clone(info);
-        info.attempts += 1;
-        let is_new = self.active.mark_in_flight(Arc::clone(info.pod()), env.handle.now);
-        is_new.then_some(info)
+        self.begin_attempt(info, env.handle.now)
     }
 
     /// Returns whether the pod is requeued regardless of in-flight events. Pod groups do not support queueing
@@ -674,9 +660,9 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo) {
         let metering = &profile.framework.metering;
         let (since, is_sample) = (metering.stamp(), metering.is_sample());
         let plugins = &profile.framework.plugins.pre_enqueue;
-        let held_so_far = plugins.iter().filter(|plugin| plugin.name() == info.gating_plugin.as_ref());
+        let current_gate = plugins.iter().filter(|plugin| plugin.name() == info.gating_plugin.as_ref());
         let others = plugins.iter().filter(|plugin| plugin.name() != info.gating_plugin.as_ref());
-        let holds = held_so_far.chain(others).filter_map(|plugin| plugin.as_pre_enqueue()).find(|plugin| {
+        let gate = current_gate.chain(others).filter_map(|plugin| plugin.as_pre_enqueue()).find(|plugin| {
             let since = metering.stamp_if(is_sample);
             let status = plugin.pre_enqueue(&handle, &pod);
             metering.plugin(plugin.name(), "PreEnqueue", status.code(), since);
@@ -684,7 +670,7 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo) {
         });
         // Upstream records a success even if the pod is gated.
         metering.point(&profile.framework.profile_name, "PreEnqueue", Code::Success, since);
-        if let Some(plugin) = holds {
+        if let Some(plugin) = gate {
             let profiles = env.profiles.values();
             let events: BTreeSet<ClusterEvent> =
                 profiles.flat_map(|profile| profile.hints.events_of(plugin.name())).collect();

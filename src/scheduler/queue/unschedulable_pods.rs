@@ -109,7 +109,7 @@ impl UnschedulablePods {
 
     /// Returns the timestamp of the oldest pod.
     pub(super) fn oldest(&self) -> Option<Time> {
-        let held = self.gated_by_age.get_min().map(|(timestamp, _)| *timestamp);
-        self.oldest_movable().into_iter().chain(held).min()
+        let gated = self.gated_by_age.get_min().map(|(timestamp, _)| *timestamp);
+        self.oldest_movable().into_iter().chain(gated).min()
     }
 }

@@ -28,14 +28,14 @@ fn pod(rng: &mut Rng, uid: usize) -> Arc<PodInfo> {
 fn incremental_equals_rebuilt() {
     for seed in 0..20 {
         let mut rng = Rng::new(seed);
-        let mut cache = Cache::new();
+        let mut cache = Cache::default();
         let mut snapshot = Snapshot::default();
         let mut pods: Vec<Arc<PodInfo>> = Vec::new();
         for step in 0..200 {
             match rng.below(6) {
                 0 => {
                     let name = NODES[rng.below(NODES.len())];
-                    cache.update_node(node(&mut rng, name));
+                    cache.put_node(node(&mut rng, name));
                 }
                 // Removing an unknown node returns an error and changes nothing.
                 1 => drop(cache.remove_node(&node(&mut rng, NODES[step % NODES.len()]))),

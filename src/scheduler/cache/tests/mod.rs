@@ -3,8 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod derived;
+mod operations;
 mod properties;
-mod rules;
 
 use std::sync::Arc;
 

@@ -55,16 +55,13 @@ impl Model {
                 new.metadata.labels = in_zone(&name, "r", &zone.to_string()).metadata.labels;
                 new.status.images = with_images(&name, &[(&["img"], *cores)]).status.images;
                 let new = Arc::new(new);
-                if self.nodes.insert(name, Arc::clone(&new)).is_some() {
-                    self.cache.update_node(new);
-                } else {
-                    self.cache.add_node(new);
-                }
+                self.nodes.insert(name, Arc::clone(&new));
+                self.cache.put_node(new);
             }
             Op::RemoveNode { node: number } => {
                 let name = format!("n{number}");
-                let known = self.nodes.remove(&name).is_some();
-                assert_eq!(self.cache.remove_node(&node(&name)).is_ok(), known);
+                let exists = self.nodes.remove(&name).is_some();
+                assert_eq!(self.cache.remove_node(&node(&name)).is_ok(), exists);
             }
             Op::Assume { pod: number, node, milli_cpu } => {
                 let name = format!("p{number}");
@@ -79,9 +76,9 @@ impl Model {
             Op::Add { pod: number, node, milli_cpu } => {
                 let name = format!("p{number}");
                 let info = pod(&name, &format!("n{node}"), *milli_cpu);
-                let is_welcome = !self.pods.contains_key(&name) || self.assumed.remove(&name);
-                assert_eq!(self.cache.add_pod(Arc::clone(&info)).is_ok(), is_welcome);
-                if is_welcome {
+                let can_add = !self.pods.contains_key(&name) || self.assumed.remove(&name);
+                assert_eq!(self.cache.add_pod(Arc::clone(&info)).is_ok(), can_add);
+                if can_add {
                     self.pods.insert(name, info);
                 }
             }
@@ -98,8 +95,8 @@ impl Model {
             Op::Remove { pod: number } => {
                 let name = format!("p{number}");
                 let old = self.pods.remove(&name).unwrap_or_else(|| pod(&name, "n0", 1));
-                let known = self.cache.get_pod(&old.pod).is_ok();
-                assert_eq!(self.cache.remove_pod(&old.pod).is_ok(), known);
+                let exists = self.cache.get_pod(&old.pod).is_ok();
+                assert_eq!(self.cache.remove_pod(&old.pod).is_ok(), exists);
                 self.assumed.remove(&name);
             }
             Op::Forget { pod: number } => {
@@ -116,7 +113,7 @@ impl Model {
     }
 
     /// Builds the expected `NodeInfo` of a node from scratch.
-    fn sum_of(&self, node: &Arc<Node>) -> NodeInfo {
+    fn expected_node_info(&self, node: &Arc<Node>) -> NodeInfo {
         let mut info = NodeInfo::with_node(Arc::clone(node));
         for pod in self.pods.values().filter(|pod| pod.pod.spec.node_name == *node.name()) {
             info.add_pod(Arc::clone(pod));
@@ -132,7 +129,7 @@ impl Model {
         assert_eq!(self.snapshot.num_nodes(), expected.len());
         for (name, node) in &self.nodes {
             let info = self.snapshot.get(name).unwrap();
-            assert_same(info, &self.sum_of(node));
+            assert_same(info, &self.expected_node_info(node));
             assert_same(info, rebuilt.get(name).unwrap());
             assert_eq!(info.pods(), rebuilt.get(name).unwrap().pods());
             assert_eq!(self.snapshot.list()[self.snapshot.position(name).unwrap()].name().as_ref(), name);
@@ -210,9 +207,9 @@ proptest! {
         }
         prop_assert_eq!(digest(&copy), at_copy);
         // Computing a digest does not affect later digests.
-        let mut again = Model::default();
-        before.iter().chain(&after).for_each(|op| again.apply(op));
-        prop_assert_eq!(digest(&model.cache), digest(&again.cache));
+        let mut replayed = Model::default();
+        before.iter().chain(&after).for_each(|op| replayed.apply(op));
+        prop_assert_eq!(digest(&model.cache), digest(&replayed.cache));
         prop_assert_eq!(snapshot_of(&mut { copy }), snapshot);
     }
 }

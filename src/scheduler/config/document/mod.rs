@@ -171,7 +171,7 @@ impl Node {
                     .or_else(|| node.get(&lower_camel(part)))
                     // Error paths inside a preferred term omit the `preference` segment.
                     .or_else(|| node.get("preference")?.value.get(part))
-                    .map(|entry| (&entry.value, entry.place())),
+                    .map(|entry| (&entry.value, entry.error_offset())),
             };
             match step {
                 Some(step) => found = step,
@@ -235,7 +235,7 @@ impl Node {
 impl Entry {
     /// Returns the offset to show in errors: that of the value if it is a non-null scalar, otherwise that of
     /// the key.
-    fn place(&self) -> usize {
+    fn error_offset(&self) -> usize {
         match self.value.value {
             Value::List(_) | Value::Map(_) | Value::Null => self.offset,
             _ => self.value.offset,

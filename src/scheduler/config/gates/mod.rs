@@ -171,7 +171,7 @@ impl FeatureGates {
         let mut gates = Self::default();
         let mut errors = Vec::new();
         for (stage, name) in [(Stage::Alpha, ALL_ALPHA), (Stage::Beta, ALL_BETA)] {
-            let Some((_, on)) = values.iter().find(|(own, _)| *own == name) else { continue };
+            let Some((_, on)) = values.iter().find(|(listed, _)| *listed == name) else { continue };
             for gate in Gate::ALL.iter().filter(|gate| gate.stage() == stage) {
                 gates.put(*gate, *on);
             }

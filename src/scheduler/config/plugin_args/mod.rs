@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn fit_rejects_what_upstream_rejects() {
+    fn invalid_fit_args_are_rejected_with_upstream_messages() {
         let error = |args: Value| NodeResourcesFitArgs::from_value(Some(&args), "").unwrap_err().to_string();
         assert_eq!(
             error(json!({"scoringStrategy": {"resources": [{"name": "cpu", "weight": 101}]}})),

@@ -69,15 +69,7 @@ impl PluginArgs {
     pub(in crate::config) fn is_untyped_and_set(&self) -> bool {
         matches!(self, Self::Other(value) if !value.is_null())
     }
-}
 
-impl Default for PluginArgs {
-    fn default() -> Self {
-        Self::Other(Value::Null)
-    }
-}
-
-impl PluginArgs {
     /// Decodes the args of `plugin`.
     pub(super) fn decode(
         plugin: &str,
@@ -94,6 +86,12 @@ impl PluginArgs {
         check_type(plugin, node, path, errors);
         let untyped = without_type(node);
         Self::decode_typed(plugin, &untyped, path, errors).unwrap_or_default()
+    }
+}
+
+impl Default for PluginArgs {
+    fn default() -> Self {
+        Self::Other(Value::Null)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The API types of the configuration, its profiles and its extenders.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::args::PluginArgs;
 use super::{API_VERSION, KIND};
@@ -134,10 +134,7 @@ impl Decode for PluginConfig {
 
 impl Encode for PluginConfig {
     fn encode(&self) -> Value {
-        let mut object = Map::new();
-        object.insert("name".to_owned(), self.name.as_str().into());
-        object.insert("args".to_owned(), self.args.encode());
-        object.into()
+        json!({"name": self.name, "args": self.args.encode()})
     }
 }
 

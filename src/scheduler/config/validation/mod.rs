@@ -7,7 +7,7 @@ mod args;
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::gates::FeatureGates;
 use super::plugins::{ExtensionPoint, PluginSet};
@@ -176,18 +176,22 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], errors: &mut Vec<Field
         let detail = "only one queue sort plugin can be enabled";
         errors.push(FieldError::invalid(path, first_set.enabled.len(), detail));
     }
-    let sorter = first_set.enabled.first().map_or("", |plugin| plugin.name.as_str());
-    let is_sorter = |name: &str| !sorter.is_empty() && name == sorter;
-    let first_args = first.plugin_config.iter().rfind(|config| is_sorter(&config.name));
+    let queue_sort = first_set.enabled.first().map_or("", |plugin| plugin.name.as_str());
+    let is_queue_sort = |name: &str| !queue_sort.is_empty() && name == queue_sort;
+    let first_args = first.plugin_config.iter().rfind(|config| is_queue_sort(&config.name));
     let first_args = first_args.map(|config| &config.args);
     for (i, profile) in others.iter().enumerate() {
         let path = index("profiles", i + 1);
-        let own = set(profile);
-        if own != first_set {
+        let profile_set = set(profile);
+        if profile_set != first_set {
             let path = child(&child(&path, "plugins"), "queueSort");
-            errors.push(FieldError::invalid(path, set_text(&own), "must be the same for all profiles"));
+            errors.push(FieldError::invalid(
+                path,
+                set_text(&profile_set),
+                "must be the same for all profiles",
+            ));
         }
-        for config in profile.plugin_config.iter().filter(|config| config.name == sorter) {
+        for config in profile.plugin_config.iter().filter(|config| config.name == queue_sort) {
             let is_same = match first_args {
                 Some(args) => *args == config.args,
                 None => config.args == PluginArgs::default(),
@@ -207,10 +211,7 @@ fn set_text(set: &PluginSet) -> Value {
     let entry = |name: &str, weight: i32| json!({"Name": name, "Weight": weight});
     let enabled = set.enabled.iter().map(|plugin| entry(&plugin.name, plugin.weight)).collect();
     let disabled = set.disabled.iter().map(|name| entry(name, 0)).collect();
-    let mut text = Map::new();
-    text.insert("Enabled".to_owned(), list(enabled));
-    text.insert("Disabled".to_owned(), list(disabled));
-    text.into()
+    json!({"Enabled": list(enabled), "Disabled": list(disabled)})
 }
 
 fn validate_extenders(extenders: &[Extender], errors: &mut Vec<FieldError>) {

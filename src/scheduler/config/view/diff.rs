@@ -21,8 +21,8 @@ pub fn diff(config: &SchedulerConfig) -> String {
     let mut rows = Rows::default();
     changed(&mut rows, "", &general(&default), &general(config));
     for (gate, on) in config.gates.changed() {
-        let word = |on: bool| if on { "on" } else { "off" };
-        rows.add(gate.as_str(), &format!("{} -> {} (feature gate)", word(!on), word(on)));
+        let label = |on: bool| if on { "on" } else { "off" };
+        rows.add(gate.as_str(), &format!("{} -> {} (feature gate)", label(!on), label(on)));
     }
     rows.write(&mut text, 0);
     let (Some(default_profile), Some(default_plugins)) =
@@ -35,9 +35,9 @@ pub fn diff(config: &SchedulerConfig) -> String {
     for (profile, plugins) in config.document.profiles.iter().zip(&config.effective_plugins) {
         let rows = profile_rows(profile, plugins, default_plugins, &config.gates);
         if !rows.rows.is_empty() || !is_default(profile) {
-            let word = if is_default(profile) { "" } else { " (added)" };
+            let label = if is_default(profile) { "" } else { " (added)" };
             let name = escaped(profile.scheduler_name.as_deref().unwrap_or(""));
-            text.push_str(&format!("profile {name}{word}\n"));
+            text.push_str(&format!("profile {name}{label}\n"));
             rows.write(&mut text, 2);
         }
     }
@@ -62,20 +62,20 @@ fn general(config: &SchedulerConfig) -> Value {
     document
 }
 
-/// Adds a row for each setting that differs: first those of `default` in order, then those only in `own`.
-fn changed(rows: &mut Rows, prefix: &str, default: &Value, own: &Value) {
-    let (default, own) = (settings(default), settings(own));
+/// Adds a row for each setting that differs: first those of `default` in order, then those only in `actual`.
+fn changed(rows: &mut Rows, prefix: &str, default: &Value, actual: &Value) {
+    let (default, actual) = (settings(default), settings(actual));
     let by_path: BTreeMap<&str, &str> =
-        own.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
+        actual.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let is_default = |path: &str| default.iter().any(|(other, _)| other == path);
     for (path, value) in &default {
         match by_path.get(path.as_str()) {
-            Some(own) if *own == value => {}
-            Some(own) => rows.add(&format!("{prefix}{path}"), &format!("{value} -> {own}")),
+            Some(actual) if *actual == value => {}
+            Some(actual) => rows.add(&format!("{prefix}{path}"), &format!("{value} -> {actual}")),
             None => rows.add(&format!("{prefix}{path}"), &format!("{value} -> none")),
         }
     }
-    for (path, value) in own.iter().filter(|(path, _)| !is_default(path)) {
+    for (path, value) in actual.iter().filter(|(path, _)| !is_default(path)) {
         // A false boolean is omitted from the document.
         let default = if value == "true" { "false" } else { "none" };
         rows.add(&format!("{prefix}{path}"), &format!("{default} -> {value}"));
@@ -106,15 +106,15 @@ fn profile_rows(
     rows
 }
 
-fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], own: &[PluginRef]) {
+fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], actual: &[PluginRef]) {
     let find = |list: &[PluginRef], name: &str| list.iter().find(|plugin| plugin.name == name).cloned();
     let mut add = |text: String| rows.add(point.as_str(), &text);
-    if own.is_empty() && default.len() > 1 {
+    if actual.is_empty() && default.len() > 1 {
         add("- all plugins".to_owned());
         return;
     }
     for plugin in default {
-        match find(own, &plugin.name) {
+        match find(actual, &plugin.name) {
             None => add(format!("- {}", escaped(&plugin.name))),
             Some(other) if other.weight != plugin.weight => {
                 add(format!("{}: weight {} -> {}", escaped(&plugin.name), plugin.weight, other.weight));
@@ -122,15 +122,15 @@ fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], own
             Some(_) => {}
         }
     }
-    for plugin in own.iter().filter(|plugin| find(default, &plugin.name).is_none()) {
+    for plugin in actual.iter().filter(|plugin| find(default, &plugin.name).is_none()) {
         add(format!("+ {}", weighted(plugin)));
     }
     let in_both = |list: &[PluginRef], other: &[PluginRef]| -> Vec<String> {
         let common = list.iter().filter(|plugin| find(other, &plugin.name).is_some());
         common.map(|plugin| plugin.name.clone()).collect()
     };
-    if in_both(default, own) != in_both(own, default) {
-        let names: Vec<String> = own.iter().map(|plugin| escaped(&plugin.name)).collect();
+    if in_both(default, actual) != in_both(actual, default) {
+        let names: Vec<String> = actual.iter().map(|plugin| escaped(&plugin.name)).collect();
         add(format!("in the order {}", names.join(", ")));
     }
 }

@@ -94,8 +94,8 @@ fn write_profile(text: &mut String, profile: &KubeSchedulerProfile, effective: &
     let name = profile.scheduler_name.as_deref().unwrap_or("");
     text.push_str(&format!("\nPROFILE {}\n", escaped(name)));
     let mut rows = Rows::default();
-    if let Some(own) = profile.percentage_of_nodes_to_score {
-        rows.add("percentageOfNodesToScore", &percentage(own));
+    if let Some(value) = profile.percentage_of_nodes_to_score {
+        rows.add("percentageOfNodesToScore", &percentage(value));
     }
     rows.add("POINT", "PLUGINS, IN ORDER");
     for point in ExtensionPoint::ALL {
@@ -142,26 +142,26 @@ fn percentage(percentage: i32) -> String {
 /// Returns the text unchanged, or quoted if it is empty or needs escaping.
 fn escaped(text: &str) -> String {
     let quoted = quoted(text);
-    let is_clear = !text.is_empty() && quoted.get(1..quoted.len() - 1) == Some(text);
-    if is_clear { text.to_owned() } else { quoted }
+    let is_plain = !text.is_empty() && quoted.get(1..quoted.len() - 1) == Some(text);
+    if is_plain { text.to_owned() } else { quoted }
 }
 
 /// Flattens a document into pairs of path and value, omitting `apiVersion` and `kind`.
 fn settings(document: &Value) -> Vec<(String, String)> {
-    let mut found = Vec::new();
-    collect(document, "", &mut found);
-    found
+    let mut pairs = Vec::new();
+    collect(document, "", &mut pairs);
+    pairs
 }
 
-fn collect(value: &Value, path: &str, found: &mut Vec<(String, String)>) {
+fn collect(value: &Value, path: &str, pairs: &mut Vec<(String, String)>) {
     match value {
         Value::Object(map) if !map.is_empty() => {
             for (key, value) in map.iter().filter(|(key, _)| *key != "apiVersion" && *key != "kind") {
-                collect(value, &schedscope_api::field::child(path, key), found);
+                collect(value, &schedscope_api::field::child(path, key), pairs);
             }
         }
         _ if path.is_empty() && value.is_null() => {}
-        _ => found.push((path.to_owned(), flow(value))),
+        _ => pairs.push((path.to_owned(), flow(value))),
     }
 }
 

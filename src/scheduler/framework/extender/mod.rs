@@ -271,7 +271,7 @@ impl Extender {
     /// Returns whether the extender applies to a pod: it has no managed resources, or a container lists one
     /// of them at any amount.
     pub fn is_interested(&self, pod: &Pod) -> bool {
-        let names_one = |container: &Container| {
+        let uses_managed_resource = |container: &Container| {
             let resources = &container.resources;
             resources
                 .requests
@@ -280,7 +280,7 @@ impl Extender {
                 .any(|r| self.managed_resources.contains(r))
         };
         self.managed_resources.is_empty()
-            || pod.spec.containers.iter().chain(&pod.spec.init_containers).any(names_one)
+            || pod.spec.containers.iter().chain(&pod.spec.init_containers).any(uses_managed_resource)
     }
 
     /// Builds the filter request.
@@ -295,10 +295,10 @@ impl Extender {
     /// that was not sent.
     pub fn filter_answer(
         &self,
-        answer: &ExtenderAnswer,
+        response: &ExtenderAnswer,
         nodes: &[Arc<NodeInfo>],
     ) -> Result<ExtenderFilterResult, ExtenderError> {
-        let result = results::filter(self.body(ExtenderVerb::Filter, answer)?)?;
+        let result = results::filter(self.body(ExtenderVerb::Filter, response)?)?;
         if !result.error.is_empty() {
             return Err(ExtenderError::Reported(result.error));
         }
@@ -335,8 +335,8 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed or the response is invalid.
-    pub fn prioritize_answer(&self, answer: &ExtenderAnswer) -> Result<Vec<(Str, i64)>, ExtenderError> {
-        Ok(results::prioritize(self.body(ExtenderVerb::Prioritize, answer)?)?)
+    pub fn prioritize_answer(&self, response: &ExtenderAnswer) -> Result<Vec<(Str, i64)>, ExtenderError> {
+        Ok(results::prioritize(self.body(ExtenderVerb::Prioritize, response)?)?)
     }
 
     /// Builds the preempt request from the candidate nodes and their victims.
@@ -352,10 +352,10 @@ impl Extender {
     /// in the snapshot.
     pub fn preempt_answer(
         &self,
-        answer: &ExtenderAnswer,
+        response: &ExtenderAnswer,
         snapshot: &Snapshot,
     ) -> Result<BTreeMap<Str, Victims>, ExtenderError> {
-        let result = results::preempt(self.body(ExtenderVerb::Preempt, answer)?)?;
+        let result = results::preempt(self.body(ExtenderVerb::Preempt, response)?)?;
         let mut candidates = BTreeMap::new();
         for (node_name, meta) in result {
             let Some(node) = snapshot.get(&node_name) else {
@@ -389,8 +389,8 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed, or if the response is invalid or reports an error.
-    pub fn bind_answer(&self, answer: &ExtenderAnswer) -> Result<(), ExtenderError> {
-        let error = results::bind(self.body(ExtenderVerb::Bind, answer)?)?;
+    pub fn bind_answer(&self, response: &ExtenderAnswer) -> Result<(), ExtenderError> {
+        let error = results::bind(self.body(ExtenderVerb::Bind, response)?)?;
         if error.is_empty() { Ok(()) } else { Err(ExtenderError::Reported(error)) }
     }
 
@@ -413,8 +413,8 @@ impl Extender {
     }
 
     /// Returns the body of a 200 response.
-    fn body<'a>(&self, verb: ExtenderVerb, answer: &'a ExtenderAnswer) -> Result<&'a str, ExtenderError> {
-        match answer {
+    fn body<'a>(&self, verb: ExtenderVerb, response: &'a ExtenderAnswer) -> Result<&'a str, ExtenderError> {
+        match response {
             ExtenderAnswer::Http { status: 200, body } => Ok(body),
             ExtenderAnswer::Http { status, .. } => Err(ExtenderError::Status {
                 verb: self.verb(verb).to_string(),

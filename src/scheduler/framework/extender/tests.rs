@@ -72,12 +72,12 @@ fn url_joins_prefix_and_verb_without_trailing_slashes() {
 #[test]
 fn nodes_are_sent_in_full_or_by_name() {
     let nodes = [node("b"), node("a")];
-    let whole = body(&extender().filter_call(0, &web(), &nodes));
-    assert_eq!(whole["Pod"]["spec"]["containers"][0]["resources"]["requests"]["cpu"], "100m");
-    assert_eq!(whole["NodeNames"], Value::Null);
-    assert_eq!(whole["Nodes"]["metadata"], json!({}));
+    let full = body(&extender().filter_call(0, &web(), &nodes));
+    assert_eq!(full["Pod"]["spec"]["containers"][0]["resources"]["requests"]["cpu"], "100m");
+    assert_eq!(full["NodeNames"], Value::Null);
+    assert_eq!(full["Nodes"]["metadata"], json!({}));
     let first = json!({"metadata": {"name": "b", "labels": {"disk": "ssd"}}, "spec": {}, "status": {"allocatable": {"cpu": "4"}}});
-    assert_eq!(whole["Nodes"]["items"][0], first);
+    assert_eq!(full["Nodes"]["items"][0], first);
     let named = body(&by_name().filter_call(0, &web(), &nodes));
     assert_eq!((&named["Nodes"], &named["NodeNames"]), (&Value::Null, &json!(["b", "a"])));
 }
@@ -126,17 +126,17 @@ fn returned_node_names_resolve_to_the_nodes_that_were_sent() {
 fn returned_node_objects_are_used_as_received_without_pods() {
     let snapshot = snapshot();
     let text = r#"{"Nodes":{"items":[{"metadata":{"name":"a","labels":{"disk":"hdd"}}},
-        {"metadata":{"name":"made-up"},"spec":{"taints":[{"value":"x"}]},"status":{"allocatable":{"cpu":"64"}}}]},
+        {"metadata":{"name":"unknown"},"spec":{"taints":[{"value":"x"}]},"status":{"allocatable":{"cpu":"64"}}}]},
         "FailedAndUnresolvableNodes":{"b":"broken"}}"#;
     for extender in [extender(), by_name()] {
         let passed = extender.filter_answer(&ok(text), snapshot.list()).unwrap();
-        let [a, made_up] = passed.nodes.as_slice() else { unreachable!("{passed:?}") };
+        let [a, unknown] = passed.nodes.as_slice() else { unreachable!("{passed:?}") };
         assert_eq!(
             (a.pods().len(), a.node().unwrap().label("disk"), a.allocatable().milli_cpu),
             (0, Some("hdd"), 0)
         );
-        assert_eq!((made_up.name().as_ref(), made_up.allocatable().milli_cpu), ("made-up", 64_000));
-        assert_eq!(made_up.node().unwrap().spec.taints[0].to_string(), "=x:");
+        assert_eq!((unknown.name().as_ref(), unknown.allocatable().milli_cpu), ("unknown", 64_000));
+        assert_eq!(unknown.node().unwrap().spec.taints[0].to_string(), "=x:");
         assert_eq!(passed.failed_and_unresolvable, BTreeMap::from([("b".into(), "broken".to_owned())]));
     }
     // If both are returned, `NodeNames` takes precedence only if names were sent.
@@ -144,7 +144,7 @@ fn returned_node_objects_are_used_as_received_without_pods() {
     assert_eq!(names(&by_name().filter_answer(&ok(&both), snapshot.list()).unwrap().nodes), ["b"]);
     assert_eq!(
         names(&extender().filter_answer(&ok(&both), snapshot.list()).unwrap().nodes),
-        ["a", "made-up"]
+        ["a", "unknown"]
     );
 }
 
@@ -179,9 +179,9 @@ fn victims_are_sent_in_full_or_by_uid() {
     let victims =
         Victims { pods: snapshot.list()[0].pods().to_vec(), num_pdb_violations: 1, ..Victims::default() };
     let victims = BTreeMap::from([("a".into(), victims)]);
-    let whole = body(&extender().preempt_call(0, &web(), &victims));
-    assert_eq!(whole["NodeNameToMetaVictims"], Value::Null);
-    assert_eq!(whole["NodeNameToVictims"]["a"]["Pods"][0]["metadata"]["name"], "a1");
+    let full = body(&extender().preempt_call(0, &web(), &victims));
+    assert_eq!(full["NodeNameToMetaVictims"], Value::Null);
+    assert_eq!(full["NodeNameToVictims"]["a"]["Pods"][0]["metadata"]["name"], "a1");
     let meta = body(&by_name().preempt_call(0, &web(), &victims));
     assert_eq!(meta["NodeNameToVictims"], Value::Null);
     assert_eq!(
@@ -189,8 +189,8 @@ fn victims_are_sent_in_full_or_by_uid() {
         json!({"a": {"Pods": [{"UID": "u-a1"}], "NumPDBViolations": 1}})
     );
     // The victims survive a round trip.
-    let back = json!({"NodeNameToMetaVictims": meta["NodeNameToMetaVictims"]}).to_string();
-    assert_eq!(extender().preempt_answer(&ok(&back), &snapshot), Ok(victims));
+    let response = json!({"NodeNameToMetaVictims": meta["NodeNameToMetaVictims"]}).to_string();
+    assert_eq!(extender().preempt_answer(&ok(&response), &snapshot), Ok(victims));
 }
 
 #[test]
@@ -206,11 +206,11 @@ fn null_victim_is_reported_as_not_found() {
 
 #[test]
 fn anything_but_a_complete_200_response_is_an_error() {
-    let message = |answer: &ExtenderAnswer| extender().bind_answer(answer).unwrap_err().to_string();
+    let message = |response: &ExtenderAnswer| extender().bind_answer(response).unwrap_err().to_string();
     for status in [201, 204, 404, 500] {
-        let answer = ExtenderAnswer::Http { status, body: "{}".to_owned() };
+        let response = ExtenderAnswer::Http { status, body: "{}".to_owned() };
         let text = format!("failed bind with extender at URL http://127.0.0.1:8888/ext/bind, code {status}");
-        assert_eq!(message(&answer), text);
+        assert_eq!(message(&response), text);
     }
     assert_eq!(message(&ExtenderAnswer::Failed("Post \"x\": EOF".to_owned())), "Post \"x\": EOF");
     assert_eq!(message(&ok("")), "EOF");
@@ -240,7 +240,7 @@ fn ignorable_extenders_are_called_last() {
 
 #[test]
 fn all_configured_fields_are_preserved() {
-    let found = extenders(
+    let parsed = extenders(
         "- urlPrefix: https://x\n  filterVerb: f\n  prioritizeVerb: p\n  preemptVerb: e\n  bindVerb: b\n  weight: 7\n  \
              nodeCacheCapable: true\n  enableHTTPS: true\n  httpTimeout: 1m1.5s\n  managedResources:\n  - {name: a.b/c}\n  \
              - {name: a.b/d, ignoredByScheduler: true}\n  tlsConfig: {serverName: s, certFile: c, keyFile: k, caFile: r}\n",
@@ -265,7 +265,7 @@ fn all_configured_fields_are_preserved() {
             ..ExtenderTls::default()
         }),
     };
-    assert_eq!(found, [expected]);
+    assert_eq!(parsed, [expected]);
 }
 
 #[test]

@@ -80,17 +80,17 @@ pub(super) fn nodes(pod: &Pod, nodes: &[Arc<NodeInfo>], by_name: bool) -> String
 pub(super) fn victims(pod: &Pod, victims: &BTreeMap<Str, Victims>, by_uid: bool) -> String {
     to_json(&PreemptionArgs {
         pod,
-        node_name_to_victims: (!by_uid).then(|| each(victims, |pod| pod)),
-        node_name_to_meta_victims: by_uid.then(|| each(victims, |pod| MetaPod { uid: pod.uid() })),
+        node_name_to_victims: (!by_uid).then(|| victims_by_node(victims, |pod| pod)),
+        node_name_to_meta_victims: by_uid.then(|| victims_by_node(victims, |pod| MetaPod { uid: pod.uid() })),
     })
 }
 
-fn each<'a, P>(
+fn victims_by_node<'a, P>(
     victims: &'a BTreeMap<Str, Victims>,
-    of: impl Fn(&'a Pod) -> P,
+    encode_pod: impl Fn(&'a Pod) -> P,
 ) -> BTreeMap<&'a Str, WireVictims<P>> {
     let wire = |victims: &'a Victims| WireVictims {
-        pods: victims.pods.iter().map(|info| of(&info.pod)).collect(),
+        pods: victims.pods.iter().map(|info| encode_pod(&info.pod)).collect(),
         num_pdb_violations: victims.num_pdb_violations,
     };
     victims.iter().map(|(node, victims)| (node, wire(victims))).collect()

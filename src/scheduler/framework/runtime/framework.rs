@@ -6,9 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::outcomes::{
-    PlacementPluginScores, PlacementScoreOutcome, PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome,
-};
+use super::outcomes::{PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome};
 use super::profile::ProfileError;
 use super::registry::{FactoryContext, Registry, RegistryError, extends};
 use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, Profile};
@@ -209,7 +207,7 @@ impl Framework {
                 }
                 // Preemption cannot help, so the remaining plugins need not run.
                 Code::UnschedulableAndUnresolvable => {
-                    return outcome.ended(status.with_plugin(name));
+                    return outcome.end_with(status.with_plugin(name));
                 }
                 // Preemption may help and needs the state of every plugin.
                 Code::Unschedulable => {
@@ -218,7 +216,7 @@ impl Framework {
                 }
                 Code::Error | Code::Wait | Code::Pending => {
                     let text = format!("running PreFilter plugin {name:?}: {}", status.message());
-                    return outcome.ended(Status::error(text).with_plugin(name));
+                    return outcome.end_with(Status::error(text).with_plugin(name));
                 }
             }
             let Some(result) = result else { continue };
@@ -324,26 +322,42 @@ impl Framework {
         pod: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        let nominated = handle.nominator.nominated_pods_for_node(node.name());
-        let ahead =
-            |other: &&Arc<PodInfo>| other.pod.priority() >= pod.pod.priority() && other.uid() != pod.uid();
-        if nominated.iter().any(|other| ahead(&other)) {
-            let mut state_with = state.clone();
-            let mut node_with = node.clone();
-            for other in nominated.iter().filter(ahead) {
-                node_with.add_pod(Arc::clone(other));
-                let status =
-                    self.run_pre_filter_extension_add_pod(handle, &mut state_with, pod, other, &node_with);
-                if !status.is_success() {
-                    return Status::error(status.message());
-                }
-            }
-            let status = self.run_filter_plugins(handle, &state_with, pod, &node_with);
+        if let Some(added) = self.add_nominated_pods(handle, state, pod, node) {
+            let status = match added {
+                Ok((state, node)) => self.run_filter_plugins(handle, &state, pod, &node),
+                Err(status) => Status::error(status.message()),
+            };
             if !status.is_success() {
                 return status;
             }
         }
         self.run_filter_plugins(handle, state, pod, node)
+    }
+
+    /// Returns copies of the state and the node with the nominated pods of equal or higher priority added
+    /// (`addNominatedPods`), or `None` if there are no such pods.
+    #[inline]
+    pub(crate) fn add_nominated_pods(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node: &NodeInfo,
+    ) -> Option<Result<(CycleState, NodeInfo), Status>> {
+        let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter();
+        let mut nominated = nominated
+            .filter(|other| other.pod.priority() >= pod.pod.priority() && other.uid() != pod.uid())
+            .peekable();
+        nominated.peek()?;
+        let (mut state, mut node) = (state.clone(), node.clone());
+        for other in nominated {
+            node.add_pod(Arc::clone(other));
+            let status = self.run_pre_filter_extension_add_pod(handle, &mut state, pod, other, &node);
+            if !status.is_success() {
+                return Some(Err(status));
+            }
+        }
+        Some(Ok((state, node)))
     }
 
     /// Updates every PreFilter state for a dry run that adds `pod_to_add` to the node.
@@ -422,7 +436,7 @@ impl Framework {
         if state.skip_all_post_filter_plugins {
             return (None, Status::unschedulable("All PostFilter plugins are skipped"), Vec::new());
         }
-        let mut meaningful = None;
+        let mut last_result = None;
         let mut reasons = Vec::new();
         let mut rejector = "";
         let mut verdicts = Vec::new();
@@ -444,7 +458,7 @@ impl Framework {
                         .as_ref()
                         .is_some_and(|r| r.nominating_info != NominatingInfo::Noop || r.evidence.is_some())
                     {
-                        meaningful = result;
+                        last_result = result;
                     }
                 }
                 Code::Error | Code::Wait | Code::Skip => {
@@ -456,7 +470,7 @@ impl Framework {
                 rejector = name;
             }
         }
-        (meaningful, Status::with_reasons(Code::Unschedulable, reasons).with_plugin(rejector), verdicts)
+        (last_result, Status::with_reasons(Code::Unschedulable, reasons).with_plugin(rejector), verdicts)
     }
 
     /// Runs PreScore (`RunPreScorePlugins`) and records in `state` which Score plugins to skip.
@@ -589,15 +603,9 @@ impl Framework {
                 let status = reserve.reserve(handle, state, pod, node_name);
                 self.metering.plugin(name, "Reserve", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
-                if status.is_success() {
-                    continue;
+                if !status.is_success() {
+                    return status.into_failure("Reserve", name);
                 }
-                let status = if status.is_rejected() {
-                    status.with_plugin(name)
-                } else {
-                    Status::error(format!("running Reserve plugin {name:?}: {}", status.message()))
-                };
-                return status;
             }
             Status::SUCCESS
         })
@@ -768,8 +776,8 @@ outcome
         handle: &Handle<'_>,
         group: &PodGroupInfo,
         assignments: &[PodGroupAssignments],
-    ) -> Result<PlacementScoreOutcome, Status> {
-        let mut outcome = PlacementScoreOutcome { plugins: Vec::new(), totals: vec![0; assignments.len()] };
+    ) -> Result<ScoreOutcome, Status> {
+        let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; assignments.len()] };
         for weighted in &self.plugins.placement_score {
             let name = weighted.plugin.name();
             let Some(score) = weighted.plugin.as_placement_score() else { continue };
@@ -801,7 +809,7 @@ outcome
                 }
                 *total += score.score * weighted.weight;
             }
-            outcome.plugins.push(PlacementPluginScores {
+            outcome.plugins.push(PluginScores {
                 plugin: name,
                 weight: weighted.weight,
                 raw,
@@ -813,7 +821,7 @@ outcome
 
     /// Returns the PreFilter, Filter, PreScore and Score plugins, whose results depend on the pod and the
     /// node.
-    fn deciding_plugins(&self) -> impl Iterator<Item = &Arc<dyn Plugin>> {
+    fn filter_and_score_plugins(&self) -> impl Iterator<Item = &Arc<dyn Plugin>> {
         let points = &self.plugins;
         let scores = points.score.iter().map(|weighted| &weighted.plugin);
         points.pre_filter.iter().chain(&points.filter).chain(&points.pre_score).chain(scores)
@@ -822,7 +830,7 @@ outcome
     /// Returns whether all filtering and scoring plugins support signing. If one does not, no pod of the
     /// profile can be signed.
     pub fn can_sign_pods(&self) -> bool {
-        self.deciding_plugins().all(|plugin| plugin.as_sign().is_some())
+        self.filter_and_score_plugins().all(|plugin| plugin.as_sign().is_some())
     }
 
     /// Returns the pod's signature, or `None` if a plugin cannot sign this pod or
@@ -838,7 +846,7 @@ outcome
     fn call_sign_plugins(&self, handle: &Handle<'_>, pod: &Pod) -> Option<Str> {
         let mut fragments: BTreeMap<&'static str, String> = BTreeMap::new();
         let mut signers: Vec<&'static str> = Vec::new();
-        for plugin in self.deciding_plugins() {
+        for plugin in self.filter_and_score_plugins() {
             if signers.contains(&plugin.name()) {
                 continue;
             }

@@ -8,9 +8,7 @@ mod registry;
 pub mod waiting_pods;
 
 pub use framework::{Framework, PluginsByPoint, WeightedPlugin};
-pub use outcomes::{
-    PlacementPluginScores, PlacementScoreOutcome, PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome,
-};
+pub use outcomes::{PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome};
 pub use profile::{ProfileError, build_profiles};
 pub use queueing_hints::{QueueingHintFunction, QueueingHintMap};
 pub use registry::{FactoryContext, PluginDefinition, PluginFactory, Registry, RegistryError};

@@ -39,7 +39,7 @@ pub struct PreFilterOutcome {
 
 impl PreFilterOutcome {
     /// Ends PreFilter with a status that applies to every node.
-    pub(super) fn ended(mut self, status: Status) -> Self {
+    pub(super) fn end_with(mut self, status: Status) -> Self {
         self.result = None;
         self.plugins_with_nodes.clear();
         self.status = status;
@@ -47,7 +47,7 @@ impl PreFilterOutcome {
     }
 }
 
-/// The scores of one plugin, in the order of the feasible nodes.
+/// The scores of one plugin, in the order of the feasible nodes or placements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PluginScores {
     /// The plugin name.
@@ -60,33 +60,11 @@ pub struct PluginScores {
     pub normalized: Vec<i64>,
 }
 
-/// All scores of a cycle.
+/// All scores of the feasible nodes or placements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ScoreOutcome {
     /// The scores of each plugin, in profile order.
     pub plugins: Vec<PluginScores>,
-    /// The weighted total of each node.
-    pub totals: Vec<i64>,
-}
-
-/// The scores that one plugin gave, in the order of the placements.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlacementPluginScores {
-    /// The plugin.
-    pub plugin: &'static str,
-    /// The multiplier for the plugin's scores.
-    pub weight: i64,
-    /// The raw scores.
-    pub raw: Vec<i64>,
-    /// The normalized scores, from 0 to 100.
-    pub normalized: Vec<i64>,
-}
-
-/// The scores of all placements.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PlacementScoreOutcome {
-    /// The scores by plugin, in the profile's order.
-    pub plugins: Vec<PlacementPluginScores>,
-    /// Weighted sum by placement.
+    /// The weighted total of each node or placement.
     pub totals: Vec<i64>,
 }

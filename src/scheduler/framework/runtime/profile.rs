@@ -98,63 +98,21 @@ mod tests {
 
     use super::*;
     use crate::config::{ExtensionPoint, PluginRef, Plugins};
-    use crate::framework::{
-        BindAction, BindPlugin, CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, QueueSortPlugin,
-        QueuedPodInfo, ScorePlugin, Status,
-    };
-
-    /// A fake plugin whose name prefix determines which extension points it implements.
-    #[derive(Debug)]
-    struct Fake(&'static str);
-
-    impl Plugin for Fake {
-        fn name(&self) -> &'static str {
-            self.0
-        }
-        fn as_queue_sort(&self) -> Option<&dyn QueueSortPlugin> {
-            self.0.starts_with("Sort").then_some(self)
-        }
-        fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-            self.0.starts_with("Filter").then_some(self)
-        }
-        fn as_score(&self) -> Option<&dyn ScorePlugin> {
-            self.0.starts_with("Filter").then_some(self)
-        }
-        fn as_bind(&self) -> Option<&dyn BindPlugin> {
-            self.0.starts_with("Bind").then_some(self)
-        }
-    }
-
-    impl QueueSortPlugin for Fake {
-        fn less(&self, _: &QueuedPodInfo, _: &QueuedPodInfo) -> bool {
-            false
-        }
-    }
-
-    impl FilterPlugin for Fake {
-        fn filter(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, _: &NodeInfo) -> Status {
-            Status::SUCCESS
-        }
-    }
-
-    impl ScorePlugin for Fake {
-        fn score(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, _: &NodeInfo) -> Result<i64, Status> {
-            Ok(0)
-        }
-    }
-
-    impl BindPlugin for Fake {
-        fn bind(&self, _: &Handle<'_>, _: &mut CycleState, _: &PodInfo, _: &Str) -> BindAction {
-            BindAction::Skip
-        }
-    }
-
-    const NAMES: [&str; 6] = ["Sort", "Sort2", "FilterA", "FilterB", "FilterC", "Bind"];
+    use crate::framework::fake_plugin::FakePlugin;
 
     fn registry() -> Registry {
+        use ExtensionPoint::{Bind, Filter, QueueSort, Score};
+        let plugins: [(&str, &[ExtensionPoint]); 6] = [
+            ("Sort", &[QueueSort]),
+            ("Sort2", &[QueueSort]),
+            ("FilterA", &[Filter, Score]),
+            ("FilterB", &[Filter, Score]),
+            ("FilterC", &[Filter, Score]),
+            ("Bind", &[Bind]),
+        ];
         let mut registry = Registry::default();
-        for name in NAMES {
-            registry.register(name, move |_, _| Ok(Arc::new(Fake(name)))).unwrap();
+        for (name, points) in plugins {
+            registry.register(name, move |_, _| Ok(Arc::new(FakePlugin::new(name, points)))).unwrap();
         }
         registry
     }

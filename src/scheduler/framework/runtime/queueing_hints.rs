@@ -136,57 +136,17 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::framework::plugin::{EnqueueExtensions, PreEnqueuePlugin, ScorePlugin};
-    use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, Status};
+    use crate::config::ExtensionPoint::{PreEnqueue, Score};
+    use crate::framework::fake_plugin::FakePlugin;
 
-    /// A fake PreEnqueue plugin with the given events, or a Score-only plugin.
-    #[derive(Debug)]
-    struct Fake {
-        name: &'static str,
-        events: Option<Vec<ClusterEvent>>,
-        only_scores: bool,
-    }
-
-    impl Plugin for Fake {
-        fn name(&self) -> &'static str {
-            self.name
-        }
-        fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-            (!self.only_scores).then_some(self as _)
-        }
-        fn as_score(&self) -> Option<&dyn ScorePlugin> {
-            self.only_scores.then_some(self as _)
-        }
-        fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-            self.events.as_ref().map(|_| self as _)
-        }
-    }
-
-    impl PreEnqueuePlugin for Fake {
-        fn pre_enqueue(&self, _: &Handle<'_>, _: &Arc<schedscope_api::objects::Pod>) -> Status {
-            Status::SUCCESS
-        }
-    }
-
-    impl ScorePlugin for Fake {
-        fn score(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, _: &NodeInfo) -> Result<i64, Status> {
-            Ok(0)
-        }
-    }
-
-    impl EnqueueExtensions for Fake {
-        fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-            self.events.iter().flatten().map(|event| ClusterEventWithHint::always(*event)).collect()
-        }
-    }
-
-    fn map_of(plugins: Vec<Fake>) -> QueueingHintMap {
+    fn hint_map(plugins: Vec<FakePlugin>) -> QueueingHintMap {
         let all = plugins.into_iter().map(|plugin| Arc::new(plugin) as Arc<dyn Plugin>).collect();
         QueueingHintMap::new(&Framework { all, ..Framework::default() })
     }
 
-    fn fake(name: &'static str, events: &[ClusterEvent]) -> Fake {
-        Fake { name, events: Some(events.to_vec()), only_scores: false }
+    fn fake(name: &'static str, events: &[ClusterEvent]) -> FakePlugin {
+        FakePlugin::new(name, &[PreEnqueue])
+            .with_events(events.iter().copied().map(ClusterEventWithHint::always))
     }
 
     fn listeners(map: &QueueingHintMap, resource: EventResource, action: ActionType) -> Vec<&'static str> {
@@ -196,7 +156,7 @@ mod tests {
     #[test]
     fn registering_node_add_also_registers_taint_updates() {
         let relabelled = ClusterEvent::new(EventResource::Node, ActionType::UPDATE_NODE_LABEL);
-        let map = map_of(vec![
+        let map = hint_map(vec![
             fake("Adds", &[ClusterEvent::NODE_ADD]),
             fake("Labels", &[relabelled]),
             fake("Both", &[ClusterEvent::NODE_ADD, NODE_TAINT_UPDATE]),
@@ -207,23 +167,23 @@ mod tests {
 
     #[test]
     fn plugin_without_enqueue_extensions_gets_all_unrolled_resources() {
-        let map = map_of(vec![Fake { name: "Silent", events: None, only_scores: false }]);
-        assert_eq!(listeners(&map, EventResource::AssignedPod, ActionType::DELETE), ["Silent"]);
-        assert_eq!(listeners(&map, EventResource::CsiDriver, ActionType::UPDATE), ["Silent"]);
+        let map = hint_map(vec![FakePlugin::new("Legacy", &[PreEnqueue])]);
+        assert_eq!(listeners(&map, EventResource::AssignedPod, ActionType::DELETE), ["Legacy"]);
+        assert_eq!(listeners(&map, EventResource::CsiDriver, ActionType::UPDATE), ["Legacy"]);
         assert!(listeners(&map, EventResource::VolumeAttachment, ActionType::DELETE).is_empty());
         assert!(listeners(&map, EventResource::ResourceSlice, ActionType::ADD).is_empty());
     }
 
     #[test]
     fn plugin_with_an_empty_event_list_gets_no_events() {
-        let map = map_of(vec![fake("Deaf", &[])]);
+        let map = hint_map(vec![fake("NoEvents", &[])]);
         assert_eq!(map.events().count(), 0);
         assert!(!map.is_of_interest(&ClusterEvent::NODE_ADD));
     }
 
     #[test]
     fn score_only_plugin_registers_no_events() {
-        let map = map_of(vec![Fake { name: "Scorer", events: None, only_scores: true }]);
+        let map = hint_map(vec![FakePlugin::new("Scorer", &[Score])]);
         assert_eq!(map.events().count(), 0);
     }
 
@@ -231,7 +191,7 @@ mod tests {
     fn specific_update_registration_does_not_match_a_generic_update() {
         let labels = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_LABEL);
         let updates = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE);
-        let map = map_of(vec![fake("Labels", &[labels]), fake("Updates", &[updates])]);
+        let map = hint_map(vec![fake("Labels", &[labels]), fake("Updates", &[updates])]);
         assert_eq!(listeners(&map, EventResource::UnschedulablePod, ActionType::UPDATE), ["Updates"]);
         assert_eq!(
             listeners(&map, EventResource::UnschedulablePod, ActionType::UPDATE_POD_LABEL),

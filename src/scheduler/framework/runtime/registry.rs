@@ -222,44 +222,30 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::framework::{CycleState, FilterPlugin, Handle, NodeInfo, PodInfo, Status};
+    use crate::framework::fake_plugin::FakePlugin;
 
-    #[derive(Debug)]
-    struct Odd;
-
-    impl Plugin for Odd {
-        fn name(&self) -> &'static str {
-            "Odd"
-        }
-        fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-            Some(self)
-        }
-    }
-
-    impl FilterPlugin for Odd {
-        fn filter(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, _: &NodeInfo) -> Status {
-            Status::SUCCESS
-        }
+    fn odd() -> FakePlugin {
+        FakePlugin::new("Odd", &[ExtensionPoint::Filter])
     }
 
     #[test]
     fn cloned_registry_is_independent_of_the_original() {
         let mut registry = Registry::default();
         let copy = registry.clone();
-        registry.add(PluginDefinition::new("Odd", |_, _| Ok(Odd)).reads_annotation("a/b")).unwrap();
+        registry.add(PluginDefinition::new("Odd", |_, _| Ok(odd())).reads_annotation("a/b")).unwrap();
         assert!(registry.contains("Odd") && !copy.contains("Odd"));
         assert_eq!(registry.annotations().collect::<Vec<_>>(), ["a/b"]);
-        let again = registry.add(PluginDefinition::new("Odd", |_, _| Ok(Odd)));
-        assert_eq!(again.unwrap_err().to_string(), "a plugin named Odd already exists");
+        let duplicate = registry.add(PluginDefinition::new("Odd", |_, _| Ok(odd())));
+        assert_eq!(duplicate.unwrap_err().to_string(), "a plugin named Odd already exists");
     }
 
     #[test]
     fn extension_points_are_detected_or_declared() {
         let gates = FeatureGates::default();
         let mut registry = Registry::default();
-        registry.add(PluginDefinition::new("Odd", |_, _| Ok(Odd))).unwrap();
+        registry.add(PluginDefinition::new("Odd", |_, _| Ok(odd()))).unwrap();
         let needs_args = |args: Option<&serde_json::Value>, _: &FactoryContext<'_>| {
-            args.map(|_| Odd).ok_or_else(|| PluginError::from("args are needed"))
+            args.map(|_| odd()).ok_or_else(|| PluginError::from("args are needed"))
         };
         registry.add(PluginDefinition::new("Strict", needs_args).at([ExtensionPoint::Filter])).unwrap();
         let catalog = registry.catalog(&gates);

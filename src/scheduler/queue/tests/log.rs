@@ -4,8 +4,8 @@ use super::*;
 use crate::queue::{HintResult, MoveLogLevel, QueueMove};
 
 /// Drains the log and formats its entries with kube-scheduler's terms.
-fn message(bench: &mut Bench) -> Vec<String> {
-    let moves = bench.queue.take_moves();
+fn take_log(harness: &mut Harness) -> Vec<String> {
+    let moves = harness.queue.take_moves();
     moves
         .into_iter()
         .map(|entry| match entry {
@@ -13,10 +13,10 @@ fn message(bench: &mut Bench) -> Vec<String> {
             QueueMove::HintsEvaluated { pod, event, in_flight, answers, strategy, .. } => {
                 let answers: Vec<_> = answers
                     .iter()
-                    .map(|answer| match &answer.result {
-                        HintResult::Skip => format!("{}=Skip", answer.plugin),
-                        HintResult::Queue => format!("{}=Queue", answer.plugin),
-                        HintResult::Error(_) => format!("{}=Queue(error)", answer.plugin),
+                    .map(|hint| match &hint.result {
+                        HintResult::Skip => format!("{}=Skip", hint.plugin),
+                        HintResult::Queue => format!("{}=Queue", hint.plugin),
+                        HintResult::Error(_) => format!("{}=Queue(error)", hint.plugin),
                     })
                     .collect();
                 let when = if in_flight { "in flight " } else { "" };
@@ -28,53 +28,52 @@ fn message(bench: &mut Bench) -> Vec<String> {
 
 #[test]
 fn moves_are_logged_once_with_their_cause() {
-    let mut bench = Bench::new();
-    bench.add_rejected(pod("p"), "Room");
-    bench.add_node(node("small"));
-    bench.add_node(node_with("n", "room", "yes"));
-    bench.advance_to(2);
+    let mut harness = Harness::new();
+    harness.add_rejected(pod("p"), "Fit");
+    harness.add_node(node("small"));
+    harness.add_node(node_with("n", "fits", "yes"));
+    harness.advance_to(2);
     assert_eq!(
-        message(&mut bench),
+        take_log(&mut harness),
         [
             "default/p to Active by UnschedulablePodAdd",
             "default/p to Unschedulable by ScheduleAttemptFailure",
-            "NodeAdd default/p: Room=Queue => QueueAfterBackoff",
+            "NodeAdd default/p: Fit=Queue => QueueAfterBackoff",
             "default/p to Backoff by NodeAdd",
             "default/p to Active by BackoffComplete",
         ]
     );
-    assert!(message(&mut bench).is_empty());
+    assert!(take_log(&mut harness).is_empty());
 }
 
 #[test]
 fn verbose_level_logs_every_hint_evaluation() {
-    let mut bench = Bench::new();
-    bench.queue.set_move_log_level(MoveLogLevel::HintEvaluations);
-    bench.add(pod("p"));
-    let popped = bench.pop();
-    bench.add_node(node_with("n", "broken", ""));
-    bench.label_node(node_with("n", "room", "yes"));
-    bench.fail(popped.info, &["Room", "Silent"], &[]);
-    bench.advance_to(2);
-    message(&mut bench);
+    let mut harness = Harness::new();
+    harness.queue.set_move_log_level(MoveLogLevel::HintEvaluations);
+    harness.add(pod("p"));
+    let popped = harness.pop();
+    harness.add_node(node_with("n", "broken", ""));
+    harness.label_node(node_with("n", "fits", "yes"));
+    harness.fail(popped.info, &["Fit", "Legacy"], &[]);
+    harness.advance_to(2);
+    take_log(&mut harness);
 
-    let p = bench.add(pod("q"));
+    let p = harness.add(pod("q"));
     for _ in 0..2 {
-        let popped = bench.pop();
-        bench.fail(popped.info, &["Room"], &["Waits"]);
+        harness.pop_and_fail(&["Fit"], &["Gang"]);
     }
-    message(&mut bench);
-    bench.label_node(node("n"));
-    bench.update(&p, |pod| {
+    take_log(&mut harness);
+    harness.label_node(node("n"));
+    harness.update(&p, |pod| {
         pod.metadata.labels.insert("go".into(), "".into());
         pod.spec.tolerations.push(schedscope_api::objects::Toleration::default());
     });
     assert_eq!(
-        message(&mut bench),
+        take_log(&mut harness),
         [
-            "NodeUpdateNodeLabel default/p: Room=Skip Waits=Skip => Skip",
-            "NodeUpdateNodeLabel default/q: Room=Skip Waits=Skip => Skip",
-            "UnschedulablePodUpdatePodLabel default/q: Room=Queue => QueueAfterBackoff",
+            "NodeUpdateNodeLabel default/p: Fit=Skip Gang=Skip => Skip",
+            "NodeUpdateNodeLabel default/q: Fit=Skip Gang=Skip => Skip",
+            "UnschedulablePodUpdatePodLabel default/q: Fit=Queue => QueueAfterBackoff",
             "default/q to Backoff by UnschedulablePodUpdatePodLabel",
         ]
     );
@@ -82,19 +81,19 @@ fn verbose_level_logs_every_hint_evaluation() {
 
 #[test]
 fn verbose_level_logs_in_flight_events_after_the_deciding_one() {
-    let mut bench = Bench::new();
-    bench.queue.set_move_log_level(MoveLogLevel::HintEvaluations);
-    bench.add(pod("p"));
-    let popped = bench.pop();
-    message(&mut bench);
-    bench.add_node(node_with("n", "broken", ""));
-    bench.label_node(node("n"));
-    bench.fail(popped.info, &["Room"], &[]);
+    let mut harness = Harness::new();
+    harness.queue.set_move_log_level(MoveLogLevel::HintEvaluations);
+    harness.add(pod("p"));
+    let popped = harness.pop();
+    take_log(&mut harness);
+    harness.add_node(node_with("n", "broken", ""));
+    harness.label_node(node("n"));
+    harness.fail(popped.info, &["Fit"], &[]);
     assert_eq!(
-        message(&mut bench),
+        take_log(&mut harness),
         [
-            "in flight NodeAdd default/p: Room=Queue(error) => QueueAfterBackoff",
-            "in flight NodeUpdateNodeLabel default/p: Room=Skip => Skip",
+            "in flight NodeAdd default/p: Fit=Queue(error) => QueueAfterBackoff",
+            "in flight NodeUpdateNodeLabel default/p: Fit=Skip => Skip",
             "default/p to Backoff by ScheduleAttemptFailure",
         ]
     );
@@ -102,44 +101,44 @@ fn verbose_level_logs_in_flight_events_after_the_deciding_one() {
 
 #[test]
 fn gating_during_a_requeue_is_logged() {
-    let mut bench = Bench::new();
-    bench.add_node(node("n"));
-    bench.add(labelled(pod("p"), "needs", "n"));
-    let popped = bench.pop();
-    bench.fixture.objects.nodes.clear();
-    message(&mut bench);
-    bench.fail(popped.info, &[], &[]);
+    let mut harness = Harness::new();
+    harness.add_node(node("n"));
+    harness.add(labeled(pod("p"), "needs", "n"));
+    let popped = harness.pop();
+    harness.fixture.objects.nodes.clear();
+    take_log(&mut harness);
+    harness.fail(popped.info, &[], &[]);
     assert_eq!(
-        message(&mut bench),
+        take_log(&mut harness),
         [
             "default/p to Unschedulable by ScheduleAttemptFailure",
             "default/p to Unschedulable by ScheduleAttemptFailure"
         ]
     );
-    bench.event(ClusterEvent::NODE_ADD, None, Some(&node("other").into()));
+    harness.event(ClusterEvent::NODE_ADD, None, Some(&node("other").into()));
     assert_eq!(
-        message(&mut bench),
+        take_log(&mut harness),
         ["NodeAdd default/p: NeedsNode=Queue => QueueAfterBackoff", "default/p to Unschedulable by NodeAdd"]
     );
 }
 
 #[test]
 fn level_off_logs_nothing() {
-    let mut bench = Bench::new();
-    bench.queue.set_move_log_level(MoveLogLevel::Off);
-    bench.add_rejected(pod("p"), "Room");
-    bench.add_node(node_with("n", "room", "yes"));
-    assert!(message(&mut bench).is_empty());
+    let mut harness = Harness::new();
+    harness.queue.set_move_log_level(MoveLogLevel::Off);
+    harness.add_rejected(pod("p"), "Fit");
+    harness.add_node(node_with("n", "fits", "yes"));
+    assert!(take_log(&mut harness).is_empty());
 }
 
 #[test]
 fn the_log_is_bounded_and_keeps_the_newest() {
-    let mut bench = Bench::new();
+    let mut harness = Harness::new();
     for i in 0..20_000 {
-        let pod = bench.add(pod(&format!("p{i}")));
-        bench.delete(&pod);
+        let pod = harness.add(pod(&format!("p{i}")));
+        harness.delete(&pod);
     }
-    let moves = bench.queue.take_moves();
+    let moves = harness.queue.take_moves();
     assert_eq!(moves.len(), 16 * 1024);
     assert!(matches!(moves.last(), Some(QueueMove::Entered { pod, .. }) if *pod == key("p19999")));
 }

@@ -16,12 +16,13 @@ mod properties;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::config::ExtensionPoint::{Filter, Permit, PreEnqueue, QueueSort, Reserve};
+use crate::framework::fake_plugin::FakePlugin;
 use crate::framework::runtime::QueueingHintMap;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
-    ActionType, ClusterEvent, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource,
-    FilterPlugin, Framework, Handle, NodeInfo, PermitPlugin, Plugin, PodInfo, PreEnqueuePlugin,
-    QueueSortPlugin, QueuedPodInfo, QueueingHint, ReservePlugin, Status,
+    ActionType, ClusterEvent, ClusterEventWithHint, EventResource, Framework, Plugin, PodInfo, QueuedPodInfo,
+    QueueingHint,
 };
 use schedscope_api::objects::{Node, Pod, PodSchedulingGate};
 use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
@@ -29,186 +30,66 @@ use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
 use super::{Nominator, Popped, QueueEnv, QueueName, QueueOptions, QueueProfile, SchedulingQueue};
 
 /// Orders by priority, then by age, as PrioritySort does.
-#[derive(Debug)]
-struct ByPriority;
-
-impl Plugin for ByPriority {
-    fn name(&self) -> &'static str {
-        "ByPriority"
-    }
-    fn as_queue_sort(&self) -> Option<&dyn QueueSortPlugin> {
-        Some(self)
-    }
+fn by_priority(a: &QueuedPodInfo, b: &QueuedPodInfo) -> bool {
+    let key = |info: &QueuedPodInfo| (-i64::from(info.pod().priority()), info.timestamp);
+    key(a) < key(b)
 }
 
-impl QueueSortPlugin for ByPriority {
-    fn less(&self, a: &QueuedPodInfo, b: &QueuedPodInfo) -> bool {
-        let key = |info: &QueuedPodInfo| (-i64::from(info.pod().priority()), info.timestamp);
-        key(a) < key(b)
-    }
+fn queue_sort(less: fn(&QueuedPodInfo, &QueuedPodInfo) -> bool) -> Arc<dyn Plugin> {
+    Arc::new(FakePlugin { less, ..FakePlugin::new("Sort", &[QueueSort]) })
 }
 
 /// Gates pods that have scheduling gates, as SchedulingGates does.
-#[derive(Debug)]
-struct Gates;
-
-impl Plugin for Gates {
-    fn name(&self) -> &'static str {
-        "Gates"
-    }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-}
-
-impl PreEnqueuePlugin for Gates {
-    fn pre_enqueue(&self, _: &Handle<'_>, pod: &Arc<Pod>) -> Status {
-        if pod.spec.scheduling_gates.is_empty() { Status::SUCCESS } else { Status::unresolvable("gated") }
-    }
-}
-
-impl EnqueueExtensions for Gates {
-    fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![ClusterEventWithHint::hinted(
-            ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED),
-            |_, pod, _, new| Ok(queue_if(is_pod(new, pod))),
-        )]
+fn gates_plugin() -> FakePlugin {
+    let event = ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED);
+    let hint = ClusterEventWithHint::hinted(event, |_, pod, _, new| Ok(queue_if(is_pod(new, pod))));
+    FakePlugin {
+        is_gated: |_, pod| !pod.spec.scheduling_gates.is_empty(),
+        ..FakePlugin::new("Gates", &[PreEnqueue]).with_events([hint])
     }
 }
 
 /// Gates a pod with the label `needs` until the node that the label names exists.
-#[derive(Debug)]
-struct NeedsNode;
-
-impl Plugin for NeedsNode {
-    fn name(&self) -> &'static str {
-        "NeedsNode"
-    }
-    fn as_pre_enqueue(&self) -> Option<&dyn PreEnqueuePlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
+fn needs_node_plugin() -> FakePlugin {
+    let events = [ClusterEventWithHint::always(ClusterEvent::NODE_ADD)];
+    FakePlugin {
+        is_gated: |handle, pod| {
+            pod.metadata.labels.get("needs").is_some_and(|node| handle.objects.node(node).is_none())
+        },
+        ..FakePlugin::new("NeedsNode", &[PreEnqueue]).with_events(events)
     }
 }
 
-impl PreEnqueuePlugin for NeedsNode {
-    fn pre_enqueue(&self, handle: &Handle<'_>, pod: &Arc<Pod>) -> Status {
-        match pod.metadata.labels.get("needs") {
-            Some(node) if handle.objects.node(node).is_none() => Status::unresolvable("the node is missing"),
-            _ => Status::SUCCESS,
-        }
-    }
-}
-
-impl EnqueueExtensions for NeedsNode {
-    fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![ClusterEventWithHint::always(ClusterEvent::NODE_ADD)]
-    }
-}
-
-/// A Filter plugin whose hints requeue a pod when a node has the label `room: yes`, when any pod is deleted,
+/// A Filter plugin whose hints requeue a pod when a node has the label `fits: yes`, when any pod is deleted,
 /// or when the pod itself gets the label `go`. The node hint fails for a node labeled `broken`.
-#[derive(Debug)]
-struct Room;
-
-impl Plugin for Room {
-    fn name(&self) -> &'static str {
-        "Room"
-    }
-    fn as_filter(&self) -> Option<&dyn FilterPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-}
-
-impl FilterPlugin for Room {
-    fn filter(&self, _: &Handle<'_>, _: &CycleState, _: &PodInfo, _: &NodeInfo) -> Status {
-        Status::SUCCESS
-    }
-}
-
-impl EnqueueExtensions for Room {
-    fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL),
-                |_, _, _, new| match new {
-                    Some(Object::Node(node)) if node.label("broken").is_some() => Err("broken".into()),
-                    Some(Object::Node(node)) => Ok(queue_if(node.label("room") == Some("yes"))),
-                    _ => Ok(QueueingHint::QueueSkip),
-                },
-            ),
-            ClusterEventWithHint::always(ClusterEvent::new(EventResource::Pod, ActionType::DELETE)),
-            ClusterEventWithHint::hinted(
-                ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_LABEL),
-                |_, pod, _, new| {
-                    let is_relevant =
-                        matches!(new, Some(Object::Pod(new)) if new.metadata.labels.contains_key("go"));
-                    Ok(queue_if(is_pod(new, pod) && is_relevant))
-                },
-            ),
-        ]
-    }
+fn fit_plugin() -> FakePlugin {
+    FakePlugin::new("Fit", &[Filter]).with_events([
+        ClusterEventWithHint::hinted(
+            ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL),
+            |_, _, _, new| match new {
+                Some(Object::Node(node)) if node.label("broken").is_some() => Err("broken".into()),
+                Some(Object::Node(node)) => Ok(queue_if(node.label("fits") == Some("yes"))),
+                _ => Ok(QueueingHint::QueueSkip),
+            },
+        ),
+        ClusterEventWithHint::always(ClusterEvent::new(EventResource::Pod, ActionType::DELETE)),
+        ClusterEventWithHint::hinted(
+            ClusterEvent::new(EventResource::Pod, ActionType::UPDATE_POD_LABEL),
+            |_, pod, _, new| {
+                let is_relevant =
+                    matches!(new, Some(Object::Pod(new)) if new.metadata.labels.contains_key("go"));
+                Ok(queue_if(is_pod(new, pod) && is_relevant))
+            },
+        ),
+    ])
 }
 
 /// A Permit plugin whose hint requeues a pod when a node gets the label `done`.
-#[derive(Debug)]
-struct Waits;
-
-impl Plugin for Waits {
-    fn name(&self) -> &'static str {
-        "Waits"
-    }
-    fn as_permit(&self) -> Option<&dyn PermitPlugin> {
-        Some(self)
-    }
-    fn as_enqueue_extensions(&self) -> Option<&dyn EnqueueExtensions> {
-        Some(self)
-    }
-}
-
-impl PermitPlugin for Waits {
-    fn permit(&self, _: &Handle<'_>, _: &mut CycleState, _: &PodInfo, _: &Str) -> (Status, Duration) {
-        (Status::SUCCESS, Duration::ZERO)
-    }
-}
-
-impl EnqueueExtensions for Waits {
-    fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![ClusterEventWithHint::hinted(
-            ClusterEvent::new(EventResource::Node, ActionType::UPDATE_NODE_LABEL),
-            |_, _, _, new| {
-                let is_done = matches!(new, Some(Object::Node(node)) if node.label("done").is_some());
-                Ok(queue_if(is_done))
-            },
-        )]
-    }
-}
-
-/// A plugin that does not implement `EnqueueExtensions`.
-#[derive(Debug)]
-struct Silent;
-
-impl Plugin for Silent {
-    fn name(&self) -> &'static str {
-        "Silent"
-    }
-    fn as_reserve(&self) -> Option<&dyn ReservePlugin> {
-        Some(self)
-    }
-}
-
-impl ReservePlugin for Silent {
-    fn reserve(&self, _: &Handle<'_>, _: &mut CycleState, _: &PodInfo, _: &Str) -> Status {
-        Status::SUCCESS
-    }
-    fn unreserve(&self, _: &Handle<'_>, _: &mut CycleState, _: &PodInfo, _: &Str) {}
+fn gang_plugin() -> FakePlugin {
+    let event = ClusterEvent::new(EventResource::Node, ActionType::UPDATE_NODE_LABEL);
+    FakePlugin::new("Gang", &[Permit]).with_events([ClusterEventWithHint::hinted(event, |_, _, _, new| {
+        Ok(queue_if(matches!(new, Some(Object::Node(node)) if node.label("done").is_some())))
+    })])
 }
 
 fn queue_if(condition: bool) -> QueueingHint {
@@ -228,12 +109,13 @@ fn at(secs: u64) -> Time {
 
 fn profile() -> QueueProfile {
     let all: Vec<Arc<dyn Plugin>> = vec![
-        Arc::new(ByPriority),
-        Arc::new(Gates),
-        Arc::new(NeedsNode),
-        Arc::new(Room),
-        Arc::new(Waits),
-        Arc::new(Silent),
+        queue_sort(by_priority),
+        Arc::new(gates_plugin()),
+        Arc::new(needs_node_plugin()),
+        Arc::new(fit_plugin()),
+        Arc::new(gang_plugin()),
+        // Does not implement `EnqueueExtensions`.
+        Arc::new(FakePlugin::new("Legacy", &[Reserve])),
     ];
     let mut framework = Framework { profile_name: "default-scheduler".into(), all, ..Framework::default() };
     framework.plugins.pre_enqueue =
@@ -242,27 +124,27 @@ fn profile() -> QueueProfile {
 }
 
 /// A queue with its cluster state, profiles and nominator.
-struct Bench {
+struct Harness {
     fixture: HandleFixture,
     profiles: BTreeMap<Str, QueueProfile>,
     queue: SchedulingQueue,
     nominator: Nominator,
 }
 
-macro_rules! env_of {
-    ($bench:expr) => {
-        &QueueEnv { handle: $bench.fixture.handle(), profiles: &$bench.profiles }
+macro_rules! queue_env {
+    ($harness:expr) => {
+        &QueueEnv { handle: $harness.fixture.handle(), profiles: &$harness.profiles }
     };
 }
-use env_of;
+use queue_env;
 
-impl Bench {
+impl Harness {
     fn new() -> Self {
         Self::with(QueueOptions::default())
     }
 
     fn with(options: QueueOptions) -> Self {
-        let mut queue = SchedulingQueue::new(options, Arc::new(ByPriority));
+        let mut queue = SchedulingQueue::new(options, queue_sort(by_priority));
         queue.set_start(START);
         Self {
             fixture: HandleFixture { now: START, ..HandleFixture::default() },
@@ -286,14 +168,14 @@ impl Bench {
     }
 
     fn flush(&mut self) {
-        self.queue.flush_backoff_q_completed(env_of!(self));
-        self.queue.flush_unschedulable_pods_leftover(env_of!(self));
+        self.queue.flush_backoff_q_completed(queue_env!(self));
+        self.queue.flush_unschedulable_pods_leftover(queue_env!(self));
     }
 
     fn add(&mut self, pod: Pod) -> Arc<Pod> {
         let pod = Arc::new(pod);
         self.fixture.objects.insert(Object::Pod(Arc::clone(&pod)));
-        let changes = self.queue.add(env_of!(self), Arc::new(PodInfo::new(Arc::clone(&pod))));
+        let changes = self.queue.add(queue_env!(self), Arc::new(PodInfo::new(Arc::clone(&pod))));
         self.nominator.apply(&self.fixture.objects, changes);
         pod
     }
@@ -303,7 +185,8 @@ impl Bench {
         change(&mut new);
         let new = Arc::new(new);
         self.fixture.objects.insert(Object::Pod(Arc::clone(&new)));
-        let changes = self.queue.update(env_of!(self), Some(old), Arc::new(PodInfo::new(Arc::clone(&new))));
+        let changes =
+            self.queue.update(queue_env!(self), Some(old), Arc::new(PodInfo::new(Arc::clone(&new))));
         self.nominator.apply(&self.fixture.objects, changes);
         new
     }
@@ -326,19 +209,29 @@ impl Bench {
         if let Some(pod) = self.fixture.objects.pods.get(&key) {
             info.pod_info = Arc::new(PodInfo::new(Arc::clone(pod)));
         }
-        self.queue.add_unschedulable_pod_if_not_present(env_of!(self), info).unwrap();
+        self.queue.add_unschedulable_pod_if_not_present(queue_env!(self), info).unwrap();
+    }
+
+    fn pop_and_fail(&mut self, unschedulable: &[&str], pending: &[&str]) {
+        let popped = self.pop();
+        self.fail(popped.info, unschedulable, pending);
+    }
+
+    /// Sets the clock to `secs` and runs both flushes once.
+    fn flush_at(&mut self, secs: u64) {
+        self.set_time(secs);
+        self.flush();
     }
 
     /// Adds a pod, pops it and fails the attempt with a rejection by `plugin`.
     fn add_rejected(&mut self, pod: Pod, plugin: &str) -> Arc<Pod> {
         let pod = self.add(pod);
-        let popped = self.pop();
-        self.fail(popped.info, &[plugin], &[]);
+        self.pop_and_fail(&[plugin], &[]);
         pod
     }
 
     fn event(&mut self, event: ClusterEvent, old: Option<&Object>, new: Option<&Object>) {
-        let _none = self.queue.move_all_to_active_or_backoff_queue(env_of!(self), event, old, new, None);
+        let _none = self.queue.move_all_to_active_or_backoff_queue(queue_env!(self), event, old, new, None);
     }
 
     fn add_node(&mut self, node: Node) {
@@ -364,9 +257,7 @@ impl Bench {
 
     /// Formats the queues on one line: activeQ | backoffQ | unschedulablePods.
     fn queues(&self) -> String {
-        [QueueName::Active, QueueName::Backoff, QueueName::Unschedulable]
-            .map(|queue| self.names(queue).join(" "))
-            .join("|")
+        QueueName::ALL.map(|queue| self.names(queue).join(" ")).join("|")
     }
 
     fn info(&self, pod: &Pod) -> &QueuedPodInfo {
@@ -395,7 +286,7 @@ fn gated(name: &str) -> Pod {
     pod
 }
 
-fn labelled(mut pod: Pod, key: &str, value: &str) -> Pod {
+fn labeled(mut pod: Pod, key: &str, value: &str) -> Pod {
     pod.metadata.labels.insert(key.into(), value.into());
     pod
 }

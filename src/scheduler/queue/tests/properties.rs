@@ -24,7 +24,7 @@ enum Op {
     Fail { in_flight: usize, unschedulable: BTreeSet<usize>, pending: bool },
     NodeAdd { kind: usize },
     NodeLabel { kind: usize },
-    NodesGone,
+    NodesDeleted,
     PodDeleted,
     Activate { name: usize },
     Wait { millis: u64 },
@@ -47,7 +47,7 @@ fn op() -> impl Strategy<Value = Op> {
         ),
         2 => (0..4_usize).prop_map(|kind| Op::NodeAdd { kind }),
         2 => (0..4_usize).prop_map(|kind| Op::NodeLabel { kind }),
-        1 => Just(Op::NodesGone),
+        1 => Just(Op::NodesDeleted),
         1 => Just(Op::PodDeleted),
         2 => name().prop_map(|name| Op::Activate { name }),
         4 => prop_oneof![1..3_000_u64, 20_000..400_000_u64].prop_map(|millis| Op::Wait { millis }),
@@ -64,7 +64,7 @@ fn options() -> impl Strategy<Value = QueueOptions> {
 
 /// The queue and a model of its expected contents.
 struct Model {
-    bench: Bench,
+    harness: Harness,
     /// The pods that exist and are not bound, by name.
     pods: BTreeMap<usize, Arc<Pod>>,
     /// The pods in flight, in the order in which they were popped, whether they still exist or not.
@@ -74,12 +74,12 @@ struct Model {
 
 impl Model {
     fn new(options: QueueOptions) -> Self {
-        Self { bench: Bench::with(options), pods: BTreeMap::new(), in_flight: Vec::new(), n_created: 0 }
+        Self { harness: Harness::with(options), pods: BTreeMap::new(), in_flight: Vec::new(), n_created: 0 }
     }
 
-    fn node_of(kind: usize) -> Node {
+    fn node_variant(kind: usize) -> Node {
         match kind {
-            0 => node_with("n", "room", "yes"),
+            0 => node_with("n", "fits", "yes"),
             1 => node_with("n", "broken", ""),
             2 => node_with("n", "done", ""),
             _ => node("n"),
@@ -94,21 +94,21 @@ impl Model {
         let mut pod = if is_gated { gated(NAMES[name]) } else { pod(NAMES[name]) };
         pod.metadata.uid = format!("{}-{}", NAMES[name], self.n_created).into();
         pod.spec.priority = Some(priority);
-        let pod = if needs { labelled(pod, "needs", "n") } else { pod };
-        let pod = self.bench.add(pod);
+        let pod = if needs { labeled(pod, "needs", "n") } else { pod };
+        let pod = self.harness.add(pod);
         self.pods.insert(name, pod);
     }
 
     fn update(&mut self, name: usize, change: impl FnOnce(&mut Pod)) {
         if let Some(pod) = self.pods.get(&name) {
-            let pod = self.bench.update(&pod.clone(), change);
+            let pod = self.harness.update(&pod.clone(), change);
             self.pods.insert(name, pod);
         }
     }
 
     fn delete(&mut self, name: usize) {
         if let Some(pod) = self.pods.remove(&name) {
-            self.bench.delete(&pod);
+            self.harness.delete(&pod);
         }
     }
 
@@ -137,38 +137,38 @@ impl Model {
             Op::Touch { name } => self.update(*name, |pod| pod.metadata.generation += 1),
             Op::Delete { name } => self.delete(*name),
             Op::Pop => {
-                let can_pop = self.bench.queue.can_pop();
-                let popped = self.bench.queue.pop(self.bench.fixture.now);
+                let can_pop = self.harness.queue.can_pop();
+                let popped = self.harness.queue.pop(self.harness.fixture.now);
                 assert_eq!(popped.is_some(), can_pop);
                 self.in_flight.extend(popped.map(|popped| popped.info));
             }
             Op::Bind { in_flight } => {
                 if let Some(info) = self.take_in_flight(*in_flight) {
                     self.pods.retain(|_, pod| pod.uid() != info.uid());
-                    self.bench.queue.done(info.uid());
+                    self.harness.queue.done(info.uid());
                 }
             }
             Op::Fail { in_flight, unschedulable, pending } => {
                 let Some(info) = self.take_in_flight(*in_flight) else { return };
                 if self.exists(info.uid()) {
                     let plugins: Vec<_> =
-                        unschedulable.iter().map(|i| ["Room", "Silent", "NeedsNode"][*i]).collect();
-                    let pending: &[&str] = if *pending { &["Waits"] } else { &[] };
-                    self.bench.fail(info, &plugins, pending);
+                        unschedulable.iter().map(|i| ["Fit", "Legacy", "NeedsNode"][*i]).collect();
+                    let pending: &[&str] = if *pending { &["Gang"] } else { &[] };
+                    self.harness.fail(info, &plugins, pending);
                 } else {
-                    self.bench.queue.done(info.uid());
+                    self.harness.queue.done(info.uid());
                 }
             }
-            Op::NodeAdd { kind } => self.bench.add_node(Self::node_of(*kind)),
-            Op::NodeLabel { kind } => self.bench.label_node(Self::node_of(*kind)),
-            Op::NodesGone => self.bench.fixture.objects.nodes.clear(),
+            Op::NodeAdd { kind } => self.harness.add_node(Self::node_variant(*kind)),
+            Op::NodeLabel { kind } => self.harness.label_node(Self::node_variant(*kind)),
+            Op::NodesDeleted => self.harness.fixture.objects.nodes.clear(),
             Op::PodDeleted => {
-                let gone = Object::from(pod("assigned"));
-                self.bench.event(ClusterEvent::ASSIGNED_POD_DELETE, Some(&gone), None);
+                let deleted = Object::from(pod("assigned"));
+                self.harness.event(ClusterEvent::ASSIGNED_POD_DELETE, Some(&deleted), None);
             }
             Op::Activate { name } => {
                 if let Some(pod) = self.pods.get(name) {
-                    self.bench.queue.activate(env_of!(self.bench), std::slice::from_ref(pod));
+                    self.harness.queue.activate(queue_env!(self.harness), std::slice::from_ref(pod));
                 }
             }
             Op::Wait { millis } => self.wait(Duration::from_millis(*millis)),
@@ -177,29 +177,30 @@ impl Model {
 
     /// Advances the clock, running both flushes whenever they are due.
     fn wait(&mut self, by: Duration) {
-        let end = self.bench.fixture.now + by;
-        while let Some(due) = self.bench.queue.next_timeout(self.bench.fixture.now).filter(|due| *due <= end)
+        let end = self.harness.fixture.now + by;
+        while let Some(due) =
+            self.harness.queue.next_timeout(self.harness.fixture.now).filter(|due| *due <= end)
         {
-            self.bench.fixture.now = due;
-            let before = self.bench.queue.next_timeout(self.bench.fixture.now);
-            self.bench.flush();
+            self.harness.fixture.now = due;
+            let before = self.harness.queue.next_timeout(self.harness.fixture.now);
+            self.harness.flush();
             assert_ne!(
-                self.bench.queue.next_timeout(self.bench.fixture.now),
+                self.harness.queue.next_timeout(self.harness.fixture.now),
                 before,
-                "nothing came of {due:?}"
+                "the flush made no progress at {due:?}"
             );
         }
-        self.bench.fixture.now = end;
+        self.harness.fixture.now = end;
     }
 
     /// Asserts that every existing pod that is not in flight is in exactly one queue, and that no other pod
     /// is queued.
     fn check(&self) {
-        let queue = &self.bench.queue;
-        let pending = queue.pending_pods(self.bench.fixture.now);
+        let queue = &self.harness.queue;
+        let pending = queue.pending_pods(self.harness.fixture.now);
         let queued = uids(&pending);
         let unique: BTreeSet<_> = queued.iter().collect();
-        assert_eq!(unique.len(), queued.len(), "a pod is in two places");
+        assert_eq!(unique.len(), queued.len(), "a pod is in two queues");
 
         let in_flight: BTreeSet<_> = self.in_flight.iter().map(|info| info.uid().clone()).collect();
         let expected: BTreeSet<_> =
@@ -220,14 +221,14 @@ impl Model {
         if in_flight.is_empty() {
             assert!(queue.active.in_flight_events().is_empty());
         }
-        let counted = [QueueName::Active, QueueName::Backoff, QueueName::Unschedulable].map(|q| queue.len(q));
+        let counted = QueueName::ALL.map(|q| queue.len(q));
         assert_eq!(counted, [pending.active.len(), pending.backoff.len(), pending.unschedulable.len()]);
         self.check_order(&pending);
         self.check_waits(&pending);
     }
 
     fn check_order(&self, pending: &PendingPods) {
-        assert!(pending.active.windows(2).all(|pair| !ByPriority.less(&pair[1], &pair[0])));
+        assert!(pending.active.windows(2).all(|pair| !by_priority(&pair[1], &pair[0])));
         let expirations: Vec<_> = pending.backoff.iter().map(|pod| pod.info.backoff_expiration).collect();
         assert!(expirations.is_sorted());
         let names: Vec<_> = pending.unschedulable.iter().map(|pod| pod.info.pod().key()).collect();
@@ -236,7 +237,7 @@ impl Model {
 
     /// Asserts that no pod waits longer than the flushes allow.
     fn check_waits(&self, pending: &PendingPods) {
-        let now = self.bench.fixture.now;
+        let now = self.harness.fixture.now;
         for pod in &pending.backoff {
             assert!(now < pod.info.backoff_expiration.truncate_to_second() + Duration::from_secs(1));
             assert_eq!(pod.is_error, pod.info.rejector_plugins().next().is_none());
@@ -246,7 +247,7 @@ impl Model {
             assert!(pod.flush_at.is_some());
         }
         for info in pending.active.iter().chain(pending.backoff.iter().map(|pod| &pod.info)) {
-            assert!(!info.is_gated() || !self.bench.queue.options.pop_from_backoff_q);
+            assert!(!info.is_gated() || !self.harness.queue.options.pop_from_backoff_q);
         }
     }
 }
@@ -275,7 +276,7 @@ proptest! {
             model.check();
         }
         while let Some(info) = model.in_flight.pop() {
-            model.bench.queue.done(info.uid());
+            model.harness.queue.done(info.uid());
             model.pods.retain(|_, pod| pod.uid() != info.uid());
             model.check();
         }
@@ -291,18 +292,18 @@ proptest! {
         let mut waiting: BTreeSet<Uid> = model
             .pods
             .values()
-            .filter_map(|pod| model.bench.queue.get(pod.uid()))
+            .filter_map(|pod| model.harness.queue.get(pod.uid()))
             .filter(|(info, _)| !info.is_gated())
             .map(|(info, _)| info.uid().clone())
             .collect();
         for _ in 0..360 {
             model.wait(Duration::from_secs(1));
-            while let Some(popped) = model.bench.queue.pop(model.bench.fixture.now) {
+            while let Some(popped) = model.harness.queue.pop(model.harness.fixture.now) {
                 waiting.remove(popped.info.uid());
-                model.bench.queue.done(popped.info.uid());
+                model.harness.queue.done(popped.info.uid());
             }
         }
-        waiting.retain(|uid| !model.bench.queue.get(uid).is_some_and(|(info, _)| info.is_gated()));
+        waiting.retain(|uid| !model.harness.queue.get(uid).is_some_and(|(info, _)| info.is_gated()));
         prop_assert!(waiting.is_empty(), "{waiting:?}");
     }
 
@@ -314,18 +315,18 @@ proptest! {
     ) {
         let run = |level| {
             let mut model = Model::new(options.clone());
-            model.bench.queue.set_move_log_level(level);
+            model.harness.queue.set_move_log_level(level);
             before.iter().for_each(|op| model.apply(op));
-            let (copy, at_copy) = (model.bench.queue.clone(), digest(&model.bench.queue));
+            let (copy, at_copy) = (model.harness.queue.clone(), digest(&model.harness.queue));
             for op in &after {
                 model.apply(op);
                 if level == MoveLogLevel::HintEvaluations {
-                    digest(&model.bench.queue);
+                    digest(&model.harness.queue);
                 }
             }
             // Changes to the original do not affect the clone.
             assert_eq!(digest(&copy), at_copy);
-            (at_copy, digest(&model.bench.queue))
+            (at_copy, digest(&model.harness.queue))
         };
         // Neither the move log level nor computing the digest earlier changes the result.
         prop_assert_eq!(run(MoveLogLevel::Off), run(MoveLogLevel::HintEvaluations));

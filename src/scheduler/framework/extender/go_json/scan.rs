@@ -225,7 +225,7 @@ impl Scanner<'_> {
 mod tests {
     use super::*;
 
-    fn found(text: &str) -> String {
+    fn scan(text: &str) -> String {
         match first_value(text) {
             Ok(range) => text.get(range).unwrap_or_default().to_owned(),
             Err(error) => error.to_string(),
@@ -245,7 +245,7 @@ mod tests {
             ("\n\t[]\r\n", "[]"),
             (r#""\"\u00e9\\""#, r#""\"\u00e9\\""#),
         ] {
-            assert_eq!(found(text), value, "{text}");
+            assert_eq!(scan(text), value, "{text}");
         }
     }
 
@@ -292,13 +292,13 @@ mod tests {
             ("\u{80}", "invalid character 'Â' looking for beginning of value"),
             ("\u{feff}{}", "invalid character 'ï' looking for beginning of value"),
         ] {
-            assert_eq!(found(text), error, "{text:?}");
+            assert_eq!(scan(text), error, "{text:?}");
         }
     }
 
     #[test]
     fn nesting_has_a_limit() {
-        assert_eq!(found(&"[".repeat(10_000)), "unexpected EOF");
-        assert_eq!(found(&"[".repeat(10_001)), "invalid character '[' exceeded max depth");
+        assert_eq!(scan(&"[".repeat(10_000)), "unexpected EOF");
+        assert_eq!(scan(&"[".repeat(10_001)), "invalid character '[' exceeded max depth");
     }
 }

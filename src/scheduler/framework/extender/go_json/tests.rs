@@ -68,232 +68,184 @@ fn scores_are_integers() {
     assert_eq!(read, Ok(scores));
 }
 
+fn assert_errors(ty: &GoType, cases: &[(&str, &str)]) {
+    for (text, error) in cases {
+        assert_eq!(decode(text, ty).map_err(|error| error.to_string()), Err((*error).to_owned()), "{text}");
+    }
+}
+
 #[test]
-fn decoding_errors_match_go() {
-    let cases: &[(&GoType, &str, &str)] = &[
+fn filter_result_errors_match_go() {
+    let cases = [
+        ("[]", "json: cannot unmarshal array into Go value of type v1.ExtenderFilterResult"),
+        ("1", "json: cannot unmarshal number into Go value of type v1.ExtenderFilterResult"),
+        ("true", "json: cannot unmarshal bool into Go value of type v1.ExtenderFilterResult"),
+        (r#""x""#, "json: cannot unmarshal string into Go value of type v1.ExtenderFilterResult"),
         (
-            &schema::FILTER_RESULT,
-            r#"[]"#,
-            r#"json: cannot unmarshal array into Go value of type v1.ExtenderFilterResult"#,
-        ),
-        (
-            &schema::FILTER_RESULT,
-            r#"1"#,
-            r#"json: cannot unmarshal number into Go value of type v1.ExtenderFilterResult"#,
-        ),
-        (
-            &schema::FILTER_RESULT,
-            r#"true"#,
-            r#"json: cannot unmarshal bool into Go value of type v1.ExtenderFilterResult"#,
-        ),
-        (
-            &schema::FILTER_RESULT,
-            r#""x""#,
-            r#"json: cannot unmarshal string into Go value of type v1.ExtenderFilterResult"#,
-        ),
-        (
-            &schema::FILTER_RESULT,
             r#"{"error":[]}"#,
-            r#"json: cannot unmarshal array into Go struct field ExtenderFilterResult.Error of type string"#,
+            "json: cannot unmarshal array into Go struct field ExtenderFilterResult.Error of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"NodeNames":{}}"#,
-            r#"json: cannot unmarshal object into Go struct field ExtenderFilterResult.NodeNames of type []string"#,
+            "json: cannot unmarshal object into Go struct field ExtenderFilterResult.NodeNames of type []string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"NodeNames":[1]}"#,
-            r#"json: cannot unmarshal number into Go struct field ExtenderFilterResult.NodeNames of type string"#,
+            "json: cannot unmarshal number into Go struct field ExtenderFilterResult.NodeNames of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"FailedNodes":{"a":1}}"#,
-            r#"json: cannot unmarshal number into Go struct field ExtenderFilterResult.FailedNodes of type string"#,
+            "json: cannot unmarshal number into Go struct field ExtenderFilterResult.FailedNodes of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":{}}}"#,
-            r#"json: cannot unmarshal object into Go struct field NodeList.Nodes.items of type []v1.Node"#,
+            "json: cannot unmarshal object into Go struct field NodeList.Nodes.items of type []v1.Node",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[1]}}"#,
-            r#"json: cannot unmarshal number into Go struct field NodeList.Nodes.items of type v1.Node"#,
+            "json: cannot unmarshal number into Go struct field NodeList.Nodes.items of type v1.Node",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":1}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field Node.Nodes.items.metadata of type v1.ObjectMeta"#,
+            "json: cannot unmarshal number into Go struct field Node.Nodes.items.metadata of type v1.ObjectMeta",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"kind":1}}"#,
-            r#"json: cannot unmarshal number into Go struct field NodeList.Nodes.TypeMeta.kind of type string"#,
+            "json: cannot unmarshal number into Go struct field NodeList.Nodes.TypeMeta.kind of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"apiVersion":1}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field Node.Nodes.items.TypeMeta.apiVersion of type string"#,
+            "json: cannot unmarshal number into Go struct field Node.Nodes.items.TypeMeta.apiVersion of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"name":1}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.name of type string"#,
+            "json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.name of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"uid":1}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.uid of type types.UID"#,
+            "json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.uid of type types.UID",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"labels":{"a":1}}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.labels of type string"#,
+            "json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.labels of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"generation":1.5}}]}}"#,
-            r#"json: cannot unmarshal number 1.5 into Go struct field ObjectMeta.Nodes.items.metadata.generation of type int64"#,
+            "json: cannot unmarshal number 1.5 into Go struct field ObjectMeta.Nodes.items.metadata.generation of type int64",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"generation":"1"}}]}}"#,
-            r#"json: cannot unmarshal string into Go struct field ObjectMeta.Nodes.items.metadata.generation of type int64"#,
+            "json: cannot unmarshal string into Go struct field ObjectMeta.Nodes.items.metadata.generation of type int64",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"creationTimestamp":1}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.creationTimestamp of type string"#,
+            "json: cannot unmarshal number into Go struct field ObjectMeta.Nodes.items.metadata.creationTimestamp of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"creationTimestamp":"now"}}]}}"#,
             r#"parsing time "now" as "2006-01-02T15:04:05Z07:00": cannot parse "now" as "2006""#,
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"metadata":{"name":1,"creationTimestamp":{}}}]}}"#,
-            r#"json: cannot unmarshal object into Go struct field ObjectMeta.Nodes.items.metadata.creationTimestamp of type string"#,
+            "json: cannot unmarshal object into Go struct field ObjectMeta.Nodes.items.metadata.creationTimestamp of type string",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"spec":{"taints":[{"effect":1}]}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field Taint.Nodes.items.spec.taints.effect of type v1.TaintEffect"#,
+            "json: cannot unmarshal number into Go struct field Taint.Nodes.items.spec.taints.effect of type v1.TaintEffect",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"spec":{"unschedulable":"yes"}}]}}"#,
-            r#"json: cannot unmarshal string into Go struct field NodeSpec.Nodes.items.spec.unschedulable of type bool"#,
+            "json: cannot unmarshal string into Go struct field NodeSpec.Nodes.items.spec.unschedulable of type bool",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"status":{"allocatable":{"cpu":[]}}}]}}"#,
-            r#"quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"#,
+            "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"status":{"allocatable":{"cpu":"1X"}}}]}}"#,
-            r#"quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"#,
+            "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"status":{"daemonEndpoints":{"kubeletEndpoint":{"Port":99999999999}}}}]}}"#,
-            r#"json: cannot unmarshal number 99999999999 into Go struct field DaemonEndpoint.Nodes.items.status.daemonEndpoints.kubeletEndpoint.Port of type int32"#,
+            "json: cannot unmarshal number 99999999999 into Go struct field DaemonEndpoint.Nodes.items.status.daemonEndpoints.kubeletEndpoint.Port of type int32",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"status":{"images":[{"sizeBytes":9223372036854775808}]}}]}}"#,
-            r#"json: cannot unmarshal number 9223372036854775808 into Go struct field ContainerImage.Nodes.items.status.images.sizeBytes of type int64"#,
+            "json: cannot unmarshal number 9223372036854775808 into Go struct field ContainerImage.Nodes.items.status.images.sizeBytes of type int64",
         ),
         (
-            &schema::FILTER_RESULT,
             r#"{"Nodes":{"items":[{"status":{"volumesInUse":[1]}}]}}"#,
-            r#"json: cannot unmarshal number into Go struct field NodeStatus.Nodes.items.status.volumesInUse of type v1.UniqueVolumeName"#,
+            "json: cannot unmarshal number into Go struct field NodeStatus.Nodes.items.status.volumesInUse of type v1.UniqueVolumeName",
         ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"{}"#,
-            r#"json: cannot unmarshal object into Go value of type v1.HostPriorityList"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"[{"Score":1e2}]"#,
-            r#"json: cannot unmarshal number 1e2 into Go struct field HostPriority.Score of type int64"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"[{"Score":"1"}]"#,
-            r#"json: cannot unmarshal string into Go struct field HostPriority.Score of type int64"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"[{"Score":9223372036854775808}]"#,
-            r#"json: cannot unmarshal number 9223372036854775808 into Go struct field HostPriority.Score of type int64"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"[{"Host":1}]"#,
-            r#"json: cannot unmarshal number into Go struct field HostPriority.Host of type string"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#"[1]"#,
-            r#"json: cannot unmarshal number into Go value of type v1.HostPriority"#,
-        ),
-        (
-            &schema::HOST_PRIORITY_LIST,
-            r#""x""#,
-            r#"json: cannot unmarshal string into Go value of type v1.HostPriorityList"#,
-        ),
-        (
-            &schema::PREEMPTION_RESULT,
-            r#"{"NodeNameToMetaVictims":{"a":1}}"#,
-            r#"json: cannot unmarshal number into Go struct field ExtenderPreemptionResult.NodeNameToMetaVictims of type v1.MetaVictims"#,
-        ),
-        (
-            &schema::PREEMPTION_RESULT,
-            r#"{"NodeNameToMetaVictims":{"a":{"Pods":{}}}}"#,
-            r#"json: cannot unmarshal object into Go struct field MetaVictims.NodeNameToMetaVictims.Pods of type []*v1.MetaPod"#,
-        ),
-        (
-            &schema::PREEMPTION_RESULT,
-            r#"{"NodeNameToMetaVictims":{"a":{"Pods":[1]}}}"#,
-            r#"json: cannot unmarshal number into Go struct field MetaVictims.NodeNameToMetaVictims.Pods of type v1.MetaPod"#,
-        ),
-        (
-            &schema::PREEMPTION_RESULT,
-            r#"{"NodeNameToMetaVictims":{"a":{"Pods":[{"UID":1}]}}}"#,
-            r#"json: cannot unmarshal number into Go struct field MetaPod.NodeNameToMetaVictims.Pods.UID of type string"#,
-        ),
-        (
-            &schema::PREEMPTION_RESULT,
-            r#"{"NodeNameToMetaVictims":{"a":{"NumPDBViolations":"1"}}}"#,
-            r#"json: cannot unmarshal string into Go struct field MetaVictims.NodeNameToMetaVictims.NumPDBViolations of type int64"#,
-        ),
-        (
-            &schema::BINDING_RESULT,
-            r#"[]"#,
-            r#"json: cannot unmarshal array into Go value of type v1.ExtenderBindingResult"#,
-        ),
-        (
-            &schema::BINDING_RESULT,
-            r#""Error""#,
-            r#"json: cannot unmarshal string into Go value of type v1.ExtenderBindingResult"#,
-        ),
-        (&schema::BINDING_RESULT, "", r#"EOF"#),
-        (&schema::BINDING_RESULT, " ", r#"EOF"#),
-        (
-            &schema::BINDING_RESULT,
-            r#"1"#,
-            r#"json: cannot unmarshal number into Go value of type v1.ExtenderBindingResult"#,
-        ),
-        (&schema::BINDING_RESULT, r#"12."#, r#"unexpected EOF"#),
-        (&schema::BINDING_RESULT, r#"-"#, r#"unexpected EOF"#),
-        (&schema::BINDING_RESULT, r#"tr"#, r#"unexpected EOF"#),
-        (&schema::BINDING_RESULT, r#"{"Error":"a\q"}"#, r#"invalid character 'q' in string escape code"#),
     ];
-    for (ty, text, error) in cases {
-        assert_eq!(decode(text, ty).map_err(|error| error.to_string()), Err((*error).to_owned()), "{text}");
-    }
+    assert_errors(&schema::FILTER_RESULT, &cases);
+}
+
+#[test]
+fn host_priority_list_errors_match_go() {
+    let cases = [
+        ("{}", "json: cannot unmarshal object into Go value of type v1.HostPriorityList"),
+        (
+            r#"[{"Score":1e2}]"#,
+            "json: cannot unmarshal number 1e2 into Go struct field HostPriority.Score of type int64",
+        ),
+        (
+            r#"[{"Score":"1"}]"#,
+            "json: cannot unmarshal string into Go struct field HostPriority.Score of type int64",
+        ),
+        (
+            r#"[{"Score":9223372036854775808}]"#,
+            "json: cannot unmarshal number 9223372036854775808 into Go struct field HostPriority.Score of type int64",
+        ),
+        (
+            r#"[{"Host":1}]"#,
+            "json: cannot unmarshal number into Go struct field HostPriority.Host of type string",
+        ),
+        ("[1]", "json: cannot unmarshal number into Go value of type v1.HostPriority"),
+        (r#""x""#, "json: cannot unmarshal string into Go value of type v1.HostPriorityList"),
+    ];
+    assert_errors(&schema::HOST_PRIORITY_LIST, &cases);
+}
+
+#[test]
+fn preemption_result_errors_match_go() {
+    let cases = [
+        (
+            r#"{"NodeNameToMetaVictims":{"a":1}}"#,
+            "json: cannot unmarshal number into Go struct field ExtenderPreemptionResult.NodeNameToMetaVictims of type v1.MetaVictims",
+        ),
+        (
+            r#"{"NodeNameToMetaVictims":{"a":{"Pods":{}}}}"#,
+            "json: cannot unmarshal object into Go struct field MetaVictims.NodeNameToMetaVictims.Pods of type []*v1.MetaPod",
+        ),
+        (
+            r#"{"NodeNameToMetaVictims":{"a":{"Pods":[1]}}}"#,
+            "json: cannot unmarshal number into Go struct field MetaVictims.NodeNameToMetaVictims.Pods of type v1.MetaPod",
+        ),
+        (
+            r#"{"NodeNameToMetaVictims":{"a":{"Pods":[{"UID":1}]}}}"#,
+            "json: cannot unmarshal number into Go struct field MetaPod.NodeNameToMetaVictims.Pods.UID of type string",
+        ),
+        (
+            r#"{"NodeNameToMetaVictims":{"a":{"NumPDBViolations":"1"}}}"#,
+            "json: cannot unmarshal string into Go struct field MetaVictims.NodeNameToMetaVictims.NumPDBViolations of type int64",
+        ),
+    ];
+    assert_errors(&schema::PREEMPTION_RESULT, &cases);
+}
+
+#[test]
+fn binding_result_errors_match_go() {
+    let cases = [
+        ("[]", "json: cannot unmarshal array into Go value of type v1.ExtenderBindingResult"),
+        (r#""Error""#, "json: cannot unmarshal string into Go value of type v1.ExtenderBindingResult"),
+        ("", "EOF"),
+        (" ", "EOF"),
+        ("1", "json: cannot unmarshal number into Go value of type v1.ExtenderBindingResult"),
+        ("12.", "unexpected EOF"),
+        ("-", "unexpected EOF"),
+        ("tr", "unexpected EOF"),
+        (r#"{"Error":"a\q"}"#, "invalid character 'q' in string escape code"),
+    ];
+    assert_errors(&schema::BINDING_RESULT, &cases);
 }

@@ -3,9 +3,9 @@
 use super::*;
 
 fn cache_with(nodes: impl IntoIterator<Item = Node>) -> Cache {
-    let mut cache = Cache::new();
+    let mut cache = Cache::default();
     for node in nodes {
-        cache.add_node(Arc::new(node));
+        cache.put_node(Arc::new(node));
     }
     cache
 }
@@ -96,19 +96,19 @@ fn error_messages_match_kube_scheduler() {
     assert_eq!(text(cache.add_pod(Arc::clone(&p))), "pod uid-p(default/p) was already in added state");
     assert_eq!(text(cache.forget_pod(&p.pod)), "pod uid-p(default/p) wasn't assumed so cannot be forgotten");
     assert_eq!(text(cache.remove_node(&node("m"))), "node m is not found");
-    let mut nameless = Pod::clone(&p.pod);
-    nameless.metadata.uid = "".into();
-    assert_eq!(text(cache.remove_pod(&nameless)), "cannot get cache key for pod with empty UID");
+    let mut without_uid = Pod::clone(&p.pod);
+    without_uid.metadata.uid = "".into();
+    assert_eq!(text(cache.remove_pod(&without_uid)), "cannot get cache key for pod with empty UID");
     // The failed operations left the cache unchanged.
     assert_eq!(milli_cpu_on(&mut cache, "n"), 100);
 }
 
 #[test]
 fn pod_can_be_added_before_its_node() {
-    let mut cache = Cache::new();
+    let mut cache = Cache::default();
     cache.add_pod(pod("p", "n", 100)).unwrap();
     assert!(names(&snapshot_of(&mut cache)).is_empty());
-    let info = cache.add_node(Arc::new(node("n")));
+    let info = cache.put_node(Arc::new(node("n")));
     assert_eq!(info.requested().milli_cpu, 100);
     assert_eq!(milli_cpu_on(&mut cache, "n"), 100);
 }
@@ -135,7 +135,7 @@ fn re_added_node_keeps_its_pods() {
     cache.remove_node(&node("n")).unwrap();
     cache.update_snapshot(&mut snapshot);
     assert!(names(&snapshot).is_empty());
-    cache.add_node(Arc::new(with_cpu("n", 8)));
+    cache.put_node(Arc::new(with_cpu("n", 8)));
     cache.update_snapshot(&mut snapshot);
     let info = snapshot.get("n").unwrap();
     assert_eq!((info.requested().milli_cpu, info.allocatable().milli_cpu), (100, 8000));
@@ -166,7 +166,7 @@ fn nodes_are_listed_round_robin_across_zones() {
     cache.remove_node(&in_zone("a1", "r", "a")).unwrap();
     assert_eq!(names(&snapshot_of(&mut cache)), ["a2", "none", "b1", "a3", "b2"]);
     cache.remove_node(&node("none")).unwrap();
-    cache.add_node(Arc::new(node("none")));
+    cache.put_node(Arc::new(node("none")));
     assert_eq!(names(&snapshot_of(&mut cache)), ["a2", "b1", "none", "a3", "b2"]);
 }
 
@@ -188,10 +188,10 @@ fn node_that_changes_zone_moves_to_its_end_when_list_is_rebuilt() {
     let mut cache = cache_with([in_zone("a", "r", "1"), in_zone("b", "r", "1"), in_zone("c", "r", "2")]);
     let mut snapshot = snapshot_of(&mut cache);
     assert_eq!(names(&snapshot), ["a", "c", "b"]);
-    cache.update_node(Arc::new(in_zone("a", "r", "2")));
+    cache.put_node(Arc::new(in_zone("a", "r", "2")));
     cache.update_snapshot(&mut snapshot);
     assert_eq!(names(&snapshot), ["a", "c", "b"]);
-    cache.add_node(Arc::new(in_zone("d", "r", "3")));
+    cache.put_node(Arc::new(in_zone("d", "r", "3")));
     cache.update_snapshot(&mut snapshot);
     assert_eq!(names(&snapshot), ["b", "c", "d", "a"]);
 }
@@ -217,7 +217,7 @@ fn one_cache_serves_several_snapshots() {
     let mut one = snapshot_of(&mut cache);
     cache.assume_pod(pod("p", "n", 100)).unwrap();
     let mut other = snapshot_of(&mut cache);
-    cache.add_node(Arc::new(node("m")));
+    cache.put_node(Arc::new(node("m")));
     cache.update_snapshot(&mut one);
     cache.update_snapshot(&mut other);
     assert_eq!(one, other);
@@ -233,7 +233,7 @@ fn image_node_count_is_refreshed_only_when_the_node_changes() {
     assert_eq!(state(&snapshot, "a", "img:1"), Some((10, 1)));
 
     // The size comes from the first node that reported the image.
-    cache.add_node(Arc::new(with_images("b", &[(&["img:1"], 99)])));
+    cache.put_node(Arc::new(with_images("b", &[(&["img:1"], 99)])));
     cache.update_snapshot(&mut snapshot);
     assert_eq!(state(&snapshot, "b", "img:1"), Some((10, 2)));
     assert_eq!(state(&snapshot, "a", "img:1"), Some((10, 1)));
@@ -243,10 +243,10 @@ fn image_node_count_is_refreshed_only_when_the_node_changes() {
     assert_eq!(state(&snapshot, "a", "img@sha"), Some((10, 1)));
 
     cache.remove_node(&node("a")).unwrap();
-    cache.update_node(Arc::new(with_images("b", &[(&["img:1"], 99)])));
+    cache.put_node(Arc::new(with_images("b", &[(&["img:1"], 99)])));
     cache.update_snapshot(&mut snapshot);
     assert_eq!(state(&snapshot, "b", "img:1"), Some((99, 1)));
-    cache.update_node(Arc::new(node("b")));
+    cache.put_node(Arc::new(node("b")));
     cache.update_snapshot(&mut snapshot);
     assert_eq!(state(&snapshot, "b", "img:1"), None);
 }
