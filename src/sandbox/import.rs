@@ -169,10 +169,9 @@ impl ClusterRecord {
         }
         // Preexisting objects are listed first. Objects created after the start are changes.
         let is_initial = |change: &TimedChange| match &change.object_change {
-            ObjectChange::Add(object) => object
-                .metadata()
-                .creation_timestamp
-                .is_none_or(|created| created < start.truncate_to_second()),
+            ObjectChange::Add(object) => {
+                object.metadata().creation_timestamp < Some(start.truncate_to_second())
+            }
             ObjectChange::Update(_) | ObjectChange::Delete(..) => false,
         };
         let n_initial = changes.iter().take_while(|change| is_initial(change)).count();
@@ -207,12 +206,8 @@ impl ClusterRecord {
                     }
                     ObjectChange::Delete(kind, key) => format!("{kind} {key}"),
                 };
-                ImportError::Rejected {
-                    file: self.file.clone(),
-                    line: change.line,
-                    object,
-                    reason: Box::new(reason),
-                }
+                let file = self.file.clone();
+                ImportError::Rejected { file, line: change.line, object, reason: Box::new(reason) }
             })?;
             schedule(sandbox);
         }
@@ -233,16 +228,14 @@ fn lines<'t>(file: &str, text: &'t str) -> Result<Vec<(usize, &'t str)>, ImportE
         reason: error.to_string(),
     })?;
     let (mut line, mut from) = (1, 0);
-    Ok(elements
-        .into_iter()
-        .map(|element| {
-            // Each element borrows from `text`, so its address gives its offset.
-            let at = element.get().as_ptr() as usize - text.as_ptr() as usize;
-            line += text.get(from..at).unwrap_or_default().matches('\n').count();
-            from = at;
-            (line, element.get())
-        })
-        .collect())
+    let with_line = |element: &'t RawValue| {
+        // Each element borrows from `text`, so its address gives its offset.
+        let at = element.get().as_ptr() as usize - text.as_ptr() as usize;
+        line += text.get(from..at).unwrap_or_default().matches('\n').count();
+        from = at;
+        (line, element.get())
+    };
+    Ok(elements.into_iter().map(with_line).collect())
 }
 
 fn excerpt(text: &str) -> String {
@@ -296,7 +289,6 @@ fn strip_scheduling_decisions(object_change: ObjectChange, sandbox: &Sandbox) ->
     }
 }
 
-/// Applies a change.
 fn apply_change(api: &mut SandboxApi, object_change: &ObjectChange, now: Time) -> Result<(), ApiError> {
     match object_change {
         ObjectChange::Add(object) | ObjectChange::Update(object) => {

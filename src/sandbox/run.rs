@@ -112,7 +112,7 @@ pub fn run_with_observer(
     cycle_time: Duration,
     observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
 ) -> bool {
-    let mut last = ProgressCounters::of(sandbox);
+    let mut last = ProgressCounters::new(sandbox);
     let mut n_idle = 0;
     let mut should_continue = true;
     let mut apply = |sandbox: &mut Sandbox, step: RunStep| {
@@ -134,9 +134,9 @@ pub fn run_with_observer(
             return false;
         }
         let has_scenario_work = sandbox.scenario().is_some_and(Scenario::has_pending_work);
-        let now = ProgressCounters::of(sandbox);
-        if now != last || has_scenario_work {
-            last = now;
+        let progress = ProgressCounters::new(sandbox);
+        if progress != last || has_scenario_work {
+            last = progress;
             n_idle = 0;
         } else if has_stepped {
             n_idle += 1;
@@ -244,7 +244,7 @@ struct ProgressCounters {
 }
 
 impl ProgressCounters {
-    fn of(sandbox: &Sandbox) -> Self {
+    fn new(sandbox: &Sandbox) -> Self {
         let counts = sandbox.scheduler().counts();
         Self {
             bound: counts.bound,

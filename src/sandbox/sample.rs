@@ -30,13 +30,12 @@ mod tests {
 
     use super::*;
     use crate::store::SandboxApi;
+    use crate::testkit::sandboxes::START;
     use schedscope_api::manifest::load;
     use schedscope_api::objects::{Node, Pod};
-    use schedscope_api::{Duration, NamespacedName, Time};
+    use schedscope_api::{Duration, NamespacedName};
 
-    const START: Time = Time::from_secs(1_767_225_600);
-
-    fn sandbox() -> SandboxApi {
+    fn sample_api() -> SandboxApi {
         let loaded = load(&[source()]).unwrap();
         assert_eq!(loaded.report.notes(), Vec::<String>::new());
         SandboxApi::from_manifests(loaded, &[source()], START).unwrap().0
@@ -52,7 +51,7 @@ mod tests {
 
     #[test]
     fn sample_has_twelve_nodes_in_three_zones() {
-        let api = sandbox();
+        let api = sample_api();
         let nodes: Vec<&Arc<Node>> = api.objects().nodes.values().collect();
         let zones: BTreeSet<_> =
             nodes.iter().filter_map(|node| node.label("topology.kubernetes.io/zone")).collect();
@@ -68,7 +67,7 @@ mod tests {
 
     #[test]
     fn fifteen_pods_are_pending_and_the_rest_run_on_existing_nodes() {
-        let api = sandbox();
+        let api = sample_api();
         let (assigned, pending): (Vec<_>, Vec<_>) =
             api.objects().pods.values().partition(|pod| pod.is_assigned());
         assert_eq!((assigned.len(), pending.len()), (43, 15));
@@ -78,17 +77,14 @@ mod tests {
             assert!(pod.status.start_time.is_some());
         }
         for pod in api.objects().pods.values() {
-            assert!(
-                api.objects()
-                    .namespaces
-                    .contains_key(&NamespacedName::cluster(pod.metadata.namespace.clone()))
-            );
+            let namespace = NamespacedName::cluster(pod.metadata.namespace.clone());
+            assert!(api.objects().namespaces.contains_key(&namespace));
         }
     }
 
     #[test]
     fn priorities_come_from_the_classes() {
-        let api = sandbox();
+        let api = sample_api();
         let priority = |namespace, name| pod(&api, namespace, name).spec.priority.unwrap();
         assert_eq!(priority("kube-system", "log-agent-b-4"), 2_000_001_000);
         assert_eq!(priority("shop", "web-5"), 1000);
@@ -98,13 +94,11 @@ mod tests {
 
     #[test]
     fn twin_nodes_differ_only_in_name() {
-        let api = sandbox();
+        let api = sample_api();
         let load = |node: &str| -> Vec<_> {
             let on_node = api.objects().pods.values().filter(|pod| *pod.spec.node_name == *node);
-            let mut load: Vec<_> = on_node
-                .flat_map(|pod| &pod.spec.containers)
-                .map(|container| format!("{:?}", container.resources))
-                .collect();
+            let containers = on_node.flat_map(|pod| &pod.spec.containers);
+            let mut load: Vec<_> = containers.map(|container| format!("{:?}", container.resources)).collect();
             load.sort();
             load
         };
@@ -115,7 +109,7 @@ mod tests {
 
     #[test]
     fn one_pod_is_terminating() {
-        let mut api = sandbox();
+        let mut api = sample_api();
         let due = START + Duration::from_secs(20);
         assert_eq!(api.next_timeout(), Some(due));
         api.advance(due);

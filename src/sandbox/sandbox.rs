@@ -501,9 +501,7 @@ impl Sandbox {
     /// Changes the cluster, then executes all resulting work.
     pub(crate) fn change<T>(&mut self, change: impl FnOnce(&mut SandboxApi, Time) -> T) -> T {
         self.now += TICK;
-        let outcome = change(&mut self.api, self.now);
-        self.settle();
-        outcome
+        self.apply_external_change(change)
     }
 
     /// Delivers watch events to the core and executes its effects until neither remain.
@@ -552,15 +550,12 @@ impl Sandbox {
             EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
             EffectKind::CallExtender(call) => {
                 let answer = self.call_extender(&call);
-                self.handle(Input::ExtenderAnswered { id, answer });
-                return;
+                return self.handle(Input::ExtenderAnswered { id, answer });
             }
             EffectKind::Write(write) => {
                 let result = writes::execute(&mut self.api, &write, self.now);
                 self.deliver_events();
-                let result = result.map_err(ApiFailure::from);
-                self.handle(Input::Written { id, result });
-                return;
+                return self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
             }
             EffectKind::Bind { pod, uid, node } => self.api.bind(&pod, &uid, &node, self.now),
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
@@ -576,8 +571,7 @@ impl Sandbox {
         };
         // Deliver the watch event before the call's response, as often happens in a real cluster.
         self.deliver_events();
-        let result = result.map_err(ApiFailure::from);
-        self.handle(Input::EffectDone { id, result });
+        self.handle(Input::EffectDone { id, result: result.map_err(ApiFailure::from) });
     }
 }
 

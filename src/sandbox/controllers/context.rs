@@ -89,20 +89,18 @@ impl SharedState {
     }
 
     pub fn context<'a>(&'a mut self, api: &'a mut SandboxApi, now: Time) -> ControllerContext<'a> {
-        let Self { settings, event_log, queue, timers, workloads, rng, pods_by_node, restarts, to_replace } =
-            self;
         ControllerContext {
             api,
             now,
-            settings,
-            event_log,
-            queue,
-            timers,
-            workloads,
-            rng,
-            pods_by_node,
-            restarts,
-            to_replace,
+            settings: &mut self.settings,
+            event_log: &mut self.event_log,
+            queue: &mut self.queue,
+            timers: &mut self.timers,
+            workloads: &mut self.workloads,
+            rng: &mut self.rng,
+            pods_by_node: &mut self.pods_by_node,
+            restarts: &mut self.restarts,
+            to_replace: &mut self.to_replace,
         }
     }
 }

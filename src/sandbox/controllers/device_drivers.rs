@@ -44,7 +44,6 @@ const ADVANCED_DEVICES_PER_SLICE: usize = 64;
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct RawDriverConfig {
     driver: String,
-    #[serde(default)]
     node_selector: Option<LabelSelector>,
     devices: Vec<RawDeviceConfig>,
 }
@@ -52,7 +51,6 @@ struct RawDriverConfig {
 /// A device and its number of copies.
 #[derive(Clone, Debug, Deserialize)]
 struct RawDeviceConfig {
-    #[serde(default)]
     count: Option<u32>,
     #[serde(flatten)]
     device: Device,
@@ -163,11 +161,8 @@ impl DeviceDrivers {
             published.iter().filter(|slice| !is_desired(slice)).map(|slice| slice.metadata.key()).collect();
         for key in old {
             if cx.api.delete_object(Kind::ResourceSlice, &key, cx.now).is_ok() {
-                let event = EventMessage::progress(
-                    "Withdrawn",
-                    format!("is withdrawn: node {name} no longer has it"),
-                );
-                cx.log_event(NAME, "ResourceSlice", &key, event);
+                let note = format!("is withdrawn: node {name} no longer has it");
+                cx.log_event(NAME, "ResourceSlice", &key, EventMessage::progress("Withdrawn", note));
             }
         }
         for slice in &mut desired {
@@ -196,11 +191,7 @@ impl DeviceDrivers {
 /// Expands a device to `name-0`, `name-1` and so on. Without a count, returns the device unchanged.
 fn expand(raw: &RawDeviceConfig) -> Vec<Device> {
     let Some(count) = raw.count else { return vec![raw.device.clone()] };
-    let numbered = |number: u32| {
-        let mut device = raw.device.clone();
-        device.name = Str::from(format!("{}-{number}", device.name));
-        device
-    };
+    let numbered = |n| Device { name: format!("{}-{n}", raw.device.name).into(), ..raw.device.clone() };
     (0..count).map(numbered).collect()
 }
 
@@ -213,10 +204,7 @@ fn slices(node: &Node, driver: &Str, devices: &[&Device]) -> Vec<ResourceSlice> 
     chunks
         .enumerate()
         .map(|(number, chunk)| ResourceSlice {
-            metadata: ObjectMeta {
-                name: Str::from(format!("{name}-{driver}-{number}")),
-                ..ObjectMeta::default()
-            },
+            metadata: ObjectMeta { name: format!("{name}-{driver}-{number}").into(), ..Default::default() },
             spec: ResourceSliceSpec {
                 driver: driver.clone(),
                 pool: ResourcePool { name: name.clone(), generation: 1, resource_slice_count },

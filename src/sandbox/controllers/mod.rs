@@ -51,20 +51,20 @@ use volumes::VolumeController;
 #[derive(Clone, Debug)]
 pub struct Controllers {
     state: SharedState,
-    running: Running,
+    running: RunningControllers,
     /// Workloads and node groups to adopt when the manager starts.
     initial_objects: Vec<ControllerObject>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Running {
+struct RunningControllers {
     resources: Option<ResourceControllers>,
     manager: Option<ControllerManager>,
     replacement: PodReplacement,
     drainer: Drainer,
 }
 
-impl Running {
+impl RunningControllers {
     /// Returns the controllers in the order in which they receive an event, a work item or a timer.
     fn iter_mut(&mut self) -> impl Iterator<Item = &mut dyn Controller> {
         let always: [&mut dyn Controller; 2] = [&mut self.replacement, &mut self.drainer];
@@ -91,7 +91,11 @@ impl ResourceControllers {
 
 impl Default for Controllers {
     fn default() -> Self {
-        Self { state: SharedState::new(0), running: Running::default(), initial_objects: Vec::new() }
+        Self {
+            state: SharedState::new(0),
+            running: RunningControllers::default(),
+            initial_objects: Vec::new(),
+        }
     }
 }
 
@@ -105,7 +109,7 @@ impl Controllers {
             volumes: VolumeController::new(seed),
             resource_claims: ResourceClaimController,
         };
-        let running = Running { resources: Some(resources), ..Running::default() };
+        let running = RunningControllers { resources: Some(resources), ..RunningControllers::default() };
         Self { state: SharedState::new(seed), running, initial_objects: Vec::new() }
     }
 
@@ -182,7 +186,7 @@ impl Controllers {
     /// Whether finite work is in progress, such as provisioning, a pod that is starting, stopping or running
     /// for a limited time, a drain, or a booting node.
     pub(crate) fn has_pending_work(&self) -> bool {
-        let Running { resources, manager, drainer, .. } = &self.running;
+        let RunningControllers { resources, manager, drainer, .. } = &self.running;
         resources.as_ref().is_some_and(|resources| resources.volumes.provisioner.has_pending_work())
             || manager.as_ref().is_some_and(|manager| manager.has_pending_work(&self.state.settings))
             || self.state.timers.has_pending_work()

@@ -3,7 +3,7 @@
 //! Follows `pkg/controller/volume/ephemeral`, the pod handling in `pkg/controller/resourceclaim`, and the
 //! garbage collector for objects owned by pods.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -20,7 +20,7 @@ use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, nam
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use crate::store::writes;
+use crate::store::{in_namespace, writes};
 
 const EPHEMERAL_VOLUME: &str = "ephemeral-volume";
 const RESOURCE_CLAIM: &str = "resourceclaim";
@@ -62,15 +62,6 @@ impl Controller for PodClaimController {
     }
 }
 
-/// Returns the objects in a namespace, sorted by name.
-fn in_namespace<'a, T>(
-    objects: &'a BTreeMap<NamespacedName, T>,
-    namespace: &'a Str,
-) -> impl Iterator<Item = &'a T> {
-    let first = NamespacedName::new(namespace.clone(), "");
-    objects.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
-}
-
 /// Whether the pod may need claims of its own, or a reservation.
 fn needs_claims(pod: &Pod) -> bool {
     !pod.spec.resource_claims.is_empty() || pod.spec.volumes.iter().any(|volume| has(volume, EPHEMERAL))
@@ -78,10 +69,7 @@ fn needs_claims(pod: &Pod) -> bool {
 
 /// Creates the pod's missing claims. Returns false if a template does not exist.
 fn sync_pod(cx: &mut ControllerContext<'_>, key: &NamespacedName) -> bool {
-    let Some(pod) = cx.pod(key) else { return true };
-    if pod.is_terminating() {
-        return true;
-    }
+    let Some(pod) = cx.pod(key).filter(|pod| !pod.is_terminating()) else { return true };
     for volume in pod.spec.volumes.iter().filter(|volume| has(volume, EPHEMERAL)) {
         create_volume_claim(cx, &pod, volume);
     }
@@ -107,12 +95,12 @@ fn owner(pod: &Pod) -> OwnerReference {
 
 fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volume) {
     let name = volume_name(volume);
+    let warning =
+        |reason| EventMessage::warning("FailedBinding", format!("ephemeral volume {name}: {reason}"));
     let key = NamespacedName::new(pod.metadata.namespace.clone(), ephemeral::claim_name(pod, name));
     if let Some(claim) = cx.api.objects().persistent_volume_claims.get(&key) {
         if let Err(reason) = ephemeral::check_is_for_pod(pod, claim) {
-            let note = format!("ephemeral volume {name}: {reason}");
-            let event = EventMessage::warning("FailedBinding", note);
-            cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), event);
+            cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), warning(reason.to_string()));
         }
         return;
     }
@@ -121,10 +109,8 @@ fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volum
     let mut claim: PersistentVolumeClaim = match serde_json::from_value(template) {
         Ok(claim) => claim,
         Err(error) => {
-            let note = format!("ephemeral volume {name}: volumeClaimTemplate: {error}");
-            let event = EventMessage::warning("FailedBinding", note);
-            cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), event);
-            return;
+            let event = warning(format!("volumeClaimTemplate: {error}"));
+            return cx.log_event(EPHEMERAL_VOLUME, "Pod", &pod.key(), event);
         }
     };
     claim.metadata = ObjectMeta {

@@ -109,13 +109,16 @@ impl Provisioner {
     /// Returns the duration of an attempt: the StorageClass annotation, or a random one to three seconds.
     fn attempt_duration(&mut self, cx: &mut ControllerContext<'_>, class: &StorageClass) -> Duration {
         if let Some(text) = class.metadata.annotations.get(&Str::from(PROVISIONING_TIME)) {
-            let nanos = GoDuration::parse(text).and_then(|duration| u64::try_from(duration.0).ok());
-            if let Some(nanos) = nanos {
+            if let Some(nanos) = GoDuration::parse(text).and_then(|duration| u64::try_from(duration.0).ok()) {
                 return Duration::from_nanos(nanos);
             }
             let note = format!("{PROVISIONING_TIME}: {text:?} is not a duration such as 5s");
-            let event = EventMessage::warning("Misconfigured", note);
-            cx.log_event(NAME, "StorageClass", &class.metadata.key(), event);
+            cx.log_event(
+                NAME,
+                "StorageClass",
+                &class.metadata.key(),
+                EventMessage::warning("Misconfigured", note),
+            );
         }
         Duration::from_millis(1000 + u64::try_from(self.rng.below(2001)).unwrap_or_default())
     }
@@ -135,9 +138,7 @@ impl Provisioner {
         let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class())).cloned();
         let Some(class) = class else { return };
         match self.injected_failure(uid, &class).map_or_else(|| provision(cx, &claim, &class), Err) {
-            Ok(()) => {
-                self.failures.remove(uid);
-            }
+            Ok(()) => _ = self.failures.remove(uid),
             Err(error) => self.fail(cx, node, &claim, &class, &error),
         }
     }
@@ -235,10 +236,7 @@ fn provision(
             storage_class_name: class.metadata.name.clone(),
             volume_mode: claim.spec.volume_mode.clone(),
             volume_attributes_class_name: claim.spec.volume_attributes_class_name.clone(),
-            persistent_volume_reclaim_policy: class
-                .reclaim_policy
-                .clone()
-                .unwrap_or_else(|| "Delete".to_owned()),
+            persistent_volume_reclaim_policy: class.reclaim_policy.as_deref().unwrap_or("Delete").to_owned(),
             node_affinity: required.map(|required| VolumeNodeAffinity { required: Some(required) }),
             csi: Some(CSIPersistentVolumeSource { driver, volume_handle: name.clone() }),
             ..PersistentVolumeSpec::default()
@@ -305,22 +303,18 @@ pub(super) fn release_capacity(cx: &mut ControllerContext<'_>, volume: &Persiste
     let key = NamespacedName::cluster(volume.spec.storage_class_name.clone());
     let Some(class) = cx.api.objects().storage_classes.get(&key).cloned() else { return };
     let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
-    let nodes = cx.api.objects().nodes.values();
+    let mut nodes = cx.api.objects().nodes.values();
     let matches_affinity = |labels: &Labels| {
         affinity.is_none_or(|selector| {
             selector.node_selector_terms.iter().any(|term| {
                 term.match_expressions.iter().all(|requirement| {
-                    labels
-                        .get(&Str::from(requirement.key.as_str()))
-                        .is_some_and(|value| requirement.values.iter().any(|allowed| **allowed == **value))
+                    let value = labels.get(requirement.key.as_str());
+                    value.is_some_and(|value| requirement.values.iter().any(|allowed| **allowed == **value))
                 })
             })
         })
     };
-    let node = nodes
-        .filter(|node| matches_affinity(&node.metadata.labels))
-        .map(|node| node.metadata.name.clone())
-        .next();
+    let node = nodes.find(|node| matches_affinity(&node.metadata.labels)).map(|node| node.name().clone());
     let found = capacities(cx, &class, node.as_ref()).find(|capacity| capacity.capacity.is_some()).cloned();
     let (Some(capacity), Some(size)) = (found, volume.size()) else { return };
     let mut increased = CSIStorageCapacity::clone(&capacity);
@@ -342,29 +336,20 @@ fn volume_node_affinity(
         operator: "In".to_owned(),
         values,
     };
-    let term = |match_expressions: Vec<NodeSelectorRequirement>| NodeSelectorTerm {
-        match_expressions,
-        match_fields: Vec::new(),
-    };
+    let term = |match_expressions| NodeSelectorTerm { match_expressions, match_fields: Vec::new() };
     let from_node = || {
         let name = node?;
         let labels = &cx.api.objects().node(name)?.metadata.labels;
         let csi_node = cx.api.objects().csi_nodes.get(&NamespacedName::cluster(name.clone()))?;
         let driver = csi_node.spec.drivers.iter().find(|it| it.name == *driver)?;
-        let keys = driver.topology_keys.iter();
-        let found = keys.filter_map(|key| {
-            Some(requirement(key, vec![labels.get(&Str::from(key.as_str()))?.to_string()]))
-        });
-        Some(found.collect::<Vec<_>>()).filter(|found| !found.is_empty()).map(|found| vec![term(found)])
+        let on_node = |key: &String| Some(requirement(key, vec![labels.get(key.as_str())?.to_string()]));
+        let found: Vec<_> = driver.topology_keys.iter().filter_map(on_node).collect();
+        (!found.is_empty()).then(|| vec![term(found)])
     };
     let from_class = || {
         let terms = class.allowed_topologies.iter().map(|allowed| {
             let expressions = allowed.match_label_expressions.iter();
-            term(
-                expressions
-                    .map(|expression| requirement(&expression.key, expression.values.clone()))
-                    .collect(),
-            )
+            term(expressions.map(|it| requirement(&it.key, it.values.clone())).collect())
         });
         Some(terms.collect::<Vec<_>>()).filter(|terms| !terms.is_empty())
     };

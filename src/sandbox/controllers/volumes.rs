@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::{ObjectReference, PersistentVolume, PersistentVolumeClaim, StorageClass};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Kind, NamespacedName, Object, Quantity, Rng, Str};
+use schedscope_api::{Kind, NamespacedName, Object, Rng, Str};
 use schedscope_scheduler::plugins::volume_binding::{
     BIND_COMPLETED, BOUND_BY_CONTROLLER, ClaimRequirements, Match, SELECTED_NODE, is_bound_to,
 };
@@ -90,7 +90,6 @@ impl Controller for VolumeController {
     }
 }
 
-/// Reconciles a claim.
 fn sync_claim(
     cx: &mut ControllerContext<'_>,
     provisioner: &mut Provisioner,
@@ -190,16 +189,12 @@ fn sync_prebound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeCla
         None => volume_mismatch(&volume, claim)
             .map(|cause| ("VolumeMismatch", format!("Cannot bind to requested volume {name:?}: {cause}"))),
     };
-    match mismatch {
-        None => {
-            bind(cx, &volume, claim);
-            Outcome::Settled
-        }
-        Some((reason, note)) => {
-            cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::warning(reason, note));
-            Outcome::Pending
-        }
+    if let Some((reason, note)) = mismatch {
+        cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::warning(reason, note));
+        return Outcome::Pending;
     }
+    bind(cx, &volume, claim);
+    Outcome::Settled
 }
 
 /// Returns why the named volume does not satisfy the claim (`checkVolumeSatisfyClaim`).
@@ -233,8 +228,7 @@ fn is_delayed(cx: &ControllerContext<'_>, claim: &PersistentVolumeClaim) -> bool
 
 /// Returns the newest default StorageClass, if the claim has no class.
 fn default_class(cx: &ControllerContext<'_>, claim: &PersistentVolumeClaim) -> Option<Str> {
-    let has_class = claim.spec.storage_class_name.is_some() || !claim.class().is_empty();
-    if has_class {
+    if claim.spec.storage_class_name.is_some() || !claim.class().is_empty() {
         return None;
     }
     let is_default = |class: &&Arc<StorageClass>| {
@@ -253,25 +247,19 @@ fn best_match(
     requirements: &ClaimRequirements<'_>,
     is_delayed: bool,
 ) -> Option<Arc<PersistentVolume>> {
-    let volumes = cx.api.objects().persistent_volumes.values();
-    let mut best: Option<(Rank, &Arc<PersistentVolume>)> = None;
-    for volume in volumes {
-        let rank = match requirements.check(volume) {
+    let mut available = Vec::new();
+    for volume in cx.api.objects().persistent_volumes.values() {
+        match requirements.check(volume) {
             Ok(Match::Reserved) => return Some(Arc::clone(volume)),
-            Ok(Match::Available) if !is_delayed => {
-                (volume.spec.access_modes.len(), volume.size().unwrap_or_default())
-            }
-            Ok(Match::Available) | Err(_) => continue,
-        };
-        if best.as_ref().is_none_or(|(best, _)| rank < *best) {
-            best = Some((rank, volume));
+            Ok(Match::Available) if !is_delayed => available.push(volume),
+            Ok(Match::Available) | Err(_) => {}
         }
     }
-    best.map(|(_, volume)| Arc::clone(volume))
+    available
+        .into_iter()
+        .min_by_key(|it| (it.spec.access_modes.len(), it.size().unwrap_or_default()))
+        .cloned()
 }
-
-/// A volume's number of access modes and its size.
-type Rank = (usize, Quantity);
 
 /// Binds a volume and a claim to each other. Writes only the objects that change.
 fn bind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, claim: &Arc<PersistentVolumeClaim>) {
@@ -331,7 +319,6 @@ fn release_volumes_of(cx: &mut ControllerContext<'_>, claim: &NamespacedName) {
     cx.queue.extend(bound.map(|(key, _)| Item::Volume(key.clone())));
 }
 
-/// Reconciles a volume.
 fn sync_volume(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     let Some(volume) = cx.api.objects().persistent_volumes.get(key).cloned() else { return };
     let Some(reference) = volume.spec.claim_ref.clone() else { return set_phase(cx, &volume, "Available") };
@@ -347,9 +334,7 @@ fn sync_volume(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     let claim = cx.api.objects().persistent_volume_claims.get(&claim_key);
     match claim.filter(|claim| claim.metadata.uid == reference.uid) {
         None => release(cx, &volume),
-        Some(claim) if claim.spec.volume_name.is_empty() => {
-            cx.queue.insert(Item::VolumeClaim(claim_key));
-        }
+        Some(claim) if claim.spec.volume_name.is_empty() => _ = cx.queue.insert(Item::VolumeClaim(claim_key)),
         Some(claim) if claim.spec.volume_name == volume.metadata.name => set_phase(cx, &volume, "Bound"),
         Some(_) if provisioner::is_dynamic_and_deletable(&volume) => release(cx, &volume),
         Some(_) => unbind(cx, &volume),

@@ -166,26 +166,17 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
             fields.insert("spec".to_owned(), spec);
         }
         let with_owner_template = template.map(|template| with_template(replaced.clone(), template));
-        let matching = [Some(scaled), with_owner_template]
-            .into_iter()
-            .flatten()
-            .find(|it| spec_matches(it, workload, with_defaults.as_ref()));
-        document = matching.unwrap_or(replaced);
+        let mut candidates = [Some(scaled), with_owner_template].into_iter().flatten();
+        document =
+            candidates.find(|it| spec_matches(it, workload, with_defaults.as_ref())).unwrap_or(replaced);
     }
     for (name, value) in &workload.metadata.annotations {
-        let annotations = document["metadata"].as_object_mut().map(|metadata| metadata.entry("annotations"));
-        let annotations = annotations.and_then(|it| it.or_insert_with(|| json!({})).as_object_mut());
-        if let Some(annotations) = annotations {
-            annotations.insert(name.to_string(), value.to_string().into());
-        }
+        set_field(&mut document["metadata"], "annotations", name, value.to_string().into());
     }
-    let generation = match old {
-        None => 1,
-        Some(old) => {
-            let has_changed = old.get("spec") != document.get("spec");
-            old["metadata"]["generation"].as_i64().unwrap_or(1) + i64::from(has_changed)
-        }
-    };
+    let generation = old.map_or(1, |old| {
+        let has_changed = old.get("spec") != document.get("spec");
+        old["metadata"]["generation"].as_i64().unwrap_or(1) + i64::from(has_changed)
+    });
     for (field, value) in status_of(state, generation) {
         set_field(&mut document, "status", field, value);
     }
@@ -240,7 +231,7 @@ fn omit_empty(value: Result<Value, serde_json::Error>) -> Value {
     fn without_empty(value: Value) -> Value {
         match value {
             Value::Object(fields) => {
-                let is_kept = |value: &Value| match value {
+                let is_set = |value: &Value| match value {
                     Value::Null => false,
                     Value::String(text) => !text.is_empty(),
                     Value::Array(elements) => !elements.is_empty(),
@@ -248,7 +239,7 @@ fn omit_empty(value: Result<Value, serde_json::Error>) -> Value {
                     _ => true,
                 };
                 let fields = fields.into_iter().map(|(field, value)| (field, without_empty(value)));
-                Value::Object(fields.filter(|(_, value)| is_kept(value)).collect::<Map<_, _>>())
+                Value::Object(fields.filter(|(_, value)| is_set(value)).collect::<Map<_, _>>())
             }
             Value::Array(elements) => Value::Array(elements.into_iter().map(without_empty).collect()),
             other => other,

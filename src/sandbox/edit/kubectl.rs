@@ -3,7 +3,7 @@
 //! Taints and labels use the syntax of `kubectl taint` and `kubectl label` with `--overwrite`. An edit that
 //! fails changes nothing.
 
-use schedscope_api::label::{name_errors, namespace_errors};
+use schedscope_api::label::{key_errors, name_errors, namespace_errors, value_errors};
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{Node, Taint, TaintEffect};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
@@ -185,32 +185,12 @@ fn parse_taint(text: &str) -> Result<(&str, &str, Option<TaintEffect>), EditErro
     Ok((key, value, effect))
 }
 
-/// Whether `text` is a valid label name or value: up to 63 characters, starting and ending with a letter or
-/// digit.
-fn is_label_text(text: &str) -> bool {
-    let is_end = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
-    text.len() <= 63
-        && is_end(text.chars().next())
-        && is_end(text.chars().next_back())
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.'))
-}
-
-/// Validates a qualified name: a name with an optional DNS prefix and slash.
 fn check_key(key: &str) -> Result<(), EditError> {
-    let (prefix, name) = key.split_once('/').unwrap_or(("x", key));
-    let is_dns = prefix.len() <= 253
-        && prefix.split('.').all(|part| {
-            !part.is_empty()
-                && !part.starts_with('-')
-                && !part.ends_with('-')
-                && part.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
-        });
-    if is_dns && is_label_text(name) { Ok(()) } else { Err(EditError::InvalidKey(key.to_owned())) }
+    if key_errors(key).is_empty() { Ok(()) } else { Err(EditError::InvalidKey(key.to_owned())) }
 }
 
 fn check_value(value: &str) -> Result<(), EditError> {
-    let is_valid = value.is_empty() || is_label_text(value);
-    if is_valid { Ok(()) } else { Err(EditError::InvalidValue(value.to_owned())) }
+    if value_errors(value).is_empty() { Ok(()) } else { Err(EditError::InvalidValue(value.to_owned())) }
 }
 
 #[cfg(test)]
@@ -223,11 +203,17 @@ mod tests {
 
     const NODE: &str = "kind: Node\napiVersion: v1\nmetadata: {name: a-1, labels: {zone: a}}\nspec: {taints: [{key: gpu, value: \"yes\", effect: NoSchedule}, {key: gpu, effect: NoExecute}]}\n";
 
-    fn sandbox() -> SandboxApi {
+    fn api_with_node() -> SandboxApi {
         let mut api = SandboxApi::default();
         apply_text(&mut api, "test", NODE, Time::ZERO).unwrap();
         api.take_events();
         api
+    }
+
+    /// Applies a manifest and returns the message of the outcome or of the error.
+    fn apply(api: &mut SandboxApi, text: &str) -> String {
+        apply_text(api, "editor", text, Time::ZERO)
+            .map_or_else(|error| error.to_string(), |it| it.to_string())
     }
 
     fn node(api: &SandboxApi) -> Arc<Node> {
@@ -240,7 +226,7 @@ mod tests {
 
     #[test]
     fn cordoning_and_uncordoning_change_one_field() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         let name = Str::from("a-1");
         assert_eq!(cordon(&mut api, &name).unwrap().to_string(), "node/a-1 cordoned");
         assert_eq!(cordon(&mut api, &name).unwrap().to_string(), "node/a-1 already cordoned");
@@ -255,22 +241,19 @@ mod tests {
 
     #[test]
     fn taints_use_kubectl_syntax() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         let name = Str::from("a-1");
-        assert_eq!(
-            taint(&mut api, &name, "team=a:PreferNoSchedule").unwrap().to_string(),
-            "node/a-1 tainted"
-        );
-        assert_eq!(taint(&mut api, &name, "gpu=no:NoSchedule").unwrap().to_string(), "node/a-1 tainted");
-        assert_eq!(taints(&api), ["gpu=no:NoSchedule", "gpu:NoExecute", "team=a:PreferNoSchedule"]);
-        assert_eq!(
-            taint(&mut api, &name, "gpu=no:NoSchedule").unwrap().to_string(),
-            "node/a-1 already tainted"
-        );
-        assert_eq!(taint(&mut api, &name, "gpu:NoSchedule-").unwrap().to_string(), "node/a-1 untainted");
-        assert_eq!(taints(&api), ["gpu:NoExecute", "team=a:PreferNoSchedule"]);
-        assert_eq!(taint(&mut api, &name, "gpu-").unwrap().to_string(), "node/a-1 untainted");
-        assert_eq!(taints(&api), ["team=a:PreferNoSchedule"]);
+        let team = "team=a:PreferNoSchedule";
+        for (text, operation, expected) in [
+            (team, "tainted", &["gpu=yes:NoSchedule", "gpu:NoExecute", team][..]),
+            ("gpu=no:NoSchedule", "tainted", &["gpu=no:NoSchedule", "gpu:NoExecute", team]),
+            ("gpu=no:NoSchedule", "already tainted", &["gpu=no:NoSchedule", "gpu:NoExecute", team]),
+            ("gpu:NoSchedule-", "untainted", &["gpu:NoExecute", team]),
+            ("gpu-", "untainted", &[team]),
+        ] {
+            assert_eq!(taint(&mut api, &name, text).unwrap().to_string(), format!("node/a-1 {operation}"));
+            assert_eq!(taints(&api), expected);
+        }
         for (text, message) in [
             ("gpu-", "taint \"gpu\" not found"),
             ("gpu", "invalid taint spec: gpu, the effect is missing"),
@@ -287,7 +270,7 @@ mod tests {
 
     #[test]
     fn labels_use_kubectl_syntax() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         let name = Str::from("a-1");
         assert_eq!(label(&mut api, &name, "zone=b").unwrap().to_string(), "node/a-1 labeled");
         assert_eq!(label(&mut api, &name, "zone=b").unwrap().to_string(), "node/a-1 not labeled");
@@ -305,35 +288,23 @@ mod tests {
 
     #[test]
     fn manifest_is_applied_atomically() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: new-1, namespace: shop}\nspec:\n  \
                    containers: [{name: main, image: i, resources: {requests: {cpu: 100m}}}]\n";
-        assert_eq!(apply_text(&mut api, "editor", pod, Time::ZERO).unwrap().to_string(), "pod/new-1 created");
+        assert_eq!(apply(&mut api, pod), "pod/new-1 created");
         assert!(api.objects().pods.contains_key(&NamespacedName::new("shop", "new-1")));
-        assert_eq!(
-            apply_text(&mut api, "editor", pod, Time::ZERO).unwrap().to_string(),
-            "pod/new-1 unchanged"
-        );
-        let more = pod.replace("100m", "200m");
-        assert_eq!(
-            apply_text(&mut api, "editor", &format!("{more}---\n{NODE}"), Time::ZERO).unwrap().to_string(),
-            "pod/new-1 configured, node/a-1 unchanged"
-        );
+        assert_eq!(apply(&mut api, pod), "pod/new-1 unchanged");
+        let larger = format!("{}---\n{NODE}", pod.replace("100m", "200m"));
+        assert_eq!(apply(&mut api, &larger), "pod/new-1 configured, node/a-1 unchanged");
         let before = api.clone();
         let bad = format!("{pod}  priorityClassName: lost\n");
         let both = format!("{NODE}---\n{}", bad.replace("new-1", "other"));
-        let message = apply_text(&mut api, "editor", &both.replace("zone: a", "zone: z"), Time::ZERO)
-            .unwrap_err()
-            .to_string();
         assert_eq!(
-            message,
+            apply(&mut api, &both.replace("zone: a", "zone: z")),
             "Pod \"other\" is invalid: spec.priorityClassName: no PriorityClass with name lost was found"
         );
         assert!(apply_text(&mut api, "editor", "kind: [", Time::ZERO).is_err());
-        assert_eq!(
-            apply_text(&mut api, "editor", "# nothing", Time::ZERO).unwrap_err().to_string(),
-            "no supported objects in editor"
-        );
+        assert_eq!(apply(&mut api, "# nothing"), "no supported objects in editor");
         assert_eq!(api, before);
     }
 
@@ -346,12 +317,8 @@ mod tests {
                  {{containers: [{{name: c, image: i}}]}}}}"
             )
         };
-        let mut apply_pod = |namespace: &str, name: &str| {
-            apply_text(&mut api, "test", &pod(namespace, name), Time::ZERO)
-                .map(|outcome| outcome.to_string())
-                .map_err(|error| error.to_string())
-        };
-        let error = apply_pod("default", "A_B").unwrap_err();
+        let mut apply_pod = |namespace: &str, name: &str| apply(&mut api, &pod(namespace, name));
+        let error = apply_pod("default", "A_B");
         assert!(
             error.starts_with(
                 "Pod \"A_B\" is invalid: metadata.name: Invalid value: \"A_B\": a lowercase RFC 1123 subdomain must \
@@ -359,21 +326,16 @@ mod tests {
             ),
             "{error}"
         );
-        let error = apply_pod("a", "b/c").unwrap_err();
-        assert!(
-            error.starts_with("Pod \"b/c\" is invalid: metadata.name: Invalid value: \"b/c\""),
-            "{error}"
-        );
-        let error = apply_pod("a.b", "c").unwrap_err();
-        assert!(
-            error.starts_with(
-                "Pod \"c\" is invalid: metadata.namespace: Invalid value: \"a.b\": must not contain dots"
-            ),
-            "{error}"
-        );
-        assert_eq!(apply_pod("default", "web.example-1").as_deref(), Ok("pod/web.example-1 created"));
+        let error = apply_pod("a", "b/c");
+        let expected = "Pod \"b/c\" is invalid: metadata.name: Invalid value: \"b/c\"";
+        assert!(error.starts_with(expected), "{error}");
+        let error = apply_pod("a.b", "c");
+        let expected =
+            "Pod \"c\" is invalid: metadata.namespace: Invalid value: \"a.b\": must not contain dots";
+        assert!(error.starts_with(expected), "{error}");
+        assert_eq!(apply_pod("default", "web.example-1"), "pod/web.example-1 created");
         let long = "x".repeat(254);
-        assert!(apply_pod("default", &long).unwrap_err().ends_with("must be no more than 253 characters"));
+        assert!(apply_pod("default", &long).ends_with("must be no more than 253 characters"));
     }
 
     #[test]
@@ -389,46 +351,34 @@ mod tests {
 
     #[test]
     fn deleting_a_node_deletes_its_pods() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         for name in ["x", "y"] {
             let pod =
                 format!("kind: Pod\napiVersion: v1\nmetadata: {{name: {name}-1}}\nspec: {{nodeName: a-1}}\n");
             apply_text(&mut api, "test", &pod, Time::ZERO).unwrap();
         }
         api.take_events();
+        let name = Str::from("a-1");
         assert_eq!(
-            delete_node(&mut api, &"a-1".into()).unwrap().to_string(),
+            delete_node(&mut api, &name).unwrap().to_string(),
             "node \"a-1\" deleted, with its 2 pods"
         );
-        let deleted: Vec<String> = api
-            .take_events()
-            .iter()
-            .map(|event| match event {
-                WatchEvent::Deleted(object) => object.key().to_string(),
-                other => format!("{other:?}"),
-            })
-            .collect();
+
+        let events = api.take_events();
+        assert!(events.iter().all(|event| matches!(event, WatchEvent::Deleted(_))));
+        let deleted: Vec<String> = events.iter().map(|event| event.object().key().to_string()).collect();
         assert_eq!(deleted, ["a-1", "default/x-1", "default/y-1"]);
-        assert!(matches!(
-            delete_node(&mut api, &"a-1".into()),
-            Err(EditError::Api(ApiError::NotFound { .. }))
-        ));
+        assert!(matches!(delete_node(&mut api, &name), Err(EditError::Api(ApiError::NotFound { .. }))));
     }
 
     #[test]
     fn deleting_a_node_through_the_api_deletes_its_pods() {
-        let mut api = sandbox();
+        let mut api = api_with_node();
         let pod = "kind: Pod\napiVersion: v1\nmetadata: {name: x}\nspec: {nodeName: a-1}\n";
         apply_text(&mut api, "test", pod, Time::ZERO).unwrap();
         let nodes = crate::store::resources::ResourceId::of("", "nodes").unwrap();
-        crate::store::unstructured::delete(
-            &mut api,
-            nodes,
-            &NamespacedName::cluster("a-1"),
-            None,
-            Time::ZERO,
-        )
-        .unwrap();
+        let key = NamespacedName::cluster("a-1");
+        crate::store::unstructured::delete(&mut api, nodes, &key, None, Time::ZERO).unwrap();
         assert!(!api.objects().pods.contains_key(&NamespacedName::new("default", "x")));
     }
 }

@@ -228,44 +228,29 @@ mod tests {
 
     #[test]
     fn parses_several_changes_in_sequence() {
-        assert_eq!(
-            read(
-                "drain n-1 add 3 nodes like n-2 add 2 like n-2 scale deploy/shop/web 5 scale app=web,tier=a 0"
-            )
-            .unwrap(),
-            [
-                "drain n-1",
-                "add 3 like n-2",
-                "add 2 like n-2",
-                "scale deployment/web in shop to 5",
-                "scale app=web,tier=a to 0"
-            ]
-        );
-        assert_eq!(
-            read("weight NodeResourcesFit=3 weight ImageLocality 2 delete po shop/a delete node/n-1 delete pdb/shop/b config c.yaml").unwrap(),
-            [
-                "weight NodeResourcesFit=3",
-                "weight ImageLocality=2",
-                "delete pod shop/a",
-                "delete node n-1",
-                "delete poddisruptionbudget shop/b",
-                "config c.yaml"
-            ]
-        );
-        assert_eq!(
-            read("taint n a=b:NoSchedule label n a- cordon n uncordon n remove n down n up n add x.yaml apply y.yaml").unwrap(),
-            [
-                "taint n a=b:NoSchedule",
-                "label n a-",
-                "cordon n",
-                "uncordon n",
-                "remove n",
-                "node n down",
-                "node n up",
-                "apply x.yaml",
-                "apply y.yaml"
-            ]
-        );
+        let changes = [
+            ("drain n-1", "drain n-1"),
+            ("add 3 nodes like n-2", "add 3 like n-2"),
+            ("add 2 like n-2", "add 2 like n-2"),
+            ("scale deploy/shop/web 5", "scale deployment/web in shop to 5"),
+            ("scale app=web,tier=a 0", "scale app=web,tier=a to 0"),
+            ("weight NodeResourcesFit=3", "weight NodeResourcesFit=3"),
+            ("weight ImageLocality 2", "weight ImageLocality=2"),
+            ("delete po shop/a", "delete pod shop/a"),
+            ("delete node/n-1", "delete node n-1"),
+            ("delete pdb/shop/b", "delete poddisruptionbudget shop/b"),
+            ("config c.yaml", "config c.yaml"),
+            ("taint n a=b:NoSchedule", "taint n a=b:NoSchedule"),
+            ("label n a-", "label n a-"),
+            ("cordon n", "cordon n"),
+            ("uncordon n", "uncordon n"),
+            ("remove n", "remove n"),
+            ("down n", "node n down"),
+            ("up n", "node n up"),
+            ("add x.yaml", "apply x.yaml"),
+            ("apply y.yaml", "apply y.yaml"),
+        ];
+        assert_eq!(read(&changes.map(|(text, _)| text).join(" ")).unwrap(), changes.map(|(_, edit)| edit));
     }
 
     #[test]
@@ -279,11 +264,8 @@ mod tests {
         ] {
             assert_eq!(read(words).unwrap_err(), message);
         }
-        assert!(
-            read("explode n-1")
-                .unwrap_err()
-                .starts_with("unknown change \"explode\"; changes are: drain NODE,")
-        );
+        let error = read("explode n-1").unwrap_err();
+        assert!(error.starts_with("unknown change \"explode\"; changes are: drain NODE,"));
         assert!(read("scale rs/web many").unwrap_err().contains("\"many\" is not a number"));
     }
 }

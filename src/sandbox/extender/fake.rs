@@ -200,11 +200,11 @@ fn handle_filter_or_prioritize(
         let (mut result, text) = filter(&rule, &nodes, sent == "nodeNames", api);
         result.error.clone_from(&rule.error);
         let error = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
-        let (answer, override_text) = reply(&rule, call, &result);
+        let (answer, override_text) = build_response(&rule, call, &result);
         (answer, override_text.or(error), text)
     } else {
         let (list, text) = prioritize(&rule, &nodes);
-        let (answer, override_text) = reply(&rule, call, &list);
+        let (answer, override_text) = build_response(&rule, call, &list);
         (answer, override_text, text)
     };
     let mut nodes: Vec<String> = nodes.iter().map(|node| node.name().to_string()).collect();
@@ -234,7 +234,7 @@ fn handle_preempt(
     let remaining = preempt(&rule, &candidates, api);
     let text = or_dash(&victims_text(&remaining, api));
     let (answer, override_text) =
-        reply(&rule, call, &PreemptionResult { node_name_to_meta_victims: remaining });
+        build_response(&rule, call, &PreemptionResult { node_name_to_meta_victims: remaining });
     let nodes = victims_text(&candidates, api);
     let text = override_text.unwrap_or(text);
     Some(FakeResponse { sent, nodes, text, ..base_response(rules, call, pod.key(), answer) })
@@ -250,20 +250,15 @@ fn handle_bind(
     let requested_node = request.node?;
     let labels = api.pods.get(&key).map(|pod| pod.metadata.labels.clone()).unwrap_or_default();
     let rule = next_rule(&mut rules.bind, &key, &labels);
-    let (answer, override_text) = reply(&rule, call, &BindingResult { error: rule.error.clone() });
+    let (answer, override_text) = build_response(&rule, call, &BindingResult { error: rule.error.clone() });
     let error = (!rule.error.is_empty()).then(|| format!("error {}", go_quoted(&rule.error)));
     let text = override_text.or(error).unwrap_or_else(|| "ok".to_owned());
     let is_timeout = rule.fail == Some(Fail::Timeout);
     let binds = rule.binds.unwrap_or(text == "ok");
     let target = if rule.node.is_empty() { requested_node.clone() } else { rule.node.as_str().into() };
     let duration = if is_timeout { call.timeout } else { rule.takes };
-    let bind = FakeBind {
-        requested_node,
-        duration,
-        binds_to: binds.then_some(target),
-        is_timeout,
-        has_failed: false,
-    };
+    let binds_to = binds.then_some(target);
+    let bind = FakeBind { requested_node, duration, binds_to, is_timeout, has_failed: false };
     Some(FakeResponse { text, bind: Some(bind), ..base_response(rules, call, key, answer) })
 }
 
@@ -290,19 +285,19 @@ fn base_response(
 fn next_rule(rules: &mut [Rule], pod: &NamespacedName, labels: &Labels) -> Rule {
     let applies = |rule: &&mut Rule| {
         let is_exhausted = rule.times > 0 && rule.used >= rule.times;
-        !is_exhausted && rule.pods.as_ref().is_none_or(|pods| pods.has(&pod.to_string(), labels))
+        !is_exhausted && rule.pods.as_ref().is_none_or(|pods| pods.matches(&pod.to_string(), labels))
     };
-    match rules.iter_mut().find(applies) {
-        Some(rule) => {
-            rule.used += 1;
-            rule.clone()
-        }
-        None => Rule::default(),
-    }
+    let Some(rule) = rules.iter_mut().find(applies) else { return Rule::default() };
+    rule.used += 1;
+    rule.clone()
 }
 
 /// Returns the response, and its text summary if the rule overrides `result`.
-fn reply(rule: &Rule, call: &ExtenderCall, result: &impl Serialize) -> (ExtenderAnswer, Option<String>) {
+fn build_response(
+    rule: &Rule,
+    call: &ExtenderCall,
+    result: &impl Serialize,
+) -> (ExtenderAnswer, Option<String>) {
     let failed =
         |reason: &str| ExtenderAnswer::Failed(format!("Post {}: {reason}", go_quoted(call.url.redacted())));
     match rule.fail {
@@ -311,10 +306,8 @@ fn reply(rule: &Rule, call: &ExtenderCall, result: &impl Serialize) -> (Extender
             return (failed(reason), Some("timeout".to_owned()));
         }
         Some(Fail::Refused) => {
-            return (
-                failed("dial tcp 192.0.2.1:80: connect: connection refused"),
-                Some("refused".to_owned()),
-            );
+            let reason = "dial tcp 192.0.2.1:80: connect: connection refused";
+            return (failed(reason), Some("refused".to_owned()));
         }
         None => {}
     }
@@ -323,10 +316,8 @@ fn reply(rule: &Rule, call: &ExtenderCall, result: &impl Serialize) -> (Extender
         return (answer, Some(format!("status {}", rule.status)));
     }
     if let Some(body) = &rule.body {
-        return (
-            ExtenderAnswer::Http { status: 200, body: body.clone() },
-            Some(format!("body {}", go_quoted(body))),
-        );
+        let response = ExtenderAnswer::Http { status: 200, body: body.clone() };
+        return (response, Some(format!("body {}", go_quoted(body))));
     }
     let mut body = serde_json::to_string(result).unwrap_or_default();
     if rule.keys == Some(Keys::Lower) {

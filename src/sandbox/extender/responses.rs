@@ -8,10 +8,8 @@ use serde::{Deserialize, Serialize};
 use schedscope_api::objects::{Node, NodeStatus, ObjectMeta, ResourceList};
 use schedscope_api::{NamespacedName, ObjectStore, Quantity, Str};
 
-use super::rules::{AnswerKind, RejectionKind, Rule};
-
-/// The label that holds a node's name.
-const HOSTNAME: &str = "kubernetes.io/hostname";
+use super::rules::{NodeListForm, RejectionKind, Rule};
+use crate::edit::cluster::HOSTNAME;
 
 /// `ExtenderFilterResult`.
 #[derive(Serialize)]
@@ -90,33 +88,29 @@ pub fn filter(rule: &Rule, nodes: &[Arc<Node>], by_name: bool, api: &ObjectStore
     let mut passing: Vec<Arc<Node>> = Vec::new();
     for node in nodes {
         let name = node.name();
-        let rejection = rule.reject.iter().find(|entry| entry.has(name, &node.metadata.labels));
+        let rejection = rule.reject.iter().find(|entry| entry.matches(name, &node.metadata.labels));
         let Some(rejection) = rejection else {
             passing.push(Arc::clone(node));
             continue;
         };
-        let reason = || (name.clone(), rejection.reason.clone());
-        match rejection.kind {
-            RejectionKind::Failed => failed.extend([reason()]),
-            RejectionKind::Unresolvable => unresolvable.extend([reason()]),
-            RejectionKind::Both => {
-                failed.extend([reason()]);
-                unresolvable.extend([reason()]);
-            }
-            RejectionKind::Silent => {}
-            RejectionKind::Listed => {
-                failed.extend([reason()]);
-                passing.push(Arc::clone(node));
-            }
+        use RejectionKind::{Both, Failed, Listed, Unresolvable};
+        if matches!(rejection.kind, Failed | Both | Listed) {
+            failed.insert(name.clone(), rejection.reason.clone());
+        }
+        if matches!(rejection.kind, Unresolvable | Both) {
+            unresolvable.insert(name.clone(), rejection.reason.clone());
+        }
+        if rejection.kind == Listed {
+            passing.push(Arc::clone(node));
         }
     }
     passing.extend(rule.add.iter().map(|name| self::node(api, name)));
     failed.extend(rule.add_failed.clone());
-    let kind = rule.answer.unwrap_or(if by_name { AnswerKind::NodeNames } else { AnswerKind::Nodes });
+    let kind = rule.answer.unwrap_or(if by_name { NodeListForm::NodeNames } else { NodeListForm::Nodes });
     let mut names: Vec<Str> = passing.iter().map(|node| node.name().clone()).collect();
     names.sort();
-    let node_names = matches!(kind, AnswerKind::NodeNames | AnswerKind::Both).then(|| names.clone());
-    let nodes = matches!(kind, AnswerKind::Nodes | AnswerKind::Both).then(|| NodeList {
+    let node_names = matches!(kind, NodeListForm::NodeNames | NodeListForm::Both).then(|| names.clone());
+    let nodes = matches!(kind, NodeListForm::Nodes | NodeListForm::Both).then(|| NodeList {
         metadata: BTreeMap::new(),
         items: passing.iter().map(|node| rewritten(rule, node)).collect(),
     });
@@ -168,8 +162,9 @@ pub(crate) fn preempt(
     sent: &BTreeMap<Str, MetaVictims>,
     api: &ObjectStore,
 ) -> BTreeMap<Str, MetaVictims> {
-    let is_dropped =
-        |name: &Str| rule.drop.as_ref().is_some_and(|drop| drop.has(name, &node(api, name).metadata.labels));
+    let is_dropped = |name: &Str| {
+        rule.drop.as_ref().is_some_and(|drop| drop.matches(name, &node(api, name).metadata.labels))
+    };
     let remaining = sent.iter().filter(|(name, _)| !is_dropped(name));
     let mut candidates: BTreeMap<Str, MetaVictims> =
         remaining.map(|(name, victims)| (name.clone(), victims.clone())).collect();

@@ -46,19 +46,15 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    pub(crate) fn has(&self, name: &str, labels: &Labels) -> bool {
+    pub(crate) fn matches(&self, name: &str, labels: &Labels) -> bool {
         selects(&self.names, &self.labels, name, labels)
     }
 }
 
 fn selects(names: &[String], required: &Labels, name: &str, labels: &Labels) -> bool {
-    if names.iter().any(|named| named == name) {
-        return true;
-    }
-    if required.is_empty() {
-        return names.is_empty();
-    }
-    required.iter().all(|(key, value)| labels.get(key) == Some(value))
+    let has_labels = || required.iter().all(|(key, value)| labels.get(key) == Some(value));
+    names.iter().any(|named| named == name)
+        || if required.is_empty() { names.is_empty() } else { has_labels() }
 }
 
 /// A failure without a response.
@@ -82,14 +78,14 @@ pub(crate) enum Keys {
 /// The response fields that list the nodes that pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) enum AnswerKind {
+pub(crate) enum NodeListForm {
     Nodes,
     NodeNames,
     Both,
     None,
 }
 
-impl AnswerKind {
+impl NodeListForm {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Nodes => "nodes",
@@ -128,7 +124,7 @@ pub(crate) struct Rule {
     /// Filter: additional failed nodes, with their reasons.
     pub add_failed: BTreeMap<Str, String>,
     /// Filter: the form of the nodes that pass. `None` uses the form of the request.
-    pub answer: Option<AnswerKind>,
+    pub answer: Option<NodeListForm>,
     /// Filter: changes to nodes that are returned as full objects.
     pub rewrite: BTreeMap<Str, Rewrite>,
 
@@ -168,7 +164,7 @@ pub(crate) struct Rejection {
 }
 
 impl Rejection {
-    pub(crate) fn has(&self, name: &str, labels: &Labels) -> bool {
+    pub(crate) fn matches(&self, name: &str, labels: &Labels) -> bool {
         selects(&self.names, &self.labels, name, labels)
     }
 }

@@ -150,16 +150,16 @@ fn request_form_and_nodes_are_reported() {
 
 #[test]
 fn rules_inject_timeouts_refused_connections_statuses_and_bodies() {
-    let answer = |rule: &str| filter_of(&mut fakes(&format!("filter: [{rule}]")), &extender(false), "web");
+    let respond = |rule: &str| filter_of(&mut fakes(&format!("filter: [{rule}]")), &extender(false), "web");
     let url = "http://alpha.example.com/ext/filter";
     let timeout =
         format!("Post \"{url}\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)");
-    assert_eq!(answer("{fail: timeout}").answer, ExtenderAnswer::Failed(timeout));
+    assert_eq!(respond("{fail: timeout}").answer, ExtenderAnswer::Failed(timeout));
     let refused = format!("Post \"{url}\": dial tcp 192.0.2.1:80: connect: connection refused");
-    assert_eq!(answer("{fail: refused}").answer, ExtenderAnswer::Failed(refused));
+    assert_eq!(respond("{fail: refused}").answer, ExtenderAnswer::Failed(refused));
     let status = ExtenderAnswer::Http { status: 204, body: String::new() };
-    assert_eq!(answer("{status: 204}").answer, status);
-    let response = answer("{body: '{\"a\":'}");
+    assert_eq!(respond("{status: 204}").answer, status);
+    let response = respond("{body: '{\"a\":'}");
     assert_eq!(response.text, "body \"{\\\"a\\\":\"");
     assert_eq!(response.answer, ExtenderAnswer::Http { status: 200, body: "{\"a\":".to_owned() });
 }
@@ -266,12 +266,12 @@ fn rules_must_match_the_configured_extenders() {
         parse("extenders: []").to_string(),
         "the extender \"http://alpha.example.com/ext/\" has no named entry in the rules"
     );
-    for wrong in [
+    for invalid in [
         "extenders: [{name: a, urlPrefix: b, filter: [{rejects: []}]}]",
         "extenders: [{name: a, urlPrefix: b, filter: [{fail: late}]}]",
         "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5}]}]",
         "extenders: [{name: a, urlPrefix: b, bind: [{takes: 5 days}]}]",
     ] {
-        assert!(matches!(parse(wrong), FakeExtenderError::Parse(_)), "{wrong}");
+        assert!(matches!(parse(invalid), FakeExtenderError::Parse(_)), "{invalid}");
     }
 }

@@ -7,7 +7,7 @@
 //! pending pods have no node. The same options produce the same bytes on every machine.
 
 mod nodes;
-mod place;
+mod placement;
 mod workloads;
 mod write;
 
@@ -225,7 +225,7 @@ pub fn generate(options: &GenerateOptions) -> Generated {
     let mut rng = Rng::new(options.seed);
     let mut nodes = nodes::generate(options, &mut rng);
     let mut cluster = workloads::generate(options, &nodes, &mut rng);
-    place::place(options, &mut nodes, &mut cluster, &mut rng);
+    placement::assign_nodes(options, &mut nodes, &mut cluster, &mut rng);
     let requested: u64 = nodes.iter().map(|node| node.used_cpu).sum();
     let allocatable: u64 = nodes.iter().map(|node| node.cpu).sum();
     let n_running = cluster.pods.iter().filter(|pod| pod.node.is_some()).count();
@@ -252,12 +252,11 @@ fn pick<'a, T>(rng: &mut Rng, from: &'a [T]) -> Option<&'a T> {
 mod tests {
     use super::*;
     use crate::store::SandboxApi;
-    use schedscope_api::Time;
+    use crate::testkit::sandboxes::START;
     use schedscope_api::manifest::{Source, load};
+    use schedscope_api::objects::ResourceList;
 
-    const START: Time = Time::from_secs(1_767_225_600);
-
-    fn everything() -> GenerateOptions {
+    fn all_workload_types() -> GenerateOptions {
         GenerateOptions {
             nodes: 40,
             pods: 400,
@@ -268,11 +267,8 @@ mod tests {
     }
 
     fn loaded(options: &GenerateOptions) -> SandboxApi {
-        let sources: Vec<Source> = generate(options)
-            .files
-            .into_iter()
-            .map(|part| Source { name: part.file.to_owned(), text: part.text })
-            .collect();
+        let files = generate(options).files.into_iter();
+        let sources: Vec<_> = files.map(|it| Source { name: it.file.to_owned(), text: it.text }).collect();
         let loaded = load(&sources).unwrap_or_else(|error| unreachable!("{error}"));
         assert_eq!(loaded.report.notes(), Vec::<String>::new());
         SandboxApi::from_manifests(loaded, &sources, START).unwrap().0
@@ -287,7 +283,7 @@ mod tests {
     #[test]
     fn output_loads_without_warnings_and_has_the_requested_size() {
         for seed in [1, 2, 3] {
-            let options = GenerateOptions { seed, ..everything() };
+            let options = GenerateOptions { seed, ..all_workload_types() };
             let api = loaded(&options);
             assert_eq!((api.objects().nodes.len(), api.objects().pods.len()), (40, 400));
             let generated = generate(&options);
@@ -299,56 +295,39 @@ mod tests {
 
     #[test]
     fn output_is_deterministic_and_depends_on_the_seed() {
-        assert_eq!(generate(&everything()), generate(&everything()));
-        assert_ne!(generate(&everything()), generate(&GenerateOptions { seed: 2, ..everything() }));
+        assert_eq!(generate(&all_workload_types()), generate(&all_workload_types()));
+        assert_ne!(
+            generate(&all_workload_types()),
+            generate(&GenerateOptions { seed: 2, ..all_workload_types() })
+        );
     }
 
     #[test]
     fn cpu_utilization_is_close_to_the_target() {
         for utilization in [300, 500, 700] {
-            let options = GenerateOptions {
-                nodes: 100,
-                pods: 1_500,
-                pending: 0,
-                utilization,
-                ..GenerateOptions::default()
-            };
-            let generated = generate(&options);
-            assert!(
-                generated.utilization.abs_diff(utilization) < 80,
-                "{utilization}: {}",
-                generated.utilization
-            );
+            let base = GenerateOptions { nodes: 100, pods: 1_500, pending: 0, ..GenerateOptions::default() };
+            let actual = generate(&GenerateOptions { utilization, ..base }).utilization;
+            assert!(actual.abs_diff(utilization) < 80, "{utilization}: {actual}");
         }
     }
 
     #[test]
     fn cpu_requests_do_not_exceed_node_allocatable() {
-        let api = loaded(&everything());
+        let api = loaded(&all_workload_types());
         for node in api.objects().nodes.values() {
-            let pods: Vec<_> =
-                api.objects().pods.values().filter(|pod| pod.spec.node_name == *node.name()).collect();
-            let cpu = |quantity: Option<&schedscope_api::quantity::Quantity>| {
-                quantity.map_or(0, |q| q.milli_value())
-            };
-            let requested: i64 = pods
-                .iter()
-                .flat_map(|pod| &pod.spec.containers)
-                .map(|container| cpu(container.resources.requests.get("cpu")))
-                .sum();
-            assert!(requested <= cpu(node.status.allocatable.get("cpu")), "{}", node.name());
+            let pods = api.objects().pods.values().filter(|pod| pod.spec.node_name == *node.name());
+            let cpu = |resources: &ResourceList| resources.get("cpu").map_or(0, |cpu| cpu.milli_value());
+            let containers = pods.flat_map(|pod| &pod.spec.containers);
+            let requested: i64 = containers.map(|container| cpu(&container.resources.requests)).sum();
+            assert!(requested <= cpu(&node.status.allocatable), "{}", node.name());
         }
     }
 
     #[test]
     fn parses_mix_with_shares() {
         assert_eq!(parse_mix("web, batch=3").unwrap(), [(WorkloadType::Web, 1), (WorkloadType::Batch, 3)]);
-        assert!(
-            parse_mix("web,wep")
-                .unwrap_err()
-                .to_string()
-                .starts_with("unknown workload type \"wep\": expected one of web,")
-        );
+        let error = parse_mix("web,wep").unwrap_err().to_string();
+        assert!(error.starts_with("unknown workload type \"wep\": expected one of web,"));
         assert!(parse_mix("web=0").is_err() && parse_mix("").is_err() && parse_mix("web,web").is_err());
     }
 }

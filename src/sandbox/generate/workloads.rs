@@ -245,23 +245,12 @@ fn add(cluster: &mut Cluster, kind: WorkloadType, replicas: usize, rng: &mut Rng
 
 /// Marks `options.pending` randomly chosen pods as pending, excluding DaemonSet pods.
 fn mark_pending(options: &GenerateOptions, cluster: &mut Cluster, rng: &mut Rng) {
-    let mut candidates: Vec<usize> = cluster
-        .pods
-        .iter()
-        .enumerate()
-        .filter(|(_, pod)| {
-            cluster.workloads.get(pod.workload).is_some_and(|workload| workload.kind != WorkloadType::System)
-        })
-        .map(|(index, _)| index)
-        .collect();
-    for _ in 0..options.pending {
-        if candidates.is_empty() {
-            return;
-        }
-        let chosen = candidates.swap_remove(rng.below(candidates.len()));
-        if let Some(pod) = cluster.pods.get_mut(chosen) {
-            pod.is_pending = true;
-        }
+    let Cluster { workloads, pods } = cluster;
+    let is_candidate =
+        |pod: &&mut Pod| workloads.get(pod.workload).is_some_and(|it| it.kind != WorkloadType::System);
+    let mut candidates: Vec<&mut Pod> = pods.iter_mut().filter(is_candidate).collect();
+    for _ in 0..options.pending.min(candidates.len()) {
+        candidates.swap_remove(rng.below(candidates.len())).is_pending = true;
     }
 }
 
@@ -281,14 +270,9 @@ fn scale_pool(options: &GenerateOptions, nodes: &[Node], cluster: &mut Cluster, 
     let allocatable_memory: u64 = nodes.iter().filter(is_in_pool).map(|node| node.memory).sum();
     let smallest = nodes.iter().filter(is_in_pool).map(|node| (node.cpu, node.memory)).min();
     let Some((min_cpu, min_memory)) = smallest else { return };
-    let mut requested = (0_u64, 0_u64);
-    for pod in cluster.pods.iter().filter(|pod| !pod.is_pending) {
-        let Some(workload) = cluster.workloads.get(pod.workload).filter(|workload| workload.pool == pool)
-        else {
-            continue;
-        };
-        requested = (requested.0 + workload.cpu, requested.1 + workload.memory);
-    }
+    let running = cluster.pods.iter().filter(|pod| !pod.is_pending);
+    let in_pool = running.filter_map(|pod| cluster.workloads.get(pod.workload)).filter(|it| it.pool == pool);
+    let requested = in_pool.fold((0_u64, 0_u64), |(cpu, memory), it| (cpu + it.cpu, memory + it.memory));
     let target = |allocatable: u64| allocatable * u64::from(options.utilization) / 1_000;
     // Use a lower target for memory, so that only one resource is the bottleneck.
     let (target_cpu, target_memory) = (target(allocatable_cpu), target(allocatable_memory) * 4 / 5);

@@ -90,13 +90,10 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
         if node.is_cordoned {
             taints.push("{key: node.kubernetes.io/unschedulable, effect: NoSchedule}".to_owned());
         }
-        match (taints.is_empty(), node.is_cordoned) {
-            (true, _) => out.push_str("spec: {}\n"),
-            (false, false) => _ = writeln!(out, "spec: {{taints: [{}]}}", taints.join(", ")),
-            (false, true) => {
-                _ = writeln!(out, "spec: {{unschedulable: true, taints: [{}]}}", taints.join(", "))
-            }
-        }
+        let cordon = if node.is_cordoned { "unschedulable: true, " } else { "" };
+        let taints =
+            if taints.is_empty() { String::new() } else { format!("taints: [{}]", taints.join(", ")) };
+        put!(out, "spec: {{{cordon}{taints}}}\n");
         let gpus = if node.pool == Pool::Gpu { format!(", {GPU}: '{GPUS}'") } else { String::new() };
         let capacity = format!(
             "{{cpu: {cpu}m, memory: {memory}Mi, ephemeral-storage: 200Gi, pods: '{max_pods}'{gpus}}}"
@@ -346,11 +343,10 @@ fn pods(nodes: &[Node], cluster: &Cluster) -> String {
             continue;
         };
         let node = pod.node.and_then(|index| nodes.get(index));
+        let (name, uid) = (&pod.name, pod_uid(workload, pod));
         put!(
             out,
-            "---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {}\n  uid: {}\n{metadata}spec:\n",
-            pod.name,
-            pod_uid(workload, pod)
+            "---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\n  uid: {uid}\n{metadata}spec:\n"
         );
         if let Some(node) = node {
             put!(out, "  nodeName: {}\n", node.name);
@@ -358,11 +354,7 @@ fn pods(nodes: &[Node], cluster: &Cluster) -> String {
         out.push_str(body);
         match workload.kind {
             WorkloadType::Db => {
-                put!(
-                    out,
-                    "  volumes: [{{name: data, persistentVolumeClaim: {{claimName: data-{}}}}}]\n",
-                    pod.name
-                );
+                put!(out, "  volumes: [{{name: data, persistentVolumeClaim: {{claimName: data-{name}}}}}]\n");
             }
             WorkloadType::Devices => {
                 put!(out, "  resourceClaims: [{{name: npu, resourceClaimName: npu-{}}}]\n", pod.name);

@@ -163,9 +163,8 @@ impl Arrivals {
     fn next_payload(&self) -> Arrival {
         if let Process::Recorded(items) = &self.plan.process {
             let index = usize::try_from(self.n - 1).unwrap_or(usize::MAX);
-            return Arrival::Objects(
-                items.get(index).map(|(_, object)| object.clone()).into_iter().collect(),
-            );
+            let object = items.get(index).map(|(_, object)| object.clone());
+            return Arrival::Objects(object.into_iter().collect());
         }
         let number = self.n.to_string();
         let Some(objects) = &self.objects else {
@@ -191,10 +190,10 @@ impl Arrivals {
     fn draw(&mut self, after: Time) -> Option<Time> {
         match self.plan.process.clone() {
             Process::Every(interval) => Some(after + interval),
-            Process::Poisson(mean) => Some(after + self.exponential(mean)),
+            Process::Poisson(mean) => Some(after + exponential(&mut self.rng, mean)),
             Process::Bursts { every, is_random, size, within } => {
                 if self.burst.is_empty() {
-                    let interval = if is_random { self.exponential(every) } else { every };
+                    let interval = if is_random { exponential(&mut self.rng, every) } else { every };
                     self.fill_burst(self.burst_at + interval, size, within);
                 }
                 self.burst.pop_front().map(|at| at.max(after))
@@ -205,7 +204,7 @@ impl Arrivals {
                 let mut at = after;
                 let end = self.plan.until.map(|until| self.start + until);
                 loop {
-                    at += self.exponential(at_peak);
+                    at += exponential(&mut self.rng, at_peak);
                     if end.is_some_and(|end| at > end) {
                         return None;
                     }
@@ -234,10 +233,6 @@ impl Arrivals {
         self.burst = offsets.into_iter().map(|micros| at + Duration::from_micros(micros)).collect();
     }
 
-    fn exponential(&mut self, mean: Duration) -> Duration {
-        exponential(&mut self.rng, mean)
-    }
-
     /// Draws a lifetime for the current arrival.
     pub fn lifetime(&mut self) -> Option<Duration> {
         Some(match self.plan.lifetime? {
@@ -246,7 +241,7 @@ impl Arrivals {
                 let range = usize::try_from((max.saturating_sub(min)).as_millis()).unwrap_or(usize::MAX);
                 min + Duration::from_millis(self.rng.below(range.saturating_add(1)) as u64)
             }
-            Lifetime::Mean(mean) => self.exponential(mean),
+            Lifetime::Mean(mean) => exponential(&mut self.rng, mean),
         })
     }
 }
@@ -301,8 +296,8 @@ fn share_at(hours: &[u32; HOURS], time_of_day: u64) -> u32 {
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
+    use crate::testkit::sandboxes::START;
 
-    const START: Time = Time::from_secs(1_767_225_600);
     const POD: &str =
         "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: c, image: i}]}}";
 

@@ -16,12 +16,7 @@ macro_rules! bundled {
         Bundled {
             name: $name,
             about: $about,
-            text: include_str!(concat!(
-                env!("CARGO_MANIFEST_DIR"),
-                "/../../recordings/scenarios/",
-                $name,
-                ".toml"
-            )),
+            text: include_str!(concat!("../../../recordings/scenarios/", $name, ".toml")),
         }
     };
 }

@@ -59,34 +59,28 @@ fn check_pod_count(
     expected: Option<Count>,
     n: u64,
 ) -> Result<(), Mismatch> {
-    match expected {
-        Some(expected) if !expected.contains(n) => Err(Mismatch {
-            expected: format!("{expected} of {} {subject}", describe(filter)),
-            actual: format!("{n} are"),
-        }),
-        _ => Ok(()),
-    }
+    let Some(expected) = expected.filter(|expected| !expected.contains(n)) else { return Ok(()) };
+    Err(Mismatch {
+        expected: format!("{expected} of {} {subject}", describe(filter)),
+        actual: format!("{n} are"),
+    })
 }
 
 fn check_total(subject: &str, expected: Option<Count>, n: u64) -> Result<(), Mismatch> {
-    match expected {
-        Some(expected) if !expected.contains(n) => {
-            Err(Mismatch { expected: format!("{expected} {subject}"), actual: n.to_string() })
-        }
-        _ => Ok(()),
-    }
+    let Some(expected) = expected.filter(|expected| !expected.contains(n)) else { return Ok(()) };
+    Err(Mismatch { expected: format!("{expected} {subject}"), actual: n.to_string() })
 }
 
 fn describe(filter: &PodFilter) -> String {
-    let mut words =
+    let mut parts =
         vec![filter.pattern.as_deref().map_or("the pods".to_owned(), |pattern| format!("pods {pattern}"))];
     if !filter.labels.is_empty() {
         let pairs: Vec<String> = filter.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
-        words.push(format!("with {}", pairs.join(",")));
+        parts.push(format!("with {}", pairs.join(",")));
     }
-    words.extend(filter.zone.iter().map(|zone| format!("in zone {zone}")));
-    words.extend(filter.node.iter().map(|node| format!("on node {node}")));
-    words.join(" ")
+    parts.extend(filter.zone.iter().map(|zone| format!("in zone {zone}")));
+    parts.extend(filter.node.iter().map(|node| format!("on node {node}")));
+    parts.join(" ")
 }
 
 fn is_selected(api: &SandboxApi, pod: &Pod, filter: &PodFilter) -> bool {

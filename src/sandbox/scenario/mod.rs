@@ -55,7 +55,7 @@ pub struct ScenarioLogEntry {
 }
 
 /// A running plan.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Scenario {
     plan: Arc<Plan>,
     start: Time,
@@ -86,18 +86,7 @@ impl Scenario {
         let arrivals =
             plan.arrivals.iter().map(|plan| Arrivals::new(Arc::clone(plan), seeds.next_u64(), start));
         let arrivals = arrivals.collect();
-        Self {
-            plan,
-            start,
-            next_step: 0,
-            arrivals,
-            waiting: BTreeMap::new(),
-            running: BTreeSet::new(),
-            results: Arc::default(),
-            n_failed: 0,
-            log: VecDeque::new(),
-            is_evaluated: false,
-        }
+        Self { plan, start, arrivals, ..Self::default() }
     }
 
     /// Returns the plan.

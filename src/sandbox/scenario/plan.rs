@@ -137,24 +137,19 @@ impl Count {
     pub fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         let number = |text: &str| text.trim().parse::<u64>().ok();
-        if let Some(rest) = text.strip_prefix(">=") {
-            return Some(Self { min: number(rest)?, max: u64::MAX });
-        }
-        if let Some(rest) = text.strip_prefix("<=") {
-            return Some(Self { min: 0, max: number(rest)? });
-        }
-        if let Some(rest) = text.strip_prefix('>') {
-            return Some(Self { min: number(rest)?.checked_add(1)?, max: u64::MAX });
-        }
-        if let Some(rest) = text.strip_prefix('<') {
-            return Some(Self { min: 0, max: number(rest)?.checked_sub(1)? });
-        }
-        if let Some((min, max)) = text.split_once('-') {
-            let (min, max) = (number(min)?, number(max)?);
-            return (min <= max).then_some(Self { min, max });
-        }
-        let number = number(text)?;
-        Some(Self { min: number, max: number })
+        let (min, max) = if let Some(rest) = text.strip_prefix(">=") {
+            (number(rest)?, u64::MAX)
+        } else if let Some(rest) = text.strip_prefix("<=") {
+            (0, number(rest)?)
+        } else if let Some(rest) = text.strip_prefix('>') {
+            (number(rest)?.checked_add(1)?, u64::MAX)
+        } else if let Some(rest) = text.strip_prefix('<') {
+            (0, number(rest)?.checked_sub(1)?)
+        } else {
+            let (min, max) = text.split_once('-').unwrap_or((text, text));
+            (number(min)?, number(max)?)
+        };
+        (min <= max).then_some(Self { min, max })
     }
 
     /// Whether `n` is in the range.

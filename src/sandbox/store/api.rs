@@ -68,7 +68,7 @@ pub struct SandboxApi {
     pub(super) unstructured: UnstructuredStore,
     has_kubelets: bool,
     /// Whether pods are evicted from lost nodes. If so, new pods get the cluster's default tolerations.
-    adds_default_tolerations: bool,
+    has_node_controllers: bool,
     is_served: bool,
     /// Terminating namespaces, which are removed once they are empty.
     pub(super) terminating_namespaces: BTreeSet<Str>,
@@ -156,7 +156,7 @@ impl SandboxApi {
 
     /// Whether pods of deleted nodes are eventually garbage collected.
     pub(crate) const fn collects_pods(&self) -> bool {
-        self.adds_default_tolerations
+        self.has_node_controllers
     }
 
     /// Marks the API as served to clients.
@@ -165,15 +165,15 @@ impl SandboxApi {
     }
 
     /// Sets whether kubelets are running and whether pods are evicted from lost nodes.
-    pub(crate) const fn set_node_controllers(&mut self, has_kubelets: bool, evicts: bool) {
+    pub(crate) const fn set_node_controllers(&mut self, has_kubelets: bool, has_node_controllers: bool) {
         self.has_kubelets = has_kubelets;
-        self.adds_default_tolerations = evicts;
+        self.has_node_controllers = has_node_controllers;
     }
 
     /// Prepares for simulated controllers by adding the default tolerations to existing pods. Emits no
     /// events, because there are no watchers yet.
     pub fn enable_controllers(&mut self) {
-        self.adds_default_tolerations = true;
+        self.has_node_controllers = true;
         for (key, mut pod) in std::mem::take(&mut self.objects.pods) {
             default_tolerations(Arc::make_mut(&mut pod));
             self.objects.pods.insert(key, pod);
@@ -195,6 +195,18 @@ impl SandboxApi {
         std::mem::take(&mut self.unstructured.changes)
     }
 
+    /// Applies defaults and admission, including the default tolerations of a pod that is not terminal.
+    fn admit(&self, object: Object, now: Time) -> Result<Object, ApiError> {
+        let mut object = admit(object, &PriorityClasses::new(&self.objects.priority_classes), now)?;
+        if let Object::Pod(pod) = &mut object
+            && self.has_node_controllers
+            && !pod.is_terminal()
+        {
+            default_tolerations(Arc::make_mut(pod));
+        }
+        Ok(object)
+    }
+
     /// Creates an object.
     ///
     /// # Errors
@@ -204,16 +216,11 @@ impl SandboxApi {
         if self.objects.get(kind, &key).is_some() {
             return Err(ApiError::AlreadyExists { resource: resource_name(kind), name: key.name });
         }
-        let mut object = admit(object, &PriorityClasses::new(&self.objects.priority_classes), now)?;
+        let mut object = self.admit(object, now)?;
         if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
             return Ok(Applied::Ended);
         }
         self.quota.admit(self.objects.len(), || format!("creating {kind} {key}"))?;
-        if let Object::Pod(pod) = &mut object
-            && self.adds_default_tolerations
-        {
-            default_tolerations(Arc::make_mut(pod));
-        }
         if kind == Kind::Pod && self.unstructured.terminal_pods.contains(&key) {
             // A terminal pod with the same name is replaced.
             self.remove_unstructured(ResourceId::PODS, &key);
@@ -244,21 +251,12 @@ impl SandboxApi {
         let Some(old) = self.objects.get(object.kind(), &object.key()) else {
             return self.create(object, now);
         };
-        let mut new = admit(
-            keep_server_fields(&old, object),
-            &PriorityClasses::new(&self.objects.priority_classes),
-            now,
-        )?;
+        let mut new = self.admit(keep_server_fields(&old, object), now)?;
         if let Object::Pod(pod) = &new
             && pod.is_terminal()
         {
             self.end_pod(Pod::clone(pod), None);
             return Ok(Applied::Ended);
-        }
-        if let Object::Pod(pod) = &mut new
-            && self.adds_default_tolerations
-        {
-            default_tolerations(Arc::make_mut(pod));
         }
         let metadata = new.metadata_mut();
         metadata.uid = old.metadata().uid.clone();
@@ -378,12 +376,7 @@ impl SandboxApi {
         pod.status.nominated_node_name = Str::from("");
         // The kubelet would set this shortly; preemption compares pod start times.
         pod.status.start_time.get_or_insert(now);
-        let scheduled = PodCondition {
-            type_: "PodScheduled".to_owned(),
-            status: "True".to_owned(),
-            ..PodCondition::default()
-        };
-        set_condition(&mut pod.status, scheduled, now);
+        set_condition(&mut pod.status, pod_condition("PodScheduled", "True", "", ""), now);
         self.write(pod.into());
         Ok(())
     }
@@ -428,17 +421,12 @@ impl SandboxApi {
         let old = self.objects.pod_groups.get(key).ok_or_else(|| not_found(Kind::PodGroup, key))?;
         let mut group = PodGroup::clone(old);
         let conditions = &mut group.status.conditions;
-        match conditions.iter_mut().find(|existing| existing.type_ == condition.type_) {
-            Some(existing) => {
-                let has_changed = existing.status != condition.status;
-                condition.last_transition_time =
-                    if has_changed { Some(now) } else { existing.last_transition_time };
-                *existing = condition;
-            }
-            None => {
-                condition.last_transition_time = Some(now);
-                conditions.push(condition);
-            }
+        let existing = conditions.iter_mut().find(|existing| existing.type_ == condition.type_);
+        let unchanged = existing.as_ref().filter(|existing| existing.status == condition.status);
+        condition.last_transition_time = unchanged.map_or(Some(now), |it| it.last_transition_time);
+        match existing {
+            Some(existing) => *existing = condition,
+            None => conditions.push(condition),
         }
         self.write(group.into());
         Ok(())
@@ -455,10 +443,7 @@ impl SandboxApi {
         if self.has_kubelets {
             return;
         }
-        while let Some((due, key)) = self.terminating.first().cloned() {
-            if due > now {
-                break;
-            }
+        while let Some((_, key)) = self.terminating.first().filter(|(due, _)| *due <= now).cloned() {
             self.terminating.pop_first();
             self.remove(Kind::Pod, &key);
         }
@@ -650,15 +635,26 @@ pub(crate) fn grace_period(pod: &Pod) -> Duration {
 
 /// Sets a condition like `UpdatePodCondition`: `lastTransitionTime` changes only if the status does.
 pub(crate) fn set_condition(status: &mut PodStatus, mut condition: PodCondition, now: Time) {
-    match status.conditions.iter_mut().find(|existing| existing.type_ == condition.type_) {
-        Some(existing) => {
-            condition.last_transition_time =
-                if existing.status == condition.status { existing.last_transition_time } else { Some(now) };
-            *existing = condition;
-        }
-        None => {
-            condition.last_transition_time = Some(now);
-            status.conditions.push(condition);
-        }
+    let existing = status.conditions.iter_mut().find(|existing| existing.type_ == condition.type_);
+    let unchanged = existing.as_ref().filter(|existing| existing.status == condition.status);
+    condition.last_transition_time = unchanged.map_or(Some(now), |it| it.last_transition_time);
+    match existing {
+        Some(existing) => *existing = condition,
+        None => status.conditions.push(condition),
     }
+}
+
+/// Returns a pod condition without timestamps.
+pub(crate) fn pod_condition(type_: &str, status: &str, reason: &str, message: &str) -> PodCondition {
+    let [type_, status, reason, message] = [type_, status, reason, message].map(str::to_owned);
+    PodCondition { type_, status, reason, message, ..PodCondition::default() }
+}
+
+/// Returns the objects in a namespace, sorted by name.
+pub(crate) fn in_namespace<'a, T>(
+    objects: &'a BTreeMap<NamespacedName, T>,
+    namespace: &'a Str,
+) -> impl Iterator<Item = &'a T> {
+    let first = NamespacedName::new(namespace.clone(), "");
+    objects.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
 }

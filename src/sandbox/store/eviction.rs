@@ -7,7 +7,7 @@ use std::sync::Arc;
 use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget};
 use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
-use super::api::SandboxApi;
+use super::api::{SandboxApi, in_namespace};
 
 /// The reason why an eviction was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -139,9 +139,7 @@ pub(crate) fn covering<'a>(
     namespace: &'a Str,
     labels: &'a Labels,
 ) -> impl Iterator<Item = &'a Arc<PodDisruptionBudget>> + 'a {
-    let first = NamespacedName::new(namespace.clone(), "");
-    let budgets = api.objects().pod_disruption_budgets.range(first..);
-    let budgets = budgets.take_while(move |(key, _)| key.namespace == *namespace).map(|(_, budget)| budget);
+    let budgets = in_namespace(&api.objects().pod_disruption_budgets, namespace);
     budgets.filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
 }
 

@@ -21,6 +21,6 @@ pub mod unstructured;
 pub mod writes;
 
 pub use api::{Applied, SandboxApi};
-pub(crate) use api::{grace_period, set_condition};
+pub(crate) use api::{grace_period, in_namespace, pod_condition, set_condition};
 pub use error::{AdmissionError, AdmissionErrors, ApiError, DecodeError, not_found};
 pub use preserved_fields::keep_status;

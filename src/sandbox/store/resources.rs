@@ -93,9 +93,10 @@ impl Resource {
         self
     }
 
-    const fn scale(mut self) -> Self {
+    /// Adds the `scale` subresource. Every scalable resource also has a status and is in `kubectl get all`.
+    const fn scalable(mut self) -> Self {
         self.has_scale = true;
-        self
+        self.status().in_all()
     }
 
     const fn in_all(mut self) -> Self {
@@ -124,9 +125,7 @@ const RESOURCES: &[Resource] = &[
     core("Service", "services").short(&["svc"]).status().in_all().projection(Kind::Service),
     core("ReplicationController", "replicationcontrollers")
         .short(&["rc"])
-        .status()
-        .scale()
-        .in_all()
+        .scalable()
         .projection(Kind::ReplicationController),
     core("PersistentVolume", "persistentvolumes")
         .short(&["pv"])
@@ -145,18 +144,11 @@ const RESOURCES: &[Resource] = &[
     core("LimitRange", "limitranges").short(&["limits"]),
     core("PodTemplate", "podtemplates"),
     core("Event", "events").short(&["ev"]),
-    resource(APPS, "v1", "Deployment", "deployments").short(&["deploy"]).status().scale().in_all(),
-    resource(APPS, "v1", "ReplicaSet", "replicasets")
-        .short(&["rs"])
-        .status()
-        .scale()
-        .in_all()
-        .projection(Kind::ReplicaSet),
+    resource(APPS, "v1", "Deployment", "deployments").short(&["deploy"]).scalable(),
+    resource(APPS, "v1", "ReplicaSet", "replicasets").short(&["rs"]).scalable().projection(Kind::ReplicaSet),
     resource(APPS, "v1", "StatefulSet", "statefulsets")
         .short(&["sts"])
-        .status()
-        .scale()
-        .in_all()
+        .scalable()
         .projection(Kind::StatefulSet),
     resource(APPS, "v1", "DaemonSet", "daemonsets").short(&["ds"]).status().in_all(),
     resource(APPS, "v1", "ControllerRevision", "controllerrevisions"),

@@ -4,12 +4,12 @@
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{AllocationResult, PersistentVolumeClaim, Pod, PodCondition, ResourceClaim};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Uid};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 
+use super::resources::ResourceId;
 use super::*;
-
-const START: Time = Time::from_secs(1_767_225_600);
+use crate::testkit::sandboxes::START;
 
 fn sources(text: &str) -> Vec<Source> {
     vec![Source { name: "test.yaml".to_owned(), text: text.to_owned() }]
@@ -19,11 +19,20 @@ pub(super) fn objects(text: &str) -> Vec<Object> {
     load(&sources(text)).unwrap().objects
 }
 
-pub(super) fn sandbox(text: &str) -> SandboxApi {
+pub(super) fn api_with(text: &str) -> SandboxApi {
     SandboxApi::new(objects(text), START).unwrap()
 }
 
-fn pod_text(name: &str, spec: &str) -> String {
+pub(super) fn id(group: &str, plural: &str) -> ResourceId {
+    ResourceId::of(group, plural).unwrap()
+}
+
+/// Returns an API with a pod for each name and spec.
+fn api_with_pods(pods: &[(&str, &str)]) -> SandboxApi {
+    api_with(&pods.iter().map(|(name, spec)| pod_text(name, spec)).collect::<String>())
+}
+
+pub(super) fn pod_text(name: &str, spec: &str) -> String {
     format!("kind: Pod\napiVersion: v1\nmetadata: {{name: {name}}}\nspec: {spec}\n---\n")
 }
 
@@ -40,12 +49,7 @@ fn pod(api: &SandboxApi, name: &str) -> Pod {
 }
 
 fn condition(status: &str) -> PodCondition {
-    PodCondition {
-        type_: "PodScheduled".to_owned(),
-        status: status.to_owned(),
-        reason: "Unschedulable".to_owned(),
-        ..PodCondition::default()
-    }
+    pod_condition("PodScheduled", status, "Unschedulable", "")
 }
 
 /// Drains the watch events, formatted as `+ default/a`, `~ default/a` or `- default/a`.
@@ -61,7 +65,7 @@ fn drain_events(api: &mut SandboxApi) -> Vec<String> {
 #[test]
 fn a_bind_sets_the_node_and_clears_the_nomination() {
     let mut api =
-        sandbox("kind: Pod\napiVersion: v1\nmetadata: {name: a}\nstatus: {nominatedNodeName: n2}\n");
+        api_with("kind: Pod\napiVersion: v1\nmetadata: {name: a}\nstatus: {nominatedNodeName: n2}\n");
     let before = pod(&api, "a");
     assert_eq!((&*before.metadata.uid, before.metadata.resource_version.as_str()), ("pod/default/a", "1"));
     assert_eq!(before.metadata.creation_timestamp, Some(START));
@@ -78,50 +82,38 @@ fn a_bind_sets_the_node_and_clears_the_nomination() {
 
 #[test]
 fn bind_errors_match_api_server_messages() {
-    let mut api = sandbox(
-        &[
-            pod_text("bound", "{nodeName: n1}"),
-            pod_text("gated", "{schedulingGates: [{name: g}]}"),
-            pod_text("other", "{}"),
-            pod_text("terminating", "{nodeName: n1}"),
-        ]
-        .concat(),
-    );
+    let mut api = api_with_pods(&[
+        ("bound", "{nodeName: n1}"),
+        ("gated", "{schedulingGates: [{name: g}]}"),
+        ("other", "{}"),
+        ("terminating", "{nodeName: n1}"),
+    ]);
     api.delete_pod(&key("terminating"), START).unwrap();
     api.take_events();
-    for (name, uid, message) in [
-        ("missing", uid("missing"), "pods \"missing\" not found"),
-        (
-            "bound",
-            uid("bound"),
-            "Operation cannot be fulfilled on pods/binding \"bound\": pod bound is already assigned to node \"n1\"",
-        ),
-        (
-            "gated",
-            uid("gated"),
-            "Operation cannot be fulfilled on pods/binding \"gated\": pod gated has non-empty .spec.schedulingGates",
-        ),
-        (
-            "terminating",
-            uid("terminating"),
-            "Operation cannot be fulfilled on pods/binding \"terminating\": pod terminating is being deleted, cannot be assigned to a host",
-        ),
-        (
-            "other",
-            uid("old"),
-            "Operation cannot be fulfilled on pods \"other\": StorageError: invalid object, Code: 4, Key: \
-             /registry/pods/default/other, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: UID in \
-             precondition: pod/default/old, UID in object meta: pod/default/other",
-        ),
+    let mut error = |name: &str, uid_name: &str| {
+        api.bind(&key(name), &uid(uid_name), &"n1".into(), START).unwrap_err().to_string()
+    };
+    assert_eq!(error("missing", "missing"), "pods \"missing\" not found");
+    for (name, reason) in [
+        ("bound", "is already assigned to node \"n1\""),
+        ("gated", "has non-empty .spec.schedulingGates"),
+        ("terminating", "is being deleted, cannot be assigned to a host"),
     ] {
-        assert_eq!(api.bind(&key(name), &uid, &"n1".into(), START).unwrap_err().to_string(), message);
+        let expected = format!("Operation cannot be fulfilled on pods/binding {name:?}: pod {name} {reason}");
+        assert_eq!(error(name, name), expected);
     }
+    assert_eq!(
+        error("other", "old"),
+        "Operation cannot be fulfilled on pods \"other\": StorageError: invalid object, Code: 4, Key: \
+         /registry/pods/default/other, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: UID in \
+         precondition: pod/default/old, UID in object meta: pod/default/other"
+    );
     assert!(drain_events(&mut api).is_empty());
 }
 
 #[test]
 fn status_patch_changes_only_given_fields() {
-    let mut api = sandbox(&pod_text("a", "{}"));
+    let mut api = api_with(&pod_text("a", "{}"));
     let (key, uid) = (key("a"), uid("a"));
     let later = |seconds| START + Duration::from_secs(seconds);
     api.patch_pod_status(&key, &uid, Some(condition("False")), None, later(1)).unwrap();
@@ -145,15 +137,12 @@ fn status_patch_changes_only_given_fields() {
 
 #[test]
 fn running_pod_is_removed_when_grace_period_expires() {
-    let mut api = sandbox(
-        &[
-            pod_text("slow", "{nodeName: n1}"),
-            pod_text("quick", "{nodeName: n1, terminationGracePeriodSeconds: 5}"),
-            pod_text("hard", "{nodeName: n1, terminationGracePeriodSeconds: 0}"),
-            pod_text("pending", "{}"),
-        ]
-        .concat(),
-    );
+    let mut api = api_with_pods(&[
+        ("slow", "{nodeName: n1}"),
+        ("quick", "{nodeName: n1, terminationGracePeriodSeconds: 5}"),
+        ("hard", "{nodeName: n1, terminationGracePeriodSeconds: 0}"),
+        ("pending", "{}"),
+    ]);
     for name in ["slow", "quick", "hard", "pending"] {
         api.evict_pod(&key(name), &uid(name), START).unwrap();
     }
@@ -173,7 +162,7 @@ fn running_pod_is_removed_when_grace_period_expires() {
 
 #[test]
 fn eviction_has_uid_precondition() {
-    let mut api = sandbox(&pod_text("a", "{}"));
+    let mut api = api_with(&pod_text("a", "{}"));
     let error = api.evict_pod(&key("a"), &"old".into(), START).unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -188,23 +177,15 @@ fn eviction_has_uid_precondition() {
 
 #[test]
 fn recreated_object_gets_new_uid() {
-    let mut api = sandbox(&pod_text("a", "{}"));
+    let mut api = api_with(&pod_text("a", "{}"));
     api.delete_pod(&key("a"), START).unwrap();
     let object = objects(&pod_text("a", "{}")).pop().unwrap();
     assert_eq!(api.create(object.clone(), START), Ok(Applied::Created));
     assert_eq!(&*pod(&api, "a").metadata.uid, "pod/default/a#2");
     assert_eq!(api.create(object, START).unwrap_err().to_string(), "pods \"a\" already exists");
     api.delete_pod(&key("a"), START).unwrap();
-    let versions: Vec<String> = api
-        .take_events()
-        .iter()
-        .map(|event| match event {
-            WatchEvent::Added(object) | WatchEvent::Deleted(object) => {
-                object.metadata().resource_version.clone()
-            }
-            WatchEvent::Modified { new, .. } => new.metadata().resource_version.clone(),
-        })
-        .collect();
+    let events = api.take_events();
+    let versions: Vec<_> = events.iter().map(|it| it.object().metadata().resource_version.as_str()).collect();
     assert_eq!(versions, ["1", "3", "3"]);
     let class = NamespacedName::cluster("gold");
     assert_eq!(
@@ -215,7 +196,7 @@ fn recreated_object_gets_new_uid() {
 
 #[test]
 fn replaced_pod_keeps_server_managed_fields() {
-    let mut api = sandbox(&pod_text("a", "{}"));
+    let mut api = api_with(&pod_text("a", "{}"));
     api.patch_pod_status(&key("a"), &uid("a"), Some(condition("False")), None, START).unwrap();
     api.bind(&key("a"), &uid("a"), &"n1".into(), START).unwrap();
     api.delete_pod(&key("a"), START).unwrap();
@@ -235,8 +216,8 @@ fn replaced_pod_keeps_server_managed_fields() {
 #[test]
 fn terminal_pods_are_not_stored() {
     let done = "kind: Pod\napiVersion: v1\nmetadata: {name: a}\nstatus: {phase: Succeeded}\n";
-    assert_eq!(sandbox(done).objects().count(Kind::Pod), 0);
-    let mut api = sandbox(&pod_text("a", "{nodeName: n1}"));
+    assert_eq!(api_with(done).objects().count(Kind::Pod), 0);
+    let mut api = api_with(&pod_text("a", "{nodeName: n1}"));
     let object = objects(done).pop().unwrap();
     assert_eq!(api.apply(object, START), Ok(Applied::Ended));
     assert_eq!(drain_events(&mut api), ["- default/a"]);
@@ -249,14 +230,12 @@ fn terminating_pod_from_dump_is_removed_after_grace_period() {
             "kind: Pod\napiVersion: v1\nmetadata: {{name: {name}, deletionTimestamp: \"{at}\"}}\nspec: {{nodeName: n1}}\n---\n"
         )
     };
-    let api = sandbox(
-        &[
-            text("past", "2025-12-31T00:00:00Z"),
-            text("soon", "2026-01-01T00:00:10Z"),
-            text("later", "2026-11-30T00:00:00Z"),
-        ]
-        .concat(),
-    );
+    let manifest = [
+        text("past", "2025-12-31T00:00:00Z"),
+        text("soon", "2026-01-01T00:00:10Z"),
+        text("later", "2026-11-30T00:00:00Z"),
+    ];
+    let api = api_with(&manifest.concat());
     let due: Vec<(u64, String)> =
         api.terminating.iter().map(|(at, key)| ((*at - START).as_secs(), key.name.to_string())).collect();
     assert_eq!(due, [(10, "soon".to_owned()), (30, "later".to_owned()), (30, "past".to_owned())]);
@@ -277,7 +256,7 @@ fn admission_error_includes_source_location() {
 }
 
 fn with_claims() -> SandboxApi {
-    sandbox(
+    api_with(
         "kind: PersistentVolumeClaim\napiVersion: v1\nmetadata: {name: data}\nspec: {storageClassName: fast}\n---\n\
          kind: ResourceClaim\napiVersion: resource.k8s.io/v1\nmetadata: {name: gpu}\nspec: {}\n---\n",
     )

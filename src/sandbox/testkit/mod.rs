@@ -55,9 +55,9 @@ use schedscope_scheduler::framework::{
 pub use objects::{NodeBuilder, PodBuilder, node, pod};
 pub use rig::Rig;
 
-/// Unwraps a result, or panics with `context` as context.
+/// Unwraps a result, or panics with `context` and the error.
 #[track_caller]
-fn must<T, E: Display>(result: Result<T, E>, context: &str) -> T {
+fn expect_ok<T, E: Display>(result: Result<T, E>, context: &str) -> T {
     match result {
         Ok(value) => value,
         Err(error) => panic!("{context}: {error}"),
@@ -120,7 +120,7 @@ impl TestCluster {
     /// Sets the current time, such as `2026-05-01T12:00:00Z`.
     #[must_use]
     pub fn at(mut self, time: &str) -> Self {
-        self.fixture.now = must(Time::parse_rfc3339(time).ok_or("not an RFC 3339 time"), time);
+        self.fixture.now = expect_ok(Time::parse_rfc3339(time).ok_or("not an RFC 3339 time"), time);
         self
     }
 
@@ -163,8 +163,8 @@ impl TestCluster {
     /// Runs PreEnqueue and returns its status, which is empty on success.
     #[track_caller]
     pub fn pre_enqueue(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> String {
-        let at = point(plugin.as_pre_enqueue(), plugin, "PreEnqueue");
-        description(&at.pre_enqueue(&self.fixture.handle(), &pod.build()))
+        let extension = point(plugin.as_pre_enqueue(), plugin, "PreEnqueue");
+        description(&extension.pre_enqueue(&self.fixture.handle(), &pod.build()))
     }
 
     /// Runs PreFilter and returns its result, its status and the cycle state.
@@ -175,9 +175,9 @@ impl TestCluster {
         pod: &PodBuilder,
     ) -> (Option<PreFilterResult>, Status, CycleState) {
         let mut state = CycleState::new();
-        let at = point(plugin.as_pre_filter(), plugin, "PreFilter");
+        let extension = point(plugin.as_pre_filter(), plugin, "PreFilter");
         let info = PodInfo::new(pod.build());
-        let (result, status) = at.pre_filter(&self.fixture.handle(), &mut state, &info, &self.nodes);
+        let (result, status) = extension.pre_filter(&self.fixture.handle(), &mut state, &info, &self.nodes);
         (result, status, state)
     }
 
@@ -185,25 +185,21 @@ impl TestCluster {
     /// success.
     #[track_caller]
     pub fn filter(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<String> {
-        let at = point(plugin.as_filter(), plugin, "Filter");
+        let extension = point(plugin.as_filter(), plugin, "Filter");
         let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
         let state = match plugin.as_pre_filter() {
             None => CycleState::new(),
             Some(_) => {
                 let (_, status, state) = self.pre_filter(plugin, pod);
                 if !status.is_success() {
-                    return Table(
-                        self.nodes
-                            .iter()
-                            .map(|node| (node.name().to_string(), description(&status)))
-                            .collect(),
-                    );
+                    let row = |node: &Arc<NodeInfo>| (node.name().to_string(), description(&status));
+                    return Table(self.nodes.iter().map(row).collect());
                 }
                 state
             }
         };
         let row = |node: &Arc<NodeInfo>| {
-            (node.name().to_string(), description(&at.filter(&handle, &state, &info, node)))
+            (node.name().to_string(), description(&extension.filter(&handle, &state, &info, node)))
         };
         Table(self.nodes.iter().map(row).collect())
     }
@@ -211,40 +207,30 @@ impl TestCluster {
     /// Returns the raw score of each node, after running PreFilter and PreScore if implemented.
     #[track_caller]
     pub fn raw_scores(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<i64> {
-        Table(
-            self.scored(plugin, pod)
-                .0
-                .into_iter()
-                .map(|score| (score.name.to_string(), score.score))
-                .collect(),
-        )
+        let (scores, ..) = self.scored(plugin, pod);
+        Table(scores.into_iter().map(|score| (score.name.to_string(), score.score)).collect())
     }
 
     /// Returns the normalized score of each node.
     #[track_caller]
     pub fn scores(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<i64> {
         let (mut scores, state, info) = self.scored(plugin, pod);
-        let at = point(plugin.as_score(), plugin, "Score");
-        if let Some(extensions) = at.score_extensions() {
+        let extension = point(plugin.as_score(), plugin, "Score");
+        if let Some(extensions) = extension.score_extensions() {
             let status = extensions.normalize_score(&self.fixture.handle(), &state, &info, &mut scores);
             if !status.is_success() {
                 panic!("{}: NormalizeScore: {}", plugin.name(), description(&status));
             }
         }
-        if let Some(invalid) = scores.iter().find(|score| !(0..=100).contains(&score.score)) {
-            panic!(
-                "{}: node {} has the score {}, which is not from 0 to 100",
-                plugin.name(),
-                invalid.name,
-                invalid.score
-            );
+        if let Some(NodeScore { name, score }) = scores.iter().find(|it| !(0..=100).contains(&it.score)) {
+            panic!("{}: node {name} has the score {score}, which is not from 0 to 100", plugin.name());
         }
         Table(scores.into_iter().map(|score| (score.name.to_string(), score.score)).collect())
     }
 
     #[track_caller]
     fn scored(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> (Vec<NodeScore>, CycleState, PodInfo) {
-        let at = point(plugin.as_score(), plugin, "Score");
+        let extension = point(plugin.as_score(), plugin, "Score");
         let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
         let mut state = match plugin.as_pre_filter() {
             None => CycleState::new(),
@@ -256,7 +242,7 @@ impl TestCluster {
                 panic!("{}: PreScore: {}", plugin.name(), description(&status));
             }
         }
-        let score = |node: &Arc<NodeInfo>| match at.score(&handle, &state, &info, node) {
+        let score = |node: &Arc<NodeInfo>| match extension.score(&handle, &state, &info, node) {
             Ok(score) => NodeScore { name: node.name().clone(), score },
             Err(status) => panic!("{}: Score of {}: {}", plugin.name(), node.name(), description(&status)),
         };
@@ -266,18 +252,23 @@ impl TestCluster {
     /// Runs Reserve and returns its status, which is empty on success.
     #[track_caller]
     pub fn reserve(&self, plugin: &dyn Plugin, pod: &PodBuilder, node: &str) -> String {
-        let at = point(plugin.as_reserve(), plugin, "Reserve");
+        let extension = point(plugin.as_reserve(), plugin, "Reserve");
         let info = PodInfo::new(pod.build());
-        description(&at.reserve(&self.fixture.handle(), &mut CycleState::new(), &info, &Str::from(node)))
+        description(&extension.reserve(
+            &self.fixture.handle(),
+            &mut CycleState::new(),
+            &info,
+            &Str::from(node),
+        ))
     }
 
     /// Runs Permit and returns its status and timeout.
     #[track_caller]
     pub fn permit(&self, plugin: &dyn Plugin, pod: &PodBuilder, node: &str) -> (String, Duration) {
-        let at = point(plugin.as_permit(), plugin, "Permit");
+        let extension = point(plugin.as_permit(), plugin, "Permit");
         let info = PodInfo::new(pod.build());
         let (status, timeout) =
-            at.permit(&self.fixture.handle(), &mut CycleState::new(), &info, &Str::from(node));
+            extension.permit(&self.fixture.handle(), &mut CycleState::new(), &info, &Str::from(node));
         (description(&status), timeout)
     }
 
@@ -292,10 +283,13 @@ impl TestCluster {
         old: Option<&Object>,
         new: Option<&Object>,
     ) -> Option<QueueingHint> {
-        let at = point(plugin.as_enqueue_extensions(), plugin, "EnqueueExtensions");
+        let extension = point(plugin.as_enqueue_extensions(), plugin, "EnqueueExtensions");
         let registered =
-            at.events_to_register().into_iter().find(|registered| registered.event.matches(&event))?;
+            extension.events_to_register().into_iter().find(|registered| registered.event.matches(&event))?;
         let Some(hint) = &registered.queueing_hint_fn else { return Some(QueueingHint::Queue) };
-        Some(must(hint(&self.fixture.handle(), pod, old, new), &format!("the hint of {}", plugin.name())))
+        Some(expect_ok(
+            hint(&self.fixture.handle(), pod, old, new),
+            &format!("the hint of {}", plugin.name()),
+        ))
     }
 }

@@ -6,44 +6,19 @@ use serde_json::{Value, json};
 
 use schedscope_api::objects::{Node, Pod};
 
-use super::must;
+use super::expect_ok;
 
-/// Sets the value at a path such as `spec.nodeName`, creating intermediate objects.
-fn put(value: &mut Value, path: &str, new: Value) {
-    let mut current = value;
-    for part in path.split('.') {
-        if !current.is_object() {
-            *current = json!({});
-        }
-        let Some(fields) = current.as_object_mut() else { return };
-        current = fields.entry(part).or_insert(Value::Null);
-    }
-    *current = new;
-}
-
-/// Sets an entry of the map at `path`. The key may contain dots.
-fn put_key(value: &mut Value, path: &str, key: &str, new: Value) {
-    let mut map =
-        path.split('.').fold(&*value, |current, part| current.get(part).unwrap_or(&Value::Null)).clone();
+/// Returns the entry `key` of a map. A value that is not a map becomes an empty one first.
+fn entry<'a>(map: &'a mut Value, key: &str) -> &'a mut Value {
     if !map.is_object() {
-        map = json!({});
+        *map = json!({});
     }
-    if let Some(fields) = map.as_object_mut() {
-        fields.insert(key.to_owned(), new);
-    }
-    put(value, path, map);
+    &mut map[key]
 }
 
-fn push(value: &mut Value, path: &str, new: Value) {
-    let mut list =
-        path.split('.').fold(&*value, |current, part| current.get(part).unwrap_or(&Value::Null)).clone();
-    if !list.is_array() {
-        list = json!([]);
-    }
-    if let Some(items) = list.as_array_mut() {
-        items.push(new);
-    }
-    put(value, path, list);
+/// Returns the field at a path such as `spec.nodeName`, creating intermediate objects.
+fn field<'a>(object: &'a mut Value, path: &str) -> &'a mut Value {
+    path.split('.').fold(object, entry)
 }
 
 macro_rules! common {
@@ -51,21 +26,21 @@ macro_rules! common {
         /// Adds a label.
         #[must_use]
         pub fn label(mut self, key: &str, value: &str) -> Self {
-            put_key(&mut self.value, "metadata.labels", key, value.into());
+            *entry(field(&mut self.value, "metadata.labels"), key) = value.into();
             self
         }
 
         /// Adds an annotation.
         #[must_use]
         pub fn annotation(mut self, key: &str, value: &str) -> Self {
-            put_key(&mut self.value, "metadata.annotations", key, value.into());
+            *entry(field(&mut self.value, "metadata.annotations"), key) = value.into();
             self
         }
 
         /// Sets any field by its path, such as `spec.hostNetwork`.
         #[must_use]
         pub fn with(mut self, path: &str, value: Value) -> Self {
-            put(&mut self.value, path, value);
+            *field(&mut self.value, path) = value;
             self
         }
 
@@ -134,7 +109,7 @@ impl PodBuilder {
     /// Panics if the manifest is not a valid Pod.
     #[track_caller]
     pub fn build(&self) -> Arc<Pod> {
-        Arc::new(must(serde_json::from_value(self.value.clone()), "a pod"))
+        Arc::new(expect_ok(serde_json::from_value(self.value.clone()), "a pod"))
     }
 }
 
@@ -168,7 +143,9 @@ impl NodeBuilder {
     /// Adds a taint.
     #[must_use]
     pub fn taint(mut self, key: &str, value: &str, effect: &str) -> Self {
-        push(&mut self.value, "spec.taints", json!({"key": key, "value": value, "effect": effect}));
+        let taints = field(&mut self.value, "spec.taints");
+        let existing = taints.as_array().into_iter().flatten().cloned();
+        *taints = existing.chain([json!({"key": key, "value": value, "effect": effect})]).collect();
         self
     }
 
@@ -184,6 +161,6 @@ impl NodeBuilder {
     /// Panics if the manifest is not a valid Node.
     #[track_caller]
     pub fn build(&self) -> Arc<Node> {
-        Arc::new(must(serde_json::from_value(self.value.clone()), "a node"))
+        Arc::new(expect_ok(serde_json::from_value(self.value.clone()), "a node"))
     }
 }

@@ -180,12 +180,9 @@ impl EnqueueExtensions for TestPermit {
                     }
                     _ => None,
                 };
-                let is_own = matches!(new, Some(Object::Pod(other)) if other.uid() == pod.uid());
-                Ok(if is_own && label(old) != label(new) {
-                    QueueingHint::Queue
-                } else {
-                    QueueingHint::QueueSkip
-                })
+                let is_same_pod = matches!(new, Some(Object::Pod(other)) if other.uid() == pod.uid());
+                let is_relabeled = is_same_pod && label(old) != label(new);
+                Ok(if is_relabeled { QueueingHint::Queue } else { QueueingHint::QueueSkip })
             })];
         }
         let event = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL);
@@ -276,8 +273,8 @@ impl PreBindPlugin for TestPreBind {
                 slow
             }
         };
-        let is_stubborn = slow.value.starts_with("stubborn");
-        if let Some(reason) = cancelled.filter(|_| !is_stubborn) {
+        let ignores_cancellation = slow.value.starts_with("stubborn");
+        if let Some(reason) = cancelled.filter(|_| !ignores_cancellation) {
             return self.end(pod, node, &slow.value, "canceled", Status::error(reason));
         }
         if handle.now < slow.until {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::manifest::load;
-use schedscope_api::{Duration, NamespacedName, Time};
+use schedscope_api::{Duration, NamespacedName};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{PluginDefinition, Registry, build_profiles};
@@ -11,14 +11,12 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
-use super::{NodeBuilder, PodBuilder, must};
+use super::sandboxes::START;
+use super::{NodeBuilder, PodBuilder, expect_ok};
 use crate::edit::Edit;
 use crate::run::{RunSummary, run_until_idle};
 use crate::sandbox::Sandbox;
 use crate::store::SandboxApi;
-
-/// The start of simulated time.
-const START: Time = Time::from_secs(1_767_225_600);
 
 /// A test harness that runs a complete scheduler on a simulated cluster:
 ///
@@ -73,29 +71,29 @@ impl Rig {
     ) -> Self {
         let mut registry = in_tree_registry();
         for plugin in plugins {
-            must(registry.add(plugin), "adding a plugin");
+            expect_ok(registry.add(plugin), "adding a plugin");
         }
         Self::build(&registry, Some(configuration), gates)
     }
 
     #[track_caller]
     fn build(registry: &Registry, configuration: Option<&str>, gates: &str) -> Self {
-        let gates = must(FeatureGates::parse(gates), "feature gates");
+        let gates = expect_ok(FeatureGates::parse(gates), "feature gates");
         let config = match configuration {
             None => SchedulerConfig::default_for_gates(&gates),
             Some(text) => {
                 let catalog = registry.catalog(&gates);
                 let options = ReadOptions { source: "configuration", gates: &gates, catalog: &catalog };
-                must(SchedulerConfig::read(text, options), "reading the configuration")
+                expect_ok(SchedulerConfig::read(text, options), "reading the configuration")
             }
         };
-        let profiles = must(build_profiles(&config.profiles, registry, &gates), "building the profiles");
-        let loaded = must(load(&[]), "an empty cluster");
-        let (api, _) = must(SandboxApi::from_manifests(loaded, &[], START), "an empty cluster");
+        let profiles = expect_ok(build_profiles(&config.profiles, registry, &gates), "building the profiles");
+        let loaded = expect_ok(load(&[]), "an empty cluster");
+        let (api, _) = expect_ok(SandboxApi::from_manifests(loaded, &[], START), "an empty cluster");
         let options =
             SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() }.configured(&config);
         let sandbox = Sandbox::new(profiles.into_values().collect(), options, api, START);
-        Self { sandbox: must(sandbox, "building the scheduler") }
+        Self { sandbox: expect_ok(sandbox, "building the scheduler") }
     }
 
     /// Adds or updates a node.
@@ -136,7 +134,7 @@ impl Rig {
     /// Panics if the edit fails.
     #[track_caller]
     pub fn edit(&mut self, edit: &Edit) -> &mut Self {
-        must(self.sandbox.edit(edit), "changing the cluster");
+        expect_ok(self.sandbox.edit(edit), "changing the cluster");
         self
     }
 

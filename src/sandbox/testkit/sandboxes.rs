@@ -129,11 +129,6 @@ pub fn drain(sandbox: &mut Sandbox) {
 
 /// Returns the Events so far, each as `reason object: note`.
 pub fn events(sandbox: &Sandbox) -> Vec<String> {
-    sandbox
-        .scheduler()
-        .view()
-        .events
-        .iter()
-        .map(|event| format!("{} {}: {}", event.reason, event.regarding, event.note))
-        .collect()
+    let events = sandbox.scheduler().view().events;
+    events.iter().map(|event| format!("{} {}: {}", event.reason, event.regarding, event.note)).collect()
 }

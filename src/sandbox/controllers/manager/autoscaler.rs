@@ -8,6 +8,7 @@
 //! removed. Only one node is removed at a time. Not implemented: the price and priority expanders, balancing
 //! of similar groups, and device utilization.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -51,7 +52,6 @@ pub(crate) struct Autoscaler {
     unneeded_since: BTreeMap<Str, Time>,
     /// Nodes that are removed as soon as they are empty.
     draining: BTreeSet<Str>,
-    /// Whether a scan is due.
     is_scan_due: bool,
 }
 
@@ -164,32 +164,22 @@ impl Autoscaler {
 
     /// Plans scale-up and scale-down by simulating the scheduler with nodes added or removed.
     fn plan(&self, scheduler: &Scheduler, api: &SandboxApi) -> Plan {
-        let mut base = PlacementSimulator::new(scheduler);
+        let mut base = TrialScheduler::new(scheduler);
         for (name, group) in &self.booting {
             if let Some(group) = self.groups.get(group) {
                 base.add_node(node_of(group, name));
             }
         }
         let pods = api.objects().pods.values().filter(|pod| is_unschedulable(pod)).take(MAX_PODS_PER_SCAN);
-        let waiting: Vec<Arc<Pod>> = pods.filter(|pod| base.place(pod).is_none()).cloned().collect();
-        let mut best: Option<(usize, u32, Str)> = None;
-        for group in self.groups.values() {
+        let waiting: Vec<Arc<Pod>> = pods.filter(|pod| base.schedule(pod).is_none()).cloned().collect();
+        let options = self.groups.values().filter_map(|group| {
             let max_nodes = group.spec.max.saturating_sub(self.target_size(api, group.name()));
             let (n_pods, n_nodes) = estimate_scale_up(&base, group, &waiting, max_nodes);
-            let is_better = best
-                .as_ref()
-                .is_none_or(|(pods, nodes, _)| n_pods > *pods || (n_pods == *pods && n_nodes < *nodes));
-            if n_pods > 0 && is_better {
-                best = Some((n_pods, n_nodes, group.name().clone()));
-            }
-        }
-        let scale_up = best.map(|(pods, nodes, name)| (name, nodes, pods));
-        let unneeded = if scale_up.is_some() || !self.booting.is_empty() || !waiting.is_empty() {
-            Vec::new()
-        } else {
-            self.unneeded(scheduler, api)
-        };
-        Plan { scale_up, unneeded }
+            (n_pods > 0).then(|| (group.name().clone(), n_nodes, n_pods))
+        });
+        let scale_up = options.min_by_key(|(_, n_nodes, n_pods)| (Reverse(*n_pods), *n_nodes));
+        let is_stable = self.booting.is_empty() && waiting.is_empty();
+        Plan { scale_up, unneeded: if is_stable { self.unneeded(scheduler, api) } else { Vec::new() } }
     }
 
     /// Returns the underutilized nodes whose pods fit elsewhere, in groups above their minimum size.
@@ -212,15 +202,15 @@ impl Autoscaler {
                 if !pods.iter().all(is_movable) || utilization(node, pods) >= UTILIZATION_THRESHOLD {
                     continue;
                 }
-                let mut simulation = PlacementSimulator::new(scheduler);
+                let mut trial = TrialScheduler::new(scheduler);
                 for pod in pods {
-                    simulation.handle(Input::Deleted(Object::Pod(Arc::clone(pod))));
+                    trial.handle(Input::Deleted(Object::Pod(Arc::clone(pod))));
                 }
-                simulation.handle(Input::Deleted(Object::Node(Arc::clone(node))));
+                trial.handle(Input::Deleted(Object::Node(Arc::clone(node))));
                 let fits = pods.iter().all(|pod| {
                     let mut unbound = Pod::clone(pod);
                     unbound.spec.node_name = Str::from("");
-                    simulation.place(&Arc::new(unbound)).is_some()
+                    trial.schedule(&Arc::new(unbound)).is_some()
                 });
                 if fits {
                     unneeded.push(node.name().clone());
@@ -230,7 +220,6 @@ impl Autoscaler {
         unneeded
     }
 
-    /// Executes a plan.
     fn execute_plan(&mut self, cx: &mut ControllerContext<'_>, plan: Plan) {
         for group in self.groups.values().cloned().collect::<Vec<_>>() {
             let checked = cx.api.quota.limit.check_node_group(&group);
@@ -253,11 +242,10 @@ impl Autoscaler {
         }
         self.unneeded_since.retain(|node, _| plan.unneeded.contains(node));
         for node in &plan.unneeded {
-            let now = cx.now;
-            let since = *self.unneeded_since.entry(node.clone()).or_insert(now);
+            let since = *self.unneeded_since.entry(node.clone()).or_insert(cx.now);
             let Some(group) = self.group_of(cx.api, node) else { continue };
             let due = since + Duration::from_secs(group.spec.idle_seconds.unwrap_or(600));
-            if due > now {
+            if due > cx.now {
                 cx.timers.set_at_latest(Timer::Scan, due);
             } else if self.draining.is_empty() && kubectl::cordon(cx.api, node).is_ok() {
                 self.draining.insert(node.clone());
@@ -295,9 +283,8 @@ impl Autoscaler {
         }
     }
 
-    fn group_of(&self, api: &SandboxApi, node: &Str) -> Option<Arc<NodeGroup>> {
-        let label = api.objects().node(node)?.label(GROUP_LABEL)?.to_owned();
-        self.groups.get(label.as_str()).cloned()
+    fn group_of(&self, api: &SandboxApi, node: &Str) -> Option<&Arc<NodeGroup>> {
+        self.groups.get(api.objects().node(node)?.label(GROUP_LABEL)?)
     }
 
     fn boot(&mut self, cx: &mut ControllerContext<'_>, group: &NodeGroup, count: u32, cause: &str) {
@@ -311,11 +298,8 @@ impl Autoscaler {
             let seconds = group.spec.boot_seconds.unwrap_or(60);
             cx.timers.set(Timer::Boot(name.clone()), cx.now + Duration::from_secs(seconds));
             self.booting.insert(name.clone(), group.name().clone());
-            let event = EventMessage::progress(
-                "ScaleUp",
-                format!("is requested: {cause}; provisioning takes {seconds} s"),
-            );
-            cx.log_node_event(NAME, &name, event);
+            let note = format!("is requested: {cause}; provisioning takes {seconds} s");
+            cx.log_node_event(NAME, &name, EventMessage::progress("ScaleUp", note));
         }
     }
 
@@ -331,27 +315,27 @@ impl Autoscaler {
     }
 }
 
-/// Returns how many of `pods` fit after adding up to `room` nodes of a group, and how many nodes that takes.
+/// Returns how many of `pods` fit after adding up to `max_nodes` nodes of a group, and how many nodes that takes.
 fn estimate_scale_up(
-    base: &PlacementSimulator,
+    base: &TrialScheduler,
     group: &NodeGroup,
     pods: &[Arc<Pod>],
     max_nodes: u32,
 ) -> (usize, u32) {
-    let mut simulation = base.clone();
+    let mut trial = base.clone();
     let (mut n_pods, mut n_nodes) = (0, 0);
     for pod in pods {
-        if simulation.place(pod).is_some() {
+        if trial.schedule(pod).is_some() {
             n_pods += 1;
             continue;
         }
         if n_nodes >= max_nodes {
             continue;
         }
-        let mut larger = simulation.clone();
+        let mut larger = trial.clone();
         larger.add_node(node_of(group, &Str::from(format!("{}-new-{n_nodes}", group.name()))));
-        if larger.place(pod).is_some() {
-            simulation = larger;
+        if larger.schedule(pod).is_some() {
+            trial = larger;
             n_pods += 1;
             n_nodes += 1;
         }
@@ -388,16 +372,16 @@ fn utilization(node: &Node, pods: &[&Arc<Pod>]) -> i64 {
 
 /// A clone of the scheduler for simulating placements.
 #[derive(Clone)]
-struct PlacementSimulator {
+struct TrialScheduler {
     scheduler: Scheduler,
     now: Time,
 }
 
-impl PlacementSimulator {
+impl TrialScheduler {
     fn new(scheduler: &Scheduler) -> Self {
-        let mut simulation = Self { scheduler: scheduler.clone(), now: scheduler.now() };
-        simulation.scheduler.set_tracing(false);
-        simulation
+        let mut trial = Self { scheduler: scheduler.clone(), now: scheduler.now() };
+        trial.scheduler.set_tracing(false);
+        trial
     }
 
     fn handle(&mut self, input: Input) {
@@ -410,18 +394,15 @@ impl PlacementSimulator {
     }
 
     /// Returns the node that the scheduler would select for a pod, and assigns the pod to it in the clone.
-    fn place(&mut self, pod: &Arc<Pod>) -> Option<Str> {
+    fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
         let trace = self.scheduler.evaluate(pod)?;
         let CycleOutcome::Tried { node } = trace.outcome else { return None };
         let mut bound = Pod::clone(pod);
         bound.spec.node_name = node.clone();
         let exists = self.scheduler.objects().pods.contains_key(&pod.key());
         let bound = Object::from(bound);
-        if exists {
-            self.handle(Input::Updated { old: Object::Pod(Arc::clone(pod)), new: bound });
-        } else {
-            self.handle(Input::Added(bound));
-        }
+        let old = Object::Pod(Arc::clone(pod));
+        self.handle(if exists { Input::Updated { old, new: bound } } else { Input::Added(bound) });
         Some(node)
     }
 }

@@ -145,12 +145,12 @@ fn expected(
     budget: &PodDisruptionBudget,
     pods: &[Arc<Pod>],
 ) -> Result<(i32, i32), ExpectedPodsError> {
-    let scale = || expected_scale(cx, pods);
+    let scaled = |value: &IntOrString, field| -> Result<_, ExpectedPodsError> {
+        let expected = expected_scale(cx, pods)?;
+        Ok((expected, value.scaled(expected, true).ok_or(ExpectedPodsError::InvalidField(field))?))
+    };
     if let Some(max_unavailable) = &budget.spec.max_unavailable {
-        let expected = scale()?;
-        let max_unavailable = max_unavailable
-            .scaled(expected, true)
-            .ok_or(ExpectedPodsError::InvalidField("maxUnavailable"))?;
+        let (expected, max_unavailable) = scaled(max_unavailable, "maxUnavailable")?;
         return Ok((expected, (expected - max_unavailable).max(0)));
     }
     match &budget.spec.min_available {
@@ -159,15 +159,7 @@ fn expected(
             let expected = i32::try_from(pods.len()).unwrap_or(i32::MAX);
             Ok((expected, i32::try_from(*min_available).unwrap_or(i32::MAX)))
         }
-        Some(min_available) => {
-            let expected = scale()?;
-            Ok((
-                expected,
-                min_available
-                    .scaled(expected, true)
-                    .ok_or(ExpectedPodsError::InvalidField("minAvailable"))?,
-            ))
-        }
+        Some(min_available) => scaled(min_available, "minAvailable"),
     }
 }
 
@@ -220,9 +212,7 @@ impl BudgetEstimator {
                 }
             };
             if status != budget.status {
-                let mut budget = PodDisruptionBudget::clone(&budget);
-                budget.status = status;
-                api.write(budget.into());
+                api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(budget) }.into());
             }
         }
     }

@@ -24,7 +24,7 @@ const REPORT_INTERVAL: u64 = 10;
 
 /// An image that a node has pulled or is pulling.
 #[derive(Clone, Debug)]
-struct Pulled {
+struct PulledImage {
     at: Time,
     /// The image name from the pod spec, with a tag.
     name: Str,
@@ -37,7 +37,7 @@ struct NodeImages {
     /// Time at which the last queued pull finishes.
     free_at: Time,
     /// Pulled and queued images, by full name.
-    pulled: BTreeMap<Str, Pulled>,
+    pulled: BTreeMap<Str, PulledImage>,
     /// Full names of the images that were in the node's status without being pulled here.
     preexisting: BTreeSet<Str>,
 }
@@ -77,11 +77,8 @@ impl Images {
         let mut ready = cx.now;
         let mut has_pulled = false;
         for container in pod.spec.init_containers.iter().chain(&pod.spec.containers) {
-            if container.image.is_empty() {
-                continue;
-            }
             let full = full_name(&container.image);
-            if node.preexisting.contains(&full) {
+            if container.image.is_empty() || node.preexisting.contains(&full) {
                 continue;
             }
             if let Some(pulled) = node.pulled.get(&full) {
@@ -99,7 +96,7 @@ impl Images {
             node.free_at = at;
             ready = ready.max(at);
             let name = with_tag(&container.image);
-            node.pulled.insert(full, Pulled { at, name, bytes, is_reported: false });
+            node.pulled.insert(full, PulledImage { at, name, bytes, is_reported: false });
             has_pulled = true;
         }
         if has_pulled {

@@ -73,11 +73,8 @@ impl Controller for Kubelets {
         match event.object() {
             Object::Node(node) => _ = cx.queue.insert(Item::Node(node.name().clone())),
             Object::Pod(pod) if pod.is_assigned() => {
-                cx.pods_by_node.update(
-                    &pod.spec.node_name,
-                    pod.key(),
-                    matches!(event, WatchEvent::Deleted(_)),
-                );
+                let is_deleted = matches!(event, WatchEvent::Deleted(_));
+                cx.pods_by_node.update(&pod.spec.node_name, pod.key(), is_deleted);
             }
             _ => {}
         }
@@ -120,7 +117,6 @@ impl Kubelets {
         })
     }
 
-    /// Reconciles a pod after a change.
     fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let pod = cx.pod(key).filter(|pod| pod.is_assigned());
         if self.runs.get(key).is_some_and(|run| pod.as_ref().is_none_or(|pod| *pod.uid() != run.uid)) {
@@ -152,9 +148,7 @@ impl Kubelets {
     fn adopt_existing(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let ends_at = run_time(cx, pod).map(|time| cx.now + time);
         let run = PodRun { ends_at, ..PodRun::new(pod, RunState::Running, cx.now) };
-        if let Some(at) = ends_at {
-            cx.timers.set(Timer::Pod(key.clone()), at);
-        }
+        run.set_timer(cx, key);
         self.runs.insert(key.clone(), run);
         if pod.condition("Ready").is_none() {
             let mut ready = Pod::clone(pod);
@@ -204,9 +198,7 @@ impl Kubelets {
                 run.ready_at = wait.map(|wait| cx.now + wait);
                 run.ends_at = run_time(cx, &pod).map(|time| cx.now + time);
                 let is_ready = run.ready_at.is_none();
-                if let Some(at) = run.next_transition() {
-                    cx.timers.set(Timer::Pod(key.clone()), at);
-                }
+                run.set_timer(cx, key);
                 set_running_status(cx, &pod, is_ready);
                 let (reason, note) = if is_restart {
                     ("Restarted", "its container is restarted".to_owned())
@@ -217,9 +209,7 @@ impl Kubelets {
             }
             RunState::Running if run.ready_at.is_some_and(|at| at <= cx.now) => {
                 run.ready_at = None;
-                if let Some(at) = run.next_transition() {
-                    cx.timers.set(Timer::Pod(key.clone()), at);
-                }
+                run.set_timer(cx, key);
                 set_running_status(cx, &pod, true);
             }
             RunState::Running if run.ends_at.is_some_and(|at| at <= cx.now) => self.on_exit(cx, key, &pod),
@@ -236,16 +226,14 @@ impl Kubelets {
         if !is_restarted {
             let containers = run.terminated_statuses(pod, has_succeeded, cx.restart_count(key), cx.now);
             self.forget_pod(cx, key);
-            let event = if has_succeeded {
-                EventMessage::progress("Completed", "has succeeded")
+            let (phase, reason, event) = if has_succeeded {
+                ("Succeeded", "PodCompleted", EventMessage::progress("Completed", "has succeeded"))
             } else {
-                EventMessage::warning("Failed", "has failed").repeatable()
+                ("Failed", "PodFailed", EventMessage::warning("Failed", "has failed").repeatable())
             };
             cx.log_event(NAME, "Pod", key, event);
             let mut terminal = Pod::clone(pod);
-            let phase = if has_succeeded { "Succeeded" } else { "Failed" };
             phase.clone_into(&mut terminal.status.phase);
-            let reason = if has_succeeded { "PodCompleted" } else { "PodFailed" };
             set_readiness(&mut terminal, false, reason, cx.now);
             cx.api.end_pod(terminal.clone(), Some(containers));
             return cx.on_pod_finished(&terminal);
@@ -289,10 +277,8 @@ impl Kubelets {
         }
         let grace = cx.settings.node_monitor_grace;
         cx.timers.set(Timer::NodeMonitorGrace(node.clone()), cx.now + grace);
-        Ok(EditOutcome::NodeDown(
-            node.clone(),
-            cx.settings.is_enabled(ControllerKind::Nodes).then_some(grace),
-        ))
+        let is_monitored = cx.settings.is_enabled(ControllerKind::Nodes);
+        Ok(EditOutcome::NodeDown(node.clone(), is_monitored.then_some(grace)))
     }
 
     /// Brings a node back up and resumes its pods.
@@ -361,13 +347,14 @@ fn set_readiness(pod: &mut Pod, is_ready: bool, reason: &str, now: Time) {
 
 impl PodRun {
     fn new(pod: &Pod, state: RunState, started: Time) -> Self {
-        Self {
-            uid: pod.uid().clone(),
-            state,
-            started,
-            ready_at: None,
-            ends_at: None,
-            consecutive_restarts: 0,
+        let uid = pod.uid().clone();
+        Self { uid, state, started, ready_at: None, ends_at: None, consecutive_restarts: 0 }
+    }
+
+    /// Sets the pod's timer to its next transition, if there is one.
+    fn set_timer(&self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+        if let Some(at) = self.next_transition() {
+            cx.timers.set(Timer::Pod(key.clone()), at);
         }
     }
 

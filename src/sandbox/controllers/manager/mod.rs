@@ -126,11 +126,9 @@ impl ControllerManager {
 
     pub(super) fn view(&self, state: &SharedState, api: &SandboxApi) -> ControllersView {
         let log = &state.event_log;
+        let with_state = |kind: &ControllerKind| (*kind, state.settings.is_enabled(*kind));
         ControllersView {
-            controllers: ControllerKind::ALL
-                .iter()
-                .map(|kind| (*kind, state.settings.is_enabled(*kind)))
-                .collect(),
+            controllers: ControllerKind::ALL.iter().map(with_state).collect(),
             workloads: workloads::status::rows(&state.workloads, api),
             groups: self.autoscaler.rows(api),
             events: log.since(log.n_events().saturating_sub(MAX_VIEW_EVENTS)).cloned().collect(),

@@ -72,17 +72,13 @@ impl Controller for NodeLifecycleController {
     }
 }
 
-fn status_of<'a>(node: &'a Node, type_: &str) -> Option<&'a str> {
-    let condition = node.status.conditions.iter().find(|condition| condition.type_ == type_);
-    condition.map(|condition| condition.status.as_str())
-}
-
 /// Updates a node's taints to match its conditions.
 fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
     let mut desired: Vec<(&str, TaintEffect)> = Vec::new();
     for (type_, status, key) in BY_CONDITION {
-        if status_of(&old, type_) == Some(status) {
+        let condition = old.status.conditions.iter().find(|condition| condition.type_ == *type_);
+        if condition.is_some_and(|condition| condition.status == *status) {
             desired.push((key, TaintEffect::NoSchedule));
             if *type_ == "Ready" {
                 desired.push((key, TaintEffect::NoExecute));
@@ -202,14 +198,11 @@ impl NodeLifecycleController {
         let Some(seconds) = min_seconds else { return self.cancel(cx, key) };
         if seconds <= 0 {
             self.cancel(cx, key);
-            return evict(cx, &pod, &node, 0);
+            evict(cx, &pod, &node, 0);
+        } else if !self.since.contains_key(key) {
+            self.since.insert(key.clone(), cx.now);
+            cx.timers.set(Timer::Evict(key.clone()), cx.now + Duration::from_secs(seconds.unsigned_abs()));
         }
-        if self.since.contains_key(key) {
-            return;
-        }
-        self.since.insert(key.clone(), cx.now);
-        let at = cx.now + Duration::from_secs(seconds.unsigned_abs());
-        cx.timers.set(Timer::Evict(key.clone()), at);
     }
 
     fn cancel(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {

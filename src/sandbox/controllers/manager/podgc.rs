@@ -61,17 +61,13 @@ fn collect(cx: &mut ControllerContext<'_>, node: &Str) {
         return;
     }
     for pod in cx.pods_on(node) {
-        let key = pod.key();
         let mut failed = Pod::clone(&pod);
         "Failed".clone_into(&mut failed.status.phase);
         set_disruption_target(&mut failed, "DeletionByPodGC", "PodGC: node no longer exists", cx.now);
         cx.api.end_pod(failed.clone(), None);
         cx.on_pod_finished(&failed);
-        let event = EventMessage::progress(
-            "DeletionByPodGC",
-            format!("is deleted: its node {node} no longer exists"),
-        );
-        cx.log_event(NAME, "Pod", &key, event);
+        let note = format!("is deleted: its node {node} no longer exists");
+        cx.log_event(NAME, "Pod", &pod.key(), EventMessage::progress("DeletionByPodGC", note));
     }
     cx.api.remove_terminal_pods(|pod| pod["spec"]["nodeName"] == **node);
 }

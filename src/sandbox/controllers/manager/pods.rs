@@ -1,8 +1,10 @@
 //! Pod predicates and condition helpers for the simulated controllers.
 
-use schedscope_api::objects::{Pod, PodCondition};
+use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Object, Time};
+
+use crate::store::{self, pod_condition};
 
 /// Prefix of the annotations that configure a pod's simulated behavior.
 const PREFIX: &str = "sandbox.schedscope.dev/";
@@ -41,24 +43,11 @@ pub(super) fn changed_pod(event: &WatchEvent) -> Option<&Pod> {
 
 /// Sets the DisruptionTarget condition of a pod that a controller is about to delete.
 pub(super) fn set_disruption_target(pod: &mut Pod, reason: &str, message: &str, now: Time) {
-    let condition = PodCondition {
-        type_: "DisruptionTarget".to_owned(),
-        status: "True".to_owned(),
-        reason: reason.to_owned(),
-        message: message.to_owned(),
-        ..PodCondition::default()
-    };
-    crate::store::set_condition(&mut pod.status, condition, now);
+    store::set_condition(&mut pod.status, pod_condition("DisruptionTarget", "True", reason, message), now);
 }
 
 /// Sets a condition as a kubelet does.
 pub(super) fn set_condition(pod: &mut Pod, type_: &str, is_true: bool, reason: &str, now: Time) {
     let status = if is_true { "True" } else { "False" };
-    let condition = PodCondition {
-        type_: type_.to_owned(),
-        status: status.to_owned(),
-        reason: reason.to_owned(),
-        ..PodCondition::default()
-    };
-    crate::store::set_condition(&mut pod.status, condition, now);
+    store::set_condition(&mut pod.status, pod_condition(type_, status, reason, ""), now);
 }

@@ -133,11 +133,8 @@ mod tests {
     fn controllers_can_be_selected_or_excluded() {
         let enabled = |text: &str| {
             let settings = ControllerSettings::default().with_enabled(text).unwrap();
-            ControllerKind::ALL
-                .iter()
-                .filter(|kind| settings.is_enabled(**kind))
-                .map(|kind| kind.as_str())
-                .collect::<Vec<_>>()
+            let kinds = ControllerKind::ALL.iter().filter(|kind| settings.is_enabled(**kind));
+            kinds.map(|kind| kind.as_str()).collect::<Vec<_>>()
         };
         assert_eq!(enabled("all"), ["kubelets", "nodes", "workloads", "budgets", "autoscaler"]);
         assert_eq!(enabled("none"), Vec::<&str>::new());

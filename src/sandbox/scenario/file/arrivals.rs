@@ -123,10 +123,8 @@ fn hours(table: &Table<'_>) -> Option<[u32; HOURS]> {
     let Some(field) = table.get("hours") else { return Some(DEFAULT_DIURNAL_PROFILE) };
     let numbers: Vec<u64> = field.list().iter().filter_map(|hour| hour.number()).collect();
     let max = numbers.iter().copied().max().unwrap_or(0);
-    let shares: Vec<u32> = numbers
-        .iter()
-        .map(|n| u32::try_from(n.saturating_mul(u64::from(PEAK)) / max.max(1)).unwrap_or(PEAK))
-        .collect();
+    let share = |n: &u64| u32::try_from(n.saturating_mul(u64::from(PEAK)) / max.max(1)).unwrap_or(PEAK);
+    let shares: Vec<u32> = numbers.iter().map(share).collect();
     match <[u32; HOURS]>::try_from(shares) {
         Ok(shares) if max > 0 => Some(shares),
         _ => field.invalid("24 numbers are expected, one for each hour, not all of them 0"),

@@ -158,9 +158,7 @@ fn cluster(field: &Field<'_>, seed: u64, sources: ExternalSources<'_>) -> Vec<So
         let text = generate::manifests(&options).concat();
         manifests.push(Source { name: "generated".to_owned(), text });
     }
-    if let Some(objects) = table.get("objects") {
-        manifests.extend(manifest(&objects));
-    }
+    manifests.extend(table.get("objects").and_then(|objects| manifest(&objects)));
     if manifests.is_empty() && field.source.errors.borrow().is_empty() {
         table.report("no objects: specify files, objects, generate or sample");
     }
@@ -219,15 +217,11 @@ fn generate_options(field: &Field<'_>, seed: u64, limit: ObjectLimit) -> Option<
     options.pods = number("pods").map_or(options.pods, to_usize);
     options.zones = number("zones").map_or(options.zones, to_usize);
     options.seed = number("seed").unwrap_or(options.seed);
-    if let Some(share) = table.get("utilization").and_then(|field| field.share()) {
-        options.utilization = share;
-    }
-    if let Some(n) = number("pending") {
-        options.pending = to_usize(n);
-    }
+    options.utilization = table.get("utilization").and_then(|it| it.share()).unwrap_or(options.utilization);
+    options.pending = number("pending").map_or(options.pending, to_usize);
     if let Some(field) = table.get("mix") {
-        let words: Vec<String> = field.one_or_more().iter().filter_map(|word| word.text()).collect();
-        match generate::parse_mix(&words.join(",")) {
+        let names: Vec<String> = field.one_or_more().iter().filter_map(|name| name.text()).collect();
+        match generate::parse_mix(&names.join(",")) {
             Ok(mix) => options.mix = mix,
             Err(error) => field.report(error),
         }

@@ -42,10 +42,8 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
             if let Err(errors) = load(std::slice::from_ref(&source)) {
                 field.report(errors.errors.first().map_or_else(String::new, ToString::to_string));
             }
-            actions.push((
-                StepAction::Edit(Edit::Apply { source: source.name, text: source.text }),
-                field.line(),
-            ));
+            let edit = Edit::Apply { source: source.name, text: source.text };
+            actions.push((StepAction::Edit(edit), field.line()));
         }
     }
     for (key, is_note) in [("mark", false), ("note", true)] {

@@ -39,19 +39,9 @@ impl Display for ScenarioError {
 }
 
 /// All errors in a scenario file.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
 pub struct ScenarioErrors(pub Vec<ScenarioError>);
-
-impl std::error::Error for ScenarioErrors {}
-
-impl Display for ScenarioErrors {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (position, error) in self.0.iter().enumerate() {
-            write!(f, "{}{error}", if position > 0 { "\n" } else { "" })?;
-        }
-        Ok(())
-    }
-}
 
 /// The source text and the errors collected so far.
 pub(super) struct SourceText<'a> {
@@ -92,11 +82,8 @@ impl SourceText<'_> {
                     self.report(problem.offset, "", &problem.reason);
                 }
                 if let Some(second) = document.second {
-                    self.report(
-                        second,
-                        "",
-                        "a scenario must be a single document, but a second one begins here",
-                    );
+                    let reason = "a scenario must be a single document, but a second one begins here";
+                    self.report(second, "", reason);
                 }
                 Some(document.root)
             }
@@ -109,14 +96,12 @@ impl SourceText<'_> {
 }
 
 fn table_value(table: &DeTable<'_>) -> Value {
-    let mut entries: Vec<Entry> = table
-        .iter()
-        .map(|(key, value)| Entry {
-            key: key.get_ref().to_string(),
-            offset: key.span().start,
-            value: toml_node(value),
-        })
-        .collect();
+    let entries = table.iter().map(|(key, value)| Entry {
+        key: key.get_ref().to_string(),
+        offset: key.span().start,
+        value: toml_node(value),
+    });
+    let mut entries: Vec<Entry> = entries.collect();
     entries.sort_by_key(|entry| entry.offset);
     Value::Map(entries)
 }
@@ -203,24 +188,17 @@ impl<'a> Field<'a> {
             Value::Text(text) | Value::Number(text) => text.as_str(),
             _ => "",
         };
-        match GoDuration::parse(text).filter(|duration| duration.0 >= 0) {
-            Some(duration) => Some(duration.to_std()),
-            None => self.expected("a duration such as 90s, 5m or 1h30m"),
-        }
+        let duration = GoDuration::parse(text).filter(|duration| duration.0 >= 0).map(GoDuration::to_std);
+        duration.or_else(|| self.expected("a duration such as 90s, 5m or 1h30m"))
     }
 
     pub fn list(&self) -> Vec<Self> {
+        let element = |(index, node): (usize, &'a Node)| {
+            let path = format!("{}[{index}]", self.path);
+            Field { source: self.source, node, offset: node.offset, path }
+        };
         match &self.node.value {
-            Value::List(items) => items
-                .iter()
-                .enumerate()
-                .map(|(index, node)| Field {
-                    source: self.source,
-                    node,
-                    offset: node.offset,
-                    path: format!("{}[{index}]", self.path),
-                })
-                .collect(),
+            Value::List(items) => items.iter().enumerate().map(element).collect(),
             Value::Null => Vec::new(),
             _ => self.expected("a list").unwrap_or_default(),
         }

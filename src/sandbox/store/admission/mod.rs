@@ -169,11 +169,8 @@ impl<'a> PriorityClasses<'a> {
 
     /// Returns the global default class. If there are several, the lowest value wins.
     fn global_default(&self) -> Option<&'a PriorityClass> {
-        self.stored
-            .values()
-            .filter(|class| class.global_default)
-            .min_by_key(|class| class.value)
-            .map(AsRef::as_ref)
+        let defaults = self.stored.values().filter(|class| class.global_default);
+        defaults.min_by_key(|class| class.value).map(AsRef::as_ref)
     }
 }
 
@@ -197,9 +194,7 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
         })?
     };
     pod.spec.priority = Some(value);
-    if pod.spec.preemption_policy.is_none() {
-        pod.spec.preemption_policy = policy;
-    }
+    pod.spec.preemption_policy = pod.spec.preemption_policy.take().or(policy);
     Ok(())
 }
 
@@ -249,9 +244,7 @@ pub(crate) fn default_pod(pod: &mut Pod) {
 /// Defaults each missing request to its limit.
 fn default_requests(resources: &mut ResourceRequirements) {
     for (name, limit) in &resources.limits {
-        if !resources.requests.contains_key(name) {
-            resources.requests.insert(name.clone(), *limit);
-        }
+        resources.requests.entry(name.clone()).or_insert(*limit);
     }
 }
 
@@ -286,10 +279,8 @@ fn default_pod_requests(resources: &mut ResourceRequirements, containers: &[Cont
             resources.requests.entry(name).or_insert(request);
         }
     }
-    for (name, limit) in &resources.limits {
-        if is_pod_level(name) && !resources.requests.contains_key(name) {
-            resources.requests.insert(name.clone(), *limit);
-        }
+    for (name, limit) in resources.limits.iter().filter(|(name, _)| is_pod_level(name)) {
+        resources.requests.entry(name.clone()).or_insert(*limit);
     }
 }
 
@@ -373,14 +364,8 @@ fn default_status(pod: &mut Pod, now: Time) {
         pod.status.phase = if pod.is_assigned() { "Running" } else { "Pending" }.to_owned();
     }
     if !pod.spec.scheduling_gates.is_empty() && pod.condition("PodScheduled").is_none() {
-        pod.status.conditions.push(PodCondition {
-            type_: "PodScheduled".to_owned(),
-            status: "False".to_owned(),
-            reason: "SchedulingGated".to_owned(),
-            message: GATED_MESSAGE.to_owned(),
-            last_transition_time: Some(now),
-            ..PodCondition::default()
-        });
+        let gated = super::pod_condition("PodScheduled", "False", "SchedulingGated", GATED_MESSAGE);
+        pod.status.conditions.push(PodCondition { last_transition_time: Some(now), ..gated });
     }
 }
 
@@ -388,7 +373,7 @@ fn default_status(pod: &mut Pod, now: Time) {
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
-    use crate::store::tests::objects;
+    use crate::store::tests::{objects, pod_text};
     use schedscope_api::ObjectStore;
 
     /// Admits the last object, a pod, with the preceding objects in the store.
@@ -406,7 +391,7 @@ mod tests {
     }
 
     fn pod(spec: &str) -> Pod {
-        admit_last(&format!("kind: Pod\napiVersion: v1\nmetadata: {{name: web}}\nspec: {spec}\n")).unwrap()
+        admit_last(&pod_text("web", spec)).unwrap()
     }
 
     fn amounts(list: &ResourceList) -> Vec<String> {
@@ -415,58 +400,55 @@ mod tests {
 
     #[test]
     fn request_defaults_to_limit() {
-        let found = pod(
+        let admitted = pod(
             "{containers: [{name: c, resources: {limits: {cpu: 1, memory: 1Gi}, requests: {cpu: 100m}}}], initContainers: [{name: i, resources: {limits: {cpu: 2}}}]}",
         );
-        assert_eq!(amounts(&found.spec.containers[0].resources.requests), ["cpu=100m", "memory=1Gi"]);
-        assert_eq!(amounts(&found.spec.init_containers[0].resources.requests), ["cpu=2"]);
+        assert_eq!(amounts(&admitted.spec.containers[0].resources.requests), ["cpu=100m", "memory=1Gi"]);
+        assert_eq!(amounts(&admitted.spec.init_containers[0].resources.requests), ["cpu=2"]);
     }
 
     #[test]
     fn quantities_are_rounded_up_to_thousandths() {
-        let found = pod(
+        let admitted = pod(
             "{overhead: {cpu: 1u}, containers: [{name: c, resources: {requests: {cpu: 250001u, memory: 1.1Ki}}}]}",
         );
-        assert_eq!(amounts(&found.spec.containers[0].resources.requests), ["cpu=251m", "memory=1126400m"]);
-        assert_eq!(amounts(&found.spec.overhead), ["cpu=1m"]);
+        assert_eq!(amounts(&admitted.spec.containers[0].resources.requests), ["cpu=251m", "memory=1126400m"]);
+        assert_eq!(amounts(&admitted.spec.overhead), ["cpu=1m"]);
     }
 
     #[test]
     fn ports_get_a_protocol_and_on_the_host_network_a_host_port() {
-        let found = pod(
+        let admitted = pod(
             "{hostNetwork: true, containers: [{name: c, ports: [{containerPort: 80}, {containerPort: 53, hostPort: 54, protocol: UDP}]}]}",
         );
-        let ports: Vec<_> = found.spec.containers[0]
-            .ports
-            .iter()
-            .map(|port| (port.host_port, port.protocol.as_str()))
-            .collect();
+        let ports = admitted.spec.containers[0].ports.iter();
+        let ports: Vec<_> = ports.map(|port| (port.host_port, port.protocol.as_str())).collect();
         assert_eq!(ports, [(80, "TCP"), (54, "UDP")]);
     }
 
     #[test]
     fn unset_pod_fields_get_defaults() {
-        let found = pod("{containers: [{name: c}]}");
-        assert_eq!(&*found.spec.scheduler_name, "default-scheduler");
-        assert_eq!(found.spec.termination_grace_period_seconds, Some(30));
-        assert_eq!((found.spec.priority, found.status.phase.as_str()), (Some(0), "Pending"));
+        let admitted = pod("{containers: [{name: c}]}");
+        assert_eq!(&*admitted.spec.scheduler_name, "default-scheduler");
+        assert_eq!(admitted.spec.termination_grace_period_seconds, Some(30));
+        assert_eq!((admitted.spec.priority, admitted.status.phase.as_str()), (Some(0), "Pending"));
         assert_eq!(pod("{nodeName: n1}").status.phase, "Running");
     }
 
     #[test]
     fn gated_pod_gets_scheduling_gated_condition() {
-        let found = pod("{schedulingGates: [{name: example.com/quota}]}");
-        let condition = found.condition("PodScheduled").unwrap();
+        let admitted = pod("{schedulingGates: [{name: example.com/quota}]}");
+        let condition = admitted.condition("PodScheduled").unwrap();
         assert_eq!((condition.status.as_str(), condition.reason.as_str()), ("False", "SchedulingGated"));
     }
 
     /// KEP-2837: pod-level requests default to the containers' requests, or else to the pod-level limits.
     #[test]
     fn pod_level_requests_come_from_the_containers_or_the_limits() {
-        let found = pod(
+        let admitted = pod(
             "{resources: {limits: {cpu: 4, memory: 4Gi, hugepages-2Mi: 8Mi}}, containers: [{name: a, resources: {requests: {cpu: 1}}}, {name: b, resources: {requests: {cpu: 500m, example.com/gpu: 1}}}], initContainers: [{name: s, restartPolicy: Always, resources: {requests: {cpu: 250m}}}, {name: i, resources: {requests: {cpu: 2}}}]}",
         );
-        let resources = found.spec.resources.unwrap();
+        let resources = admitted.spec.resources.unwrap();
         assert_eq!(amounts(&resources.requests), ["cpu=2250m", "hugepages-2Mi=8Mi", "memory=4Gi"]);
         let none = pod("{resources: {}, containers: [{name: a, resources: {requests: {cpu: 1}}}]}");
         assert!(none.spec.resources.unwrap().requests.is_empty());
@@ -474,31 +456,25 @@ mod tests {
             "{resources: {requests: {cpu: 3}}, containers: [{name: a, resources: {limits: {hugepages-2Mi: 4Mi, cpu: 1}}}]}",
         );
         let resources = requests_only.spec.resources.unwrap();
-        assert_eq!(
-            (amounts(&resources.requests), amounts(&resources.limits)),
-            (vec!["cpu=3".to_owned(), "hugepages-2Mi=4Mi".to_owned()], vec!["hugepages-2Mi=4Mi".to_owned()])
-        );
+        assert_eq!(amounts(&resources.requests), ["cpu=3", "hugepages-2Mi=4Mi"]);
+        assert_eq!(amounts(&resources.limits), ["hugepages-2Mi=4Mi"]);
     }
 
     const CLASSES: &str = "kind: PriorityClass\napiVersion: scheduling.k8s.io/v1\nmetadata: {name: gold}\nvalue: 1000\npreemptionPolicy: Never\n---\nkind: PriorityClass\napiVersion: scheduling.k8s.io/v1\nmetadata: {name: usual}\nvalue: 10\nglobalDefault: true\n---\nkind: PriorityClass\napiVersion: scheduling.k8s.io/v1\nmetadata: {name: late}\nvalue: 5\nglobalDefault: true\n---\n";
 
     #[test]
     fn priority_and_preemption_policy_come_from_the_class() {
-        let with = |spec: &str| {
-            admit_last(&format!(
-                "{CLASSES}kind: Pod\napiVersion: v1\nmetadata: {{name: web}}\nspec: {spec}\n"
-            ))
-        };
-        let found = with("{priorityClassName: gold}").unwrap().spec;
-        assert_eq!((found.priority, found.preemption_policy.as_deref()), (Some(1000), Some("Never")));
-        let found = with("{}").unwrap().spec;
-        assert_eq!((found.priority, found.priority_class_name.as_str()), (Some(5), "late"));
-        let found = with("{priorityClassName: system-node-critical}").unwrap().spec;
-        assert_eq!(found.priority, Some(2_000_001_000));
-        let found = with("{priorityClassName: system-cluster-critical}").unwrap().spec;
-        assert_eq!(found.priority, Some(2_000_000_000));
-        let found = with("{priorityClassName: missing, priority: 7}").unwrap().spec;
-        assert_eq!(found.priority, Some(7));
+        let with = |spec: &str| admit_last(&format!("{CLASSES}{}", pod_text("web", spec)));
+        let admitted = with("{priorityClassName: gold}").unwrap().spec;
+        assert_eq!((admitted.priority, admitted.preemption_policy.as_deref()), (Some(1000), Some("Never")));
+        let admitted = with("{}").unwrap().spec;
+        assert_eq!((admitted.priority, admitted.priority_class_name.as_str()), (Some(5), "late"));
+        let admitted = with("{priorityClassName: system-node-critical}").unwrap().spec;
+        assert_eq!(admitted.priority, Some(2_000_001_000));
+        let admitted = with("{priorityClassName: system-cluster-critical}").unwrap().spec;
+        assert_eq!(admitted.priority, Some(2_000_000_000));
+        let admitted = with("{priorityClassName: missing, priority: 7}").unwrap().spec;
+        assert_eq!(admitted.priority, Some(7));
         assert_eq!(
             with("{priorityClassName: missing}").unwrap_err().to_string(),
             "Pod \"web\" is invalid: spec.priorityClassName: no PriorityClass with name missing was found"
@@ -511,10 +487,8 @@ mod tests {
             "kind: Node\napiVersion: v1\nmetadata: {name: a}\nstatus: {capacity: {cpu: 4000001u}}\n---\nkind: Node\napiVersion: v1\nmetadata: {name: b}\nstatus: {capacity: {cpu: 4}, allocatable: {cpu: 3}}\n---\nkind: Namespace\napiVersion: v1\nmetadata: {name: shop}\n",
         );
         let store = ObjectStore::default();
-        let admitted: Vec<Object> = all
-            .into_iter()
-            .map(|object| admit(object, &PriorityClasses::new(&store.priority_classes), Time::ZERO).unwrap())
-            .collect();
+        let classes = PriorityClasses::new(&store.priority_classes);
+        let admitted: Vec<_> = all.into_iter().map(|it| admit(it, &classes, Time::ZERO).unwrap()).collect();
         let [Object::Node(a), Object::Node(b), Object::Namespace(shop)] = admitted.as_slice() else {
             unreachable!("three objects")
         };

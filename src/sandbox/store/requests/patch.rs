@@ -78,7 +78,7 @@ pub fn patched(document: &Value, kind: PatchKind, patch: &Value) -> Result<Value
         PatchKind::Json => apply_json_patch(&mut result, patch)?,
         _ if !patch.is_object() => return Err(PatchError::WrongType("an object")),
         PatchKind::Merge => json_patch::merge(&mut result, patch),
-        PatchKind::Strategic | PatchKind::Apply => strategic(&mut result, patch)?,
+        PatchKind::Strategic | PatchKind::Apply => strategic_merge(&mut result, patch)?,
     }
     Ok(result)
 }
@@ -174,7 +174,7 @@ fn merge_keys(list: &str) -> &'static [&'static str] {
     }
 }
 
-fn strategic(target: &mut Value, patch: &Value) -> Result<(), PatchError> {
+fn strategic_merge(target: &mut Value, patch: &Value) -> Result<(), PatchError> {
     let Value::Object(patch) = patch else {
         *target = patch.clone();
         return Ok(());
@@ -214,7 +214,7 @@ fn strategic(target: &mut Value, patch: &Value) -> Result<(), PatchError> {
             let elements = fields.entry(field.clone()).or_insert_with(|| Value::Array(Vec::new()));
             merge_list(field, elements, changes, order)?;
         } else {
-            strategic(fields.entry(field.clone()).or_insert(Value::Null), value)?;
+            strategic_merge(fields.entry(field.clone()).or_insert(Value::Null), value)?;
         }
     }
     // An order may be given for a list that is not changed otherwise.
@@ -262,8 +262,7 @@ fn merge_list(
         return Ok(());
     }
     for change in changes {
-        let key = keys.iter().find(|key| change.get(key).is_some());
-        let Some(key) = key else {
+        let Some(key) = keys.iter().find(|key| change.get(key).is_some()) else {
             return Err(PatchError::MissingMergeKey { list: list.to_owned(), keys });
         };
         // A Service can use the same port number for two protocols.
@@ -280,10 +279,10 @@ fn merge_list(
             continue;
         }
         match elements.iter_mut().find(|element| is_same(element)) {
-            Some(element) => strategic(element, change)?,
+            Some(element) => strategic_merge(element, change)?,
             None => {
                 let mut element = Value::Object(Map::new());
-                strategic(&mut element, change)?;
+                strategic_merge(&mut element, change)?;
                 elements.push(element);
             }
         }

@@ -100,14 +100,11 @@ impl From<EvictionError> for StatusError {
         match error {
             EvictionError::NotFound(_) => Self::new(404, "NotFound", message),
             EvictionError::MultipleBudgets => Self::new(500, "InternalError", message),
-            EvictionError::Budget { .. } => Self {
-                causes: vec![json!({"reason": "DisruptionBudget", "message": error.cause()})],
-                ..Self::new(
-                    429,
-                    "TooManyRequests",
-                    "Cannot evict pod as it would violate the pod's disruption budget.",
-                )
-            },
+            EvictionError::Budget { .. } => {
+                let message = "Cannot evict pod as it would violate the pod's disruption budget.";
+                let causes = vec![json!({"reason": "DisruptionBudget", "message": error.cause()})];
+                Self { causes, ..Self::new(429, "TooManyRequests", message) }
+            }
         }
     }
 }

@@ -1,17 +1,13 @@
 //! Tests for client write requests.
 
 use super::*;
-use crate::store::tests::sandbox;
+use crate::store::tests::{api_with, id};
 use crate::store::unstructured::key_of;
 
 const NOW: Time = Time::from_secs(1_000_000);
 
-fn id(group: &str, plural: &str) -> ResourceId {
-    ResourceId::of(group, plural).unwrap()
-}
-
-fn cluster() -> SandboxApi {
-    sandbox("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}")
+fn api_with_namespace() -> SandboxApi {
+    api_with("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}")
 }
 
 fn pod(name: &str) -> Value {
@@ -37,7 +33,7 @@ fn patch(patch: Value, kind: PatchKind) -> ClientVerb {
 
 #[test]
 fn create_requires_an_existing_namespace() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let pods = id("", "pods");
     let mut stray = pod("a");
     stray["metadata"]["namespace"] = "nowhere".into();
@@ -56,7 +52,7 @@ fn create_requires_an_existing_namespace() {
 
 #[test]
 fn pod_update_may_change_only_mutable_fields() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let pods = id("", "pods");
     create(&mut api, pods, pod("a")).unwrap();
     let image = json!({"spec": {"containers": [{"name": "c", "image": "i:2"}]}});
@@ -78,7 +74,7 @@ fn pod_update_may_change_only_mutable_fields() {
 
 #[test]
 fn eviction_respects_disruption_budget() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let (pods, budgets) = (id("", "pods"), id("policy", "poddisruptionbudgets"));
     for name in ["a", "b"] {
         create(&mut api, pods, pod(name)).unwrap();
@@ -108,7 +104,7 @@ fn eviction_respects_disruption_budget() {
 
 #[test]
 fn namespace_is_removed_once_it_is_empty() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let (pods, maps, namespaces) = (id("", "pods"), id("", "configmaps"), id("", "namespaces"));
     create(&mut api, pods, pod("a")).unwrap();
     create(&mut api, maps, json!({"metadata": {"name": "m", "namespace": "shop"}})).unwrap();
@@ -128,7 +124,7 @@ fn namespace_is_removed_once_it_is_empty() {
 
 #[test]
 fn dependents_are_deleted_with_their_owner_or_orphaned() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let (pods, sets) = (id("", "pods"), id("apps", "replicasets"));
     let set = json!({"metadata": {"name": "s", "namespace": "shop"}, "spec": {}});
     for is_orphaning in [true, false] {
@@ -147,7 +143,7 @@ fn dependents_are_deleted_with_their_owner_or_orphaned() {
 
 #[test]
 fn server_side_apply_creates_missing_object() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let maps = id("", "configmaps");
     let apply = |data: Value| patch(json!({"data": data}), PatchKind::Apply);
     send(&mut api, maps, "m", apply(json!({"a": "1"}))).unwrap();
@@ -159,7 +155,7 @@ fn server_side_apply_creates_missing_object() {
 
 #[test]
 fn failed_precondition_blocks_deletion() {
-    let mut api = cluster();
+    let mut api = api_with_namespace();
     let pods = id("", "pods");
     create(&mut api, pods, pod("a")).unwrap();
     let options = DeleteOptions { uid: Some("other".to_owned()), ..DeleteOptions::default() };

@@ -17,11 +17,8 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
             if let Some(strategy) = strategy.as_object_mut() {
                 set_default(strategy, "type", json!("RollingUpdate"));
                 if strategy.get("type").and_then(Value::as_str) == Some("RollingUpdate") {
-                    set_default(
-                        strategy,
-                        "rollingUpdate",
-                        json!({"maxUnavailable": "25%", "maxSurge": "25%"}),
-                    );
+                    let limits = json!({"maxUnavailable": "25%", "maxSurge": "25%"});
+                    set_default(strategy, "rollingUpdate", limits);
                 }
             }
             set_default(spec, "revisionHistoryLimit", json!(10));
@@ -33,11 +30,8 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
         ("apps", "StatefulSet") => |spec| {
             set_default(spec, "replicas", json!(1));
             set_default(spec, "podManagementPolicy", json!("OrderedReady"));
-            set_default(
-                spec,
-                "updateStrategy",
-                json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}),
-            );
+            let rolling = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}});
+            set_default(spec, "updateStrategy", rolling);
             set_default(spec, "revisionHistoryLimit", json!(10));
         },
         ("apps", "DaemonSet") => |spec| {
@@ -93,11 +87,8 @@ fn default_pod(spec: &mut Map<String, Value>) {
             let image = container.get("image").and_then(Value::as_str).unwrap_or_default();
             let name = image.rsplit('/').next().unwrap_or_default();
             let is_latest = name.ends_with(":latest") || !name.contains([':', '@']);
-            set_default(
-                container,
-                "imagePullPolicy",
-                json!(if is_latest { "Always" } else { "IfNotPresent" }),
-            );
+            let policy = if is_latest { "Always" } else { "IfNotPresent" };
+            set_default(container, "imagePullPolicy", json!(policy));
             set_default(container, "terminationMessagePath", json!("/dev/termination-log"));
             set_default(container, "terminationMessagePolicy", json!("File"));
             set_default(container, "resources", json!({}));

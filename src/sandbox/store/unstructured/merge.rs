@@ -32,19 +32,14 @@ fn merge_fields(
 ) -> Map<String, Value> {
     let mut merged = Map::new();
     for (field, value) in stored {
-        match (before.get(field), after.get(field)) {
-            (Some(_), None) => {}
-            (Some(before), Some(after)) => {
-                merged.insert(field.clone(), three_way_merge(value, before, after));
-            }
-            (None, Some(after)) => {
-                // The projection omitted the field because it was empty.
-                merged.insert(field.clone(), three_way_merge(value, &empty_like(after), after));
-            }
-            (None, None) => {
-                merged.insert(field.clone(), value.clone());
-            }
-        }
+        let value = match (before.get(field), after.get(field)) {
+            (Some(_), None) => continue,
+            (Some(before), Some(after)) => three_way_merge(value, before, after),
+            // The projection omitted the field because it was empty.
+            (None, Some(after)) => three_way_merge(value, &empty_like(after), after),
+            (None, None) => value.clone(),
+        };
+        merged.insert(field.clone(), value);
     }
     for (field, after) in after {
         if !stored.contains_key(field) && before.get(field) != Some(after) {

@@ -54,7 +54,8 @@ pub(super) fn require(
     id: ResourceId,
     key: &NamespacedName,
 ) -> Result<Arc<Value>, ApiError> {
-    get(api, id, key).ok_or_else(|| not_found(id, key))
+    get(api, id, key)
+        .ok_or_else(|| ApiError::NotFound { resource: id.get().qualified(), name: key.name.clone() })
 }
 
 /// Whether the object exists.
@@ -276,10 +277,6 @@ pub(crate) fn store_pod_from_template(api: &mut SandboxApi, pod: &NamespacedName
     }
 }
 
-fn not_found(id: ResourceId, key: &NamespacedName) -> ApiError {
-    ApiError::NotFound { resource: id.get().qualified(), name: key.name.clone() }
-}
-
 /// Sets `apiVersion` and `kind`, defaults or removes the namespace, and returns the object's key.
 fn normalize(id: ResourceId, value: &mut Value) -> Result<NamespacedName, DecodeError> {
     let resource = id.get();
@@ -312,21 +309,14 @@ fn check_names(id: ResourceId, key: &NamespacedName) -> Result<(), ApiError> {
 }
 
 /// Returns the object to store after updating `scope` of `old`.
-fn merged(id: ResourceId, old: &Value, value: Value, scope: UpdateScope) -> Value {
+fn merged(id: ResourceId, old: &Value, mut new: Value, scope: UpdateScope) -> Value {
     let has_status = id.get().has_status;
-    let mut new = match scope {
-        UpdateScope::Status => {
-            let mut new = old.clone();
-            set_field(&mut new, "status", value.get("status").cloned());
-            new
-        }
-        UpdateScope::Main if has_status => {
-            let mut new = value;
-            set_field(&mut new, "status", old.get("status").cloned());
-            new
-        }
-        UpdateScope::Main | UpdateScope::Whole => value,
-    };
+    if scope == UpdateScope::Status {
+        let written = std::mem::replace(&mut new, old.clone());
+        set_field(&mut new, "status", written.get("status").cloned());
+    } else if scope == UpdateScope::Main && has_status {
+        set_field(&mut new, "status", old.get("status").cloned());
+    }
     strip_server_metadata(&mut new);
     for field in ["uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp"] {
         if let Some(value) = old.get("metadata").and_then(|metadata| metadata.get(field)) {

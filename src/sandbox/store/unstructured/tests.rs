@@ -5,13 +5,9 @@ use serde_json::json;
 use schedscope_api::watch::WatchEvent;
 
 use super::*;
-use crate::store::tests::sandbox;
+use crate::store::tests::{api_with, id};
 
 const NOW: Time = Time::from_secs(1_000_000);
-
-fn id(group: &str, plural: &str) -> ResourceId {
-    ResourceId::of(group, plural).unwrap()
-}
 
 fn web() -> Value {
     json!({
@@ -48,10 +44,10 @@ fn pod_keeps_unread_fields_and_gets_server_defaults() {
 fn stale_write_is_rejected_and_status_update_changes_only_status() {
     let mut api = SandboxApi::default();
     let created = create(&mut api, ResourceId::PODS, web(), NOW).unwrap();
-    let mut labelled = Value::clone(&created);
-    labelled["metadata"]["labels"]["tier"] = "x".into();
-    labelled["status"]["phase"] = "Running".into();
-    let changed = update(&mut api, ResourceId::PODS, labelled, UpdateScope::Main, NOW).unwrap();
+    let mut labeled = Value::clone(&created);
+    labeled["metadata"]["labels"]["tier"] = "x".into();
+    labeled["status"]["phase"] = "Running".into();
+    let changed = update(&mut api, ResourceId::PODS, labeled, UpdateScope::Main, NOW).unwrap();
     assert_eq!(changed["metadata"]["labels"]["tier"], "x");
     assert_eq!(changed["status"]["phase"], "Pending");
     let error =
@@ -93,11 +89,8 @@ fn kind_without_projection_is_stored_and_its_changes_are_reported() {
     let key = NamespacedName::new("shop", "d");
     delete(&mut api, deployments, &key, None, NOW).unwrap();
     assert!(get(&api, deployments, &key).is_none());
-    let reported: Vec<(bool, bool)> = api
-        .take_unstructured_changes()
-        .iter()
-        .map(|change| (change.old.is_some(), change.new.is_some()))
-        .collect();
+    let changes = api.take_unstructured_changes();
+    let reported: Vec<_> = changes.iter().map(|it| (it.old.is_some(), it.new.is_some())).collect();
     assert_eq!(reported, [(false, true), (true, true), (true, true), (true, false)]);
     assert!(api.take_events().is_empty());
 }
@@ -119,7 +112,7 @@ fn object_is_removed_with_its_last_finalizer() {
 
 #[test]
 fn object_without_unstructured_form_is_served_from_projection() {
-    let mut api = sandbox("{apiVersion: v1, kind: Node, metadata: {name: n1}}");
+    let mut api = api_with("{apiVersion: v1, kind: Node, metadata: {name: n1}}");
     let nodes = id("", "nodes");
     let node = get(&api, nodes, &NamespacedName::cluster("n1")).unwrap();
     assert_eq!((&node["kind"], &node["metadata"]["name"]), (&"Node".into(), &"n1".into()));

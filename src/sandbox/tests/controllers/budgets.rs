@@ -1,16 +1,15 @@
 //! Tests for PodDisruptionBudgets and drains that respect them.
 
-use schedscope_api::objects::PodDisruptionBudgetStatus;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
+use schedscope_sandbox::edit::{DrainMode, Edit};
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::testkit::sandboxes::apply;
 
 use super::fixture::{
-    SECOND, controller_events, deployment, edit, is_ready, nodes, pods, run_checked, run_for,
-    with_all_controllers,
+    SECOND, controller_events, deployment, edit, is_ready, nodes, pods, run_checked, run_for, scale_edit,
+    started, with_all_controllers,
 };
 
 fn budget(spec: &str) -> String {
@@ -23,14 +22,8 @@ fn budget(spec: &str) -> String {
 /// Returns the budget's `disruptionsAllowed`, `currentHealthy`, `desiredHealthy` and `expectedPods`.
 fn status(sandbox: &Sandbox) -> (i32, i32, i32, i32) {
     let budgets = &sandbox.api().objects().pod_disruption_budgets;
-    let PodDisruptionBudgetStatus {
-        disruptions_allowed,
-        current_healthy,
-        desired_healthy,
-        expected_pods,
-        ..
-    } = budgets[&NamespacedName::new("default", "web")].status;
-    (disruptions_allowed, current_healthy, desired_healthy, expected_pods)
+    let status = &budgets[&NamespacedName::new("default", "web")].status;
+    (status.disruptions_allowed, status.current_healthy, status.desired_healthy, status.expected_pods)
 }
 
 /// Checks the rules in the PodDisruptionBudget documentation: "If you set maxUnavailable to 50%, ... rounded
@@ -45,9 +38,7 @@ fn allowed_disruptions_are_computed_from_the_owner_scale() {
         ("maxUnavailable: 0", 3, (0, 3, 3, 3)),
         ("minAvailable: 100%", 3, (0, 3, 3, 3)),
     ] {
-        let mut sandbox =
-            with_all_controllers(&(nodes(2) + &budget(spec) + &deployment(replicas, "nginx:1", "")));
-        run_for(&mut sandbox, 60 * SECOND);
+        let sandbox = started(&(nodes(2) + &budget(spec) + &deployment(replicas, "nginx:1", "")), 60);
         assert_eq!(status(&sandbox), expected, "{spec}");
     }
 }
@@ -59,9 +50,7 @@ fn pods_that_are_not_ready_do_not_count_as_healthy() {
     assert_eq!(status(&sandbox), (0, 0, 2, 3));
     run_for(&mut sandbox, 60 * SECOND);
     assert_eq!(status(&sandbox), (1, 3, 2, 3));
-    let key = NamespacedName::new("default", "nginx-deployment");
-    let to_five =
-        Edit::Scale { workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key), replicas: 5 };
+    let to_five = scale_edit(WorkloadKind::Deployment, "nginx-deployment", 5);
     assert_eq!(edit(&mut sandbox, &to_five).unwrap(), "deployment/nginx-deployment scaled");
     assert_eq!(status(&sandbox), (1, 3, 2, 5));
 }
@@ -70,8 +59,7 @@ fn pods_that_are_not_ready_do_not_count_as_healthy() {
 fn budget_is_recomputed_when_a_covered_pod_is_relabeled_or_deleted() {
     let other = "{apiVersion: v1, kind: Pod, metadata: {name: other, labels: {app: nginx}}, spec: {containers: [{name: c, \
                  image: i}]}}\n---\n";
-    let mut sandbox = with_all_controllers(&(nodes(1) + &budget("minAvailable: 1") + other));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(1) + &budget("minAvailable: 1") + other), 60);
     assert_eq!(status(&sandbox), (0, 1, 1, 1));
     apply(&mut sandbox, &other.replace("nginx", "apache"));
     assert_eq!(status(&sandbox), (0, 0, 1, 0));
@@ -86,8 +74,7 @@ fn budget_is_recomputed_when_a_covered_pod_is_relabeled_or_deleted() {
 #[test]
 fn drain_never_evicts_more_than_a_budget_allows() {
     let manifest = nodes(3) + &budget("maxUnavailable: 1") + &deployment(6, "nginx:1", "");
-    let mut sandbox = with_all_controllers(&manifest);
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&manifest, 60);
     let message = edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
     assert_eq!(message, "node/n-1 cordoned; evicting 2 pods as their budgets allow");
     run_checked(&mut sandbox, Duration::from_secs(120), |sandbox| {
@@ -120,8 +107,7 @@ fn drain_requires_force_for_pods_without_a_controller() {
 #[test]
 fn run_does_not_wait_for_a_drain_that_a_budget_blocks_forever() {
     let manifest = nodes(2) + &budget("maxUnavailable: 0") + &deployment(4, "nginx:1", "");
-    let mut sandbox = with_all_controllers(&manifest);
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&manifest, 60);
     edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Default }).unwrap();
     run_until_idle(&mut sandbox);
     assert_eq!(pods(&sandbox, "nginx").iter().filter(|pod| &*pod.spec.node_name == "n-1").count(), 2);
@@ -140,18 +126,13 @@ fn drained_pod_with_a_missing_controller_is_rescheduled() {
                  apps/v1, kind: ReplicaSet, name: shop, uid: u, controller: true}]}, spec: {nodeName: n-1, containers: \
                  [{name: c, image: i}]}, status: {phase: Running, conditions: [{type: Ready, status: 'True'}]}}\n---\n";
     let drain = Edit::Drain { node: "n-1".into(), mode: DrainMode::ForceAndReplace };
-    let mut sandbox = with_all_controllers(&(nodes(2) + owned));
-    sandbox.edit(&drain).unwrap();
-    run_for(&mut sandbox, 60 * SECOND);
-    let found = pods(&sandbox, "shop");
-    let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
-    assert_eq!(node_names, ["n-2"]);
-    let mut sandbox = with_all_controllers(&(nodes(2) + &budget("minAvailable: 1") + owned));
-    sandbox.edit(&drain).unwrap();
-    run_for(&mut sandbox, 60 * SECOND);
-    let found = pods(&sandbox, "shop");
-    let node_names: Vec<&str> = found.iter().map(|pod| &*pod.spec.node_name).collect();
-    assert_eq!(node_names, ["n-1"]);
+    for (budget, node) in [(String::new(), "n-2"), (budget("minAvailable: 1"), "n-1")] {
+        let mut sandbox = with_all_controllers(&(nodes(2) + &budget + owned));
+        sandbox.edit(&drain).unwrap();
+        run_for(&mut sandbox, 60 * SECOND);
+        let found = pods(&sandbox, "shop");
+        assert_eq!(found.iter().map(|pod| &*pod.spec.node_name).collect::<Vec<_>>(), [node]);
+    }
 }
 
 /// `unhealthyPodEvictionPolicy`: "AlwaysAllow ... pods that are running, but not yet healthy are considered
@@ -161,12 +142,10 @@ fn drained_pod_with_a_missing_controller_is_rescheduled() {
 fn eviction_of_an_unready_pod_follows_the_unhealthy_pod_eviction_policy() {
     let unready = "{apiVersion: v1, kind: Pod, metadata: {name: sick, labels: {app: nginx}, annotations: \
                 {sandbox.schedscope.dev/ready-time: 10h}}, spec: {containers: [{name: c, image: i}]}}\n---\n";
-    for (policy, is_gone) in [("", false), (", unhealthyPodEvictionPolicy: AlwaysAllow", true)] {
-        let mut sandbox =
-            with_all_controllers(&(nodes(1) + &budget(&format!("minAvailable: 1{policy}")) + unready));
-        run_for(&mut sandbox, 60 * SECOND);
+    for (policy, is_evicted) in [("", false), (", unhealthyPodEvictionPolicy: AlwaysAllow", true)] {
+        let mut sandbox = started(&(nodes(1) + &budget(&format!("minAvailable: 1{policy}")) + unready), 60);
         edit(&mut sandbox, &Edit::Drain { node: "n-1".into(), mode: DrainMode::Force }).unwrap();
         run_for(&mut sandbox, 60 * SECOND);
-        assert_eq!(super::fixture::pod(&sandbox, "sick").is_none(), is_gone, "{policy}");
+        assert_eq!(super::fixture::pod(&sandbox, "sick").is_none(), is_evicted, "{policy}");
     }
 }

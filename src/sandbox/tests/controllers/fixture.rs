@@ -5,22 +5,38 @@ use std::sync::Arc;
 
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, Time};
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{Duration, NamespacedName};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::controllers::manager::{ControllerSettings, WorkloadRow};
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::{Edit, WorkloadSelector};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::plugins::Calls;
+pub use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_sandbox::testkit::sandboxes::{drain, frameworks};
 use schedscope_scheduler::SchedulerOptions;
 
-pub const START: Time = Time::from_secs(1_767_225_600);
 pub const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns a sandbox for `manifest` with all simulated controllers enabled.
 pub fn with_all_controllers(manifest: &str) -> Sandbox {
     with_controllers(manifest, "all", 1)
+}
+
+/// Like `with_all_controllers`, but runs the sandbox for `seconds` first.
+pub fn started(manifest: &str, seconds: u32) -> Sandbox {
+    let mut sandbox = with_all_controllers(manifest);
+    run_for(&mut sandbox, seconds * SECOND);
+    sandbox
+}
+
+pub fn key(name: &str) -> NamespacedName {
+    NamespacedName::new("default", name)
+}
+
+pub fn scale_edit(kind: WorkloadKind, name: &str, replicas: usize) -> Edit {
+    Edit::Scale { workload: WorkloadSelector::Simulated(kind, key(name)), replicas }
 }
 
 pub fn with_controllers(manifest: &str, enabled: &str, seed: u64) -> Sandbox {

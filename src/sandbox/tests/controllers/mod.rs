@@ -2,7 +2,7 @@
 
 mod budgets;
 mod client_writes;
-mod fixture;
+pub mod fixture;
 mod nodes;
 mod pods;
 mod workloads;

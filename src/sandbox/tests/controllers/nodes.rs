@@ -4,7 +4,7 @@ use schedscope_api::Duration;
 use schedscope_sandbox::edit::Edit;
 
 use super::fixture::{
-    SECOND, apply, controller_events, deployment, edit, is_ready, nodes, pod, pods, run_for,
+    SECOND, apply, controller_events, deployment, edit, is_ready, nodes, pod, pods, run_for, started,
     with_all_controllers,
 };
 
@@ -21,11 +21,11 @@ fn conditions_and_cordons_add_taints() {
     assert_eq!(taints(&sandbox, "n-1"), ["node.kubernetes.io/unschedulable:NoSchedule"]);
     sandbox.edit(&Edit::Uncordon("n-1".into())).unwrap();
     assert!(taints(&sandbox, "n-1").is_empty());
-    let pressed = nodes(1).replace(
+    let under_pressure = nodes(1).replace(
         "conditions: [",
         "conditions: [{type: MemoryPressure, status: 'True'}, {type: PIDPressure, status: 'True'}, ",
     );
-    apply(&mut sandbox, &pressed).unwrap();
+    apply(&mut sandbox, &under_pressure).unwrap();
     assert_eq!(
         taints(&sandbox, "n-1"),
         ["node.kubernetes.io/memory-pressure:NoSchedule", "node.kubernetes.io/pid-pressure:NoSchedule"]
@@ -43,13 +43,12 @@ fn conditions_and_cordons_add_taints() {
 /// tolerationSeconds=300, unless you, or a controller, set those tolerations explicitly."
 #[test]
 fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1.14.2", "")));
-    run_for(&mut sandbox, 30 * SECOND);
-    let lost: Vec<_> =
+    let mut sandbox = started(&(nodes(2) + &deployment(4, "nginx:1.14.2", "")), 30);
+    let stranded: Vec<_> =
         pods(&sandbox, "nginx").into_iter().filter(|pod| &*pod.spec.node_name == "n-1").collect();
-    assert_eq!(lost.len(), 2);
+    assert_eq!(stranded.len(), 2);
     let tolerations: Vec<_> =
-        lost[0].spec.tolerations.iter().map(|own| (&*own.key, own.toleration_seconds)).collect();
+        stranded[0].spec.tolerations.iter().map(|it| (&*it.key, it.toleration_seconds)).collect();
     assert_eq!(
         tolerations,
         [("node.kubernetes.io/not-ready", Some(300)), ("node.kubernetes.io/unreachable", Some(300))]
@@ -65,7 +64,7 @@ fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
         taints(&sandbox, "n-1"),
         ["node.kubernetes.io/unreachable:NoSchedule", "node.kubernetes.io/unreachable:NoExecute"]
     );
-    let name = lost[0].metadata.name.to_string();
+    let name = stranded[0].metadata.name.to_string();
     assert!(!is_ready(&pod(&sandbox, &name).unwrap()));
     run_for(&mut sandbox, Duration::from_secs(295));
     assert!(!pod(&sandbox, &name).unwrap().is_terminating());
@@ -83,8 +82,7 @@ fn pods_on_an_unreachable_node_are_evicted_after_five_minutes() {
 
 #[test]
 fn node_that_recovers_in_time_keeps_its_pods() {
-    let mut sandbox = with_all_controllers(&(nodes(1) + &deployment(2, "nginx:1.14.2", "")));
-    run_for(&mut sandbox, 30 * SECOND);
+    let mut sandbox = started(&(nodes(1) + &deployment(2, "nginx:1.14.2", "")), 30);
     edit(&mut sandbox, &Edit::NodeDown("n-1".into())).unwrap();
     assert!(edit(&mut sandbox, &Edit::NodeDown("n-1".into())).unwrap_err().contains("already down"));
     run_for(&mut sandbox, 100 * SECOND);
@@ -129,9 +127,8 @@ fn no_execute_taint_evicts_immediately_or_after_toleration_seconds() {
 /// failed and deleted immediately. Their controllers replace them.
 #[test]
 fn pods_of_a_node_that_does_not_exist_are_collected_and_replaced() {
-    let cluster = nodes(3) + &deployment(6, "nginx:1.14.2", "");
-    let mut sandbox = with_all_controllers(&cluster);
-    run_for(&mut sandbox, 30 * SECOND);
+    let manifest = nodes(3) + &deployment(6, "nginx:1.14.2", "");
+    let mut sandbox = started(&manifest, 30);
     let on = |sandbox: &_, node: &str| {
         pods(sandbox, "nginx").iter().filter(|pod| &*pod.spec.node_name == node).count()
     };

@@ -3,9 +3,11 @@
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_sandbox::edit::Edit;
 
-use super::fixture::{SECOND, controller_events, is_ready, nodes, pod, run_for, with_all_controllers};
+use super::fixture::{
+    SECOND, controller_events, is_ready, nodes, pod, run_for, started, with_all_controllers,
+};
 
-fn bare(name: &str, annotations: &str, spec: &str) -> String {
+fn bare_pod(name: &str, annotations: &str, spec: &str) -> String {
     format!(
         "{{apiVersion: v1, kind: Pod, metadata: {{name: {name}, annotations: {{{annotations}}}}}, spec: {{containers: [{{name: c, \
          image: 'registry.example.com/app:1'}}]{spec}}}}}\n---\n"
@@ -16,7 +18,7 @@ const SIZE: &str = "sandbox.schedscope.dev/image-size: '500M'";
 
 #[test]
 fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
-    let mut sandbox = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "")));
+    let mut sandbox = with_all_controllers(&(nodes(1) + &bare_pod("one", SIZE, "")));
     assert_eq!(&*pod(&sandbox, "one").unwrap().spec.node_name, "n-1");
     // Pulling 500 MB at 50 MB/s takes 10 s, and starting takes another 1 to 2 s.
     run_for(&mut sandbox, 10 * SECOND);
@@ -31,16 +33,15 @@ fn pod_starts_after_its_image_is_pulled_and_the_next_pod_reuses_it() {
     let images: Vec<(&str, i64)> =
         node.status.images.iter().map(|image| (&*image.names[0], image.size_bytes)).collect();
     assert_eq!(images, [("registry.example.com/app:1", 500_000_000)]);
-    super::fixture::apply(&mut sandbox, &bare("two", SIZE, "")).unwrap();
+    super::fixture::apply(&mut sandbox, &bare_pod("two", SIZE, "")).unwrap();
     run_for(&mut sandbox, 3 * SECOND);
     assert_eq!(pod(&sandbox, "two").unwrap().status.phase, "Running");
 }
 
 #[test]
 fn images_are_pulled_serially() {
-    let second = bare("two", SIZE, "").replace("app:1", "other:1");
-    let mut sandbox = with_all_controllers(&(nodes(1) + &bare("one", SIZE, "") + &second));
-    run_for(&mut sandbox, 13 * SECOND);
+    let second = bare_pod("two", SIZE, "").replace("app:1", "other:1");
+    let mut sandbox = started(&(nodes(1) + &bare_pod("one", SIZE, "") + &second), 13);
     let phases = ["one", "two"].map(|name| pod(&sandbox, name).unwrap().status.phase.clone());
     assert_eq!(phases.iter().filter(|phase| *phase == "Running").count(), 1);
     run_for(&mut sandbox, 10 * SECOND);
@@ -52,11 +53,10 @@ fn finished_pod_is_removed_or_restarted_according_to_its_restart_policy() {
     let time = "sandbox.schedscope.dev/run-time: 30s";
     let failed = format!("{time}, sandbox.schedscope.dev/outcome: Failed");
     let manifest = nodes(1)
-        + &bare("never", time, ", restartPolicy: Never")
-        + &bare("on-failure", &failed, ", restartPolicy: OnFailure")
-        + &bare("always", &failed, "");
-    let mut sandbox = with_all_controllers(&manifest);
-    run_for(&mut sandbox, Duration::from_secs(45));
+        + &bare_pod("never", time, ", restartPolicy: Never")
+        + &bare_pod("on-failure", &failed, ", restartPolicy: OnFailure")
+        + &bare_pod("always", &failed, "");
+    let mut sandbox = started(&manifest, 45);
     assert!(pod(&sandbox, "never").is_none());
     assert!(controller_events(&sandbox).contains(&"Completed never".to_owned()));
     run_for(&mut sandbox, Duration::from_secs(300));
@@ -72,11 +72,14 @@ fn finished_pod_is_removed_or_restarted_according_to_its_restart_policy() {
 #[test]
 fn a_deleted_pod_stops_within_its_grace_period() {
     let manifest = nodes(1)
-        + &bare("quick", "", "")
-        + &bare("slow", "sandbox.schedscope.dev/stop-time: 20s", "")
-        + &bare("stubborn", "sandbox.schedscope.dev/stop-time: 500s", ", terminationGracePeriodSeconds: 40");
-    let mut sandbox = with_all_controllers(&manifest);
-    run_for(&mut sandbox, 30 * SECOND);
+        + &bare_pod("quick", "", "")
+        + &bare_pod("slow", "sandbox.schedscope.dev/stop-time: 20s", "")
+        + &bare_pod(
+            "stubborn",
+            "sandbox.schedscope.dev/stop-time: 500s",
+            ", terminationGracePeriodSeconds: 40",
+        );
+    let mut sandbox = started(&manifest, 30);
     for name in ["quick", "slow", "stubborn"] {
         sandbox.edit(&Edit::DeletePod(NamespacedName::new("default", name))).unwrap();
     }
@@ -92,9 +95,9 @@ fn a_deleted_pod_stops_within_its_grace_period() {
 
 #[test]
 fn initially_running_pods_keep_running() {
-    let running = bare("there", "", ", nodeName: n-1");
+    let running = bare_pod("existing", "", ", nodeName: n-1");
     let mut sandbox = with_all_controllers(&(nodes(1) + &running));
-    assert!(is_ready(&pod(&sandbox, "there").unwrap()));
+    assert!(is_ready(&pod(&sandbox, "existing").unwrap()));
     run_for(&mut sandbox, Duration::from_secs(3_600));
-    assert!(pod(&sandbox, "there").is_some());
+    assert!(pod(&sandbox, "existing").is_some());
 }

@@ -2,19 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_api::{Duration, Kind};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::{Edit, WorkloadSelector};
+use schedscope_sandbox::edit::Edit;
 
 use super::fixture::{
-    SECOND, apply, controller_events, deployment, edit, is_ready, names, nodes, pod, pods, row, run_checked,
-    run_for, with_all_controllers, with_controllers,
+    SECOND, apply, controller_events, deployment, edit, is_ready, key, names, nodes, pod, pods, row,
+    run_checked, run_for, scale_edit, started, with_all_controllers, with_controllers,
 };
-
-fn key(name: &str) -> NamespacedName {
-    NamespacedName::new("default", name)
-}
 
 fn ready(sandbox: &Sandbox, prefix: &str) -> usize {
     pods(sandbox, prefix).iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count()
@@ -22,8 +19,7 @@ fn ready(sandbox: &Sandbox, prefix: &str) -> usize {
 
 #[test]
 fn deployment_creates_a_replica_set_that_creates_pods() {
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")));
-    run_for(&mut sandbox, 60 * SECOND);
+    let sandbox = started(&(nodes(2) + &deployment(3, "nginx:1.14.2", "")), 60);
     let found = pods(&sandbox, "nginx-deployment-");
     assert_eq!(found.len(), 3);
     let sets = &sandbox.api().objects().replica_sets;
@@ -47,21 +43,20 @@ fn deployment_creates_a_replica_set_that_creates_pods() {
 /// of the desired number of Pods are up (25% max surge)."
 #[test]
 fn rollout_respects_max_surge_and_max_unavailable() {
-    for (strategy, max, least) in [
+    for (strategy, max, min_ready) in [
         ("", 13, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 3, maxUnavailable: 0}}", 13, 10),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 20%}}", 10, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 0}}", 10, 9),
     ] {
-        let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)));
-        run_for(&mut sandbox, 60 * SECOND);
+        let mut sandbox = started(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)), 60);
         assert_eq!(ready(&sandbox, "nginx"), 10);
         apply(&mut sandbox, &deployment(10, "nginx:1.16.1", strategy)).unwrap();
         run_checked(&mut sandbox, Duration::from_secs(600), |sandbox| {
             let active = pods(sandbox, "nginx").iter().filter(|pod| !pod.is_terminating()).count();
             assert!(active <= max, "{active} pods with {strategy:?}");
             let ready = ready(sandbox, "nginx");
-            assert!(ready >= least, "{ready} pods are ready with {strategy:?}");
+            assert!(ready >= min_ready, "{ready} pods are ready with {strategy:?}");
         });
         let found = pods(&sandbox, "nginx");
         assert_eq!(found.len(), 10);
@@ -73,8 +68,7 @@ fn rollout_respects_max_surge_and_max_unavailable() {
 #[test]
 fn recreate_strategy_terminates_all_pods_before_creating_new_ones() {
     let strategy = "strategy: {type: Recreate}";
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", strategy)));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(2) + &deployment(4, "nginx:1", strategy)), 60);
     apply(&mut sandbox, &deployment(4, "nginx:2", strategy)).unwrap();
     run_checked(&mut sandbox, 60 * SECOND, |sandbox| {
         let images: BTreeSet<String> =
@@ -86,8 +80,7 @@ fn recreate_strategy_terminates_all_pods_before_creating_new_ones() {
 
 #[test]
 fn rollback_reuses_the_earlier_replica_set() {
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(2, "nginx:1", "")));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(2) + &deployment(2, "nginx:1", "")), 60);
     let first = sandbox.api().objects().replica_sets.keys().next().unwrap().clone();
     apply(&mut sandbox, &deployment(2, "nginx:2", "")).unwrap();
     run_for(&mut sandbox, 120 * SECOND);
@@ -102,12 +95,8 @@ fn rollback_reuses_the_earlier_replica_set() {
 
 #[test]
 fn a_deployment_is_scaled_and_restarted() {
-    let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(3, "nginx:1", "")));
-    run_for(&mut sandbox, 60 * SECOND);
-    let scale = |replicas| Edit::Scale {
-        workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
-        replicas,
-    };
+    let mut sandbox = started(&(nodes(3) + &deployment(3, "nginx:1", "")), 60);
+    let scale = |replicas| scale_edit(WorkloadKind::Deployment, "nginx-deployment", replicas);
     edit(&mut sandbox, &scale(8)).unwrap();
     run_for(&mut sandbox, 30 * SECOND);
     assert_eq!(ready(&sandbox, "nginx"), 8);
@@ -121,17 +110,8 @@ fn a_deployment_is_scaled_and_restarted() {
     let after = names(&sandbox, "nginx");
     assert_eq!(after.len(), 2);
     assert!(after.iter().all(|name| !before.contains(name)));
-    assert_eq!(
-        edit(
-            &mut sandbox,
-            &Edit::Scale {
-                workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("lost")),
-                replicas: 1
-            }
-        )
-        .unwrap_err(),
-        "deployments \"lost\" not found"
-    );
+    let error = edit(&mut sandbox, &scale_edit(WorkloadKind::Deployment, "lost", 1)).unwrap_err();
+    assert_eq!(error, "deployments \"lost\" not found");
 }
 
 /// Returns `spec.replicas` of all ReplicaSets, oldest first.
@@ -150,8 +130,7 @@ fn blocked_deployment(replicas: u32, spec: &str) -> String {
 
 /// Starts a Deployment and then a rollout that cannot progress.
 fn blocked_rollout(replicas: u32, strategy: &str) -> Sandbox {
-    let mut sandbox = with_all_controllers(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(3) + &deployment(replicas, "nginx:1", strategy)), 60);
     apply(&mut sandbox, &blocked_deployment(replicas, strategy)).unwrap();
     run_for(&mut sandbox, 60 * SECOND);
     sandbox
@@ -197,8 +176,7 @@ fn a_paused_rollout_is_scaled_as_by_kube_controller_manager() {
 #[test]
 fn a_paused_rollout_removes_old_replicas_once_all_new_ones_are_available() {
     let strategy = rolling_update("4", "0") + "\n  minReadySeconds: 100";
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(4, "nginx:1", &strategy)));
-    run_for(&mut sandbox, 200 * SECOND);
+    let mut sandbox = started(&(nodes(2) + &deployment(4, "nginx:1", &strategy)), 200);
     apply(&mut sandbox, &deployment(4, "nginx:2", &strategy)).unwrap();
     apply(&mut sandbox, &deployment(4, "nginx:2", &format!("paused: true\n  {strategy}"))).unwrap();
     run_for(&mut sandbox, 60 * SECOND);
@@ -209,8 +187,7 @@ fn a_paused_rollout_removes_old_replicas_once_all_new_ones_are_available() {
 
 #[test]
 fn deleted_pods_are_replaced_and_deleting_the_owner_cascades() {
-    let mut sandbox = with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "")));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(2) + &deployment(3, "nginx:1", "")), 60);
     let deleted = names(&sandbox, "nginx")[0].clone();
     sandbox.edit(&Edit::DeletePod(key(&deleted))).unwrap();
     run_for(&mut sandbox, 30 * SECOND);
@@ -227,8 +204,7 @@ fn deleted_pods_are_replaced_and_deleting_the_owner_cascades() {
 #[test]
 fn preempted_pod_of_a_deployment_is_replaced() {
     let filler = deployment(4, "nginx:1", "").replace("cpu: 100m", "cpu: '1'");
-    let mut sandbox = with_all_controllers(&(nodes(1) + &filler));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(1) + &filler), 60);
     let urgent = "{apiVersion: v1, kind: Pod, metadata: {name: urgent}, spec: {priority: 1000, containers: [{name: c, image: i, \
                   resources: {requests: {cpu: '2'}}}]}}";
     apply(&mut sandbox, urgent).unwrap();
@@ -304,19 +280,12 @@ fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
     assert_eq!(claims, ["www-web-0", "www-web-1", "www-web-2"]);
     let one = pod(&sandbox, "web-1").unwrap();
     assert_eq!(one.claim_names().collect::<Vec<_>>(), ["www-web-1"]);
-    assert_eq!(
-        one.metadata.labels.get("statefulset.kubernetes.io/pod-name").map(|name| &**name),
-        Some("web-1")
-    );
-    assert_eq!(one.metadata.labels.get("apps.kubernetes.io/pod-index").map(|index| &**index), Some("1"));
-    let scale = Edit::Scale {
-        workload: WorkloadSelector::Simulated(WorkloadKind::StatefulSet, key("web")),
-        replicas: 1,
-    };
-    edit(&mut sandbox, &scale).unwrap();
+    assert_eq!(&*one.metadata.labels["statefulset.kubernetes.io/pod-name"], "web-1");
+    assert_eq!(&*one.metadata.labels["apps.kubernetes.io/pod-index"], "1");
+    edit(&mut sandbox, &scale_edit(WorkloadKind::StatefulSet, "web", 1)).unwrap();
     run_checked(&mut sandbox, 60 * SECOND, |sandbox| {
         let terminating = pods(sandbox, "web-").iter().filter(|pod| pod.is_terminating()).count();
-        assert!(terminating <= 1, "{terminating} pods go at the same time");
+        assert!(terminating <= 1, "{terminating} pods are terminating at the same time");
     });
     assert_eq!(names(&sandbox, "web-"), ["web-0"]);
     // "Deleting and/or scaling a StatefulSet down will not delete the volumes associated with the StatefulSet."
@@ -325,8 +294,7 @@ fn stateful_set_scales_one_pod_at_a_time_with_a_claim_per_pod() {
 
 #[test]
 fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
-    let mut sandbox = with_all_controllers(&(nodes(2) + STATEFUL_SET));
-    run_for(&mut sandbox, 120 * SECOND);
+    let mut sandbox = started(&(nodes(2) + STATEFUL_SET), 120);
     let changed = STATEFUL_SET.replace("0.24", "0.25").replace(
         "  serviceName:",
         "  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1}}\n  serviceName:",
@@ -335,8 +303,8 @@ fn a_stateful_set_is_updated_from_the_last_pod_to_its_partition() {
     run_for(&mut sandbox, 200 * SECOND);
     let images: Vec<String> =
         pods(&sandbox, "web-").iter().map(|pod| pod.spec.containers[0].image.to_string()).collect();
-    let projections = |version: &str| format!("registry.k8s.io/nginx-slim:{version}");
-    assert_eq!(images, [projections("0.24"), projections("0.25"), projections("0.25")]);
+    let image = |version: &str| format!("registry.k8s.io/nginx-slim:{version}");
+    assert_eq!(images, [image("0.24"), image("0.25"), image("0.25")]);
 }
 
 /// "Parallel ... tells the StatefulSet controller to launch or terminate all Pods in parallel."
@@ -387,8 +355,7 @@ fn daemon_set_runs_a_pod_on_every_eligible_node() {
     let gpu = control
         .replace("name: control}", "name: gpu}")
         .replace("node-role.kubernetes.io/control-plane", "gpu");
-    let mut sandbox = with_all_controllers(&(nodes(2) + control + &gpu + DAEMON_SET));
-    run_for(&mut sandbox, 60 * SECOND);
+    let mut sandbox = started(&(nodes(2) + control + &gpu + DAEMON_SET), 60);
     let on = |sandbox: &Sandbox| -> Vec<String> {
         let mut on: Vec<String> =
             pods(sandbox, "fluentd").iter().map(|pod| pod.spec.node_name.to_string()).collect();
@@ -459,21 +426,17 @@ fn an_indexed_job_completes_every_index() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: 40%");
     let spec = "completions: 4\n  parallelism: 4\n  completionMode: Indexed\n  backoffLimit: 50";
     let mut sandbox = with_all_controllers(&(nodes(2) + &job(spec, &failing)));
-    let mut seen = BTreeSet::new();
+    let mut observed = BTreeSet::new();
     run_checked(&mut sandbox, Duration::from_secs(7_200), |sandbox| {
         let found = pods(sandbox, "pi-");
-        let indexes: BTreeSet<String> = found
-            .iter()
-            .map(|pod| pod.metadata.annotations["batch.kubernetes.io/job-completion-index"].to_string())
-            .collect();
+        let index =
+            |pod: &Pod| pod.metadata.annotations["batch.kubernetes.io/job-completion-index"].to_string();
+        let indexes: BTreeSet<String> = found.iter().map(|pod| index(pod)).collect();
         assert_eq!(indexes.len(), found.len(), "two pods with the same index");
-        assert!(found.iter().all(|pod| pod.metadata.name.starts_with(&format!(
-            "pi-{}-",
-            pod.metadata.annotations["batch.kubernetes.io/job-completion-index"]
-        ))));
-        seen.extend(indexes);
+        assert!(found.iter().all(|pod| pod.metadata.name.starts_with(&format!("pi-{}-", index(pod)))));
+        observed.extend(indexes);
     });
-    assert_eq!(seen.into_iter().collect::<Vec<_>>(), ["0", "1", "2", "3"]);
+    assert_eq!(observed.into_iter().collect::<Vec<_>>(), ["0", "1", "2", "3"]);
     assert!(row(&sandbox, "pi").note.starts_with("complete: 4 succeeded"), "{}", row(&sandbox, "pi").note);
 }
 
@@ -482,19 +445,16 @@ fn an_indexed_job_completes_every_index() {
 #[test]
 fn job_fails_at_its_backoff_limit_or_deadline() {
     let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: Failed");
-    let mut sandbox = with_all_controllers(&(nodes(1) + &job("backoffLimit: 2", &failing)));
-    run_for(&mut sandbox, Duration::from_secs(600));
+    let sandbox = started(&(nodes(1) + &job("backoffLimit: 2", &failing)), 600);
     assert_eq!(row(&sandbox, "pi").note, "failed: BackoffLimitExceeded, 3 failed");
     let deadline = job("activeDeadlineSeconds: 10", RUN);
-    let mut sandbox = with_all_controllers(&(nodes(1) + &deadline));
-    run_for(&mut sandbox, Duration::from_secs(60));
+    let sandbox = started(&(nodes(1) + &deadline), 60);
     assert_eq!(row(&sandbox, "pi").note, "failed: DeadlineExceeded");
 }
 
 #[test]
 fn finished_job_is_deleted_after_its_ttl() {
-    let mut sandbox = with_all_controllers(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)));
-    run_for(&mut sandbox, Duration::from_secs(60));
+    let mut sandbox = started(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)), 60);
     assert_eq!(row(&sandbox, "pi").note, "complete: 1 succeeded");
     run_for(&mut sandbox, Duration::from_secs(120));
     assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
@@ -525,14 +485,9 @@ fn cron_job_creates_a_job_every_minute_and_keeps_three() {
     let cron = CRON_JOB.replace("POLICY", "Allow").replace("TIME", "10s");
     let mut sandbox = with_all_controllers(&(nodes(1) + &cron));
     run_for(&mut sandbox, Duration::from_secs(10 * 60 + 50));
-    let jobs: Vec<String> = sandbox
-        .controllers_view()
-        .unwrap()
-        .workloads
-        .into_iter()
-        .filter(|row| row.kind == WorkloadKind::Job)
-        .map(|row| row.key.name.to_string())
-        .collect();
+    let rows = sandbox.controllers_view().unwrap().workloads;
+    let jobs = rows.iter().filter(|row| row.kind == WorkloadKind::Job);
+    let jobs: Vec<&str> = jobs.map(|row| &*row.key.name).collect();
     // The suffix is the number of minutes since the Unix epoch.
     assert_eq!(jobs, ["hello-29453768", "hello-29453769", "hello-29453770"]);
 }
@@ -543,11 +498,12 @@ fn cron_job_respects_its_concurrency_policy() {
     for (policy, max) in [("Forbid", 1), ("Replace", 1), ("Allow", 3)] {
         let cron = CRON_JOB.replace("POLICY", policy).replace("TIME", "150s");
         let mut sandbox = with_all_controllers(&(nodes(1) + &cron));
-        let mut seen = 0;
+        let mut observed = 0;
         run_checked(&mut sandbox, Duration::from_secs(20 * 60), |sandbox| {
-            seen = seen.max(pods(sandbox, "hello").iter().filter(|pod| !pod.is_terminating()).count());
+            observed =
+                observed.max(pods(sandbox, "hello").iter().filter(|pod| !pod.is_terminating()).count());
         });
-        assert_eq!(seen, max, "{policy}");
+        assert_eq!(observed, max, "{policy}");
     }
 }
 
@@ -555,9 +511,7 @@ fn cron_job_respects_its_concurrency_policy() {
 /// ReplicaSet is missing.
 #[test]
 fn pods_in_a_dump_are_adopted_by_their_workloads() {
-    let mut first =
-        with_all_controllers(&(nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET));
-    run_for(&mut first, 120 * SECOND);
+    let first = started(&(nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET), 120);
     let objects = first.api().objects();
     let mut dump = nodes(2) + &deployment(3, "nginx:1", "") + STATEFUL_SET + DAEMON_SET;
     let mut before = Vec::new();
@@ -582,8 +536,7 @@ fn pods_in_a_dump_are_adopted_by_their_workloads() {
 /// In the sandbox, the StatefulSet object that the scheduler reads is the workload itself.
 #[test]
 fn deleting_the_stateful_set_object_deletes_the_workload() {
-    let mut sandbox = with_all_controllers(&(nodes(1) + STATEFUL_SET));
-    run_for(&mut sandbox, 120 * SECOND);
+    let mut sandbox = started(&(nodes(1) + STATEFUL_SET), 120);
     sandbox.edit(&Edit::Delete { kind: Kind::StatefulSet, key: key("web") }).unwrap();
     run_for(&mut sandbox, 60 * SECOND);
     assert!(names(&sandbox, "web-").is_empty());
@@ -615,11 +568,7 @@ fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
     // Six 2-CPU pods need three 4-CPU nodes.
     assert_eq!(n_nodes(&sandbox), 3);
     assert_eq!(ready(&sandbox, "nginx"), 6);
-    let scale = Edit::Scale {
-        workload: WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")),
-        replicas: 1,
-    };
-    edit(&mut sandbox, &scale).unwrap();
+    edit(&mut sandbox, &scale_edit(WorkloadKind::Deployment, "nginx-deployment", 1)).unwrap();
     run_for(&mut sandbox, Duration::from_secs(900));
     assert_eq!(n_nodes(&sandbox), 1);
     assert_eq!(ready(&sandbox, "nginx"), 1);
@@ -629,12 +578,10 @@ fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
 fn the_autoscaler_adds_no_node_that_would_not_help() {
     let selective = deployment(2, "nginx:1", "")
         .replace("      containers:", "      nodeSelector: {pool: gold}\n      containers:");
-    let mut sandbox = with_all_controllers(&(nodes(1) + GROUP + &selective));
-    run_for(&mut sandbox, Duration::from_secs(300));
+    let sandbox = started(&(nodes(1) + GROUP + &selective), 300);
     assert_eq!(sandbox.api().objects().nodes.len(), 1);
     let huge = deployment(2, "nginx:1", "").replace("cpu: 100m", "cpu: '5'");
-    let mut sandbox = with_all_controllers(&(nodes(1) + GROUP + &huge));
-    run_for(&mut sandbox, Duration::from_secs(300));
+    let sandbox = started(&(nodes(1) + GROUP + &huge), 300);
     assert_eq!(sandbox.api().objects().nodes.len(), 1);
 }
 
@@ -649,17 +596,11 @@ fn invalid_workload_is_reported_with_its_location() {
         &deployment(3, "nginx:1", "").replace("        app: nginx\n    spec", "        app: other\n    spec"),
     );
     assert!(error.contains("web.yaml") && error.contains("Deployment nginx-deployment"), "{error}");
-    assert!(
-        error.contains(
-            "spec.template.metadata.labels: the selector does not match the labels of the template"
-        ),
-        "{error}"
-    );
+    let expected = "spec.template.metadata.labels: the selector does not match the labels of the template";
+    assert!(error.contains(expected), "{error}");
     let error = invalid(&deployment(3, "nginx:1", "").replace("replicas: 3", "replicas: three"));
-    assert!(
-        error.contains("spec.replicas: a whole number is expected here, not the text \"three\""),
-        "{error}"
-    );
+    let expected = "spec.replicas: a whole number is expected here, not the text \"three\"";
+    assert!(error.contains(expected), "{error}");
     let error = invalid(&job("completionMode: Indexed", ""));
     assert!(error.contains("spec.completions: it is missing"), "{error}");
     let error = invalid(&job("parallelism: 1", "").replace("restartPolicy: Never", "dnsPolicy: Default"));

@@ -5,13 +5,14 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{
-    START, annotations, api_of, drain, events, frameworks, node, node_of, pod, pod_of,
-    sandbox_with_test_plugins,
+    START, annotations, drain, events, frameworks, node, node_of, pod, pod_of, sandbox_with_test_plugins,
 };
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::{Scheduler, SchedulerOptions};
+
+use super::fixture::{effects, scheduler_with};
 
 fn advance(sandbox: &mut Sandbox, seconds: u64) {
     let to = sandbox.now() + Duration::from_secs(seconds);
@@ -122,14 +123,11 @@ fn an_error_in_pre_bind_names_the_plugin_and_backs_off_as_an_error() {
 
 /// Returns a scheduler without a sandbox, so that the test controls the result of each effect.
 fn standalone_scheduler(manifest: &str) -> Scheduler {
-    let api = api_of(manifest);
-    let profiles = frameworks(None, &Calls::default(), &FeatureGates::default());
-    let mut scheduler = Scheduler::new(profiles, SchedulerOptions::default()).unwrap();
-    for object in api.objects().iter() {
-        scheduler.handle(START, Input::Added(object));
-        assert_eq!(scheduler.poll_effect(), None);
-    }
-    scheduler
+    scheduler_with(
+        frameworks(None, &Calls::default(), &FeatureGates::default()),
+        Default::default(),
+        manifest,
+    )
 }
 
 #[test]
@@ -189,7 +187,7 @@ fn bindings_may_complete_in_any_order() {
     assert_eq!(scheduler.view().counts.binding, 2);
     for effect in [second, first] {
         scheduler.handle(START, Input::EffectDone { id: effect.id, result: Ok(()) });
-        while scheduler.poll_effect().is_some() {}
+        effects(&mut scheduler);
     }
     assert_eq!(scheduler.view().counts.bound, 2);
 }

@@ -3,14 +3,14 @@
 
 use schedscope_api::{Duration, Object, Uid};
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{
-    START, annotations, api_of, frameworks_with_test_plugins, node, pod,
-};
+use schedscope_sandbox::testkit::sandboxes::{START, annotations, frameworks_with_test_plugins, node, pod};
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::{BackgroundTask, TaskMode};
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
+
+use super::fixture::{effects, scheduler_with};
 
 /// Returns a scheduler for the objects in `manifest` whose concurrent tasks advance only on command.
 fn scheduler(manifest: &str, gates: &str) -> Scheduler {
@@ -18,32 +18,22 @@ fn scheduler(manifest: &str, gates: &str) -> Scheduler {
     let options =
         SchedulerOptions { task_mode: TaskMode::OnCommand, parallelism: 1, gates, ..Default::default() };
     let profiles = frameworks_with_test_plugins(&Calls::default(), &gates);
-    let mut scheduler = Scheduler::new(profiles, options).unwrap();
-    for object in api_of(manifest).objects().iter() {
-        scheduler.handle(START, Input::Added(object));
-    }
-    scheduler
+    scheduler_with(profiles, options, manifest)
 }
 
 fn command(scheduler: &mut Scheduler, command: Command) {
     scheduler.handle(START, Input::Command(command));
 }
 
-fn effects(scheduler: &mut Scheduler) -> Vec<Effect> {
-    std::iter::from_fn(|| scheduler.poll_effect()).collect()
-}
-
 /// Summarizes bindings, deletions and status patches as a verb and a pod name. Other effects are omitted.
 fn cluster_effects(effects: &[Effect]) -> Vec<String> {
-    effects
-        .iter()
-        .filter_map(|effect| match &effect.kind {
-            EffectKind::Bind { pod, node, .. } => Some(format!("bind {} to {node}", pod.name)),
-            EffectKind::DeletePod { pod, .. } => Some(format!("delete {}", pod.name)),
-            EffectKind::PatchPodStatus { pod, .. } => Some(format!("patch {}", pod.name)),
-            _ => None,
-        })
-        .collect()
+    let summary = |effect: &Effect| match &effect.kind {
+        EffectKind::Bind { pod, node, .. } => Some(format!("bind {} to {node}", pod.name)),
+        EffectKind::DeletePod { pod, .. } => Some(format!("delete {}", pod.name)),
+        EffectKind::PatchPodStatus { pod, .. } => Some(format!("patch {}", pod.name)),
+        _ => None,
+    };
+    effects.iter().filter_map(summary).collect()
 }
 
 /// Completes all effects successfully.

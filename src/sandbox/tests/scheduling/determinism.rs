@@ -14,29 +14,29 @@ fn sample_sandbox(options: SchedulerOptions) -> Sandbox {
 }
 
 /// Runs a short sequence of phases, cycles, time advances and edits, and returns the digest after each step.
-fn digests_of_a_session(mut cluster: Sandbox) -> Vec<u64> {
+fn digests_of_a_session(mut sandbox: Sandbox) -> Vec<u64> {
     let mut digests = Vec::new();
-    let mut record = |cluster: &Sandbox| digests.push(cluster.scheduler().digest());
-    record(&cluster);
+    let mut record = |sandbox: &Sandbox| digests.push(sandbox.scheduler().digest());
+    record(&sandbox);
     for _ in 0..5 {
-        cluster.step_phase();
-        record(&cluster);
+        sandbox.step_phase();
+        record(&sandbox);
     }
     for _ in 0..6 {
-        cluster.step_cycle();
-        record(&cluster);
+        sandbox.step_cycle();
+        record(&sandbox);
     }
-    cluster.edit(&Edit::Cordon("b-2".into())).unwrap();
-    record(&cluster);
-    let to = cluster.now() + Duration::from_secs(4);
-    cluster.advance_to(to, |cluster| {
-        drain(cluster);
+    sandbox.edit(&Edit::Cordon("b-2".into())).unwrap();
+    record(&sandbox);
+    let to = sandbox.now() + Duration::from_secs(4);
+    sandbox.advance_to(to, |sandbox| {
+        drain(sandbox);
         true
     });
-    record(&cluster);
-    cluster.edit(&Edit::Uncordon("b-2".into())).unwrap();
-    drain(&mut cluster);
-    record(&cluster);
+    record(&sandbox);
+    sandbox.edit(&Edit::Uncordon("b-2".into())).unwrap();
+    drain(&mut sandbox);
+    record(&sandbox);
     digests
 }
 
@@ -68,22 +68,22 @@ fn tracing_does_not_change_state() {
     let traced = SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() };
     let untraced = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
     let digest = |options| {
-        let mut cluster = sample_sandbox(options);
-        run_until_idle(&mut cluster);
-        cluster.scheduler().digest()
+        let mut sandbox = sample_sandbox(options);
+        run_until_idle(&mut sandbox);
+        sandbox.scheduler().digest()
     };
     assert_eq!(digest(traced), digest(untraced));
 }
 
 #[test]
 fn stepping_by_phase_gives_the_same_placements_as_whole_cycles() {
-    let placed = |step: fn(&mut Sandbox) -> bool| {
-        let mut cluster = sample_sandbox(SchedulerOptions::default());
-        while step(&mut cluster) {}
-        let pods = cluster.api().objects().pods.clone();
+    let placements = |step: fn(&mut Sandbox) -> bool| {
+        let mut sandbox = sample_sandbox(SchedulerOptions::default());
+        while step(&mut sandbox) {}
+        let pods = sandbox.api().objects().pods.clone();
         pods.into_iter().map(|(key, pod)| (key, pod.spec.node_name.clone())).collect::<Vec<_>>()
     };
-    assert_eq!(placed(Sandbox::step_phase), placed(Sandbox::step_cycle));
+    assert_eq!(placements(Sandbox::step_phase), placements(Sandbox::step_cycle));
 }
 
 #[test]
@@ -93,9 +93,9 @@ fn the_seed_decides_ties_and_nothing_else() {
     let nodes: String = (0..8).map(|i| node(&format!("n{i}"), "4")).collect();
     let host = |seed| {
         let options = SchedulerOptions { seed, ..SchedulerOptions::default() };
-        let mut cluster = build(&(nodes.clone() + manifest), None, &Calls::default(), options);
-        cluster.step_cycle();
-        node_of(&cluster, "web")
+        let mut sandbox = build(&(nodes.clone() + manifest), None, &Calls::default(), options);
+        sandbox.step_cycle();
+        node_of(&sandbox, "web")
     };
     assert_eq!(host(7), host(7));
     let hosts: std::collections::BTreeSet<String> = (0..40).map(host).collect();

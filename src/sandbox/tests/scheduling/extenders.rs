@@ -1,16 +1,16 @@
 //! Tests for extender calls as effects: a cycle suspends until the response arrives and then resumes.
 
-use std::collections::BTreeSet;
-
 use schedscope_api::Duration;
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{START, api_of, frameworks, node, pod};
+use schedscope_sandbox::testkit::sandboxes::{START, frameworks, node, pod};
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
+
+use super::fixture::scheduler_with;
 
 fn extender(verbs: [&str; 4], ignorable: bool) -> Extender {
     let [filter, prioritize, preempt, bind] = verbs.map(Into::into);
@@ -22,24 +22,23 @@ fn extender(verbs: [&str; 4], ignorable: bool) -> Extender {
         bind_verb: bind,
         weight: 1,
         node_cache_capable: true,
-        managed_resources: BTreeSet::new(),
         ignorable,
         http_timeout: Duration::from_secs(5),
-        enable_https: false,
-        tls: None,
+        ..Extender::default()
     }
 }
 
 fn scheduler(extenders: Vec<Extender>, manifest: &str) -> Scheduler {
     let options = SchedulerOptions { extenders, ..SchedulerOptions::default() };
-    let mut scheduler =
-        Scheduler::new(frameworks(None, &Calls::default(), &FeatureGates::default()), options).unwrap();
-    let api = api_of(manifest);
-    for object in api.objects().iter() {
-        scheduler.handle(START, Input::Added(object));
-    }
-    assert_eq!(scheduler.poll_effect(), None);
-    scheduler
+    scheduler_with(frameworks(None, &Calls::default(), &FeatureGates::default()), options, manifest)
+}
+
+/// Starts a cycle with one extender, and returns the scheduler and the calls that it waits for.
+fn start_cycle(extender: Extender, manifest: &str) -> (Scheduler, Vec<(Effect, ExtenderVerb, String)>) {
+    let mut scheduler = scheduler(vec![extender], manifest);
+    scheduler.handle(START, Input::Command(Command::ScheduleOne));
+    let pending = calls(&mut scheduler);
+    (scheduler, pending)
 }
 
 /// Drains the effects and returns the extender calls with their verbs and bodies.
@@ -60,9 +59,7 @@ fn respond(scheduler: &mut Scheduler, effect: &Effect, body: &str) {
 #[test]
 fn filter_and_prioritize_are_called_in_order_and_select_the_node() {
     let manifest = node("a", "4") + &node("b", "4") + &node("c", "4") + &pod("web", "1", "", "");
-    let mut scheduler = scheduler(vec![extender(["filter", "prioritize", "", ""], false)], &manifest);
-    scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let pending = calls(&mut scheduler);
+    let (mut scheduler, pending) = start_cycle(extender(["filter", "prioritize", "", ""], false), &manifest);
     let [(filter, ExtenderVerb::Filter, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert!(body.contains(r#""NodeNames":["a","b","c"]"#), "{body}");
     assert!(!scheduler.can_schedule(), "the cycle waits for the response");
@@ -83,14 +80,9 @@ fn filter_and_prioritize_are_called_in_order_and_select_the_node() {
 #[test]
 fn extender_rejection_is_in_the_message_and_attributed_to_extender() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
-    let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
-    scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let pending = calls(&mut scheduler);
-    respond(
-        &mut scheduler,
-        &pending[0].0,
-        r#"{"NodeNames":[],"FailedAndUnresolvableNodes":{"a":"too hot"}}"#,
-    );
+    let (mut scheduler, pending) = start_cycle(extender(["filter", "", "", ""], false), &manifest);
+    let body = r#"{"NodeNames":[],"FailedAndUnresolvableNodes":{"a":"too hot"}}"#;
+    respond(&mut scheduler, &pending[0].0, body);
     let view = scheduler.view();
     let CycleOutcome::Unschedulable { message, .. } = &view.cycle.as_ref().unwrap().outcome else { panic!() };
     assert!(message.starts_with("0/1 nodes are available: 1 too hot."), "{message}");
@@ -101,9 +93,7 @@ fn extender_rejection_is_in_the_message_and_attributed_to_extender() {
 fn extender_error_fails_the_cycle_unless_ignorable() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
     for ignorable in [false, true] {
-        let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], ignorable)], &manifest);
-        scheduler.handle(START, Input::Command(Command::ScheduleOne));
-        let pending = calls(&mut scheduler);
+        let (mut scheduler, pending) = start_cycle(extender(["filter", "", "", ""], ignorable), &manifest);
         let failed = ExtenderAnswer::Http { status: 500, body: String::new() };
         scheduler.handle(START, Input::ExtenderAnswered { id: pending[0].0.id, answer: failed });
         let outcome = scheduler.view().cycle.unwrap().outcome.clone();
@@ -120,9 +110,7 @@ fn extender_error_fails_the_cycle_unless_ignorable() {
 #[test]
 fn extender_can_replace_the_default_binder() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
-    let mut scheduler = scheduler(vec![extender(["", "", "", "bind"], false)], &manifest);
-    scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let pending = calls(&mut scheduler);
+    let (mut scheduler, pending) = start_cycle(extender(["", "", "", "bind"], false), &manifest);
     let [(bind, ExtenderVerb::Bind, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert!(body.contains(r#""Node":"a""#), "{body}");
     respond(&mut scheduler, bind, "{}");
@@ -186,14 +174,9 @@ fn nominated_node_is_sent_alone_first_and_all_nodes_if_it_fails() {
 #[test]
 fn extender_can_report_nodes_that_were_not_in_the_request() {
     let manifest = node("a", "4") + &node("small", "1") + &pod("web", "2", "", "");
-    let mut scheduler = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
-    scheduler.handle(START, Input::Command(Command::ScheduleOne));
-    let pending = calls(&mut scheduler);
-    respond(
-        &mut scheduler,
-        &pending[0].0,
-        r#"{"NodeNames":[],"FailedNodes":{"small":"not mine","x":"gone"}}"#,
-    );
+    let (mut scheduler, pending) = start_cycle(extender(["filter", "", "", ""], false), &manifest);
+    let body = r#"{"NodeNames":[],"FailedNodes":{"small":"not mine","x":"gone"}}"#;
+    respond(&mut scheduler, &pending[0].0, body);
     let trace = scheduler.view().cycle.unwrap();
     let CycleOutcome::Unschedulable { message, .. } = &trace.outcome else { panic!("{:?}", trace.outcome) };
     // Node a was dropped without a reason.

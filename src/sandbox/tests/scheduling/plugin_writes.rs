@@ -5,15 +5,16 @@ use std::sync::Arc;
 use schedscope_api::objects::Namespace;
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::testkit::sandboxes::{START, api_of, drain, events, node, node_of, pod};
+use schedscope_sandbox::testkit::sandboxes::{START, drain, events, node, node_of, pod};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::{
-    ApiWrite, CycleState, Framework, Handle, HandleRequest, NodeToStatus, Plugin, PluginState, PluginStates,
-    PodInfo, PostFilterPlugin, PostFilterResult, PreBindPlugin, PreBindPreFlightResult, PreBindProgress,
-    QueueUpdate, Status, WriteVerb,
+    ApiWrite, CycleState, Handle, HandleRequest, NodeToStatus, Plugin, PluginState, PluginStates, PodInfo,
+    PostFilterPlugin, PostFilterResult, PreBindPlugin, PreBindPreFlightResult, PreBindProgress, QueueUpdate,
+    Status, WriteVerb,
 };
 use schedscope_scheduler::plugins::registry::in_tree_registry;
+
+use super::fixture::sandbox_with_plugins;
 
 /// A plugin that creates a Namespace named after the pod in PreBind, and another in PostFilter.
 #[derive(Debug)]
@@ -124,67 +125,55 @@ impl PostFilterPlugin for NamespaceMaker {
 }
 
 fn sandbox(manifest: &str) -> Sandbox {
-    const CONFIG: &str = "
-apiVersion: kubescheduler.config.k8s.io/v1
-kind: KubeSchedulerConfiguration
-profiles:
-- plugins: {multiPoint: {enabled: [{name: NamespaceMaker}]}}
-";
     let mut registry = in_tree_registry();
     registry.register("NamespaceMaker", |_, _| Ok(Arc::new(NamespaceMaker))).unwrap();
-    let gates = FeatureGates::default();
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
-    let config = SchedulerConfig::load(CONFIG, options).unwrap();
-    let profiles =
-        config.profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
-    let api = api_of(manifest);
-    Sandbox::new(profiles, SchedulerOptions::default(), api, START).unwrap()
+    sandbox_with_plugins(&registry, "{name: NamespaceMaker}", SchedulerOptions::default(), manifest)
 }
 
-fn has_namespace(cluster: &Sandbox, name: &str) -> bool {
-    cluster.api().objects().namespaces.contains_key(&NamespacedName::cluster(name))
+fn has_namespace(sandbox: &Sandbox, name: &str) -> bool {
+    sandbox.api().objects().namespaces.contains_key(&NamespacedName::cluster(name))
 }
 
 #[test]
 fn pod_is_bound_after_the_pre_bind_write_succeeds() {
-    let mut cluster = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
-    drain(&mut cluster);
-    assert!(has_namespace(&cluster, "for-web"));
-    assert_eq!(node_of(&cluster, "web"), "a");
+    let mut sandbox = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
+    drain(&mut sandbox);
+    assert!(has_namespace(&sandbox, "for-web"));
+    assert_eq!(node_of(&sandbox, "web"), "a");
 }
 
 #[test]
 fn failed_pre_bind_write_fails_the_attempt_with_the_server_message() {
     let taken = "apiVersion: v1\nkind: Namespace\nmetadata: {name: for-web}\n---\n";
-    let mut cluster = sandbox(&(taken.to_owned() + &node("a", "4") + &pod("web", "1", "", "")));
-    cluster.step_cycle();
+    let mut sandbox = sandbox(&(taken.to_owned() + &node("a", "4") + &pod("web", "1", "", "")));
+    sandbox.step_cycle();
     assert_eq!(
-        events(&cluster),
+        events(&sandbox),
         [
             "FailedScheduling default/web: running PreBind plugin \"NamespaceMaker\": namespaces \"for-web\" already \
           exists"
         ]
     );
-    assert_eq!(node_of(&cluster, "web"), "");
+    assert_eq!(node_of(&sandbox, "web"), "");
 }
 
 #[test]
 fn post_filter_is_run_again_with_the_outcome_of_its_write() {
-    let mut cluster = sandbox(&(node("a", "4") + &pod("big", "8", "", "")));
-    cluster.step_cycle();
-    assert!(has_namespace(&cluster, "stuck-big"));
-    let note = &events(&cluster)[0];
+    let mut sandbox = sandbox(&(node("a", "4") + &pod("big", "8", "", "")));
+    sandbox.step_cycle();
+    assert!(has_namespace(&sandbox, "stuck-big"));
+    let note = &events(&sandbox)[0];
     assert!(note.contains("made stuck-big, 1 known"), "{note}");
 }
 
 #[test]
 fn plugin_state_is_part_of_the_digest() {
-    let cluster = sandbox(&node("a", "4"));
-    let mut scheduler = cluster.scheduler().clone();
-    let mut quiet = scheduler.clone();
+    let sandbox = sandbox(&node("a", "4"));
+    let mut scheduler = sandbox.scheduler().clone();
+    let mut unchanged = scheduler.clone();
     let Object::Namespace(namespace) = creation("later").object else { unreachable!() };
     let input = schedscope_scheduler::input::Input::Added(Object::Namespace(namespace));
     scheduler.handle(START, input);
-    quiet.handle(START, schedscope_scheduler::input::Input::Timeout);
-    assert_ne!(scheduler.digest(), quiet.digest());
+    unchanged.handle(START, schedscope_scheduler::input::Input::Timeout);
+    assert_ne!(scheduler.digest(), unchanged.digest());
 }

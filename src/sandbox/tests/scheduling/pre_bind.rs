@@ -8,15 +8,15 @@ use schedscope_api::objects::{Namespace, StorageClass};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::plugins::parse_duration;
-use schedscope_sandbox::testkit::sandboxes::{START, api_of, apply, drain, events, node, pod};
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_sandbox::testkit::sandboxes::{START, apply, drain, events, node, pod};
 use schedscope_scheduler::framework::{
-    CycleState, Framework, Handle, Plugin, PodInfo, PreBindPlugin, PreBindPreFlightResult, PreBindProgress,
-    Status,
+    CycleState, Handle, Plugin, PodInfo, PreBindPlugin, PreBindPreFlightResult, PreBindProgress, Status,
 };
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
+
+use super::fixture::sandbox_with_plugins;
 
 /// The calls per plugin and pod. Each entry is the cancellation reason, or empty if there was none.
 type CallLog = Arc<Mutex<BTreeMap<(&'static str, Str), Vec<String>>>>;
@@ -100,12 +100,6 @@ fn sandbox(manifest: &str) -> (Sandbox, CallLog) {
 }
 
 fn sandbox_with(manifest: &str, options: SchedulerOptions) -> (Sandbox, CallLog) {
-    const CONFIG: &str = "
-apiVersion: kubescheduler.config.k8s.io/v1
-kind: KubeSchedulerConfiguration
-profiles:
-- plugins: {multiPoint: {enabled: [{name: First}, {name: Second}, {name: Alone}]}}
-";
     let calls = CallLog::default();
     let mut registry = in_tree_registry();
     for name in ["First", "Second", "Alone"] {
@@ -114,13 +108,8 @@ profiles:
             .register(name, move |_, _| Ok(Arc::new(Waiter { name, calls: Arc::clone(&calls) })))
             .unwrap();
     }
-    let gates = FeatureGates::default();
-    let load_options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
-    let config = SchedulerConfig::load(CONFIG, load_options).unwrap();
-    let profiles =
-        config.profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();
-    let api = api_of(manifest);
-    (Sandbox::new(profiles, options, api, START).unwrap(), calls)
+    let enabled = "{name: First}, {name: Second}, {name: Alone}";
+    (sandbox_with_plugins(&registry, enabled, options, manifest), calls)
 }
 
 fn waiting_pod(name: &str, behaviors: &[(&str, &str)]) -> String {
@@ -138,18 +127,18 @@ fn n_calls(calls: &CallLog) -> usize {
     calls.lock().unwrap().values().map(Vec::len).sum()
 }
 
-fn advance(cluster: &mut Sandbox, seconds: u64) {
-    let to = cluster.now() + Duration::from_secs(seconds);
-    cluster.advance_to(to, |_| false);
+fn advance(sandbox: &mut Sandbox, seconds: u64) {
+    let to = sandbox.now() + Duration::from_secs(seconds);
+    sandbox.advance_to(to, |_| false);
 }
 
 /// Returns a scheduler with `n` pods in PreBind, each waiting for its own Namespace.
 fn with_waiting_pods(n: usize) -> (Scheduler, CallLog) {
     let nodes: String = (0..n.div_ceil(100)).map(|i| node(&format!("n{i}"), "64")).collect();
     let pods: String = (0..n).map(|i| waiting_pod(&format!("p{i}"), &[("First", "namespace")])).collect();
-    let (mut cluster, calls) = sandbox(&(nodes + &pods));
-    while cluster.step_cycle() {}
-    (cluster.scheduler().clone(), calls)
+    let (mut sandbox, calls) = sandbox(&(nodes + &pods));
+    while sandbox.step_cycle() {}
+    (sandbox.scheduler().clone(), calls)
 }
 
 fn add_object(scheduler: &mut Scheduler, object: Object) {
@@ -195,28 +184,28 @@ fn waiting_plugin_is_polled_when_a_watched_kind_changes() {
 
 #[test]
 fn waiting_plugin_is_polled_at_its_deadline() {
-    let (mut cluster, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &[("First", "20s")])));
-    drain(&mut cluster);
+    let (mut sandbox, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &[("First", "20s")])));
+    drain(&mut sandbox);
     for _ in 0..19 {
-        advance(&mut cluster, 1);
+        advance(&mut sandbox, 1);
     }
     assert_eq!(calls_for(&calls, "First", "p"), [""]);
-    advance(&mut cluster, 1);
+    advance(&mut sandbox, 1);
     assert_eq!(calls_for(&calls, "First", "p"), ["", ""]);
-    assert_eq!(events(&cluster), ["Scheduled default/p: Successfully assigned default/p to a"]);
+    assert_eq!(events(&sandbox), ["Scheduled default/p: Successfully assigned default/p to a"]);
 }
 
 #[test]
 fn plugin_failure_cancels_parallel_plugins() {
     for (failing, waiting) in [("First", "Second"), ("Second", "First")] {
         let behaviors = [(failing, "fail=5s"), (waiting, "namespace")];
-        let (mut cluster, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &behaviors)));
-        drain(&mut cluster);
-        advance(&mut cluster, 5);
+        let (mut sandbox, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &behaviors)));
+        drain(&mut sandbox);
+        advance(&mut sandbox, 5);
         let cancelled = "some other PreBind operation failed";
         assert_eq!(calls_for(&calls, waiting, "p").last().unwrap(), cancelled);
         assert_eq!(
-            events(&cluster)[0],
+            events(&sandbox)[0],
             format!("FailedScheduling default/p: running PreBind plugin {failing:?}: {failing} fails")
         );
     }
@@ -225,11 +214,11 @@ fn plugin_failure_cancels_parallel_plugins() {
 #[test]
 fn non_parallel_plugin_starts_after_the_others_finish() {
     let behaviors = [("First", "5s"), ("Second", "namespace"), ("Alone", "1s")];
-    let (mut cluster, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &behaviors)));
-    drain(&mut cluster);
-    advance(&mut cluster, 5);
+    let (mut sandbox, calls) = sandbox(&(node("a", "4") + &waiting_pod("p", &behaviors)));
+    drain(&mut sandbox);
+    advance(&mut sandbox, 5);
     assert_eq!(calls_for(&calls, "Alone", "p"), [""; 0]);
-    apply(&mut cluster, "apiVersion: v1\nkind: Namespace\nmetadata: {name: p}\n");
+    apply(&mut sandbox, "apiVersion: v1\nkind: Namespace\nmetadata: {name: p}\n");
     assert_eq!(calls_for(&calls, "Alone", "p"), [""]);
 }
 
@@ -237,10 +226,10 @@ fn non_parallel_plugin_starts_after_the_others_finish() {
 fn parallel_plugins_are_limited_by_parallelism() {
     let behaviors = [("First", "namespace"), ("Second", "5s")];
     let options = SchedulerOptions { parallelism: 1, ..SchedulerOptions::default() };
-    let (mut cluster, calls) = sandbox_with(&(node("a", "4") + &waiting_pod("p", &behaviors)), options);
-    drain(&mut cluster);
-    advance(&mut cluster, 5);
+    let (mut sandbox, calls) = sandbox_with(&(node("a", "4") + &waiting_pod("p", &behaviors)), options);
+    drain(&mut sandbox);
+    advance(&mut sandbox, 5);
     assert_eq!(calls_for(&calls, "Second", "p"), [""; 0]);
-    apply(&mut cluster, "apiVersion: v1\nkind: Namespace\nmetadata: {name: p}\n");
+    apply(&mut sandbox, "apiVersion: v1\nkind: Namespace\nmetadata: {name: p}\n");
     assert_eq!(calls_for(&calls, "Second", "p"), [""]);
 }

@@ -10,6 +10,8 @@ use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
+use super::fixture::{effects, scheduler_with};
+
 fn running(name: &str, cpu: &str, node: &str, more: &str) -> String {
     pod(name, cpu, "", &format!(", nodeName: {node}, terminationGracePeriodSeconds: 5{more}"))
 }
@@ -21,22 +23,22 @@ fn lowest_priority_victim_is_evicted_and_the_preemptor_is_bound() {
         + &running("old-a", "3", "a", ", priority: 5")
         + &running("old-b", "3", "b", ", priority: 1")
         + &pod("urgent", "2", "", ", priority: 100");
-    let mut cluster = sandbox(&manifest);
-    cluster.step_cycle();
-    let urgent = pod_of(&cluster, "urgent").unwrap();
+    let mut sandbox = sandbox(&manifest);
+    sandbox.step_cycle();
+    let urgent = pod_of(&sandbox, "urgent").unwrap();
     assert_eq!(urgent.status.nominated_node_name.as_ref(), "b", "b has the victim with the lower priority");
-    assert!(pod_of(&cluster, "old-b").unwrap().is_terminating());
-    assert!(!pod_of(&cluster, "old-a").unwrap().is_terminating());
-    let condition = pod_of(&cluster, "old-b").unwrap().condition("DisruptionTarget").cloned().unwrap();
+    assert!(pod_of(&sandbox, "old-b").unwrap().is_terminating());
+    assert!(!pod_of(&sandbox, "old-a").unwrap().is_terminating());
+    let condition = pod_of(&sandbox, "old-b").unwrap().condition("DisruptionTarget").cloned().unwrap();
     assert_eq!(condition.message, "default-scheduler: preempting to accommodate a higher priority pod");
-    assert!(!cluster.step_cycle(), "the preemptor waits for its victim to terminate");
+    assert!(!sandbox.step_cycle(), "the preemptor waits for its victim to terminate");
 
-    let to = cluster.now() + Duration::from_secs(6);
-    cluster.advance_to(to, |_| true);
-    drain(&mut cluster);
-    assert_eq!(node_of(&cluster, "urgent"), "b");
-    assert_eq!(pod_of(&cluster, "old-b"), None);
-    let events = events(&cluster);
+    let to = sandbox.now() + Duration::from_secs(6);
+    sandbox.advance_to(to, |_| true);
+    drain(&mut sandbox);
+    assert_eq!(node_of(&sandbox, "urgent"), "b");
+    assert_eq!(pod_of(&sandbox, "old-b"), None);
+    let events = events(&sandbox);
     assert!(
         events.iter().any(|line| line.starts_with("Preempted default/old-b: Preempted by pod ")),
         "{events:?}"
@@ -49,14 +51,14 @@ fn nomination_reserves_capacity_against_lower_priority_pods() {
         + &running("old", "4", "a", ", priority: 1")
         + &pod("urgent", "3", "", ", priority: 100")
         + &pod("small", "2", "", ", priority: 50");
-    let mut cluster = sandbox(&manifest);
-    drain(&mut cluster);
-    let to = cluster.now() + Duration::from_secs(20);
-    cluster.advance_to(to, |cluster| {
-        while cluster.step_cycle() {}
+    let mut sandbox = sandbox(&manifest);
+    drain(&mut sandbox);
+    let to = sandbox.now() + Duration::from_secs(20);
+    sandbox.advance_to(to, |sandbox| {
+        while sandbox.step_cycle() {}
         true
     });
-    assert_eq!((node_of(&cluster, "urgent"), node_of(&cluster, "small")), ("a".to_owned(), String::new()));
+    assert_eq!((node_of(&sandbox, "urgent"), node_of(&sandbox, "small")), ("a".to_owned(), String::new()));
 }
 
 #[test]
@@ -64,11 +66,11 @@ fn preemption_policy_never_evicts_no_pods() {
     let manifest = node("a", "4")
         + &running("old", "4", "a", ", priority: 1")
         + &pod("polite", "3", "", ", priority: 100, preemptionPolicy: Never");
-    let mut cluster = sandbox(&manifest);
-    drain(&mut cluster);
-    assert!(!pod_of(&cluster, "old").unwrap().is_terminating());
+    let mut sandbox = sandbox(&manifest);
+    drain(&mut sandbox);
+    assert!(!pod_of(&sandbox, "old").unwrap().is_terminating());
     assert_eq!(
-        events(&cluster),
+        events(&sandbox),
         [
             "FailedScheduling default/polite: 0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: not eligible \
              due to preemptionPolicy=Never."
@@ -78,13 +80,12 @@ fn preemption_policy_never_evicts_no_pods() {
 
 /// Drains the effects and returns the bindings, deletions and status patches for the pod `name`.
 fn effects_for(scheduler: &mut Scheduler, name: &str) -> Vec<Effect> {
-    let effects: Vec<Effect> = std::iter::from_fn(|| scheduler.poll_effect()).collect();
     let is_for_pod = |effect: &Effect| match &effect.kind {
         EffectKind::Bind { pod, .. } | EffectKind::DeletePod { pod, .. } => pod.name.as_ref() == name,
         EffectKind::PatchPodStatus { pod, .. } => pod.name.as_ref() == name,
         _ => false,
     };
-    effects.into_iter().filter(is_for_pod).collect()
+    effects(scheduler).into_iter().filter(is_for_pod).collect()
 }
 
 /// A victim's deletion event can requeue the preemptor before the delete call returns. If the node is full
@@ -93,15 +94,12 @@ fn effects_for(scheduler: &mut Scheduler, name: &str) -> Vec<Effect> {
 fn pod_preempts_again_before_its_first_eviction_call_returns() {
     let gates = FeatureGates::default();
     let profiles = frameworks_with_test_plugins(&Calls::default(), &gates);
-    let mut scheduler = Scheduler::new(profiles, SchedulerOptions::default()).unwrap();
+    let mut scheduler = scheduler_with(profiles, SchedulerOptions::default(), &node("a", "2"));
     let add_pods = |scheduler: &mut Scheduler, manifest: &str| {
         for object in api_of(manifest).objects().iter().filter(|object| matches!(object, Object::Pod(_))) {
             scheduler.handle(START, Input::Added(object));
         }
     };
-    for object in api_of(&node("a", "2")).objects().iter() {
-        scheduler.handle(START, Input::Added(object));
-    }
     let complete = |scheduler: &mut Scheduler, effect: &Effect| {
         scheduler.handle(START, Input::EffectDone { id: effect.id, result: Ok(()) });
     };
@@ -124,11 +122,7 @@ fn pod_preempts_again_before_its_first_eviction_call_returns() {
             add_pods(&mut scheduler, &running("second", "2", "a", ""));
         }
     }
-    assert_eq!(
-        evictions.len(),
-        2,
-        "both have been evicted, and no eviction call has returned: {evictions:?}"
-    );
+    assert_eq!(evictions.len(), 2, "both eviction calls are in flight: {evictions:?}");
     for eviction in &evictions {
         complete(&mut scheduler, eviction);
     }

@@ -19,11 +19,8 @@ use crate::controllers::timers::Timer;
 
 pub(super) fn note(managed: &Managed, spec: &CronJobSpec) -> String {
     let last = managed.last_schedule.map_or_else(|| "never".to_owned(), Time::to_rfc3339);
-    if spec.suspend {
-        format!("{}; suspended", spec.schedule)
-    } else {
-        format!("{}; last {last}", spec.schedule)
-    }
+    let state = if spec.suspend { "suspended".to_owned() } else { format!("last {last}") };
+    format!("{}; {state}", spec.schedule)
 }
 
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &CronJobSpec) {
@@ -93,12 +90,9 @@ fn clean_up(cx: &mut ControllerContext<'_>, spec: &CronJobSpec, jobs: &[Arc<Mana
         (true, spec.successful_jobs_history_limit.unwrap_or(3)),
         (false, spec.failed_jobs_history_limit.unwrap_or(1)),
     ] {
-        let mut finished: Vec<&Arc<Managed>> = jobs
-            .iter()
-            .filter(|job| {
-                job.job.finished.as_ref().is_some_and(|(_, has_succeeded, _)| *has_succeeded == is_success)
-            })
-            .collect();
+        let has_outcome =
+            |job: &&Arc<Managed>| job.job.finished.as_ref().is_some_and(|(_, ok, _)| *ok == is_success);
+        let mut finished: Vec<_> = jobs.iter().filter(has_outcome).collect();
         finished.sort_by_key(|job| (job.created(), job.workload.metadata.name.clone()));
         let surplus = finished.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
         for job in finished.into_iter().take(surplus) {

@@ -36,11 +36,8 @@ const TOLERATED: &[(&str, &str)] = &[
 fn pod_for(managed: &Managed, node: &Str, name: Str) -> Pod {
     let mut pod = templates::pod(managed, name);
     templates::set_label(&mut pod, REVISION_HASH, managed.revision.clone());
-    templates::set_label(
-        &mut pod,
-        "pod-template-generation",
-        managed.workload.metadata.generation.to_string(),
-    );
+    let generation = managed.workload.metadata.generation.to_string();
+    templates::set_label(&mut pod, "pod-template-generation", generation);
     let network = pod.spec.host_network.then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
     for (key, effect) in TOLERATED.iter().copied().chain(network) {
         let existing = pod.spec.tolerations.iter_mut().find(|it| *it.key == *key && it.effect == effect);
@@ -118,9 +115,9 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dae
     let mut n_desired = 0;
     for node in &nodes {
         let pods = by_node.remove(node.name()).unwrap_or_default();
-        let (runs, may_keep_running) = should_run(managed, node);
-        n_desired += i32::from(runs);
-        if runs && pods.is_empty() {
+        let (should_schedule, may_keep_running) = should_run(managed, node);
+        n_desired += i32::from(should_schedule);
+        if should_schedule && pods.is_empty() {
             let name = free_name(cx, managed, "");
             if !create_pod(cx, managed, pod_for(managed, node.name(), name)) {
                 return;
@@ -129,8 +126,8 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dae
         let mut active: Vec<&Arc<Pod>> = pods.iter().filter(|pod| !pod.is_terminating()).collect();
         // If there are duplicates, keep the oldest.
         active.sort_by_key(|pod| (pod.metadata.creation_timestamp, pod.metadata.name.clone()));
-        let n_kept = usize::from(may_keep_running);
-        for pod in active.into_iter().skip(n_kept) {
+        let n_retained = usize::from(may_keep_running);
+        for pod in active.into_iter().skip(n_retained) {
             delete_pod(cx, managed, pod);
         }
     }
@@ -139,8 +136,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dae
         delete_pod(cx, managed, pod);
     }
     if managed.desired != Some(n_desired) {
-        let key = managed.key();
-        cx.workloads.edit(&key, |managed| managed.desired = Some(n_desired));
+        cx.workloads.edit(&managed.key(), |managed| managed.desired = Some(n_desired));
     }
     if spec.update_strategy.type_ != "OnDelete" {
         update(cx, managed, spec, n_desired);
@@ -153,24 +149,14 @@ fn update(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DaemonSetSpe
     let max_unavailable = spec.update_strategy.rolling_update.max_unavailable.as_ref().unwrap_or(&one);
     let max_unavailable = max_unavailable.scaled(n_desired, true).unwrap_or(1).max(1);
     let pods = cx.workloads.active_pods_of(cx.api, managed.uid());
-    let mut n_available = 0;
-    let mut old = Vec::new();
-    for pod in &pods {
-        let is_available = is_available(cx, managed, pod);
-        n_available += i32::from(is_available);
-        if !managed.is_updated(pod) {
-            old.push((is_available, Arc::clone(pod)));
-        }
-    }
+    let pods: Vec<_> = pods.iter().map(|pod| (is_available(cx, managed, pod), pod)).collect();
+    let n_available: i32 = pods.iter().map(|(is_available, _)| i32::from(*is_available)).sum();
     // Deleting an unavailable pod does not count against `maxUnavailable`.
     let mut spare = (n_available - (n_desired - max_unavailable)).max(0);
-    for (is_available, pod) in old {
-        if is_available {
-            if spare == 0 {
-                continue;
-            }
-            spare -= 1;
+    for (is_available, pod) in pods.into_iter().filter(|(_, pod)| !managed.is_updated(pod)) {
+        if !is_available || spare > 0 {
+            spare -= i32::from(is_available);
+            delete_pod(cx, managed, pod);
         }
-        delete_pod(cx, managed, &pod);
     }
 }

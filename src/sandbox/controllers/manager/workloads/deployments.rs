@@ -56,9 +56,7 @@ struct ReplicaSets {
 impl ReplicaSets {
     fn from_store(store: &WorkloadStore, managed: &Managed) -> Self {
         let mut sets = store.owned_by(WorkloadKind::ReplicaSet, managed);
-        sets.sort_by(|a, b| {
-            (a.created(), &a.workload.metadata.name).cmp(&(b.created(), &b.workload.metadata.name))
-        });
+        sets.sort_by_key(|set| (set.created(), set.workload.metadata.name.clone()));
         let at = sets.iter().position(|set| hash_of(set) == &*managed.revision);
         let new = at.map(|at| sets.remove(at));
         Self { new, old: sets }
@@ -95,8 +93,7 @@ fn scale(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed, to: i
     update(cx, &key, workload);
     let direction = if to > from { "up" } else { "down" };
     let note = format!("scaled {direction} replica set {} from {from} to {to}", set.workload.metadata.name);
-    let event = EventMessage::progress("ScalingReplicaSet", note);
-    log_event(cx, managed, event);
+    log_event(cx, managed, EventMessage::progress("ScalingReplicaSet", note));
     true
 }
 
@@ -108,11 +105,10 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dep
     if spec.paused || is_scaled {
         return resize(cx, managed, spec, &sets);
     }
-    let is_recreate = spec.strategy.type_ == "Recreate";
-    if is_recreate {
+    if spec.strategy.type_ == "Recreate" {
         recreate(cx, managed, spec, &sets);
     } else {
-        roll(cx, managed, spec, &sets);
+        rolling_update(cx, managed, spec, &sets);
     }
     clean_up(cx, managed, spec);
 }
@@ -150,16 +146,12 @@ fn new_set(
     let key = (WorkloadKind::ReplicaSet, workload.key());
     if cx.workloads.get(&key).is_some() {
         // The name belongs to a ReplicaSet of another owner. The next template will have a different hash.
-        let event = EventMessage::warning(
-            "ReplicaSetCreateError",
-            format!("replica set {name} already exists with another owner"),
-        );
-        log_event(cx, managed, event);
+        let note = format!("replica set {name} already exists with another owner");
+        log_event(cx, managed, EventMessage::warning("ReplicaSetCreateError", note));
         return None;
     }
     add_owned(cx, managed, workload, Some(hash));
-    let desired = managed.replicas();
-    cx.workloads.edit(&key, |set| set.desired = Some(desired));
+    cx.workloads.edit(&key, |set| set.desired = Some(managed.replicas()));
     record_revision(cx, managed, latest + 1);
     cx.workloads.get(&key).cloned()
 }
@@ -182,7 +174,12 @@ fn new_replicas(spec: &DeploymentSpec, old: i32, new: i32) -> i32 {
 
 /// One step of a rolling update: grows the new ReplicaSet within `maxSurge`, or else shrinks the old ones within
 /// `maxUnavailable`.
-fn roll(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec, sets: &ReplicaSets) {
+fn rolling_update(
+    cx: &mut ControllerContext<'_>,
+    managed: &Managed,
+    spec: &DeploymentSpec,
+    sets: &ReplicaSets,
+) {
     let Some(new) = new_set(cx, managed, spec, sets) else { return };
     let old_total = total(&sets.old);
     if scale(cx, managed, &new, new_replicas(spec, old_total, new.replicas())) {
@@ -386,13 +383,10 @@ pub(super) fn note(
     managed: &Managed,
     spec: &DeploymentSpec,
 ) -> String {
+    let has_pods = |set: &Arc<Managed>| !store.active_pods_of(api, set.uid()).is_empty();
     if spec.paused {
         "paused".to_owned()
-    } else if ReplicaSets::from_store(store, managed)
-        .old
-        .iter()
-        .any(|set| !store.active_pods_of(api, set.uid()).is_empty())
-    {
+    } else if ReplicaSets::from_store(store, managed).old.iter().any(has_pods) {
         format!("rolling out: {} of {} updated", updated(store, api, managed), managed.replicas())
     } else {
         String::new()

@@ -110,9 +110,8 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     };
     if active.len() > n_desired {
         replica_sets::sort_for_deletion(cx, &mut active, &[]);
-        let surplus = active.len() - n_desired;
-        let surplus: Vec<Arc<Pod>> = active.into_iter().take(surplus).collect();
-        return delete_all(cx, &managed, &surplus);
+        active.truncate(active.len() - n_desired);
+        return delete_all(cx, &managed, &active);
     }
     if active.len() < n_desired {
         if let Some(last) = managed.job.last_failure.filter(|_| managed.job.consecutive_failures > 0) {
@@ -134,14 +133,10 @@ fn failure(
     active: &[Arc<Pod>],
 ) -> Option<&'static str> {
     let limit = spec.backoff_limit.unwrap_or(BACKOFF_LIMIT);
-    let restarts: u32 = if spec.template.spec.restart_policy() == "OnFailure" {
-        active.iter().map(|pod| cx.restart_count(&pod.key())).sum()
-    } else {
-        0
-    };
+    let counted = active.iter().filter(|_| spec.template.spec.restart_policy() == "OnFailure");
+    let restarts: u32 = counted.map(|pod| cx.restart_count(&pod.key())).sum();
     let restarts = i32::try_from(restarts).unwrap_or(i32::MAX);
-    let is_exceeded = managed.job.failed > limit || (restarts > 0 && (limit == 0 || restarts >= limit));
-    if is_exceeded {
+    if managed.job.failed > limit || (restarts > 0 && (limit == 0 || restarts >= limit)) {
         return Some("BackoffLimitExceeded");
     }
     let (started, seconds) = managed.job.started.zip(spec.active_deadline_seconds)?;
@@ -175,9 +170,8 @@ fn finish(
 
 /// Deletes pods without counting them as failures.
 fn delete_all(cx: &mut ControllerContext<'_>, managed: &Managed, pods: &[Arc<Pod>]) {
-    let key = managed.key();
-    let uids: Vec<Uid> = pods.iter().map(|pod| pod.uid().clone()).collect();
-    cx.workloads.edit(&key, |managed| managed.job.counted.extend(uids));
+    let uids = pods.iter().map(|pod| pod.uid().clone());
+    cx.workloads.edit(&managed.key(), |managed| managed.job.counted.extend(uids));
     for pod in pods {
         delete_pod(cx, managed, pod);
     }

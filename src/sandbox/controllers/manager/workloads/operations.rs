@@ -63,7 +63,6 @@ pub(super) fn update(cx: &mut ControllerContext<'_>, key: &WorkloadKey, mut work
     cx.queue.insert(Item::Workload(key.clone()));
 }
 
-/// Adds a new workload.
 pub(super) fn add(cx: &mut ControllerContext<'_>, mut workload: Workload, revision: Option<Str>) {
     let key = (workload.kind(), workload.key());
     let now = cx.now;
@@ -105,9 +104,7 @@ fn create_projection(cx: &mut ControllerContext<'_>, workload: &mut Workload) {
 /// Adopts the pods that match the selector and have no controller (`ControllerRefManager`).
 fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     let Some(managed) = cx.workloads.get(key).cloned() else { return };
-    let adopts_pods =
-        matches!(key.0, WorkloadKind::ReplicaSet | WorkloadKind::StatefulSet | WorkloadKind::DaemonSet);
-    if !adopts_pods {
+    if !matches!(key.0, WorkloadKind::ReplicaSet | WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
         return;
     }
     let selector = managed.workload.selector();
@@ -162,10 +159,8 @@ pub(crate) fn orphan(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     let Some(managed) = forget(cx, key) else { return };
     for child in cx.workloads.children(&managed) {
         cx.workloads.edit(&child.key(), |child| {
-            Arc::make_mut(&mut child.workload)
-                .metadata
-                .owner_references
-                .retain(|it| *it.uid != **managed.uid());
+            let metadata = &mut Arc::make_mut(&mut child.workload).metadata;
+            metadata.owner_references.retain(|it| *it.uid != **managed.uid());
         });
     }
 }
@@ -198,12 +193,9 @@ pub(super) const fn projection_kind(kind: WorkloadKind) -> Option<Kind> {
 
 /// Returns a copy of a workload, or `NotFound`.
 fn get(cx: &ControllerContext<'_>, key: &WorkloadKey) -> Result<Workload, ApiError> {
-    cx.workloads.get(key).map(|managed| Workload::clone(&managed.workload)).ok_or_else(|| {
-        ApiError::NotFound {
-            resource: format!("{}s", key.0.as_str().to_lowercase()),
-            name: key.1.name.clone(),
-        }
-    })
+    let resource = format!("{}s", key.0.as_str().to_lowercase());
+    let managed = cx.workloads.get(key).ok_or(ApiError::NotFound { resource, name: key.1.name.clone() })?;
+    Ok(Workload::clone(&managed.workload))
 }
 
 /// Deletes a workload, like `kubectl delete`.

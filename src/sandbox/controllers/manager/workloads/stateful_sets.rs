@@ -23,14 +23,10 @@ pub(super) fn ordinal(set: &str, pod: &str) -> Option<i32> {
 }
 
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec) {
-    let set = managed.workload.metadata.name.clone();
-    let pods: BTreeMap<i32, Arc<Pod>> = cx
-        .workloads
-        .pods_of(cx.api, managed.uid())
-        .into_iter()
-        .filter(|pod| !pod.is_terminal())
-        .filter_map(|pod| Some((ordinal(&set, &pod.metadata.name)?, pod)))
-        .collect();
+    let set = &managed.workload.metadata.name;
+    let pods = cx.workloads.pods_of(cx.api, managed.uid()).into_iter().filter(|pod| !pod.is_terminal());
+    let pods: BTreeMap<i32, Arc<Pod>> =
+        pods.filter_map(|pod| Some((ordinal(set, &pod.metadata.name)?, pod))).collect();
     let start = spec.ordinals.start;
     let ordinals_in_use = start..start.saturating_add(spec.replicas.unwrap_or(1));
     let is_ordered = spec.pod_management_policy != "Parallel";
@@ -49,22 +45,13 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Sta
         }
     }
     // Delete surplus pods, highest ordinal first.
-    let condemned: Vec<&Arc<Pod>> = pods
-        .iter()
-        .rev()
-        .filter(|(number, _)| !ordinals_in_use.contains(number))
-        .map(|(_, pod)| pod)
-        .collect();
-    for pod in &condemned {
-        if pod.is_terminating() {
-            if is_ordered {
-                return;
+    let condemned: Vec<_> = pods.iter().rev().filter(|(n, _)| !ordinals_in_use.contains(n)).collect();
+    for (_, pod) in &condemned {
+        if !pod.is_terminating() {
+            delete_pod(cx, managed, pod);
+            if spec.persistent_volume_claim_retention_policy.when_scaled == "Delete" {
+                delete_claims(cx, managed, spec, &pod.metadata.name);
             }
-            continue;
-        }
-        delete_pod(cx, managed, pod);
-        if spec.persistent_volume_claim_retention_policy.when_scaled == "Delete" {
-            delete_claims(cx, managed, spec, &pod.metadata.name);
         }
         if is_ordered {
             return;

@@ -60,10 +60,10 @@ pub(crate) fn state(store: &WorkloadStore, api: &SandboxApi, key: &WorkloadKey) 
 
 /// Returns the summaries of the workloads, without the old, empty ReplicaSets of Deployments.
 pub(crate) fn rows(store: &WorkloadStore, api: &SandboxApi) -> Vec<WorkloadRow> {
-    let is_shown = |row: &WorkloadRow| {
+    let is_listed = |row: &WorkloadRow| {
         row.kind != WorkloadKind::ReplicaSet || row.desired > 0 || row.current > 0 || row.owner.is_none()
     };
-    store.iter().map(|managed| row(store, api, managed)).filter(is_shown).collect()
+    store.iter().map(|managed| row(store, api, managed)).filter(is_listed).collect()
 }
 
 fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRow {

@@ -80,7 +80,6 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     }
 }
 
-/// Sets a label on a pod.
 pub(super) fn set_label(pod: &mut Pod, name: &str, value: impl Into<Str>) {
     pod.metadata.labels.insert(Str::from(name), value.into());
 }

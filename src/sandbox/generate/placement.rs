@@ -14,7 +14,12 @@ const CHOICES: usize = 6;
 const ROUNDS: usize = 8;
 
 /// Assigns a node to every pod that is not marked pending. A pod that fits nowhere stays pending.
-pub(super) fn place(options: &GenerateOptions, nodes: &mut [Node], cluster: &mut Cluster, rng: &mut Rng) {
+pub(super) fn assign_nodes(
+    options: &GenerateOptions,
+    nodes: &mut [Node],
+    cluster: &mut Cluster,
+    rng: &mut Rng,
+) {
     let mut by_pool_and_zone: BTreeMap<(Pool, usize), Vec<usize>> = BTreeMap::new();
     for (index, node) in nodes.iter().enumerate() {
         by_pool_and_zone.entry((node.pool, node.zone)).or_default().push(index);
@@ -51,12 +56,8 @@ pub(super) fn place(options: &GenerateOptions, nodes: &mut [Node], cluster: &mut
         }
         for zone in order {
             // A small cluster may have no dedicated pool.
-            let pools = if workload.pool == Pool::Memory {
-                [Pool::Memory, Pool::General]
-            } else {
-                [workload.pool; 2]
-            };
-            let found = pools.into_iter().find_map(|pool| {
+            let fallback = if workload.pool == Pool::Memory { Pool::General } else { workload.pool };
+            let found = [workload.pool, fallback].into_iter().find_map(|pool| {
                 let candidates = by_pool_and_zone.get(&(pool, zone))?;
                 choose(nodes, candidates, workload, pod.workload, &taken, rng)
             });
