@@ -73,8 +73,10 @@ pub(super) async fn read(body: RequestBody, content_type: &str) -> Result<Option
                 .or_else(|_| serde_saphyr::from_str(text))
                 .map_err(|error| StatusError::bad_request(format!("error decoding YAML: {error}")))?
         }
-        "" | "application/json" => json(&bytes)?,
-        kind if kind.ends_with("+json") => json(&bytes)?,
+        kind if matches!(kind, "" | "application/json") || kind.ends_with("+json") => {
+            serde_json::from_slice(&bytes)
+                .map_err(|error| StatusError::bad_request(format!("error decoding JSON: {error}")))?
+        }
         other => {
             let message = format!(
                 "the body of the request was in an unknown format - accepted media types include: \
@@ -84,9 +86,4 @@ pub(super) async fn read(body: RequestBody, content_type: &str) -> Result<Option
         }
     };
     Ok(Some(value))
-}
-
-fn json(bytes: &[u8]) -> Result<Value, StatusError> {
-    serde_json::from_slice(bytes)
-        .map_err(|error| StatusError::bad_request(format!("error decoding JSON: {error}")))
 }

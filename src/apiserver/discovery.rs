@@ -114,7 +114,7 @@ fn groups() -> Vec<String> {
 
 /// Returns the versions of a group, the preferred one first.
 fn versions(group: &str) -> Vec<&'static str> {
-    if REVIEWS.iter().any(|(name, _)| *name == group) {
+    if !reviews_in(group).is_empty() {
         return vec!["v1"];
     }
     let mut versions: Vec<&str> =
@@ -152,6 +152,10 @@ fn subresources(
     subresources
 }
 
+fn reviews_in(group: &str) -> &'static [(&'static str, &'static str)] {
+    REVIEWS.iter().find(|(name, _)| *name == group).map_or(&[], |(_, reviews)| reviews)
+}
+
 fn resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static Resource> {
     ResourceId::all().map(ResourceId::get).filter(move |it| it.group == group && it.version == version)
 }
@@ -167,15 +171,11 @@ fn add_aliases(entry: &mut Value, resource: &Resource) {
 }
 
 fn resource_list(group: &str, version: &str) -> Vec<Value> {
-    let mut list = Vec::new();
-    for (name, resources) in REVIEWS {
-        if name == group && version == "v1" {
-            list.extend(resources.iter().map(|(plural, kind)| {
-                json!({"name": plural, "singularName": kind.to_lowercase(), "namespaced": false, "kind": kind,
-                       "verbs": ["create"]})
-            }));
-        }
-    }
+    let review = |(plural, kind): &(&str, &str)| {
+        json!({"name": plural, "singularName": kind.to_lowercase(), "namespaced": false, "kind": kind,
+            "verbs": ["create"]})
+    };
+    let mut list: Vec<Value> = reviews_in(group).iter().filter(|_| version == "v1").map(review).collect();
     for resource in resources_in(group, version) {
         let mut entry = json!({
             "name": resource.plural, "singularName": resource.kind.to_lowercase(),
@@ -200,10 +200,7 @@ fn resource_list(group: &str, version: &str) -> Vec<Value> {
 
 /// Splits an `apiVersion` into group and version. Returns `None` if it is empty.
 fn group_version(api_version: &str) -> Option<(&str, &str)> {
-    if api_version.is_empty() {
-        return None;
-    }
-    Some(api_version.split_once('/').unwrap_or(("", api_version)))
+    (!api_version.is_empty()).then(|| api_version.split_once('/').unwrap_or(("", api_version)))
 }
 
 /// Returns the aggregated discovery response for the groups.
@@ -235,17 +232,13 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
     let scope = |is_namespaced: bool| if is_namespaced { "Namespaced" } else { "Cluster" };
     let kind_of =
         |group: &str, version: &str, kind: &str| json!({"group": group, "version": version, "kind": kind});
-    let mut list = Vec::new();
-    for (name, resources) in REVIEWS {
-        if name == group {
-            list.extend(resources.iter().map(|(plural, kind)| {
-                json!({
-                    "resource": plural, "responseKind": kind_of(group, version, kind), "scope": "Cluster",
-                    "singularResource": kind.to_lowercase(), "verbs": ["create"],
-                })
-            }));
-        }
-    }
+    let review = |&(plural, kind): &(&str, &str)| {
+        json!({
+            "resource": plural, "responseKind": kind_of(group, version, kind), "scope": "Cluster",
+            "singularResource": kind.to_lowercase(), "verbs": ["create"],
+        })
+    };
+    let mut list: Vec<Value> = reviews_in(group).iter().map(review).collect();
     for resource in resources_in(group, version) {
         let mut entry = json!({
             "resource": resource.plural,
@@ -308,9 +301,9 @@ fn openapi(path: &str) -> Option<Value> {
             })
         };
         let namespaced = if resource.is_namespaced { "/namespaces/{namespace}" } else { "" };
-        let all = format!("/{path}{namespaced}/{}", resource.plural);
-        paths.insert(format!("{all}/{{name}}"), json!({"put": write("put"), "patch": write("patch")}));
-        paths.insert(all, json!({"post": write("post")}));
+        let collection = format!("/{path}{namespaced}/{}", resource.plural);
+        paths.insert(format!("{collection}/{{name}}"), json!({"put": write("put"), "patch": write("patch")}));
+        paths.insert(collection, json!({"post": write("post")}));
     }
     Some(json!({
         "openapi": "3.0.0", "info": {"title": "schedscope", "version": KUBERNETES_VERSION}, "paths": paths,

@@ -145,13 +145,8 @@ pub(super) fn write(
             ClientVerb::Create(object) => {
                 let mut object = Value::clone(object);
                 let uid = format!("{}/{key}#{}", id.get().kind.to_lowercase(), now.as_nanos());
-                set_server_fields(
-                    &mut object,
-                    id,
-                    key,
-                    uid.into(),
-                    now.truncate_to_second().to_rfc3339().into(),
-                );
+                let created = now.truncate_to_second().to_rfc3339();
+                set_server_fields(&mut object, id, key, uid.into(), created.into());
                 object
             }
             ClientVerb::Update(value, _) => updated(id, &*old.ok_or_else(not_found)?, Value::clone(value))?,

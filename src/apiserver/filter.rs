@@ -123,7 +123,7 @@ impl Filter {
         let NamespacedName { namespace, name } = &object.key;
         self.namespace.as_ref().is_none_or(|expected| **expected == **namespace)
             && self.fields.iter().all(|(field, is_equal, expected)| {
-                let found = match field.as_str() {
+                let actual = match field.as_str() {
                     "metadata.name" => name,
                     "metadata.namespace" => &**namespace,
                     field => {
@@ -131,7 +131,7 @@ impl Filter {
                         found.map_or("", |(_, value)| value.as_str())
                     }
                 };
-                (found == expected) == *is_equal
+                (actual == expected) == *is_equal
             })
             && self.labels.matches(&object.labels)
     }
@@ -142,13 +142,10 @@ fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, SelectorError
     let mut terms = vec![String::new()];
     let mut is_escaped = false;
     for c in text.chars() {
-        match c {
-            ',' if !is_escaped => terms.push(String::new()),
-            _ => {
-                if let Some(term) = terms.last_mut() {
-                    term.push(c);
-                }
-            }
+        if c == ',' && !is_escaped {
+            terms.push(String::new());
+        } else if let Some(term) = terms.last_mut() {
+            term.push(c);
         }
         is_escaped = c == '\\' && !is_escaped;
     }

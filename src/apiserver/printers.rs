@@ -51,15 +51,15 @@ impl Fields<'_> {
     }
 
     /// Returns a scalar field as a string, or the given default if it is missing or empty.
-    fn or(&self, pointer: &str, absent: &str) -> String {
-        scalar(self.get(pointer)).filter(|text| !text.is_empty()).unwrap_or_else(|| absent.to_owned())
+    fn or(&self, pointer: &str, default: &str) -> String {
+        scalar(self.get(pointer)).filter(|text| !text.is_empty()).unwrap_or_else(|| default.to_owned())
     }
 
     fn number(&self, pointer: &str) -> i64 {
         self.get(pointer).and_then(Value::as_i64).unwrap_or_default()
     }
 
-    fn is(&self, pointer: &str) -> bool {
+    fn flag(&self, pointer: &str) -> bool {
         self.get(pointer).and_then(Value::as_bool).unwrap_or_default()
     }
 
@@ -96,12 +96,8 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
     let name = text("Name", fields.text("/metadata/name"));
     let created = text("Age", age(fields.get("/metadata/creationTimestamp"), now));
     let count = |title, pointer| number(title, fields.number(pointer));
-    let ready = || {
-        text(
-            "Ready",
-            format!("{}/{}", fields.number("/status/readyReplicas"), fields.number("/spec/replicas")),
-        )
-    };
+    let n_ready = || fields.number("/status/readyReplicas");
+    let ready = || text("Ready", format!("{}/{}", n_ready(), fields.number("/spec/replicas")));
     let with_template = |cells: Vec<Cell>, spec: &str| {
         let mut cells = [cells, template(fields, spec)].concat();
         cells.push(wide("Selector", selector(fields, &format!("{spec}/selector"))));
@@ -119,10 +115,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
         "ReplicaSet" | "ReplicationController" => {
             let (desired, current) =
                 (count("Desired", "/spec/replicas"), count("Current", "/status/replicas"));
-            with_template(
-                vec![name, desired, current, count("Ready", "/status/readyReplicas"), created],
-                "/spec",
-            )
+            with_template(vec![name, desired, current, number("Ready", n_ready()), created], "/spec")
         }
         "StatefulSet" => [vec![name, ready(), created], template(fields, "/spec")].concat(),
         "DaemonSet" => {
@@ -145,7 +138,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
                 name,
                 text("Schedule", fields.text("/spec/schedule")),
                 text("Timezone", fields.or("/spec/timeZone", "<none>")),
-                boolean("Suspend", fields.is("/spec/suspend")),
+                boolean("Suspend", fields.flag("/spec/suspend")),
                 number("Active", fields.list("/status/active").len()),
                 text("Last Schedule", if last.is_none() { "<none>".to_owned() } else { age(last, now) }),
                 created,
@@ -194,7 +187,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
                 text("Provisioner", fields.text("/provisioner")),
                 text("ReclaimPolicy", fields.or("/reclaimPolicy", "Delete")),
                 text("VolumeBindingMode", fields.or("/volumeBindingMode", "Immediate")),
-                boolean("AllowVolumeExpansion", fields.is("/allowVolumeExpansion")),
+                boolean("AllowVolumeExpansion", fields.flag("/allowVolumeExpansion")),
                 created,
             ]
         }
@@ -214,7 +207,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
         "PriorityClass" => vec![
             name,
             count("Value", "/value"),
-            boolean("Global-Default", fields.is("/globalDefault")),
+            boolean("Global-Default", fields.flag("/globalDefault")),
             created,
             text("PreemptionPolicy", fields.or("/preemptionPolicy", "PreemptLowerPriority")),
         ],
@@ -241,7 +234,7 @@ fn pod(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
         statuses.iter().filter(|status| status["ready"] == true).count()
     };
     let restarts: i64 = statuses.iter().filter_map(|status| status["restartCount"].as_i64()).sum();
-    let gates = fields.list("/spec/readinessGates");
+    let n_gates = fields.list("/spec/readinessGates").len();
     vec![
         name,
         text("Ready", format!("{n_ready}/{}", fields.list("/spec/containers").len())),
@@ -251,10 +244,7 @@ fn pod(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
         wide("IP", fields.or("/status/podIP", "<none>")),
         wide("Node", fields.or("/spec/nodeName", "<none>")),
         wide("Nominated Node", fields.or("/status/nominatedNodeName", "<none>")),
-        wide(
-            "Readiness Gates",
-            if gates.is_empty() { "<none>".to_owned() } else { format!("0/{}", gates.len()) },
-        ),
+        wide("Readiness Gates", if n_gates == 0 { "<none>".to_owned() } else { format!("0/{n_gates}") }),
     ]
 }
 
@@ -279,7 +269,7 @@ fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     // As elsewhere in the sandbox, a node without a Ready condition counts as ready.
     let is_ready = ready.is_none_or(|condition| condition["status"] == "True");
     let mut status = if is_ready { "Ready" } else { "NotReady" }.to_owned();
-    if fields.is("/spec/unschedulable") {
+    if fields.flag("/spec/unschedulable") {
         status.push_str(",SchedulingDisabled");
     }
     let mut roles: Vec<String> = Vec::new();
@@ -402,21 +392,14 @@ fn event(fields: &Fields<'_>, name: Cell, now: Time) -> Vec<Cell> {
 }
 
 fn claim_state(fields: &Fields<'_>) -> String {
-    let mut states = Vec::new();
-    if fields.is_terminating() {
-        states.push("deleted");
-    }
-    if fields.get("/status/allocation").is_none() {
-        if states.is_empty() {
-            states.push("pending");
-        }
-    } else {
-        states.push("allocated");
-        if !fields.list("/status/reservedFor").is_empty() {
-            states.push("reserved");
-        }
-    }
-    states.join(",")
+    let (is_deleted, is_allocated) = (fields.is_terminating(), fields.get("/status/allocation").is_some());
+    let states = [
+        ("deleted", is_deleted),
+        ("pending", !is_deleted && !is_allocated),
+        ("allocated", is_allocated),
+        ("reserved", is_allocated && !fields.list("/status/reservedFor").is_empty()),
+    ];
+    states.iter().filter_map(|(state, applies)| applies.then_some(*state)).collect::<Vec<_>>().join(",")
 }
 
 /// Returns the container names and images of the pod template in a workload's `spec`.
@@ -436,10 +419,7 @@ fn selector(fields: &Fields<'_>, pointer: &str) -> String {
     if !has_parts {
         return pairs(Some(selector));
     }
-    let mut terms = Vec::new();
-    if let Some(labels) = selector.get("matchLabels") {
-        terms.push(pairs(Some(labels)));
-    }
+    let mut terms = Vec::from_iter(selector.get("matchLabels").map(|labels| pairs(Some(labels))));
     for expression in selector["matchExpressions"].as_array().into_iter().flatten() {
         let texts = |field: &str| {
             let values = expression[field].as_array().into_iter().flatten().filter_map(Value::as_str);

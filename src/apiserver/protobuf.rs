@@ -8,7 +8,7 @@
 //! hundreds of messages. A table and one generic decoder are less code.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Map, Value, json};
@@ -41,7 +41,7 @@ enum Type {
 
 /// The cardinality of a field.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Shape {
+enum Cardinality {
     One,
     List,
     /// A map with string keys.
@@ -54,7 +54,7 @@ enum Shape {
 struct Field {
     number: u64,
     name: &'static str,
-    shape: Shape,
+    cardinality: Cardinality,
     type_: Type,
 }
 
@@ -65,12 +65,9 @@ struct Schema {
     messages: Vec<Vec<Field>>,
 }
 
-impl Schema {
-    fn get() -> &'static Self {
-        static SCHEMA: OnceLock<Schema> = OnceLock::new();
-        SCHEMA.get_or_init(|| Self::parse(include_str!("protobuf.schema")))
-    }
+static SCHEMA: LazyLock<Schema> = LazyLock::new(|| Schema::parse(include_str!("protobuf.schema")));
 
+impl Schema {
     fn parse(text: &'static str) -> Self {
         let mut schema = Self::default();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
@@ -97,11 +94,11 @@ impl Schema {
 fn parse_field(text: &'static str) -> Option<Field> {
     let mut tokens = text.trim().split(' ');
     let (number, name, type_) = (tokens.next()?.parse().ok()?, tokens.next()?, tokens.next()?);
-    let (shape, type_) = match type_.split_at_checked(1)? {
-        ("*", rest) => (Shape::List, rest),
-        ("%", rest) => (Shape::Map, rest),
-        ("^", rest) => (Shape::Inline, rest),
-        _ => (Shape::One, type_),
+    let (cardinality, type_) = match type_.split_at_checked(1)? {
+        ("*", rest) => (Cardinality::List, rest),
+        ("%", rest) => (Cardinality::Map, rest),
+        ("^", rest) => (Cardinality::Inline, rest),
+        _ => (Cardinality::One, type_),
     };
     let type_ = match type_ {
         "s" => Type::Text,
@@ -115,7 +112,7 @@ fn parse_field(text: &'static str) -> Option<Field> {
         "u" => Type::MicroTime,
         message => Type::Message(message.parse().ok()?),
     };
-    Some(Field { number, name, shape, type_ })
+    Some(Field { number, name, cardinality, type_ })
 }
 
 /// Decodes a protobuf-encoded object into JSON.
@@ -141,7 +138,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
             _ => {}
         }
     }
-    let schema = Schema::get();
+    let schema = &*SCHEMA;
     let Some(number) = schema.message_of(&api_version, &kind) else {
         let message = format!(
             "protobuf is not supported for {kind} in {api_version}: configure the client to send \
@@ -235,11 +232,11 @@ fn message(
     for entry in Entries(bytes) {
         let (number, wire) = entry?;
         let Some(field) = fields.iter().find(|field| field.number == number) else { continue };
-        match (field.shape, field.type_, wire) {
-            (Shape::Inline, Type::Message(number), Wire::Bytes(bytes)) => {
+        match (field.cardinality, field.type_, wire) {
+            (Cardinality::Inline, Type::Message(number), Wire::Bytes(bytes)) => {
                 message(schema, number, bytes, depth + 1, into)?;
             }
-            (Shape::Map, type_, Wire::Bytes(bytes)) => {
+            (Cardinality::Map, type_, Wire::Bytes(bytes)) => {
                 let (mut key, mut entry_value) = (String::new(), None);
                 for entry in Entries(bytes) {
                     match entry? {
@@ -251,7 +248,7 @@ fn message(
                 let entry_value = entry_value.flatten().unwrap_or_else(|| "".into());
                 into.entry(field.name).or_insert_with(|| json!({})).as_object_mut()?.insert(key, entry_value);
             }
-            (Shape::List, type_, wire) => {
+            (Cardinality::List, type_, wire) => {
                 let element = value(schema, type_, wire, depth)?.unwrap_or_else(|| "".into());
                 into.entry(field.name).or_insert_with(|| json!([])).as_array_mut()?.push(element);
             }
@@ -359,7 +356,7 @@ mod tests {
 
     #[test]
     fn schema_covers_every_resource_and_referenced_message() {
-        let schema = Schema::get();
+        let schema = &*SCHEMA;
         for id in schedscope_sandbox::store::resources::ResourceId::all() {
             let resource = id.get();
             assert!(schema.message_of(&resource.api_version(), resource.kind).is_some(), "{}", resource.kind);

@@ -125,7 +125,7 @@ impl Writer {
 pub struct Publisher {
     cache: Arc<WatchCache>,
     events: EventWriter,
-    /// The history's jump count at the last update of the watch cache.
+    /// The history's restore count at the last update of the watch cache.
     n_restores: u64,
 }
 
@@ -142,16 +142,16 @@ impl Publisher {
         if n_restores == self.n_restores && feed.is_empty() && self.cache.now() == now {
             return;
         }
-        let has_jumped = std::mem::replace(&mut self.n_restores, n_restores) != n_restores;
+        let was_restored = std::mem::replace(&mut self.n_restores, n_restores) != n_restores;
         let Self { cache, events, .. } = self;
         cache.change(|changes| {
             changes.set_now(now);
-            if has_jumped {
+            if was_restored {
                 fill(changes, api);
                 events.remove_after(now, changes);
             }
-            // After a jump, the cache already reflects the re-executed changes.
-            for entry in feed.into_iter().filter(|_| !has_jumped) {
+            // After a restore, the cache already reflects the re-executed changes.
+            for entry in feed.into_iter().filter(|_| !was_restored) {
                 apply(entry, api, events, changes);
             }
             events.refresh(now, changes);

@@ -30,19 +30,18 @@ impl Representation {
     pub(super) fn negotiate(accept: &str, query: &Query) -> Self {
         for clause in accept.split(',') {
             let parts: Vec<&str> = clause.split(';').map(str::trim).collect();
-            let requested = parts.iter().find_map(|part| part.strip_prefix("as="));
-            match requested {
+            match parts.iter().find_map(|part| part.strip_prefix("as=")) {
                 Some("Table") if parts.contains(&"v=v1") => {
                     return Self::Table(Include::parse(query.get("includeObject")));
                 }
                 Some("PartialObjectMetadata" | "PartialObjectMetadataList") if parts.contains(&"v=v1") => {
                     return Self::Metadata;
                 }
-                Some(_) => {}
+
                 None if matches!(parts.first(), Some(&("application/json" | "application/*" | "*/*"))) => {
                     return Self::Full;
                 }
-                None => {}
+                _ => {}
             }
         }
         Self::Full

@@ -84,19 +84,19 @@ pub(super) fn age(at: Option<&Value>, now: Time) -> String {
 pub(super) fn human_duration(duration: Duration) -> String {
     let seconds = duration.as_secs();
     let (minutes, hours) = (seconds / 60, seconds / 3600);
-    let two = |high: u64, unit: &str, low: u64, lower: &str| match low {
+    let two_units = |high: u64, unit: &str, low: u64, lower: &str| match low {
         0 => format!("{high}{unit}"),
         _ => format!("{high}{unit}{low}{lower}"),
     };
     match (minutes, hours) {
         (0..2, _) => format!("{seconds}s"),
-        (2..10, _) => two(minutes, "m", seconds % 60, "s"),
+        (2..10, _) => two_units(minutes, "m", seconds % 60, "s"),
         (10..180, _) => format!("{minutes}m"),
-        (_, 0..8) => two(hours, "h", minutes % 60, "m"),
+        (_, 0..8) => two_units(hours, "h", minutes % 60, "m"),
         (_, 8..48) => format!("{hours}h"),
-        (_, 48..192) => two(hours / 24, "d", hours % 24, "h"),
+        (_, 48..192) => two_units(hours / 24, "d", hours % 24, "h"),
         (_, 192..17_520) => format!("{}d", hours / 24),
-        (_, 17_520..70_080) => two(hours / 24 / 365, "y", hours / 24 % 365, "d"),
+        (_, 17_520..70_080) => two_units(hours / 24 / 365, "y", hours / 24 % 365, "d"),
         _ => format!("{}y", hours / 24 / 365),
     }
 }

@@ -61,9 +61,9 @@ pub(super) fn watch(
     query: &Query,
     representation: Representation,
 ) -> ApiResult {
-    let has_initial = query.is_set("sendInitialEvents");
+    let sends_initial_events = query.is_set("sendInitialEvents");
     let version = requested_version(query)?;
-    if has_initial && query.get("resourceVersionMatch") != "NotOlderThan" {
+    if sends_initial_events && query.get("resourceVersionMatch") != "NotOlderThan" {
         return Err(StatusError::new(
             422,
             "Invalid",
@@ -91,8 +91,8 @@ pub(super) fn watch(
         end: now + timeout.min(Duration::from_secs(24 * 3600)),
         has_ended: false,
     };
-    if has_initial || (version.is_none() && query.get("sendInitialEvents") != "false") {
-        watch.queue_initial_events(has_initial && has_bookmarks);
+    if sends_initial_events || (version.is_none() && query.get("sendInitialEvents") != "false") {
+        watch.queue_initial_events(sends_initial_events && has_bookmarks);
     } else if version.is_none() {
         watch.version = watch.cache.version();
     }
@@ -153,7 +153,7 @@ impl Watch {
     async fn next(&mut self) -> Option<Bytes> {
         loop {
             if !self.pending.is_empty() {
-                return Some(self.all_pending());
+                return Some(self.take_pending());
             }
             if self.has_ended {
                 return None;
@@ -181,7 +181,7 @@ impl Watch {
     }
 
     /// Concatenates pending events into one chunk.
-    fn all_pending(&mut self) -> Bytes {
+    fn take_pending(&mut self) -> Bytes {
         if self.pending.len() == 1 {
             return self.pending.pop_front().unwrap_or_default();
         }

@@ -309,7 +309,7 @@ mod tests {
 
     use super::*;
 
-    fn maps() -> ResourceId {
+    fn config_maps() -> ResourceId {
         ResourceId::of("", "configmaps").unwrap()
     }
 
@@ -321,16 +321,16 @@ mod tests {
     fn every_change_gets_a_new_resource_version() {
         let cache = WatchCache::new(100, Time::ZERO);
         let mut version_updates = cache.version_updates();
-        let first = cache.change(|changes| changes.put(maps(), map("m", 1)));
+        let first = cache.change(|changes| changes.put(config_maps(), map("m", 1)));
         assert_eq!(
             (first.version, first.to_value()["metadata"]["resourceVersion"].as_str()),
             (101, Some("101"))
         );
-        cache.change(|changes| changes.put(maps(), map("m", 2)));
-        cache.change(|changes| changes.remove(maps(), &NamespacedName::new("a", "m"))).unwrap();
+        cache.change(|changes| changes.put(config_maps(), map("m", 2)));
+        cache.change(|changes| changes.remove(config_maps(), &NamespacedName::new("a", "m"))).unwrap();
         assert!(version_updates.has_changed().unwrap());
         assert_eq!(*version_updates.borrow_and_update(), 103);
-        let (changes, version) = cache.changes_since(maps(), 101).unwrap();
+        let (changes, version) = cache.changes_since(config_maps(), 101).unwrap();
         assert_eq!(version, 103);
         let reported: Vec<(u64, bool, bool)> =
             changes.iter().map(|change| (change.version, change.old.is_some(), change.is_deleted)).collect();
@@ -341,35 +341,35 @@ mod tests {
     #[test]
     fn versions_before_a_replace_are_too_old() {
         let cache = WatchCache::new(0, Time::ZERO);
-        cache.change(|changes| changes.put(maps(), map("m", 7)));
+        cache.change(|changes| changes.put(config_maps(), map("m", 7)));
         let key = NamespacedName::new("a", "n");
         let values = [(key.clone(), Arc::new(map("n", 3)))];
         cache.change(|changes| {
-            assert!(!changes.matches(maps(), &values));
-            changes.replace(maps(), &values);
-            assert!(changes.matches(maps(), &values));
+            assert!(!changes.matches(config_maps(), &values));
+            changes.replace(config_maps(), &values);
+            assert!(changes.matches(config_maps(), &values));
         });
-        assert_eq!(cache.changes_since(maps(), 1), Err(TooOld { oldest_version: 3 }));
-        let listed = cache.list(maps(), Some("a"));
+        assert_eq!(cache.changes_since(config_maps(), 1), Err(TooOld { oldest_version: 3 }));
+        let listed = cache.list(config_maps(), Some("a"));
         assert_eq!((listed.objects.len(), listed.version), (1, 3));
-        assert!(cache.changes_since(maps(), 3).unwrap().0.is_empty());
-        assert_eq!(cache.get(maps(), &key).unwrap().store_version, "3");
+        assert!(cache.changes_since(config_maps(), 3).unwrap().0.is_empty());
+        assert_eq!(cache.get(config_maps(), &key).unwrap().store_version, "3");
     }
 
     #[test]
     fn versions_before_the_start_are_too_old_even_without_objects() {
         let cache = WatchCache::new(100, Time::ZERO);
-        assert_eq!(cache.changes_since(maps(), 5), Err(TooOld { oldest_version: 100 }));
-        assert!(cache.changes_since(maps(), 100).unwrap().0.is_empty());
+        assert_eq!(cache.changes_since(config_maps(), 5), Err(TooOld { oldest_version: 100 }));
+        assert!(cache.changes_since(config_maps(), 100).unwrap().0.is_empty());
     }
 
     #[test]
     fn change_log_keeps_only_the_latest_changes() {
         let cache = WatchCache::new(0, Time::ZERO);
         for n in 0..=MAX_CHANGES as u64 {
-            cache.change(|changes| changes.put(maps(), map("m", n)));
+            cache.change(|changes| changes.put(config_maps(), map("m", n)));
         }
-        assert_eq!(cache.changes_since(maps(), 0), Err(TooOld { oldest_version: 1 }));
-        assert_eq!(cache.changes_since(maps(), 1).unwrap().0.len(), MAX_CHANGES);
+        assert_eq!(cache.changes_since(config_maps(), 0), Err(TooOld { oldest_version: 1 }));
+        assert_eq!(cache.changes_since(config_maps(), 1).unwrap().0.len(), MAX_CHANGES);
     }
 }

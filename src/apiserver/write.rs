@@ -126,9 +126,8 @@ impl WriteHandler<'_> {
                 }
                 Some(_) => {}
                 None if namespace.is_empty() => {
-                    return Err(StatusError::bad_request(
-                        "an empty namespace may not be set during creation",
-                    ));
+                    let message = "an empty namespace may not be set during creation";
+                    return Err(StatusError::bad_request(message));
                 }
                 None => self.target.namespace = Some(namespace.to_owned()),
             }

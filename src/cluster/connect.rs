@@ -137,13 +137,9 @@ pub async fn configure(connection: &Connection) -> Result<(Config, Target), Conn
         cluster: connection.cluster.clone(),
         user: connection.user.clone(),
     };
-    let location = match &connection.kubeconfig {
-        Some(path) => path.display().to_string(),
-        None => "the kubeconfig".to_owned(),
-    };
-    let kubeconfig = match &connection.kubeconfig {
-        Some(path) => Kubeconfig::read_from(path),
-        None => Kubeconfig::read(),
+    let (location, kubeconfig) = match &connection.kubeconfig {
+        Some(path) => (path.display().to_string(), Kubeconfig::read_from(path)),
+        None => ("the kubeconfig".to_owned(), Kubeconfig::read()),
     };
     let (mut config, mut target) = match kubeconfig {
         Ok(kubeconfig) => from_kubeconfig(kubeconfig, &options, &location).await?,
@@ -361,7 +357,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn address_is_shown_without_password() {
+    fn address_is_displayed_without_password() {
         let display = |text: &str| text.parse().map(|uri| display_url(&uri)).unwrap_or_default();
         assert_eq!(display("https://ann:secret@api.example:6443/base"), "https://api.example:6443/base");
         assert_eq!(display("https://api.example:6443"), "https://api.example:6443/");

@@ -36,18 +36,18 @@ struct Binding {
 
 /// A disagreement that awaits re-evaluation.
 #[derive(Clone, Debug)]
-struct Waiting {
+struct PendingAnalysis {
     case: Case,
     /// The pod before the decision.
     pod: Arc<Pod>,
     /// A clone of the verifier from when the decision arrived.
-    state: Scheduler,
+    verifier: Scheduler,
     /// The bindings that arrived before the decision, oldest first.
     before: Vec<Arc<Pod>>,
     /// The bindings that arrived after the decision.
     after: Vec<Binding>,
     /// The explanation from the first evaluation.
-    first: String,
+    first_explanation: String,
 }
 
 /// A disagreement with its classification and explanation.
@@ -61,7 +61,7 @@ pub(crate) struct Explained {
 /// The waiting disagreements and the most recent bindings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DisagreementAnalyses {
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<PendingAnalysis>,
     recent: VecDeque<Arc<Pod>>,
 }
 
@@ -74,13 +74,13 @@ impl DisagreementAnalyses {
         if agreement != Agreement::Different {
             return Some(Explained { case, agreement, explanation });
         }
-        self.waiting.push_back(Waiting {
+        self.waiting.push_back(PendingAnalysis {
             case,
             pod: Arc::clone(pod),
-            state: verifier.clone(),
+            verifier: verifier.clone(),
             before: self.recent.iter().cloned().collect(),
             after: Vec::new(),
-            first: explanation,
+            first_explanation: explanation,
         });
         None
     }
@@ -103,17 +103,17 @@ impl DisagreementAnalyses {
 
     /// Analyzes and returns the oldest disagreement, if its wait has ended.
     pub(crate) fn pop_due(&mut self, now: Time) -> Option<Explained> {
-        let first = self.waiting.front()?;
-        if first.after.len() < BINDINGS_AFTER && first.case.at + WAIT_TIMEOUT > now {
+        let oldest = self.waiting.front()?;
+        if oldest.after.len() < BINDINGS_AFTER && oldest.case.at + WAIT_TIMEOUT > now {
             return None;
         }
-        self.waiting.pop_front().map(Waiting::explain)
+        self.waiting.pop_front().map(PendingAnalysis::explain)
     }
 }
 
-impl Waiting {
+impl PendingAnalysis {
     fn explain(self) -> Explained {
-        let n_nodes = self.state.objects().nodes.len().max(1);
+        let n_nodes = self.verifier.objects().nodes.len().max(1);
         let n_states = (NODE_BUDGET / n_nodes).clamp(STATE_COUNT_RANGE.0, STATE_COUNT_RANGE.1);
         for state in self.states().into_iter().take(n_states) {
             let trace = self.scheduler_in(&state).evaluate(&self.pod);
@@ -122,20 +122,20 @@ impl Waiting {
                 let explanation = format!(
                     "{}, this scheduler makes the same choice; otherwise {}",
                     self.describe(&state),
-                    self.first
+                    self.first_explanation
                 );
                 return Explained { case: self.case, agreement: Agreement::Timing, explanation };
             }
         }
-        Explained { case: self.case, agreement: Agreement::Different, explanation: self.first }
+        Explained { case: self.case, agreement: Agreement::Different, explanation: self.first_explanation }
     }
 
     /// Returns the states that the other scheduler may have seen, most likely first.
-    fn states(&self) -> Vec<State> {
+    fn states(&self) -> Vec<StateVariant> {
         let (n_after, n_before) = (self.after.len().min(BINDINGS_AFTER), self.before.len());
         let newest = |n: usize| (n_before - n..n_before).collect::<Vec<_>>();
         let mut states = Vec::new();
-        let mut add = |with: Vec<usize>, without: Vec<usize>| states.push(State { with, without });
+        let mut add = |with: Vec<usize>, without: Vec<usize>| states.push(StateVariant { with, without });
         (1..=n_after).for_each(|n| add((0..n).collect(), Vec::new()));
         (1..=n_before).for_each(|n| add(Vec::new(), newest(n)));
         (1..n_after).for_each(|i| add(vec![i], Vec::new()));
@@ -149,8 +149,8 @@ impl Waiting {
         states
     }
 
-    fn scheduler_in(&self, state: &State) -> Scheduler {
-        let mut scheduler = self.state.clone();
+    fn scheduler_in(&self, state: &StateVariant) -> Scheduler {
+        let mut scheduler = self.verifier.clone();
         let after = state.with.iter().filter_map(|i| self.after.get(*i)).map(|binding| Input::Updated {
             old: Object::Pod(Arc::clone(&binding.old)),
             new: Object::Pod(Arc::clone(&binding.new)),
@@ -162,7 +162,7 @@ impl Waiting {
         scheduler
     }
 
-    fn describe(&self, state: &State) -> String {
+    fn describe(&self, state: &StateVariant) -> String {
         let with = state.with.iter().filter_map(|i| self.after.get(*i));
         let with = with.map(|Binding { new, .. }| format!("{} on {}", new.key(), new.spec.node_name));
         let with = with.collect::<Vec<_>>().join(", ");
@@ -178,7 +178,7 @@ impl Waiting {
 
 /// A variant of the observed state, with some later bindings added and some earlier ones removed.
 #[derive(Clone, Debug)]
-struct State {
+struct StateVariant {
     with: Vec<usize>,
     without: Vec<usize>,
 }

@@ -32,7 +32,7 @@ struct EventKey {
 }
 
 #[derive(Clone, Debug)]
-struct Recorded {
+struct RecordedEvent {
     name: String,
     /// The request that created the Event.
     create: ApiRequest,
@@ -40,7 +40,7 @@ struct Recorded {
     count: u64,
 }
 
-impl Recorded {
+impl RecordedEvent {
     /// Returns the write that updates the Event's series.
     fn series(&self) -> EventWrite {
         let series = json!({"count": self.count, "lastObservedTime": self.last.to_rfc3339_micros()});
@@ -66,7 +66,7 @@ pub struct EventWrite {
 pub struct EventRecorder {
     /// The host name, which identifies the reporting instance.
     host: String,
-    recorded: BTreeMap<EventKey, Recorded>,
+    recorded: BTreeMap<EventKey, RecordedEvent>,
     refreshed: Time,
 }
 
@@ -125,7 +125,7 @@ impl EventRecorder {
         }
         let path = format!("/apis/events.k8s.io/v1/namespaces/{namespace}/events");
         let create = ApiRequest::json("POST", path, body);
-        self.recorded.insert(key, Recorded { name, create: create.clone(), last: now, count: 1 });
+        self.recorded.insert(key, RecordedEvent { name, create: create.clone(), last: now, count: 1 });
         Some(EventWrite { request: create, if_missing: None })
     }
 
@@ -166,6 +166,7 @@ fn reference(key: &NamespacedName, pod: Option<&Pod>) -> Value {
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
@@ -189,21 +190,15 @@ mod tests {
         let record = |recorder: &mut EventRecorder, secs| {
             recorder.record(&event("0/1 nodes are available"), &profile, None, None, at(secs))
         };
-        let first = record(&mut recorder, 0).map(|write| (write.request.method, write.request.body));
-        let instance = first.as_ref().map(|(_, body)| body["reportingInstance"].clone());
-        assert_eq!(instance, Some(Value::from("default-scheduler-host")));
-        assert_eq!(first.map(|(method, _)| method), Some("POST"));
-        let second = record(&mut recorder, 10).map(|write| (write.request.method, write.request.body));
-        let count = second.as_ref().map(|(_, body)| body["series"]["count"].clone());
-        assert_eq!((second.map(|(method, _)| method), count), (Some("PATCH"), Some(Value::from(2))));
+        let first = record(&mut recorder, 0).unwrap().request;
+        assert_eq!(first.body["reportingInstance"], "default-scheduler-host");
+        assert_eq!(first.method, "POST");
+        let second = record(&mut recorder, 10).unwrap().request;
+        assert_eq!((second.method, &second.body["series"]["count"]), ("PATCH", &json!(2)));
         assert_eq!(record(&mut recorder, 20), None, "the third is only counted");
         recorder.refreshed = at(0);
         assert_eq!(recorder.refresh(at(300)), []);
-        let last = recorder.refresh(at(400));
-        assert_eq!(
-            last.first().map(|write| write.request.body["series"]["count"].clone()),
-            Some(Value::from(3))
-        );
+        assert_eq!(recorder.refresh(at(400))[0].request.body["series"]["count"], 3);
         assert_eq!(record(&mut recorder, 410).map(|write| write.request.method), Some("POST"));
     }
 }

@@ -216,9 +216,7 @@ impl CredentialPlugin {
         let status = output.status.ok_or(OutputError::NoStatus)?;
         let pair = match (status.client_certificate_data, status.client_key_data) {
             (cert, key) if cert.is_empty() && key.is_empty() => None,
-            (cert, key) if cert.is_empty() || key.is_empty() => {
-                return Err(OutputError::IncompletePair);
-            }
+            (cert, key) if cert.is_empty() || key.is_empty() => return Err(OutputError::IncompletePair),
             pair => Some(pair),
         };
         let token = Some(status.token).filter(|token| !token.is_empty());
@@ -235,11 +233,11 @@ mod tests {
     use super::*;
 
     fn plugin(mode: Option<ExecInteractiveMode>, script: &str) -> CredentialPlugin {
-        let exec = serde_json::from_value(json!({
+        let exec = json!({
             "apiVersion": "client.authentication.k8s.io/v1", "command": "sh", "args": ["-c", script],
             "env": [{"name": "WORD", "value": "w"}],
-        }));
-        let mut exec: ExecConfig = exec.unwrap();
+        });
+        let mut exec: ExecConfig = serde_json::from_value(exec).unwrap();
         exec.interactive_mode = mode;
         CredentialPlugin::new(exec, Terminal::default())
     }

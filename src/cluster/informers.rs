@@ -255,15 +255,13 @@ mod tests {
     }
 
     fn names(inputs: &[Input]) -> Vec<String> {
-        inputs
-            .iter()
-            .map(|input| match input {
-                Input::Added(object) => format!("+{}", object.metadata().name),
-                Input::Updated { new, .. } => format!("~{}", new.metadata().name),
-                Input::Deleted(object) => format!("-{}", object.metadata().name),
-                other => format!("{other:?}"),
-            })
-            .collect()
+        let name = |input: &Input| match input {
+            Input::Added(object) => format!("+{}", object.metadata().name),
+            Input::Updated { new, .. } => format!("~{}", new.metadata().name),
+            Input::Deleted(object) => format!("-{}", object.metadata().name),
+            other => format!("{other:?}"),
+        };
+        inputs.iter().map(name).collect()
     }
 
     fn listed(informers: &mut Informers, kind: Kind, objects: Vec<Object>) -> Vec<Input> {

@@ -82,24 +82,22 @@ impl Interner {
         }
     }
 
+    fn interned(&mut self, mut text: Str) -> Str {
+        self.text(&mut text);
+        text
+    }
+
     fn labels(&mut self, labels: &mut Labels) {
         *labels = std::mem::take(labels)
             .into_iter()
-            .map(|(mut key, mut value)| {
-                self.text(&mut key);
-                self.text(&mut value);
-                (key, value)
-            })
+            .map(|(key, value)| (self.interned(key), self.interned(value)))
             .collect();
     }
 
     fn resources(&mut self, list: &mut ResourceList) {
         *list = std::mem::take(list)
             .into_iter()
-            .map(|(mut name, quantity)| {
-                self.text(&mut name);
-                (name, quantity)
-            })
+            .map(|(name, quantity)| (self.interned(name), quantity))
             .collect();
     }
 

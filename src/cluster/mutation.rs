@@ -216,11 +216,11 @@ fn from_write(
         }
         _ => (Value::Null, Undo { command: None, note: "no command reverts it".to_owned() }),
     };
-    let part = if subresource.is_empty() { "" } else { "status of the " };
+    let status_prefix = if subresource.is_empty() { "" } else { "status of the " };
     Mutation {
         verb: verb_name,
         resource: format!("{}{subresource}", kind.resource()),
-        summary: format!("{verb_name} the {part}{kind} {key}"),
+        summary: format!("{verb_name} the {status_prefix}{kind} {key}"),
         uid: (*object.metadata().uid).into(),
         object: key,
         body_summary,

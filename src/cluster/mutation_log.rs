@@ -166,11 +166,11 @@ impl MutationLog {
                 Some(description)
             }
             (None, Some(undo)) => {
-                let how = undo.command.as_ref().map_or_else(
+                let undo_hint = undo.command.as_ref().map_or_else(
                     || format!("it cannot be undone: {}", undo.note),
                     |command| format!("to revert: {command}"),
                 );
-                let description = format!("done: {}; {how}", mutation.summary);
+                let description = format!("done: {}; {undo_hint}", mutation.summary);
                 tracing::info!(target: "live", "{description}");
                 Some(description)
             }

@@ -85,13 +85,13 @@ impl PreflightCheck {
     }
 }
 
-/// Finds other schedulers that serve `names`, and the authenticated user. `own` is this program's leader
+/// Finds other schedulers that serve `names`, and the authenticated user. `own_lease` is this program's leader
 /// election Lease.
-pub async fn run_preflight(client: &Client, names: &[Str], own: Option<&LeaseName>) -> PreflightCheck {
+pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&LeaseName>) -> PreflightCheck {
     let mut check =
         PreflightCheck { user: who_am_i(client).await, holders: Vec::new(), unreadable: Vec::new() };
     let mut stale = Vec::new();
-    for (lease, serves) in candidates(names, own) {
+    for (lease, serves) in candidates(names, own_lease) {
         match read(client, &lease).await {
             Ok(None) => {}
             Ok(Some(record)) if record.holder.is_empty() => {}
@@ -122,7 +122,7 @@ fn holder(lease: &LeaseName, serves: Str, record: LeaseRecord) -> Holder {
 }
 
 /// Returns the Leases whose holders, by convention, serve one of the names.
-fn candidates(names: &[Str], own: Option<&LeaseName>) -> Vec<(LeaseName, Str)> {
+fn candidates(names: &[Str], own_lease: Option<&LeaseName>) -> Vec<(LeaseName, Str)> {
     let lease =
         |namespace: &str, name: &str| LeaseName { namespace: namespace.to_owned(), name: name.to_owned() };
     let mut all: Vec<(LeaseName, Str)> = Vec::new();
@@ -131,9 +131,9 @@ fn candidates(names: &[Str], own: Option<&LeaseName>) -> Vec<(LeaseName, Str)> {
         if &**name == DEFAULT_SCHEDULER {
             leases.insert(0, lease(SYSTEM_NAMESPACE, DEFAULT_LEASE));
         }
-        leases.extend(own.map(|own| lease(&own.namespace, name)));
+        leases.extend(own_lease.map(|own_lease| lease(&own_lease.namespace, name)));
         for lease in leases {
-            if Some(&lease) != own && !all.iter().any(|(existing, _)| *existing == lease) {
+            if Some(&lease) != own_lease && !all.iter().any(|(existing, _)| *existing == lease) {
                 all.push((lease, name.clone()));
             }
         }
@@ -174,33 +174,31 @@ mod tests {
         LeaseName { namespace: namespace.to_owned(), name: name.to_owned() }
     }
 
-    fn texts(names: &[&str], own: Option<&LeaseName>) -> Vec<String> {
+    fn texts(names: &[&str], own_lease: Option<&LeaseName>) -> Vec<String> {
         let names: Vec<Str> = names.iter().map(|name| Str::from(*name)).collect();
-        candidates(&names, own).iter().map(|(lease, serves)| format!("{lease}:{serves}")).collect()
+        candidates(&names, own_lease).iter().map(|(lease, serves)| format!("{lease}:{serves}")).collect()
     }
 
     #[test]
     fn the_default_scheduler_is_served_by_the_holder_of_the_default_lease() {
-        assert_eq!(
-            texts(&["default-scheduler"], None),
-            [
-                "kube-system/kube-scheduler:default-scheduler",
-                "kube-system/default-scheduler:default-scheduler"
-            ]
-        );
+        let expected = [
+            "kube-system/kube-scheduler:default-scheduler",
+            "kube-system/default-scheduler:default-scheduler",
+        ];
+        assert_eq!(texts(&["default-scheduler"], None), expected);
     }
 
     #[test]
     fn other_scheduler_name_is_served_by_the_holder_of_a_lease_of_that_name() {
-        let own = name("team", "lease");
-        assert_eq!(texts(&["mine"], Some(&own)), ["kube-system/mine:mine", "team/mine:mine"]);
+        let own_lease = name("team", "lease");
+        assert_eq!(texts(&["mine"], Some(&own_lease)), ["kube-system/mine:mine", "team/mine:mine"]);
     }
 
     #[test]
     fn own_lease_is_not_checked() {
-        let own = name("kube-system", "kube-scheduler");
+        let own_lease = name("kube-system", "kube-scheduler");
         assert_eq!(
-            texts(&["default-scheduler"], Some(&own)),
+            texts(&["default-scheduler"], Some(&own_lease)),
             ["kube-system/default-scheduler:default-scheduler"]
         );
     }

@@ -35,13 +35,10 @@ enum Listing {
 
 /// Reports all changes to a kind until the receiver is dropped.
 pub async fn reflect(client: Client, kind: Kind, reports: Sender<(Kind, Report)>) {
-    let mut listing = Listing::Streamed;
     let mut interner = Interner::default();
-    loop {
-        match watch(&client, kind, listing, &reports, &mut interner).await {
-            WatchEnd::ReceiverClosed => return,
-            WatchEnd::NoStreamedLists => listing = Listing::Paged,
-        }
+    if let WatchEnd::NoStreamedLists = watch(&client, kind, Listing::Streamed, &reports, &mut interner).await
+    {
+        watch(&client, kind, Listing::Paged, &reports, &mut interner).await;
     }
 }
 
@@ -157,6 +154,7 @@ fn failure(error: &watcher::Error) -> Report {
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
@@ -168,16 +166,9 @@ mod tests {
                 "metadata": {"name": "n1", "managedFields": [{"manager": "kubelet"}]},
                 "status": {"allocatable": {"cpu": cpu}, "nodeInfo": {"machineID": "x"}},
             });
-            serde_json::from_value::<DynamicObject>(text)
+            decode(Kind::Node, serde_json::from_value(text).unwrap())
         };
-        let good = object(Value::from("4")).map(|object| decode(Kind::Node, object));
-        let node = good.ok().and_then(Result::ok);
-        assert_eq!(node.map(|node| node.key().to_string()), Some("n1".to_owned()));
-        let bad = object(Value::from("four")).map(|object| decode(Kind::Node, object));
-        let description = bad.ok().and_then(Result::err).map(|(key, error)| format!("{key}: {error}"));
-        assert!(
-            description.as_deref().is_some_and(|description| description.starts_with("n1: ")),
-            "{description:?}"
-        );
+        assert_eq!(object(Value::from("4")).unwrap().key().to_string(), "n1");
+        assert_eq!(object(Value::from("four")).unwrap_err().0.to_string(), "n1");
     }
 }

@@ -234,6 +234,7 @@ fn apply_diff(target: &mut Value, old: &Value, new: &Value) {
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::objects::{ObjectReference, PersistentVolume};
@@ -272,10 +273,7 @@ mod tests {
             "metadata": {"name": "v", "managedFields": [{"manager": "x"}], "annotations": {"a": "b"}},
             "spec": {"capacity": {"storage": "1Gi"}, "persistentVolumeReclaimPolicy": "Retain"},
         });
-        let current =
-            Object::deserialize_kind(Kind::PersistentVolume, server.clone()).unwrap_or_else(|error| {
-                unreachable!("{error}");
-            });
+        let current = Object::deserialize_kind(Kind::PersistentVolume, server.clone()).unwrap();
         let Object::PersistentVolume(volume) = &current else { unreachable!() };
         let mut desired = PersistentVolume::clone(volume);
         desired.spec.claim_ref =
@@ -300,14 +298,10 @@ mod tests {
         let key = NamespacedName::new("ns", "p");
         let now = Time::from_secs(10);
         let first = patch_pod_status(&key, &pod, Some(&condition), None, now);
-        let text = first.map(|request| request.body["status"]["conditions"][0]["type"].clone());
-        assert_eq!(text, Some(Value::from("PodScheduled")));
+        assert_eq!(first.unwrap().body["status"]["conditions"][0]["type"], "PodScheduled");
         pod.status.conditions.push(PodCondition { last_transition_time: Some(now), ..condition.clone() });
         assert_eq!(patch_pod_status(&key, &pod, Some(&condition), Some(&Str::from("")), now), None);
         let nominated = patch_pod_status(&key, &pod, None, Some(&Str::from("n1")), now);
-        assert_eq!(
-            nominated.map(|request| request.body),
-            Some(json!({"status": {"nominatedNodeName": "n1"}}))
-        );
+        assert_eq!(nominated.unwrap().body, json!({"status": {"nominatedNodeName": "n1"}}));
     }
 }

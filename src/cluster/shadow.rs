@@ -135,7 +135,7 @@ impl Observer {
 
     /// Returns the predictions that await the cluster's decision, with their pods and ages.
     pub fn open(&self, now: Time) -> impl Iterator<Item = (&NamespacedName, &Decision, Duration)> {
-        self.predictions.values().map(move |open| (&open.pod, &open.decision, now - open.at))
+        self.predictions.values().map(move |Prediction { pod, decision, at }| (pod, decision, now - *at))
     }
 
     /// Handles a decision of the cluster's scheduler. Returns the disagreement to analyze, or `None` if the

@@ -85,13 +85,14 @@ fn list_in<'a>(pod: &'a mut Map<String, Value>, section: &str, list: &str) -> Op
     map_in(pod, &[section])?.get_mut(list)?.as_array_mut()
 }
 
-fn retain(pod: &mut Map<String, Value>, section: &str, list: &str, is_kept: impl FnMut(&Value) -> bool) {
+fn retain(pod: &mut Map<String, Value>, section: &str, list: &str, predicate: impl FnMut(&Value) -> bool) {
     if let Some(list) = list_in(pod, section, list) {
-        list.retain(is_kept);
+        list.retain(predicate);
     }
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use serde_json::json;
@@ -126,9 +127,7 @@ mod tests {
     }
 
     fn stripped(mut pod: Value) -> Value {
-        if let Value::Object(fields) = &mut pod {
-            strip_unused_pod_fields(fields);
-        }
+        strip_unused_pod_fields(pod.as_object_mut().unwrap());
         pod
     }
 
@@ -141,30 +140,14 @@ mod tests {
 
     #[test]
     fn assigned_pod_keeps_only_fields_that_plugins_read() {
-        assert_eq!(
-            stripped(pod("n1")),
-            json!({
-                "metadata": {"name": "p"},
-                "spec": {
-                    "nodeName": "n1",
-                    "containers": [
-                        {"name": "same", "resources": {"requests": {"cpu": "1"}}},
-                        {"name": "resized", "resources": {"requests": {"cpu": "1"}}},
-                    ],
-                    "volumes": [
-                        {"name": "v", "persistentVolumeClaim": {"claimName": "v"}},
-                        {"name": "d", "gcePersistentDisk": {"pdName": "d"}},
-                    ],
-                },
-                "status": {
-                    "conditions": [
-                        {"type": "DisruptionTarget", "status": "True"},
-                        {"type": "PodResizePending", "status": "True"},
-                    ],
-                    "containerStatuses": [{"name": "resized", "allocatedResources": {"cpu": "2"}}],
-                },
-            })
-        );
+        let mut expected = pod("n1");
+        expected["metadata"] = json!({"name": "p"});
+        expected["spec"]["containers"][0]["resources"] = json!({"requests": {"cpu": "1"}});
+        // The first entry of each of these lists is unused.
+        for list in ["/spec/volumes", "/status/conditions", "/status/containerStatuses"] {
+            expected.pointer_mut(list).and_then(Value::as_array_mut).unwrap().remove(0);
+        }
+        assert_eq!(stripped(pod("n1")), expected);
     }
 
     #[test]

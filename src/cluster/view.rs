@@ -102,49 +102,40 @@ impl LiveView {
     pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
         let observer = engine.observer();
         let objects = engine.informers().objects();
-        let informers = engine
-            .informers()
-            .iter()
-            .map(|(kind, informer)| InformerRow {
-                kind,
-                state: informer.state.clone(),
-                n_objects: objects.count(kind),
-                n_unreadable: informer.unreadable.len(),
-                unreadable: informer
-                    .unreadable
-                    .iter()
-                    .take(MAX_UNREADABLE)
-                    .map(|(key, error)| (key.clone(), error.as_str().into()))
-                    .collect(),
-                last_report: informer.last_report,
-                n_lists: informer.n_lists,
-                n_changes: informer.n_changes,
-            })
-            .collect();
+        let informers = engine.informers().iter().map(|(kind, informer)| InformerRow {
+            kind,
+            state: informer.state.clone(),
+            n_objects: objects.count(kind),
+            n_unreadable: informer.unreadable.len(),
+            unreadable: informer
+                .unreadable
+                .iter()
+                .take(MAX_UNREADABLE)
+                .map(|(key, error)| (key.clone(), error.as_str().into()))
+                .collect(),
+            last_report: informer.last_report,
+            n_lists: informer.n_lists,
+            n_changes: informer.n_changes,
+        });
+        let to_confirm = engine.to_confirm().map(|bind| ConfirmRow {
+            id: bind.id,
+            pod: bind.pod.clone(),
+            node: bind.node.clone(),
+            age: crate::clock::now().saturating_since(bind.since),
+        });
+        let open = observer.open(engine.now()).take(MAX_PREDICTIONS);
         Self {
             target: target.clone(),
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
             mode: engine.mode(),
             is_confirming: engine.is_confirming(),
-            to_confirm: engine
-                .to_confirm()
-                .map(|bind| ConfirmRow {
-                    id: bind.id,
-                    pod: bind.pod.clone(),
-                    node: bind.node.clone(),
-                    age: crate::clock::now().saturating_since(bind.since),
-                })
-                .collect(),
-            informers,
+            to_confirm: to_confirm.collect(),
+            informers: informers.collect(),
             has_started: engine.informers().has_started(),
             comparisons: Arc::new(observer.comparisons().rev().take(MAX_COMPARISONS).cloned().collect()),
             counts: Agreement::ALL.iter().map(|agreement| (*agreement, observer.count(*agreement))).collect(),
             rate: observer.rate(),
-            open: observer
-                .open(engine.now())
-                .take(MAX_PREDICTIONS)
-                .map(|(pod, decision, age)| (pod.clone(), decision.clone(), age))
-                .collect(),
+            open: open.map(|(pod, decision, age)| (pod.clone(), decision.clone(), age)).collect(),
             n_withheld: engine.n_withheld(),
             armed_periods: engine.armed_periods().to_vec(),
             operator: Arc::new(operator),

@@ -99,7 +99,7 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
     let start = history.machine().start();
     let parents: Vec<Option<(BranchId, usize)>> = history.branches().map(|(_, parent, _)| parent).collect();
     // A branch that forks at the start of another branch is shown with that branch's parent.
-    let shown_parent = |mut parent: BranchId, at: usize| loop {
+    let displayed_parent = |mut parent: BranchId, at: usize| loop {
         match parents.get(parent.0).copied().flatten() {
             Some((before, first)) if at <= first => parent = before,
             Some(_) | None => return parent,
@@ -113,9 +113,9 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
             let last = end.checked_sub(1).and_then(|position| history.entry_of(id, position));
             // A branch forked mid-cycle starts with the phase steps up to that point, so prefer its first
             // edit.
-            let own = || (from..end).filter_map(|position| history.entry_of(id, position));
-            let change = own().map(|entry| &entry.op).find(|op| matches!(op, Operation::Edit(_)));
-            let change = match (parent, change.or_else(|| own().map(|entry| &entry.op).next())) {
+            let entries = || (from..end).filter_map(|position| history.entry_of(id, position));
+            let change = entries().map(|entry| &entry.op).find(|op| matches!(op, Operation::Edit(_)));
+            let change = match (parent, change.or_else(|| entries().map(|entry| &entry.op).next())) {
                 (None, _) if is_live && id.0 == 0 => "the live cluster".to_owned(),
                 (None, _) if history.is_recorded_branch(id) => "the recording".to_owned(),
                 (None, _) => "the session".to_owned(),
@@ -123,7 +123,7 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
             };
             BranchView {
                 number: id.0,
-                parent: parent.map(|(parent, at)| shown_parent(parent, at).0),
+                parent: parent.map(|(parent, at)| displayed_parent(parent, at).0),
                 from: from - history.start().min(from),
                 from_elapsed: before.map_or(Duration::ZERO, |entry| entry.summary.at - start),
                 change,
@@ -172,15 +172,15 @@ pub(crate) fn compare(history: &History<Target>, branches: [usize; 2]) -> Option
             continue;
         }
         let attempts = [runs[0].attempts_of(pod), runs[1].attempts_of(pod)];
-        let same = attempts[0].iter().zip(attempts[1]).take_while(|(a, b)| a.1 == b.1).count();
+        let n_same = attempts[0].iter().zip(attempts[1]).take_while(|(a, b)| a.1 == b.1).count();
         let decisions = attempts.map(|attempts| {
-            attempts.get(same).map(|(cycle, node)| Decision {
+            attempts.get(n_same).map(|(cycle, node)| Decision {
                 cycle: *cycle,
                 node: node.clone(),
                 result: None,
             })
         });
-        comparison.differences.push(Difference { pod: pod.clone(), ends, attempt: same + 1, decisions });
+        comparison.differences.push(Difference { pod: pod.clone(), ends, attempt: n_same + 1, decisions });
     }
     for side in [0, 1] {
         explain(history, ids[side], diverged_at, side, &mut comparison.differences)?;
@@ -226,7 +226,7 @@ struct BranchRun {
 impl BranchRun {
     fn new(history: &History<Target>, branch: BranchId, from: usize) -> Option<Self> {
         let mut attempts: BTreeMap<NamespacedName, Vec<Attempt>> = BTreeMap::new();
-        let (mut target, beyond) = walk(history, branch, from, |trace| {
+        let (mut target, beyond) = run_branch(history, branch, from, |trace| {
             let node = trace.selection.as_ref().map(|selection| selection.host.clone());
             let earlier = attempts.entry(trace.pod_key()).or_default();
             match earlier.last_mut() {
@@ -260,7 +260,7 @@ impl BranchRun {
 /// Re-executes a branch on a clone from position `from`, then runs past its end until it is idle. Calls `visit`
 /// with the latest trace after each step and stops if it returns `false`. Returns the clone and the number of
 /// cycles run past the end, or `None` if the job was canceled.
-fn walk(
+fn run_branch(
     history: &History<Target>,
     branch: BranchId,
     from: usize,
@@ -333,26 +333,16 @@ fn explain(
     if unexplained.is_empty() {
         return Some(());
     }
-    let walked = walk(history, branch, from, |trace| {
+    let run = run_branch(history, branch, from, |trace| {
         let key = (trace.number, trace.pod_key());
         let host = trace.selection.as_ref().map(|selection| &selection.host);
         if let Some(index) = unexplained.get(&key).copied()
             && let Some(difference) = differences.get_mut(index)
-            && difference
-                .decisions
-                .get(side)
-                .and_then(Option::as_ref)
-                .is_some_and(|decision| decision.node.as_ref() == host)
+            && let Some(Some(decision)) = difference.decisions.get(side)
+            && decision.node.as_ref() == host
         {
             unexplained.remove(&key);
-            let node = |side: usize| {
-                let decision = difference.decisions.get(side).and_then(Option::as_ref);
-                let chosen = decision.and_then(|decision| decision.node.clone());
-                chosen.or_else(|| match difference.ends.get(side) {
-                    Some(PodFinalState::Bound(node)) => Some(node.clone()),
-                    _ => None,
-                })
-            };
+            let node = |side: usize| difference.node(side).map(Str::from);
             let (own_node, other_node) = (node(side), node(1 - side));
             let result = CycleResult::new(trace, own_node.as_ref(), other_node.as_ref());
             if let Some(Some(decision)) = difference.decisions.get_mut(side) {
@@ -361,7 +351,7 @@ fn explain(
         }
         !unexplained.is_empty()
     });
-    walked.map(drop)
+    run.map(drop)
 }
 
 impl Difference {
@@ -388,7 +378,7 @@ impl Difference {
             }
         }
         if let (Some((a, b)), Some(a_node), Some(b_node)) = (self.scores(), nodes[0], nodes[1]) {
-            lines.extend(deciding_plugins_by_score(a, b, [a_node, b_node], names));
+            lines.extend(score_causes(a, b, [a_node, b_node], names));
         }
         for side in [0, 1] {
             if self.decisions[side].is_none() {
@@ -468,27 +458,21 @@ fn score_shifts<'p>(a: [&'p NodeScoreSummary; 2], b: [&'p NodeScoreSummary; 2]) 
     shifts
 }
 
-fn deciding_plugins_by_score(
+fn score_causes(
     a: [&NodeScoreSummary; 2],
     b: [&NodeScoreSummary; 2],
     nodes: [&str; 2],
     names: [&str; 2],
 ) -> Vec<String> {
-    let mut lines: Vec<String> = score_shifts(a, b)
-        .iter()
-        .take(3)
-        .map(|(plugin, in_a, in_b)| {
-            format!(
-                "{plugin}: {} against {} is {in_a:+} in {}, {in_b:+} in {}",
-                nodes[0], nodes[1], names[0], names[1]
-            )
-        })
-        .collect();
+    let ([a_node, b_node], [a_name, b_name]) = (nodes, names);
+    let describe = |(plugin, in_a, in_b): (&str, i64, i64)| {
+        format!("{plugin}: {a_node} against {b_node} is {in_a:+} in {a_name}, {in_b:+} in {b_name}")
+    };
+    let mut lines: Vec<String> = score_shifts(a, b).into_iter().take(3).map(describe).collect();
     let total = |scores: [&NodeScoreSummary; 2]| Some((scores[0].total?, scores[1].total?));
-    if let (Some(in_a), Some(in_b)) = (total(a), total(b)) {
+    if let (Some((a0, a1)), Some((b0, b1))) = (total(a), total(b)) {
         lines.push(format!(
-            "totals of {} and {}: {} and {} in {}, {} and {} in {}",
-            nodes[0], nodes[1], in_a.0, in_a.1, names[0], in_b.0, in_b.1, names[1]
+            "totals of {a_node} and {b_node}: {a0} and {a1} in {a_name}, {b0} and {b1} in {b_name}"
         ));
     }
     lines

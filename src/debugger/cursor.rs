@@ -260,9 +260,8 @@ impl Cursor {
 
     pub fn back_to_change(&mut self, kind: Kind, key: &NamespacedName) -> Option<Operation> {
         let object = (kind, key.clone());
-        let to = self
-            .history
-            .find_back(self.search_back_from(), |entry| entry.summary.changed.contains(&object))?;
+        let from = self.search_back_from();
+        let to = self.history.find_back(from, |entry| entry.summary.changed.contains(&object))?;
         let op = self.history.entry(to)?.op.clone();
         self.seek_in(self.history.branch(), to + 1).then_some(op)
     }

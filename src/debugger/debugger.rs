@@ -430,13 +430,8 @@ impl Debugger {
         if self.marks().any(|mark| mark.position == position && mark.kind == kind && *mark.text == *text) {
             return;
         }
-        self.marks.push(Mark {
-            branch: branch.0,
-            position,
-            at: self.target().now(),
-            text: text.into(),
-            kind,
-        });
+        let at = self.target().now();
+        self.marks.push(Mark { branch: branch.0, position, at, text: text.into(), kind });
         match (self.sandbox_mut(), kind) {
             (Some(sandbox), MarkKind::Marker) => sandbox.mark(text),
             (Some(sandbox), MarkKind::Note) => sandbox.note(text),
@@ -513,10 +508,8 @@ impl Debugger {
         if progress.needs_phases(cursor.target().scheduler()) && !is_mid_cycle {
             // A cycle's trace is only available while that cycle runs.
             cursor.reexecute_until(position, |before, scheduler, events| {
-                stop = breakpoints
-                    .matches(before, scheduler, events)
-                    .iter()
-                    .find_map(|found| breakpoints.count(found));
+                let matches = breakpoints.matches(before, scheduler, events);
+                stop = matches.iter().find_map(|found| breakpoints.count(found));
                 stop.is_some()
             });
         } else {

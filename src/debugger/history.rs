@@ -18,7 +18,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::ops::Range;
-use std::time::{Duration as Elapsed, Instant};
+use std::time::{Duration, Instant};
 
 use schedscope_sandbox::job::JobHandle;
 
@@ -90,6 +90,11 @@ struct Branch<M: Machine> {
 }
 
 impl<M: Machine> Branch<M> {
+    fn new(parent: Option<(BranchId, usize)>) -> Self {
+        let first = parent.map_or(0, |(_, at)| at);
+        Self { parent, first, entries: VecDeque::new(), is_recorded: false, is_discarded: false }
+    }
+
     fn end(&self) -> usize {
         self.first + self.entries.len()
     }
@@ -101,7 +106,7 @@ struct Checkpoint<M> {
     machine: M,
     bytes: usize,
     /// The execution time from the previous checkpoint to this one.
-    cost: Elapsed,
+    cost: Duration,
 }
 
 /// Retention limits of a history.
@@ -129,13 +134,13 @@ impl Default for HistoryLimits {
 }
 
 /// Minimum execution time between two checkpoints.
-const CHECKPOINT_COST_MIN: Elapsed = Elapsed::from_millis(20);
+const CHECKPOINT_COST_MIN: Duration = Duration::from_millis(20);
 /// A checkpoint is taken once the execution time since the last one reaches this multiple of the time to
 /// clone.
 const COPY_COST_FACTOR: u32 = 4;
 
 /// Returns whether to take a checkpoint, given the execution time since the last one and the time to clone it.
-pub(crate) fn is_checkpoint_due(cost: Elapsed, copy_cost: Elapsed) -> bool {
+pub(crate) fn is_checkpoint_due(cost: Duration, copy_cost: Duration) -> bool {
     cost >= CHECKPOINT_COST_MIN.max(copy_cost * COPY_COST_FACTOR)
 }
 
@@ -156,8 +161,8 @@ pub struct History<M: Machine> {
     checkpoints: BTreeMap<(BranchId, usize), Checkpoint<M>>,
     checkpoint_bytes: usize,
     /// Execution time since the last checkpoint.
-    cost: Elapsed,
-    copy_cost: Elapsed,
+    cost: Duration,
+    copy_cost: Duration,
     limits: HistoryLimits,
     job: JobHandle,
     /// Number of times that the machine was restored from a checkpoint.
@@ -167,28 +172,21 @@ pub struct History<M: Machine> {
 impl<M: Machine> History<M> {
     /// Creates an empty history for a machine.
     pub fn new(machine: M, limits: HistoryLimits) -> Self {
-        let root = Branch {
-            parent: None,
-            first: 0,
-            entries: VecDeque::new(),
-            is_recorded: false,
-            is_discarded: false,
-        };
         let branch = BranchId(0);
         let mut history = Self {
             machine,
-            branches: vec![root],
+            branches: vec![Branch::new(None)],
             branch,
             position: 0,
             checkpoints: BTreeMap::new(),
             checkpoint_bytes: 0,
-            cost: Elapsed::ZERO,
-            copy_cost: Elapsed::ZERO,
+            cost: Duration::ZERO,
+            copy_cost: Duration::ZERO,
             limits,
             job: JobHandle::default(),
             n_restores: 0,
         };
-        history.store_checkpoint(branch, 0, history.machine.clone(), Elapsed::ZERO);
+        history.store_checkpoint(branch, 0, history.machine.clone(), Duration::ZERO);
         history
     }
 
@@ -198,9 +196,8 @@ impl<M: Machine> History<M> {
         parent: Option<(BranchId, usize)>,
         entries: impl IntoIterator<Item = Entry<M>>,
     ) -> BranchId {
-        let first = parent.map_or(0, |(_, at)| at);
-        let entries = entries.into_iter().collect();
-        let branch = Branch { parent, first, entries, is_recorded: true, is_discarded: false };
+        let branch =
+            Branch { entries: entries.into_iter().collect(), is_recorded: true, ..Branch::new(parent) };
         match self.branches.first_mut() {
             Some(root) if parent.is_none() => {
                 *root = branch;
@@ -413,7 +410,7 @@ impl<M: Machine> History<M> {
             self.machine = checkpoint.machine.clone();
             self.n_restores += 1;
             self.position = from;
-            self.cost = Elapsed::ZERO;
+            self.cost = Duration::ZERO;
         }
         self.branch = branch;
         let first = self.position;
@@ -447,8 +444,8 @@ impl<M: Machine> History<M> {
         let first = position.saturating_sub(TRACED_OPS_LOOKBACK).max(start);
         let is_displayed =
             |at: &usize| self.entry_of(branch, *at).is_some_and(|entry| M::is_displayed(&entry.op));
-        let seen = (first..position).rev().find(is_displayed).unwrap_or(position);
-        seen.saturating_sub(TRACED_OPS).max(start)
+        let last_displayed = (first..position).rev().find(is_displayed).unwrap_or(position);
+        last_displayed.saturating_sub(TRACED_OPS).max(start)
     }
 
     /// Stores the computed summary of an operation on a recorded branch.
@@ -460,7 +457,7 @@ impl<M: Machine> History<M> {
 
     /// Stores a checkpoint for a position on a recorded branch. `cost` is the execution time since the
     /// previous checkpoint.
-    pub fn insert_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
+    pub fn insert_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Duration) {
         let is_retained = self.branches.get(branch.0).is_some_and(|branch| !branch.is_discarded);
         if is_retained && position >= self.start_of(branch) {
             self.store_checkpoint(branch, position, machine, cost);
@@ -553,13 +550,10 @@ impl<M: Machine> History<M> {
         // Branches that forked before the cut lose their prefix, so each gets a checkpoint at its fork
         // position.
         let forks: Vec<(BranchId, usize)> = self
-            .branches
-            .iter()
-            .enumerate()
-            .filter(|(_, branch)| !branch.is_discarded)
-            .filter_map(|(index, branch)| Some((BranchId(index), branch.parent?)))
-            .filter(|(_, (parent, at))| *parent == recorded && *at < new_first)
-            .map(|(id, (_, at))| (id, at))
+            .branches()
+            .filter_map(|(id, parent, _)| {
+                parent.filter(|(parent, at)| *parent == recorded && *at < new_first).map(|(_, at)| (id, at))
+            })
             .collect();
         for (id, at) in forks {
             self.store_initial_checkpoint(recorded, id, at);
@@ -584,7 +578,7 @@ impl<M: Machine> History<M> {
         {
             branch.parent = None;
         }
-        self.store_checkpoint(branch, at, copy, Elapsed::ZERO);
+        self.store_checkpoint(branch, at, copy, Duration::ZERO);
     }
 
     /// Returns whether a checkpoint starts a parentless branch, so that it cannot be recomputed.
@@ -601,10 +595,7 @@ impl<M: Machine> History<M> {
         {
             base = parent;
         }
-        let parent = Some((base, self.position));
-        let first = self.position;
-        let entries = VecDeque::new();
-        self.branches.push(Branch { parent, first, entries, is_recorded: false, is_discarded: false });
+        self.branches.push(Branch::new(Some((base, self.position))));
         self.branch = BranchId(self.branches.len() - 1);
     }
 
@@ -624,7 +615,7 @@ impl<M: Machine> History<M> {
     }
 
     /// Stores a checkpoint and drops others if a limit is exceeded.
-    fn store_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Elapsed) {
+    fn store_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Duration) {
         let bytes = machine.estimated_bytes();
         self.drop_checkpoint((branch, position));
         self.checkpoint_bytes += bytes;
@@ -660,7 +651,7 @@ impl<M: Machine> History<M> {
     /// current position, except on a recorded branch, where all positions count equally. Returns `false` if
     /// no checkpoint can be dropped.
     fn evict_checkpoint(&mut self) -> bool {
-        let keys: Vec<(BranchId, usize, Elapsed)> =
+        let keys: Vec<(BranchId, usize, Duration)> =
             self.checkpoints.iter().map(|((branch, at), copy)| (*branch, *at, copy.cost)).collect();
         let candidates =
             keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at)).map(
@@ -709,12 +700,8 @@ impl<M: Machine> History<M> {
 
     /// Returns the current branch followed by its ancestors.
     fn lineage(&self) -> Vec<BranchId> {
-        let mut lineage = vec![self.branch];
-        let parent = |id: BranchId| self.branches.get(id.0).and_then(|branch| branch.parent);
-        while let Some((parent, _)) = lineage.last().and_then(|id| parent(*id)) {
-            lineage.push(parent);
-        }
-        lineage
+        let parent = |id: &BranchId| Some(self.branches.get(id.0)?.parent?.0);
+        std::iter::successors(Some(self.branch), parent).collect()
     }
 
     /// Discards a branch and its descendants.
@@ -738,13 +725,11 @@ impl<M: Machine> History<M> {
             // Positions of an ancestor after the fork are not on the lineage.
             lineage.contains(id) && self.owner(self.branch, at.saturating_sub(1)) == Some(*id)
         };
-        let first = self
+        let candidates = self
             .checkpoints
             .keys()
-            .filter(|key| (target..=self.position).contains(&key.1) && is_on_lineage(key))
-            .map(|(_, at)| *at)
-            .min();
-        let Some(first) = first else { return };
+            .filter(|key| (target..=self.position).contains(&key.1) && is_on_lineage(key));
+        let Some(first) = candidates.map(|(_, at)| *at).min() else { return };
         let root = self.owner(self.branch, first.saturating_sub(1)).unwrap_or(self.branch);
         // Inactive branches have already been discarded, so only ancestors remain.
         for id in lineage.into_iter().filter(|id| *id < root) {

@@ -10,7 +10,7 @@
 )]
 
 use std::sync::Arc;
-use std::time::{Duration as Elapsed, Instant};
+use std::time::{Duration, Instant};
 
 use schedscope_api::Time;
 use schedscope_recording::segment::Segment;
@@ -46,7 +46,7 @@ pub enum LiveUpdate {
     /// A segment of the live scheduler's inputs, with its summary.
     Segment(Arc<Segment>, OperationSummary),
     /// A clone of the live scheduler, with the execution time since the previous one.
-    Checkpoint(Box<Target>, Elapsed),
+    Checkpoint(Box<Target>, Duration),
     /// A marker or a note, with its time and text.
     Mark(Time, MarkKind, String),
 }
@@ -61,8 +61,8 @@ pub struct LiveCapture {
     pending: PendingEffects,
     input_start: Instant,
     /// Execution time since the last checkpoint. `copy_cost` is the time that it took to clone that checkpoint.
-    cost: Elapsed,
-    copy_cost: Elapsed,
+    cost: Duration,
+    copy_cost: Duration,
 }
 
 impl LiveCapture {
@@ -76,8 +76,8 @@ impl LiveCapture {
             n_inputs: 0,
             pending: PendingEffects::default(),
             input_start: Instant::now(),
-            cost: Elapsed::ZERO,
-            copy_cost: Elapsed::ZERO,
+            cost: Duration::ZERO,
+            copy_cost: Duration::ZERO,
         }
     }
 }

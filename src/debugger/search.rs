@@ -58,11 +58,8 @@ pub(crate) fn find(cursor: &Cursor, marks: &Marks, scanned_to: usize, to: &SeekT
     let history = &cursor.history;
     let (start, current, end) = (history.start(), history.position(), history.end());
     let marked = |query: &SearchQuery| -> Vec<usize> {
-        marks
-            .on_branch(history)
-            .filter(|mark| mark_matches(query, &mark.text))
-            .map(|mark| mark.position)
-            .collect()
+        let matching = marks.on_branch(history).filter(|mark| mark_matches(query, &mark.text));
+        matching.map(|mark| mark.position).collect()
     };
     // Cancellation ends a search like a match, and `go_to` does not move then.
     let is_canceled = |done: usize, total: usize| history.job().report(done, total).is_err();

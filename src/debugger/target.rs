@@ -161,11 +161,8 @@ impl Machine for Target {
             (Self::Replay(replay), Operation::Recorded(segment)) => {
                 let changed = replay.play(segment);
                 let summary = OperationSummary::new(self.scheduler(), self.now(), n_outcomes, changed);
-                return Applied {
-                    external: ExternalInput::default(),
-                    summary,
-                    output: OperationResult::Moved(true),
-                };
+                let (external, output) = (ExternalInput::default(), OperationResult::Moved(true));
+                return Applied { external, summary, output };
             }
             (Self::Replay(replay), _) => *self = replay.fork(true, prepare).into(),
             (Self::Sandbox(sandbox), _) => prepare(sandbox),

@@ -103,7 +103,7 @@ impl TimelineCache {
             self.counter.add(&entry.summary);
             has_changed = true;
         }
-        let mut shown = Arc::clone(&self.timeline.marks);
+        let mut timeline_marks = Arc::clone(&self.timeline.marks);
         if self.marks_key != Some((branch, marks.version)) {
             (self.marks_key, has_changed) = (Some((branch, marks.version)), true);
             let marks = marks.on_branch(history).map(|mark| TimelineMark {
@@ -114,12 +114,13 @@ impl TimelineCache {
             });
             let mut marks: Vec<TimelineMark> = marks.collect();
             marks.sort_by_key(|mark| mark.position);
-            shown = Arc::new(marks);
+            timeline_marks = Arc::new(marks);
         }
         if has_changed {
             let last = history.end().checked_sub(1).and_then(|last| history.entry(last));
             let end = last.map_or(begin, |entry| entry.summary.at);
-            self.timeline = Arc::new(self.counter.timeline(begin, history.end() - start, end, shown));
+            self.timeline =
+                Arc::new(self.counter.timeline(begin, history.end() - start, end, timeline_marks));
         }
         Arc::clone(&self.timeline)
     }
@@ -219,9 +220,8 @@ fn add_at(bins: &mut Vec<Bin>, index: usize, bin: Bin) {
 }
 
 fn halve(bins: &mut Vec<Bin>) {
-    let halves =
+    *bins =
         bins.chunks(2).map(|pair| pair.iter().copied().fold(Bin::default(), Bin::saturating_add)).collect();
-    *bins = halves;
 }
 
 #[cfg(test)]

@@ -327,18 +327,18 @@ fn cause_text(cause: &Operation, cycle: u64) -> String {
 }
 
 fn not_found_text(to: &SeekTo) -> String {
-    let (query, side) = match to {
+    let (query, direction) = match to {
         SeekTo::Next(query) => (query, "after this position"),
         SeekTo::Previous(query) => (query, "before this position"),
         SeekTo::Marker(name) => return format!("there is no marker {name:?} on this branch"),
         SeekTo::Position(_) | SeekTo::Percent(_) => return "nothing found".to_owned(),
     };
     match query {
-        SearchQuery::Mark => format!("there is no marker {side}"),
-        SearchQuery::CycleOf(pod) => format!("there is no attempt of {pod} {side}"),
-        SearchQuery::Preemption => format!("there is no preemption {side}"),
-        SearchQuery::Failure => format!("there is no failure {side}"),
-        SearchQuery::Text(text) => format!("there is no {text:?} {side}"),
+        SearchQuery::Mark => format!("there is no marker {direction}"),
+        SearchQuery::CycleOf(pod) => format!("there is no attempt of {pod} {direction}"),
+        SearchQuery::Preemption => format!("there is no preemption {direction}"),
+        SearchQuery::Failure => format!("there is no failure {direction}"),
+        SearchQuery::Text(text) => format!("there is no {text:?} {direction}"),
     }
 }
 
@@ -355,11 +355,8 @@ fn analysis_text(result: &AnalysisResult) -> String {
         (None, []) => format!("no fix for {pod} was found"),
         (None, [only]) => format!("1 fix for {pod}: {} (:try-fix 1 applies it)", only.title()),
         (None, fixes @ [first, ..]) => {
-            format!(
-                "{} fixes for {pod}, the cheapest: {} (:try-fix 1 applies it)",
-                fixes.len(),
-                first.title()
-            )
+            let (n, title) = (fixes.len(), first.title());
+            format!("{n} fixes for {pod}, the cheapest: {title} (:try-fix 1 applies it)")
         }
     }
 }

@@ -159,10 +159,10 @@ impl ConnectionTable {
     /// Returns the ID of the idle connection to close next, and the end of its grace period.
     fn next_to_shed(&self) -> Option<(u64, Instant)> {
         let connections = lock(&self.connections);
-        let (n_own, Reverse((since, id))) =
+        let (n_same_peer, Reverse((since, id))) =
             connections.idle.values().filter_map(|idle| Some((idle.len(), Reverse(*idle.first()?)))).max()?;
         // The slots of other peers are not turned over, so counting them would lower the accept rate.
-        let n_others = connections.idle.values().map(BTreeSet::len).sum::<usize>() - n_own;
+        let n_others = connections.idle.values().map(BTreeSet::len).sum::<usize>() - n_same_peer;
         Some((id, since + self.grace(self.limit.saturating_sub(n_others))))
     }
 

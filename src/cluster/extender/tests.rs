@@ -161,35 +161,31 @@ fn refused_connection_is_reported() {
     assert_eq!(call(&extender), failed(&extender, &refused));
 }
 
-#[test]
-fn timeout_while_awaiting_headers_is_reported() {
-    let (release, wait) = std::sync::mpsc::channel::<()>();
+/// Calls a server that sends `response` and then keeps the connection open until the call has timed out.
+fn call_stalling_server(response: String) -> (Extender, ExtenderAnswer) {
+    let (_release, wait) = std::sync::mpsc::channel::<()>();
     let server = Server::start(move |mut stream| {
         let request = read_request(&mut stream);
+        let _ = stream.write_all(response.as_bytes());
         let _ = wait.recv();
         request
     });
     let extender = Extender { http_timeout: Duration::from_millis(100), ..extender_for(&server) };
+    let answer = call(&extender);
+    (extender, answer)
+}
+
+#[test]
+fn timeout_while_awaiting_headers_is_reported() {
+    let (extender, answer) = call_stalling_server(String::new());
     let reason = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
-    assert_eq!(call(&extender), failed(&extender, reason));
-    drop(release);
+    assert_eq!(answer, failed(&extender, reason));
 }
 
 #[test]
 fn body_timeout_is_an_error_unless_its_json_is_complete() {
-    let unfinished = |body: &'static str| {
-        let (release, wait) = std::sync::mpsc::channel::<()>();
-        let server = Server::start(move |mut stream| {
-            let request = read_request(&mut stream);
-            let _ = write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{body}");
-            let _ = wait.recv();
-            request
-        });
-        let extender = Extender { http_timeout: Duration::from_millis(100), ..extender_for(&server) };
-        let answer = call(&extender);
-        drop(release);
-        answer
-    };
+    let unfinished =
+        |body: &str| call_stalling_server(format!("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{body}")).1;
     let reason = "context deadline exceeded (Client.Timeout or context cancellation while reading body)";
     assert_eq!(unfinished("{\"Error\":"), ExtenderAnswer::Failed(reason.to_owned()));
     assert_eq!(unfinished("{}"), ok("{}"));
@@ -316,28 +312,20 @@ fn plain_http_response_to_https_client_is_reported() {
 
 #[test]
 fn invalid_tls_configuration_is_rejected_before_any_call() {
+    let none = ExtenderTls::default;
     let problem = |tls: ExtenderTls| {
         let extender = Extender { tls: Some(tls), ..extender("https://x/".to_owned()) };
-        HttpTransport::new(&[extender]).unwrap_err().to_string()
+        let error = HttpTransport::new(&[extender]).unwrap_err().to_string();
+        error.strip_prefix("extender \"https://x/\": ").unwrap().to_owned()
     };
-    let none = ExtenderTls::default;
-    assert_eq!(
-        problem(ExtenderTls { insecure: true, ..trusting_ca() }),
-        "extender \"https://x/\": specifying a root certificates file with the insecure flag is not allowed"
-    );
-    assert_eq!(
-        problem(ExtenderTls { ca_data: b"no certificate".to_vec(), ..none() }),
-        "extender \"https://x/\": unable to load root certificates: unable to parse bytes as PEM block"
-    );
-    assert!(
-        problem(ExtenderTls { ca_file: "/no/such/file".to_owned(), ..none() })
-            .starts_with("extender \"https://x/\": open /no/such/file: No such file or directory")
-    );
+    let insecure = problem(ExtenderTls { insecure: true, ..trusting_ca() });
+    assert_eq!(insecure, "specifying a root certificates file with the insecure flag is not allowed");
+    let invalid_ca = problem(ExtenderTls { ca_data: b"no certificate".to_vec(), ..none() });
+    assert_eq!(invalid_ca, "unable to load root certificates: unable to parse bytes as PEM block");
+    let missing_file = problem(ExtenderTls { ca_file: "/no/such/file".to_owned(), ..none() });
+    assert!(missing_file.starts_with("open /no/such/file: No such file or directory"));
     let mismatched = ExtenderTls { cert_data: CLIENT.into(), key_data: SERVER_KEY.into(), ..none() };
-    assert!(problem(mismatched).starts_with("extender \"https://x/\": tls: "));
+    assert!(problem(mismatched).starts_with("tls: "));
     let no_certificate = ExtenderTls { cert_data: b"x".to_vec(), key_data: CLIENT_KEY.into(), ..none() };
-    assert_eq!(
-        problem(no_certificate),
-        "extender \"https://x/\": tls: failed to find any PEM data in certificate input"
-    );
+    assert_eq!(problem(no_certificate), "tls: failed to find any PEM data in certificate input");
 }

@@ -103,11 +103,8 @@ impl Meter for SchedulerMeter {
         let registry = &self.registry;
         match measurement {
             Measurement::Point { profile, point, code, since } => {
-                self.time(
-                    Metric::FrameworkExtensionPointDurationSeconds,
-                    &[point, profile, code.as_str()],
-                    since,
-                );
+                let labels = [point, profile, code.as_str()];
+                self.time(Metric::FrameworkExtensionPointDurationSeconds, &labels, since);
             }
             Measurement::Plugin { plugin, point, code, since } => {
                 self.time(Metric::PluginExecutionDurationSeconds, &[point, plugin, code.as_str()], since);

@@ -375,7 +375,7 @@ mod tests {
         let bucket =
             |bound: &str, n: u64| format!("scheduler_preemption_victims_bucket{{le=\"{bound}\"}} {n}");
         let head = [bucket("1", 0), bucket("2", 1), bucket("4", 1)];
-        assert_eq!(lines.get(..3).expect("three buckets"), head);
+        assert_eq!(lines[..3], head);
         let tail = [
             bucket("64", 1),
             bucket("+Inf", 2),

@@ -45,38 +45,28 @@ pub fn put_gauges(registry: &Registry, gauges: &Gauges) {
 /// Updates the process metrics from `/proc`. Unavailable values are left unchanged.
 pub fn put_process(registry: &Registry) {
     let number = |text: Option<&str>| text.and_then(|text| text.parse::<f64>().ok());
+    let set =
+        |metric, value: Option<f64>| value.into_iter().for_each(|value| registry.set(metric, &[], value));
     if let Ok(stat) = fs::read_to_string("/proc/self/stat")
         // The process name is in parentheses and may contain any character.
         && let Some((_, rest)) = stat.rsplit_once(") ")
     {
         let fields: Vec<&str> = rest.split(' ').collect();
         let at = |i: usize| number(fields.get(i).copied());
-        if let (Some(user), Some(system)) = (at(11), at(12)) {
-            registry.set(Metric::ProcessCpuSecondsTotal, &[], (user + system) / TICKS_PER_SECOND);
-        }
-        if let (Some(started), Some(boot)) = (at(19), boot_time()) {
-            registry.set(Metric::ProcessStartTimeSeconds, &[], boot + started / TICKS_PER_SECOND);
-        }
-        if let Some(bytes) = at(20) {
-            registry.set(Metric::ProcessVirtualMemoryBytes, &[], bytes);
-        }
-        if let Some(pages) = at(21) {
-            registry.set(Metric::ProcessResidentMemoryBytes, &[], pages * PAGE_BYTES);
-        }
+        let cpu_seconds = at(11).zip(at(12)).map(|(user, system)| (user + system) / TICKS_PER_SECOND);
+        set(Metric::ProcessCpuSecondsTotal, cpu_seconds);
+        let start_time = at(19).zip(boot_time()).map(|(started, boot)| boot + started / TICKS_PER_SECOND);
+        set(Metric::ProcessStartTimeSeconds, start_time);
+        set(Metric::ProcessVirtualMemoryBytes, at(20));
+        set(Metric::ProcessResidentMemoryBytes, at(21).map(|pages| pages * PAGE_BYTES));
     }
     if let Ok(entries) = fs::read_dir("/proc/self/fd") {
         #[expect(clippy::cast_precision_loss, reason = "counts are small")]
         registry.set(Metric::ProcessOpenFds, &[], entries.count() as f64);
     }
     if let Ok(statistics) = fs::read_to_string("/proc/self/net/netstat") {
-        for (field, metric) in [
-            ("InOctets", Metric::ProcessNetworkReceiveBytesTotal),
-            ("OutOctets", Metric::ProcessNetworkTransmitBytesTotal),
-        ] {
-            if let Some(bytes) = number(ip_statistic(&statistics, field)) {
-                registry.set(metric, &[], bytes);
-            }
-        }
+        set(Metric::ProcessNetworkReceiveBytesTotal, number(ip_statistic(&statistics, "InOctets")));
+        set(Metric::ProcessNetworkTransmitBytesTotal, number(ip_statistic(&statistics, "OutOctets")));
     }
     if let Ok(limits) = fs::read_to_string("/proc/self/limits") {
         for (name, metric) in [
@@ -84,15 +74,10 @@ pub fn put_process(registry: &Registry) {
             ("Max address space", Metric::ProcessVirtualMemoryMaxBytes),
         ] {
             let soft = limits.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next());
-            match soft {
-                // The maximum 64-bit value.
-                Some("unlimited") => registry.set(metric, &[], 18_446_744_073_709_551_615.0),
-                soft => {
-                    if let Some(limit) = number(soft) {
-                        registry.set(metric, &[], limit);
-                    }
-                }
-            }
+            // `unlimited` is reported as the maximum 64-bit value.
+            let limit =
+                if soft == Some("unlimited") { Some(18_446_744_073_709_551_615.0) } else { number(soft) };
+            set(metric, limit);
         }
     }
 }

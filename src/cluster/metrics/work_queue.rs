@@ -36,14 +36,14 @@ impl WorkQueue {
     }
 
     /// Runs a work item and records its metrics. A failure counts as a retry.
-    pub fn run<T, E>(&self, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    pub fn run<T, E>(&self, process: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
         let labels = [self.name];
         let added = Instant::now();
         self.registry.add(Metric::WorkqueueAddsTotal, &labels, 1.0);
         let started = Instant::now();
         let waited = (started - added).as_secs_f64();
         self.registry.observe(Metric::WorkqueueQueueDurationSeconds, &labels, waited);
-        let result = work();
+        let result = process();
         let duration = started.elapsed().as_secs_f64();
         self.registry.observe(Metric::WorkqueueWorkDurationSeconds, &labels, duration);
         if result.is_err() {

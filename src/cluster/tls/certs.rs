@@ -108,7 +108,7 @@ impl ServingCert {
             Some([cert_file, key_file]) => read_pair(cert_file, key_file)?,
             None => {
                 let (cert, key) = generate_pair("127.0.0.1")?;
-                parse_pair(cert.as_bytes(), key.as_bytes())?
+                parse_pair(&cert, &key)?
             }
         };
         Ok(Self { files, current: RwLock::new(Arc::new(certified_key(pair)?)) })
@@ -159,7 +159,7 @@ fn load_or_generate(dir: &Path) -> Result<[PathBuf; 2], CertError> {
 /// Returns an error if the certificate cannot be generated.
 pub fn self_signed(address: &str) -> Result<(ServerConfig, String), CertError> {
     let (cert, key) = generate_pair(address)?;
-    let pair = certified_key(parse_pair(cert.as_bytes(), key.as_bytes())?)?;
+    let pair = certified_key(parse_pair(&cert, &key)?)?;
     let serving = ServingCert { files: None, current: RwLock::new(Arc::new(pair)) };
     Ok((server_config(Arc::new(serving))?, cert))
 }
@@ -185,13 +185,8 @@ fn certified_key((certs, key): Pair) -> Result<CertifiedKey, CertError> {
 }
 
 fn write(path: &Path, text: &str, mut options: fs::OpenOptions) -> Result<(), CertError> {
-    let result = options
-        .create(true)
-        .truncate(true)
-        .write(true)
-        .open(path)
-        .and_then(|mut file| file.write_all(text.as_bytes()));
-    result.map_err(|error| file_error(path, &error))
+    let file = options.create(true).truncate(true).write(true).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| file_error(path, &error))
 }
 
 type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
@@ -207,11 +202,9 @@ fn read_pair(cert_file: &Path, key_file: &Path) -> Result<Pair, CertError> {
     Ok((certs, key))
 }
 
-fn parse_pair(cert: &[u8], key: &[u8]) -> Result<Pair, CertError> {
-    Ok((
-        parse_certs(cert).map_err(generate_error)?,
-        PrivateKeyDer::from_pem_slice(key).map_err(generate_error)?,
-    ))
+fn parse_pair(cert: &str, key: &str) -> Result<Pair, CertError> {
+    let certs = parse_certs(cert.as_bytes()).map_err(generate_error)?;
+    Ok((certs, PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(generate_error)?))
 }
 
 fn parse_certs(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {

@@ -56,16 +56,15 @@ pub async fn watch_files<E: std::fmt::Display>(
                 }
             }
             // Retry at the next poll, and log the same error only once.
-            Err(error) => {
-                if error != last_logged {
-                    tracing::error!(
-                        name,
-                        err = error,
-                        "Unable to load new content, keeping the previous content"
-                    );
-                    last_logged = error;
-                }
+            Err(error) if error != last_logged => {
+                tracing::error!(
+                    name,
+                    err = error,
+                    "Unable to load new content, keeping the previous content"
+                );
+                last_logged = error;
             }
+            Err(_) => {}
         }
     }
 }

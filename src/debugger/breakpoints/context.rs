@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, Object, ObjectStore};
+use schedscope_api::{Object, ObjectStore};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::framework::{ActionType, ClusterEvent, EventResource, Status};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase};
@@ -182,11 +182,8 @@ impl<'a> EvalContext<'a> {
     /// Returns the pod that the context refers to.
     fn pod(&self) -> Option<&'a Arc<Pod>> {
         match self.subject {
-            Subject::Phase(trace, _) => Some(&trace.pod_info.pod),
-            Subject::Outcome(record, trace) => match trace {
-                Some(trace) => Some(&trace.pod_info.pod),
-                None => self.shared.objects.pods.get(&record.pod),
-            },
+            Subject::Phase(trace, _) | Subject::Outcome(_, Some(trace)) => Some(&trace.pod_info.pod),
+            Subject::Outcome(record, None) => self.shared.objects.pods.get(&record.pod),
             Subject::Move(record) => self.shared.objects.pods.get(&record.pod),
             Subject::Change(event) => match event.object() {
                 Object::Pod(pod) => Some(pod),
@@ -197,12 +194,9 @@ impl<'a> EvalContext<'a> {
 
     /// Returns the pod's namespace and name, even if the pod has been deleted.
     fn pod_name(&self) -> Option<(&'a str, &'a str)> {
-        fn name(key: &NamespacedName) -> (&str, &str) {
-            (&key.namespace, &key.name)
-        }
         match self.subject {
-            Subject::Outcome(record, _) => Some(name(&record.pod)),
-            Subject::Move(record) => Some(name(&record.pod)),
+            Subject::Outcome(record, _) => Some((&record.pod.namespace, &record.pod.name)),
+            Subject::Move(record) => Some((&record.pod.namespace, &record.pod.name)),
             Subject::Phase(..) | Subject::Change(_) => {
                 self.pod().map(|pod| (&*pod.metadata.namespace, &*pod.metadata.name))
             }
@@ -267,7 +261,7 @@ impl<'a> EvalContext<'a> {
             }
             Field::Feasible if self.has_reached(Phase::Filter) => count(trace?.filter.as_ref()?.n_feasible()),
             Field::Chosen => Value::Text(self.chosen()?),
-            Field::Last => Value::Text(self.last()?),
+            Field::Last => Value::Text(self.previous_node()?),
             Field::Margin if self.has_reached(Phase::Select) => {
                 let selection = trace?.selection.as_ref()?;
                 Value::Number(selection.total? - selection.runner_up.as_ref()?.1)
@@ -303,10 +297,9 @@ impl<'a> EvalContext<'a> {
                 _ => return None,
             },
             Field::Queue => match self.subject {
-                Subject::Move(record) => match &record.entry {
-                    QueueMove::Entered { queue, .. } => Value::Text(queue.as_str()),
-                    QueueMove::HintsEvaluated { .. } => return None,
-                },
+                Subject::Move(QueueMoveRecord { entry: QueueMove::Entered { queue, .. }, .. }) => {
+                    Value::Text(queue.as_str())
+                }
                 _ => return None,
             },
             Field::Hint => Value::Text(row?.hint?),
@@ -340,7 +333,7 @@ impl<'a> EvalContext<'a> {
     }
 
     /// Returns the pod's nominated node, or else the node selected for it in an earlier cycle.
-    fn last(&self) -> Option<&'a str> {
+    fn previous_node(&self) -> Option<&'a str> {
         let trace = self.trace()?;
         let nominated = &trace.pod_info.pod.status.nominated_node_name;
         if !nominated.is_empty() {
@@ -428,10 +421,8 @@ fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, visit: &mut dyn FnMut(&Ro
         }
         Phase::Score => score_rows(trace, visit),
         Phase::Select => {
-            let scored = trace
-                .score
-                .as_ref()
-                .and_then(|score| score.nodes.iter().position(|node| Some(&**node) == host));
+            let score = trace.score.as_ref();
+            let scored = score.and_then(|score| score.nodes.iter().position(|node| Some(&**node) == host));
             visit(&Row { node: host, scored, ..Row::default() })
         }
     }
@@ -482,14 +473,8 @@ fn score_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool
     let Some(score) = &trace.score else { return false };
     score.nodes.iter().enumerate().any(|(i, node)| {
         score.scores.plugins.iter().any(|plugin| {
-            let score = plugin.normalized.get(i).copied();
-            visit(&Row {
-                plugin: Some(plugin.plugin),
-                node: Some(node),
-                score,
-                scored: Some(i),
-                ..Row::default()
-            })
+            let (plugin, score) = (Some(plugin.plugin), plugin.normalized.get(i).copied());
+            visit(&Row { plugin, node: Some(node), score, scored: Some(i), ..Row::default() })
         })
     })
 }

@@ -35,19 +35,15 @@ impl std::fmt::Display for Hit {
 
 /// Returns whether `expr` is true in `context` or in any of its rows.
 pub(super) fn is_true(expr: &Expr, context: &EvalContext<'_>) -> bool {
-    match eval(expr, context, None) {
-        Some(is_true) => is_true,
-        // A row may provide the missing fields.
-        None => context.rows(&mut |row| eval(expr, context, Some(row)) == Some(true)),
-    }
+    // A row may provide the missing fields.
+    eval(expr, context, None)
+        .unwrap_or_else(|| context.rows(&mut |row| eval(expr, context, Some(row)) == Some(true)))
 }
 
 /// Returns the hit for the context itself, or else for its first matching row.
 pub(super) fn hit(expr: &Expr, context: &EvalContext<'_>) -> Option<Hit> {
-    match eval(expr, context, None) {
-        Some(true) => return Some(hit_with_values(expr, context, None)),
-        Some(false) => return None,
-        None => {}
+    if let Some(is_true) = eval(expr, context, None) {
+        return is_true.then(|| hit_with_values(expr, context, None));
     }
     let mut found = None;
     context.rows(&mut |row| {
@@ -88,12 +84,12 @@ fn hit_with_values(expr: &Expr, context: &EvalContext<'_>, row: Option<&Row<'_>>
 
 /// Formats a field from the latest context that provides it: one value, or one per node.
 pub(super) fn format_watch(operand: &Operand, contexts: &[EvalContext<'_>]) -> String {
-    const SHOWN: usize = 6;
+    const MAX_VALUES: usize = 6;
     for context in contexts.iter().rev() {
         if let Some(value) = value(operand, context, None) {
             return text(&value);
         }
-        let mut shown: Vec<String> = Vec::new();
+        let mut values: Vec<String> = Vec::new();
         let mut n = 0;
         context.rows(&mut |row| {
             let Some(found) = value(operand, context, Some(row)) else { return false };
@@ -104,17 +100,17 @@ pub(super) fn format_watch(operand: &Operand, contexts: &[EvalContext<'_>]) -> S
                 }
                 _ => text(&found),
             };
-            if !shown.contains(&found) {
+            if !values.contains(&found) {
                 n += 1;
-                if shown.len() < SHOWN {
-                    shown.push(found);
+                if values.len() < MAX_VALUES {
+                    values.push(found);
                 }
             }
-            n > SHOWN
+            n > MAX_VALUES
         });
-        if !shown.is_empty() {
-            let more = if n > shown.len() { ", …" } else { "" };
-            return shown.join(", ") + more;
+        if !values.is_empty() {
+            let more = if n > values.len() { ", …" } else { "" };
+            return values.join(", ") + more;
         }
     }
     "-".to_owned()
@@ -150,22 +146,15 @@ fn text(value: &Value<'_>) -> String {
 fn eval<'a>(expr: &'a Expr, context: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<bool> {
     match expr {
         Expr::Not(inner) => eval(inner, context, row).map(|is_true| !is_true),
-        Expr::And(left, right) => match eval(left, context, row) {
-            Some(false) => Some(false),
-            left => match (left, eval(right, context, row)) {
-                (_, Some(false)) => Some(false),
-                (Some(true), Some(true)) => Some(true),
-                _ => None,
-            },
-        },
-        Expr::Or(left, right) => match eval(left, context, row) {
-            Some(true) => Some(true),
-            left => match (left, eval(right, context, row)) {
-                (_, Some(true)) => Some(true),
-                (Some(false), Some(false)) => Some(false),
-                _ => None,
-            },
-        },
+        Expr::And(left, right) | Expr::Or(left, right) => {
+            // The value of either operand that decides the result by itself.
+            let decisive = Some(matches!(expr, Expr::Or(..)));
+            let left = eval(left, context, row);
+            if left == decisive {
+                return decisive;
+            }
+            eval(right, context, row).filter(|right| Some(*right) == decisive || left.is_some())
+        }
         Expr::Compare { left, op, right } => {
             compare(&value(left, context, row)?, *op, &value(right, context, row)?)
         }

@@ -227,29 +227,24 @@ impl Breakpoints {
                 self.last_number += 1;
                 let (number, text) = (self.last_number, condition.text().to_owned());
                 let unknown_plugin = unknown_plugin(&condition.plugins(), scheduler);
-                let (is_enabled, n_hits, last_hit) = (true, 0, None);
-                self.breakpoints.push(Breakpoint {
+                let breakpoint = Breakpoint {
                     number,
                     condition,
-                    is_enabled,
+                    is_enabled: true,
                     is_once,
                     n_ignored,
-                    n_hits,
-                    last_hit,
-                });
+                    n_hits: 0,
+                    last_hit: None,
+                };
+                self.breakpoints.push(breakpoint);
                 Ok(BreakpointChange::Added { number, is_watch: false, is_once, text, unknown_plugin })
             }
             DebugCommand::Watch(expression) => {
                 self.last_number += 1;
                 let (number, text) = (self.last_number, expression.text().to_owned());
                 let unknown_plugin = unknown_plugin(&expression.plugins(), scheduler);
-                self.watches.push(Watch {
-                    number,
-                    expression,
-                    value: String::new(),
-                    previous: None,
-                    changed_in: 0,
-                });
+                let watch = Watch { number, expression, value: String::new(), previous: None, changed_in: 0 };
+                self.watches.push(watch);
                 Ok(BreakpointChange::Added { number, is_watch: true, is_once: false, text, unknown_plugin })
             }
             DebugCommand::Enable(number, is_enabled) => self.switch(number, |_| is_enabled),
@@ -285,12 +280,9 @@ impl Breakpoints {
     /// Returns the locations since `before` at which an active condition matched, in order. Does not count
     /// hits.
     pub fn matches(&self, before: &Progress, scheduler: &Scheduler, events: &[WatchEvent]) -> Vec<Match> {
-        let enabled = self
-            .breakpoints
-            .iter()
-            .filter(|breakpoint| breakpoint.is_enabled)
-            .map(|breakpoint| &breakpoint.condition);
-        let conditions: Vec<&Condition> = enabled.chain(&self.run_to).collect();
+        let enabled = self.breakpoints.iter().filter(|breakpoint| breakpoint.is_enabled);
+        let conditions: Vec<&Condition> =
+            enabled.map(|breakpoint| &breakpoint.condition).chain(&self.run_to).collect();
         find_matches(&conditions, before, scheduler, events)
     }
 

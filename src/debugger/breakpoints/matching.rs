@@ -95,10 +95,8 @@ pub(crate) fn find_matches(
     for (i, phase) in phases.iter().enumerate() {
         let Some(trace) = trace.filter(|trace| before.is_new(trace, *phase)) else { continue };
         let context = EvalContext::phase(trace, *phase, shared);
-        let earlier = i
-            .checked_sub(1)
-            .and_then(|i| phases.get(i))
-            .map(|phase| EvalContext::phase(trace, *phase, shared));
+        let earlier =
+            phases.iter().take(i).next_back().map(|phase| EvalContext::phase(trace, *phase, shared));
         let was_true =
             |condition: &Condition| earlier.as_ref().is_some_and(|context| condition.is_true(context));
         let hits = conditions
@@ -144,12 +142,10 @@ fn after_phases(
     let moves = scheduler.moves_after(before.n_moves).map(|record| EvalContext::queue_move(record, shared));
     let changes = events.iter().map(|event| EvalContext::change(event, shared));
     let contexts: Vec<EvalContext<'_>> = changes.chain(moves).chain(ends).collect();
+    let first_hit = |condition: &Condition| contexts.iter().find_map(|context| condition.hit(context));
     conditions
         .iter()
-        .filter_map(|condition| {
-            let hit = contexts.iter().find_map(|context| condition.hit(context))?;
-            Some(((*condition).clone(), hit))
-        })
+        .filter_map(|condition| first_hit(condition).map(|hit| ((*condition).clone(), hit)))
         .collect()
 }
 

@@ -127,13 +127,10 @@ impl<'a> Parser<'a> {
                 '!' if eat('=') => TokenKind::Op(Op::NotEqual),
                 '!' if eat('~') => TokenKind::Op(Op::NotLike),
                 '!' => TokenKind::Not,
+                '=' if eat('~') => TokenKind::Op(Op::Like),
                 '=' => {
-                    if eat('~') {
-                        TokenKind::Op(Op::Like)
-                    } else {
-                        eat('=');
-                        TokenKind::Op(Op::Equal)
-                    }
+                    eat('=');
+                    TokenKind::Op(Op::Equal)
                 }
                 '~' => TokenKind::Op(Op::Like),
                 '<' if eat('=') => TokenKind::Op(Op::LessOrEqual),
@@ -146,9 +143,7 @@ impl<'a> Parser<'a> {
                         match rest.next() {
                             Some((_, end)) if end == c => break,
                             Some((_, other)) => quoted.push(other),
-                            None => {
-                                return Err(parser.error(start..text.len(), "unterminated string"));
-                            }
+                            None => return Err(parser.error(start..text.len(), "unterminated string")),
                         }
                     }
                     TokenKind::Quoted(quoted)

@@ -22,42 +22,25 @@ fn text(text: &str) -> Operand {
 
 #[test]
 fn parses_common_spellings_of_conditions() {
-    let node = || compare(Operand::Field(Field::Node), Op::Equal, text("n1"));
-    assert_eq!(condition("node == n1").unwrap(), node());
-    assert_eq!(condition("node=n1").unwrap(), node());
-    assert_eq!(condition("node == \"n1\"").unwrap(), node());
-    assert_eq!(condition("((node == 'n1'))").unwrap(), node());
-    assert_eq!(condition("preemption").unwrap(), Expr::Is(Operand::Field(Field::Preemption)));
-    assert_eq!(
-        condition("score(NodeResourcesBalancedAllocation) > 80").unwrap(),
-        compare(
-            Operand::Score(ScoreKind::Normalized, "NodeResourcesBalancedAllocation".to_owned()),
-            Op::Greater,
-            Operand::Number(80)
-        )
-    );
-    assert_eq!(
-        condition("chosen != last").unwrap(),
-        compare(Operand::Field(Field::Chosen), Op::NotEqual, Operand::Field(Field::Last))
-    );
-    assert_eq!(
-        condition("label(app.kubernetes.io/name) ~ web*").unwrap(),
-        compare(Operand::Label("app.kubernetes.io/name".to_owned()), Op::Like, text("web*"))
-    );
-    assert_eq!(
-        condition("waited > 90").unwrap(),
-        compare(Operand::Field(Field::Waited), Op::Greater, Operand::Millis(90_000))
-    );
-    assert_eq!(
-        condition("waited > 2m").unwrap(),
-        compare(Operand::Field(Field::Waited), Op::Greater, Operand::Millis(120_000))
-    );
-    assert_eq!(
-        condition("event == Node/Update").unwrap(),
-        compare(Operand::Field(Field::Event), Op::Equal, text("Node/Update"))
-    );
-    // A name that looks like a number is parsed as a string.
-    assert_eq!(condition("node == 17").unwrap(), compare(Operand::Field(Field::Node), Op::Equal, text("17")));
+    let field = |field, op, right| compare(Operand::Field(field), op, right);
+    for source in ["node == n1", "node=n1", "node == \"n1\"", "((node == 'n1'))"] {
+        assert_eq!(condition(source).unwrap(), field(Field::Node, Op::Equal, text("n1")), "{source}");
+    }
+    let score = Operand::Score(ScoreKind::Normalized, "NodeResourcesBalancedAllocation".to_owned());
+    let label = Operand::Label("app.kubernetes.io/name".to_owned());
+    for (source, expected) in [
+        ("preemption", Expr::Is(Operand::Field(Field::Preemption))),
+        ("score(NodeResourcesBalancedAllocation) > 80", compare(score, Op::Greater, Operand::Number(80))),
+        ("chosen != last", field(Field::Chosen, Op::NotEqual, Operand::Field(Field::Last))),
+        ("label(app.kubernetes.io/name) ~ web*", compare(label, Op::Like, text("web*"))),
+        ("waited > 90", field(Field::Waited, Op::Greater, Operand::Millis(90_000))),
+        ("waited > 2m", field(Field::Waited, Op::Greater, Operand::Millis(120_000))),
+        ("event == Node/Update", field(Field::Event, Op::Equal, text("Node/Update"))),
+        // A name that looks like a number is parsed as a string.
+        ("node == 17", field(Field::Node, Op::Equal, text("17"))),
+    ] {
+        assert_eq!(condition(source).unwrap(), expected, "{source}");
+    }
 }
 
 #[test]
@@ -71,14 +54,9 @@ fn precedence_is_not_then_and_then_or() {
 
 #[test]
 fn codes_points_and_outcomes_are_validated_case_insensitively() {
-    assert_eq!(
-        condition("code == unschedulable").unwrap(),
-        compare(Operand::Field(Field::Code), Op::Equal, text("Unschedulable"))
-    );
-    assert_eq!(
-        condition("phase == prefilter").unwrap(),
-        compare(Operand::Field(Field::Point), Op::Equal, text("PreFilter"))
-    );
+    let equals = |field, value| compare(Operand::Field(field), Op::Equal, text(value));
+    assert_eq!(condition("code == unschedulable").unwrap(), equals(Field::Code, "Unschedulable"));
+    assert_eq!(condition("phase == prefilter").unwrap(), equals(Field::Point, "PreFilter"));
     assert!(error("code == Unscheduleable").ends_with("\"Unscheduleable\" is not one of Success, Error, Unschedulable, UnschedulableAndUnresolvable, Wait, Skip, Pending"));
     assert!(error("outcome == Gone").contains("is not one of Bound"));
 }
@@ -120,24 +98,24 @@ fn every_field_can_be_named_and_watched() {
 
 proptest! {
     #[test]
-    fn arbitrary_input_parses_or_fails_with_a_location(typed in ".{0,60}") {
-        if let Err(error) = Condition::parse(&typed) {
-            prop_assert!(typed.is_char_boundary(error.at.start) && error.at.end <= typed.len());
+    fn arbitrary_input_parses_or_fails_with_a_location(input in ".{0,60}") {
+        if let Err(error) = Condition::parse(&input) {
+            prop_assert!(input.is_char_boundary(error.at.start) && error.at.end <= input.len());
             prop_assert!(!error.to_string().is_empty());
         }
-        let _ = WatchExpression::parse(&typed);
+        let _ = WatchExpression::parse(&input);
     }
 
     #[test]
     fn arbitrary_token_sequence_parses_or_fails_with_a_location(
-        words in proptest::collection::vec(proptest::sample::select(vec![
+        tokens in proptest::collection::vec(proptest::sample::select(vec![
             "node", "pod", "score", "label", "(", ")", "==", "!=", "~", ">", "&&", "||", "!", "not", "3", "5s", "\"a b\"",
             "shop/*", "code", "Unschedulable", "chosen", "last", "true",
         ]), 0..24)
     ) {
-        let typed = words.join(" ");
-        if let Err(error) = Condition::parse(&typed) {
-            prop_assert!(error.column() <= typed.chars().count());
+        let input = tokens.join(" ");
+        if let Err(error) = Condition::parse(&input) {
+            prop_assert!(error.column() <= input.chars().count());
         }
     }
 }

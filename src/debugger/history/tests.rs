@@ -38,17 +38,21 @@ fn history(limits: HistoryLimits) -> History<Sum> {
     History::new(Sum::default(), limits)
 }
 
-fn with_checkpoint_everywhere(history: &mut History<Sum>) {
+fn history_of(ops: &[u64]) -> History<Sum> {
+    let mut history = history(HistoryLimits::default());
+    ops.iter().for_each(|op| _ = history.apply(*op));
+    history
+}
+
+fn apply_with_checkpoint(history: &mut History<Sum>, op: u64) {
     history.cost = CHECKPOINT_COST_MIN;
-    history.copy_cost = Elapsed::ZERO;
+    history.copy_cost = Duration::ZERO;
+    history.apply(op);
 }
 
 #[test]
 fn repeating_the_stored_operation_stays_on_the_branch() {
-    let mut history = history(HistoryLimits::default());
-    for op in [1, 2, 3] {
-        history.apply(op);
-    }
+    let mut history = history_of(&[1, 2, 3]);
     assert!(history.seek(1));
     history.apply(2);
     assert_eq!((history.position(), history.end(), history.branches().count()), (2, 3, 1));
@@ -56,10 +60,7 @@ fn repeating_the_stored_operation_stays_on_the_branch() {
 
 #[test]
 fn different_operation_starts_a_branch_and_keeps_the_original() {
-    let mut history = history(HistoryLimits::default());
-    for op in [1, 2, 3] {
-        history.apply(op);
-    }
+    let mut history = history_of(&[1, 2, 3]);
     let old = history.machine().clone();
     history.seek(1);
     history.apply(9);
@@ -74,9 +75,7 @@ fn different_operation_starts_a_branch_and_keeps_the_original() {
 
 #[test]
 fn seek_replays_stored_external_input() {
-    let mut history = history(HistoryLimits::default());
-    history.apply(0);
-    history.apply(0);
+    let mut history = history_of(&[0, 0]);
     let after = history.machine().total;
     history.seek(0);
     history.seek(2);
@@ -85,8 +84,7 @@ fn seek_replays_stored_external_input() {
 
 #[test]
 fn seek_to_an_unknown_position_fails() {
-    let mut history = history(HistoryLimits::default());
-    history.apply(1);
+    let mut history = history_of(&[1]);
     assert!(!history.seek(2));
     assert!(!history.seek_in(BranchId(4), 0));
     assert_eq!(history.position(), 1);
@@ -97,8 +95,7 @@ fn oldest_operations_are_trimmed_up_to_a_checkpoint() {
     let mut history =
         history(HistoryLimits { checkpoints_max: 8, entries_max: 100, ..HistoryLimits::default() });
     for op in 0..250 {
-        with_checkpoint_everywhere(&mut history);
-        history.apply(op + 1);
+        apply_with_checkpoint(&mut history, op + 1);
     }
     assert!(history.end() - history.start() <= 100, "{}..{}", history.start(), history.end());
     assert!(history.seek(history.start()));
@@ -110,8 +107,7 @@ fn history_with_early_branches_stays_bounded() {
     let mut history =
         history(HistoryLimits { checkpoints_max: 8, entries_max: 100, ..HistoryLimits::default() });
     for op in 0..400_u64 {
-        with_checkpoint_everywhere(&mut history);
-        history.apply(op + 1);
+        apply_with_checkpoint(&mut history, op + 1);
         if op % 50 == 20 {
             // Repeatedly branch near the start.
             let early = history.start() + 3;
@@ -133,8 +129,7 @@ fn history_with_early_branches_stays_bounded() {
 
 #[test]
 fn inactive_branches_are_discarded_above_the_limit() {
-    let mut history = history(HistoryLimits::default());
-    history.apply(1);
+    let mut history = history_of(&[1]);
     for op in 0..1_000_u64 {
         history.seek(1);
         history.apply(op + 2);
@@ -149,8 +144,7 @@ fn checkpoints_stay_within_the_byte_limit() {
     let limits = HistoryLimits { checkpoint_bytes_max: 1_000, ..HistoryLimits::default() };
     let mut history = history(limits);
     for op in 0..500 {
-        with_checkpoint_everywhere(&mut history);
-        history.apply(op + 1);
+        apply_with_checkpoint(&mut history, op + 1);
     }
     assert_eq!((history.n_checkpoints(), history.checkpoint_bytes()), (10, 1_000));
 }
@@ -175,8 +169,7 @@ fn recorded_branch_is_replayed_and_never_modified() {
 fn checkpoints_are_bounded_and_densest_near_the_current_position() {
     let mut history = history(HistoryLimits { checkpoints_max: 16, ..HistoryLimits::default() });
     for op in 0..5_000 {
-        with_checkpoint_everywhere(&mut history);
-        history.apply(op + 1);
+        apply_with_checkpoint(&mut history, op + 1);
     }
     assert!(history.n_checkpoints() <= 16);
     let positions: Vec<usize> = history.checkpoints.keys().map(|(_, at)| *at).collect();
@@ -198,8 +191,7 @@ proptest! {
     ) {
         let mut history = history(HistoryLimits { checkpoints_max: 4, entries_max: 1000, ..HistoryLimits::default() });
         for op in ops {
-            with_checkpoint_everywhere(&mut history);
-            history.apply(op);
+            apply_with_checkpoint(&mut history, op);
         }
         for (position, op) in jumps {
             if history.seek(position) && position > 0 {

@@ -18,12 +18,7 @@ macro_rules! bundled {
         Bundled {
             name: $name,
             description: $description,
-            bytes: include_bytes!(concat!(
-                env!("CARGO_MANIFEST_DIR"),
-                "/../../recordings/",
-                $name,
-                ".rec.zst"
-            )),
+            bytes: include_bytes!(concat!("../../../recordings/", $name, ".rec.zst")),
         }
     };
 }

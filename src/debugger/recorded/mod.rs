@@ -82,14 +82,11 @@ impl RecordedSession {
                 Err(error) => break Ending::Corrupt(error.to_string()),
             }
         };
-        let rewind_targets = records
-            .iter()
-            .filter_map(|record| match record {
-                Record::Rewind { input } => Some(*input),
-                _ => None,
-            })
-            .collect();
-        let mut segmenter = Segmenter::new(rewind_targets);
+        let rewind_targets = records.iter().filter_map(|record| match record {
+            Record::Rewind { input } => Some(*input),
+            _ => None,
+        });
+        let mut segmenter = Segmenter::new(rewind_targets.collect());
         let mut session_end = None;
         for record in records {
             if let Record::End { reason, .. } = &record {
@@ -97,7 +94,8 @@ impl RecordedSession {
             }
             segmenter.push(record);
         }
-        let (branches, marks, n_inputs) = segmenter.finish();
+        segmenter.close();
+        let Segmenter { branches, marks, number: n_inputs, .. } = segmenter;
         let ending = match (ending, session_end) {
             (Ending::Complete(_), Some(reason)) => Ending::Complete(reason),
             (ending, _) => ending,
@@ -140,6 +138,7 @@ impl RecordedSession {
 }
 
 /// Splits records into segments and branches.
+#[derive(Default)]
 struct Segmenter {
     rewind_targets: BTreeSet<u64>,
     /// Branch and position of each input that is the target of a rewind.
@@ -160,11 +159,7 @@ impl Segmenter {
             rewind_targets,
             positions: BTreeMap::from([(0, (0, 0))]),
             branches: vec![RecordedBranch { parent: None, segments: Vec::new() }],
-            marks: Vec::new(),
-            open: None,
-            must_split: false,
-            pending_rewind: None,
-            number: 0,
+            ..Self::default()
         }
     }
 
@@ -221,10 +216,5 @@ impl Segmenter {
         let (branch, position) = self.position();
         self.must_split = true;
         self.marks.push(Mark { branch, position, at, text: Str::from(text), kind });
-    }
-
-    fn finish(mut self) -> (Vec<RecordedBranch>, Vec<Mark>, u64) {
-        self.close();
-        (self.branches, self.marks, self.number)
     }
 }

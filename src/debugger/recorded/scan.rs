@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
-use std::time::{Duration as Elapsed, Instant};
+use std::time::{Duration, Instant};
 
 use schedscope_recording::HeaderError;
 use schedscope_sandbox::job::Canceled;
@@ -24,7 +24,7 @@ use crate::target::Target;
 /// Maximum number of queued scan results.
 const QUEUE_LEN: usize = 16;
 /// Maximum time for which summaries are batched before they are sent.
-const BATCH_INTERVAL: Elapsed = Elapsed::from_millis(50);
+const BATCH_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A result of the background scan.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ pub enum ScanResult {
         /// The state of the replay.
         target: Box<Target>,
         /// Execution time since the previous checkpoint.
-        cost: Elapsed,
+        cost: Duration,
     },
     /// The replay diverged from the recording in the operation before `position`. The rest of the branch is
     /// not scanned.
@@ -87,7 +87,7 @@ impl ScanProgress {
             scanned_to: recorded
                 .branches
                 .iter()
-                .map(|recorded_branch| recorded_branch.parent.map_or(0, |(_, at)| at))
+                .map(|branch| branch.parent.map_or(0, |(_, at)| at))
                 .collect(),
             n_scanned: 0,
             n_segments: recorded.branches.iter().map(|recorded_branch| recorded_branch.segments.len()).sum(),
@@ -150,7 +150,7 @@ impl Scan {
             let _ = branches
                 .iter()
                 .enumerate()
-                .try_for_each(|(index, recorded_branch)| scanner.scan_branch(index, recorded_branch));
+                .try_for_each(|(index, branch)| scanner.scan_branch(index, branch));
         })?;
         Ok(Self { results })
     }
@@ -183,7 +183,7 @@ impl Scanner {
         // There is no state to start from if the parent branch diverged before the fork.
         let Some(mut target) = self.copies.get(&(parent, begin)).cloned() else { return Ok(()) };
         let branch = BranchId(index);
-        let (mut cost, mut copy_cost) = (Elapsed::ZERO, Elapsed::ZERO);
+        let (mut cost, mut copy_cost) = (Duration::ZERO, Duration::ZERO);
         let (mut summaries, mut from, mut last_report) = (Vec::new(), begin, Instant::now());
         // Lean mode suffices: a seek re-executes the last operations with full traces.
         target.scheduler_mut().set_lean(true);

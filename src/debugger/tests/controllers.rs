@@ -1,7 +1,7 @@
 //! Property tests for the simulated controllers: convergence, surge limits, determinism and rewinding.
 
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName};
@@ -114,7 +114,7 @@ fn play(history: &mut History<Target>, steps: &[Step], mut check: impl FnMut(&Sa
     replicas
 }
 
-fn fresh(seed: u64) -> History<Target> {
+fn new_history(seed: u64) -> History<Target> {
     let manifest = nodes(3) + BUDGET + &deployment(4, "nginx:0", "");
     History::new(with_controllers(&manifest, "all", seed).into(), HistoryLimits::default())
 }
@@ -134,18 +134,14 @@ fn state(sandbox: &Sandbox) -> String {
 
 fn run(cases: u32, test: impl Fn(Vec<Step>) -> Result<(), TestCaseError>) {
     let config = Config { cases, failure_persistence: None, ..Config::default() };
-    TestRunner::new_with_rng(
-        config,
-        proptest::test_runner::TestRng::deterministic_rng(proptest::test_runner::RngAlgorithm::ChaCha),
-    )
-    .run(&steps(), test)
-    .unwrap();
+    let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
+    TestRunner::new_with_rng(config, rng).run(&steps(), test).unwrap();
 }
 
 #[test]
 fn a_deployment_never_surges_beyond_its_limit_and_ends_at_its_size() {
     run(24, |steps| {
-        let mut history = fresh(1);
+        let mut history = new_history(1);
         let mut largest = 4;
         let replicas = play(&mut history, &steps, |sandbox, replicas| {
             largest = largest.max(replicas);
@@ -169,7 +165,7 @@ fn equal_seeds_give_equal_clusters_and_different_seeds_do_not() {
     let steps =
         [Step::Scale(7), Step::Time(60), Step::Image(1), Step::Time(30), Step::Drain(2), Step::Time(100)];
     let end = |seed| {
-        let mut history = fresh(seed);
+        let mut history = new_history(seed);
         play(&mut history, &steps, |_, _| {});
         state(sandbox_of(&history))
     };
@@ -180,7 +176,7 @@ fn equal_seeds_give_equal_clusters_and_different_seeds_do_not() {
 #[test]
 fn rewinding_and_replaying_gives_the_same_cluster() {
     run(8, |steps| {
-        let mut history = fresh(3);
+        let mut history = new_history(3);
         play(&mut history, &steps, |_, _| {});
         let end = history.position();
         let last = state(sandbox_of(&history));

@@ -180,7 +180,7 @@ impl Arming {
             return effects.enable_writes(engine);
         };
         self.leadership = Leadership::Waiting { holder: String::new() };
-        let reply = Reply::WaitingForLease { lease: qualified_name(&lease) };
+        let reply = Reply::WaitingForLease { lease: lease.to_string() };
         let watchdog = self.monitor.as_ref().map(|(_, watchdog)| Arc::clone(watchdog)).unwrap_or_default();
         let (sender, events) = unbounded_channel();
         let task = self.runtime.spawn(elect(self.client.clone(), lease, options, sender, watchdog));
@@ -237,10 +237,6 @@ impl Arming {
     }
 
     pub fn view(&self, log: &MutationLog) -> OperatorView {
-        log.view(&self.leadership, self.election.as_ref().map(|(lease, _)| qualified_name(lease)))
+        log.view(&self.leadership, self.election.as_ref().map(|(lease, _)| lease.to_string()))
     }
-}
-
-fn qualified_name(lease: &LeaseName) -> String {
-    format!("{}/{}", lease.namespace, lease.name)
 }

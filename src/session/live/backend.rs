@@ -63,7 +63,7 @@ pub(super) enum LiveEvent {
 
 /// What the user sees, or has requested to see.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Shown {
+enum Displayed {
     Cluster,
     Past,
     Fork,
@@ -193,11 +193,13 @@ impl LiveBackend {
         self.history.as_ref()?.view()
     }
 
-    fn shown(&self) -> Shown {
+    fn displayed(&self) -> Displayed {
         match (&self.history, self.history_view()) {
-            (_, Some(view)) if view.is_fork => Shown::Fork,
-            (Some(history), Some(view)) if view.shown.is_some() || !history.is_current(&view) => Shown::Past,
-            _ => Shown::Cluster,
+            (_, Some(view)) if view.is_fork => Displayed::Fork,
+            (Some(history), Some(view)) if view.shown.is_some() || !history.is_current(&view) => {
+                Displayed::Past
+            }
+            _ => Displayed::Cluster,
         }
     }
 
@@ -335,19 +337,19 @@ impl Backend for LiveBackend {
 
     fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
         use NavigateCommand::{ForkReplay, ToBranch, ToEnd};
-        match (command, self.shown()) {
+        match (command, self.displayed()) {
             (Command::Live(command), _) => self.control(command),
             (Command::LoadPreset(_) | Command::CancelJob(_) | Command::Quit, _) => {
                 Err(CommandError::Unsupported)
             }
 
-            (Command::Navigate(ToEnd | ToBranch(0)), Shown::Cluster) => Ok(Reply::AtLiveCluster),
-            (Command::Navigate(ToEnd), Shown::Past) | (Command::Navigate(ToBranch(0)), _) => {
+            (Command::Navigate(ToEnd | ToBranch(0)), Displayed::Cluster) => Ok(Reply::AtLiveCluster),
+            (Command::Navigate(ToEnd), Displayed::Past) | (Command::Navigate(ToBranch(0)), _) => {
                 self.forward(HistoryCommand::ShowLive)
             }
-            (Command::Navigate(ForkReplay), Shown::Cluster) => Err(CommandError::LiveForkReplay),
+            (Command::Navigate(ForkReplay), Displayed::Cluster) => Err(CommandError::LiveForkReplay),
 
-            (Command::Debug(DebugCommand::RunTo(condition)), Shown::Cluster) => {
+            (Command::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
                 self.stepping.breakpoints.run_to(Some(condition));
                 self.stepping.run_state = RunState::Running;
                 Ok(Reply::Done)
@@ -365,16 +367,16 @@ impl Backend for LiveBackend {
                 ))
             }
 
-            (Command::Record(command), Shown::Cluster)
+            (Command::Record(command), Displayed::Cluster)
             | (
                 Command::Record(
                     command @ (RecordCommand::Start(_) | RecordCommand::Stop | RecordCommand::Save(_)),
                 ),
-                Shown::Past,
+                Displayed::Past,
             ) => self.record(command),
-            (Command::Run(command), Shown::Cluster) => self.stepping.execute(&mut self.engine, command),
-            (Command::Edit(edit), Shown::Cluster) => self.edit(&edit),
-            (Command::Analyze(AnalysisCommand::Inspect(query)), Shown::Cluster) => {
+            (Command::Run(command), Displayed::Cluster) => self.stepping.execute(&mut self.engine, command),
+            (Command::Edit(edit), Displayed::Cluster) => self.edit(&edit),
+            (Command::Analyze(AnalysisCommand::Inspect(query)), Displayed::Cluster) => {
                 self.inspector.set_query(query);
                 Ok(Reply::Done)
             }
@@ -384,11 +386,11 @@ impl Backend for LiveBackend {
                     | AnalysisCommand::ApplyWhatIf
                     | AnalysisCommand::DiscardWhatIf,
                 ),
-                Shown::Cluster,
+                Displayed::Cluster,
             ) => Err(CommandError::LiveWhatIf),
 
             (command @ (Command::Navigate(_) | Command::Analyze(_)), _)
-            | (command, Shown::Past | Shown::Fork) => self.forward(HistoryCommand::Session(command)),
+            | (command, Displayed::Past | Displayed::Fork) => self.forward(HistoryCommand::Session(command)),
         }
     }
 
@@ -455,8 +457,11 @@ impl Backend for LiveBackend {
 
     fn poll(&mut self, _elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
         // The live cluster keeps moving ahead of a past position.
-        let mut refresh =
-            if self.shown() == Shown::Cluster { Refresh::Never } else { Refresh::After(FORK_VIEW_INTERVAL) };
+        let mut refresh = if self.displayed() == Displayed::Cluster {
+            Refresh::Never
+        } else {
+            Refresh::After(FORK_VIEW_INTERVAL)
+        };
         if self.engine.scheduler().poll_timeout().is_some_and(|at| at <= now()) {
             self.engine.input(Input::Timeout, now());
             refresh = CHANGED;

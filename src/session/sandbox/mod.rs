@@ -93,7 +93,7 @@ impl SandboxBackend {
         if let Some(Ending::Truncated(reason) | Ending::Corrupt(reason)) = debugger.ending() {
             notices.reply(&Reply::IncompleteRecording { reason: reason.clone() });
         }
-        notices.reply(&navigation::arrival(&mut debugger).unwrap_or(Reply::Done));
+        notices.reply(&navigation::report_position(&mut debugger).unwrap_or(Reply::Done));
         Self {
             source: Str::default(),
             debugger,
@@ -222,11 +222,11 @@ impl SandboxBackend {
         }
     }
 
-    /// Advances a running simulation by `wall` of wall-clock time. Returns early once `is_over` returns
+    /// Advances a running simulation by `wall` of wall-clock time. Returns early once `should_yield` returns
     /// `true`, so if the machine cannot sustain the speed, simulated time advances as fast as possible.
-    pub fn tick(&mut self, wall: Duration, is_over: impl FnMut() -> bool) {
+    pub fn tick(&mut self, wall: Duration, should_yield: impl FnMut() -> bool) {
         if self.playback.is_running() {
-            self.notices.reply(&self.playback.tick(&mut self.debugger, wall, is_over));
+            self.notices.reply(&self.playback.tick(&mut self.debugger, wall, should_yield));
             log_internal_errors(self.debugger.target_mut().scheduler_mut());
         }
     }
@@ -468,8 +468,8 @@ impl Backend for SandboxBackend {
             result = Err(CommandError::Canceled);
         }
         log_internal_errors(self.debugger.target_mut().scheduler_mut());
-        let arrival = navigation::arrival(&mut self.debugger);
-        result.map(|reply| arrival.unwrap_or(reply))
+        let position_report = navigation::report_position(&mut self.debugger);
+        result.map(|reply| position_report.unwrap_or(reply))
     }
 
     fn notices(&mut self) -> &mut Notices {

@@ -21,10 +21,8 @@ pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Resu
         }
         NavigateCommand::ToBranch(branch) => {
             let last = debugger.position().n_branches.saturating_sub(1);
-            debugger
-                .go_to_branch(branch)
-                .then_some(Reply::Done)
-                .ok_or(CommandError::BranchNotFound { branch, last })
+            let has_moved = debugger.go_to_branch(branch);
+            has_moved.then_some(Reply::Done).ok_or(CommandError::BranchNotFound { branch, last })
         }
         NavigateCommand::Seek(to) => Ok(seek(debugger, to)),
         NavigateCommand::SearchNext => last_search(debugger).map(|query| seek(debugger, SeekTo::Next(query))),
@@ -85,7 +83,7 @@ fn fork(debugger: &mut Debugger) -> Result<Reply, CommandError> {
 }
 
 /// Reports the divergence or the marks at the current position, once per visit.
-pub(super) fn arrival(debugger: &mut Debugger) -> Option<Reply> {
+pub(super) fn report_position(debugger: &mut Debugger) -> Option<Reply> {
     let marks = debugger.take_unreported_marks()?;
     match debugger.divergence() {
         Some(divergence) => Some(Reply::Diverged(Arc::clone(divergence))),

@@ -123,18 +123,23 @@ impl Playback {
         self.is_running().then(|| self.rate(debugger).map_or(Duration::ZERO, interval))
     }
 
-    /// Advances a running simulation by `wall` of wall-clock time, or until `is_over` returns `true`.
-    pub fn tick(&mut self, debugger: &mut Debugger, wall: Duration, is_over: impl FnMut() -> bool) -> Reply {
+    /// Advances a running simulation by `elapsed` of wall-clock time, or until `should_yield` returns `true`.
+    pub fn tick(
+        &mut self,
+        debugger: &mut Debugger,
+        elapsed: Duration,
+        should_yield: impl FnMut() -> bool,
+    ) -> Reply {
         if !self.is_running() {
             return Reply::Done;
         }
-        let budget = self.rate(debugger).map(|rate| wall.saturating_mul(rate));
+        let budget = self.rate(debugger).map(|rate| elapsed.saturating_mul(rate));
         if debugger.is_past() || debugger.is_at_end_of_recording() {
-            return self.play_history(debugger, budget, is_over);
+            return self.play_history(debugger, budget, should_yield);
         }
         match budget {
-            Some(budget) => self.run_for(debugger, budget, is_over),
-            None => self.run_at_max_speed(debugger, is_over),
+            Some(budget) => self.run_for(debugger, budget, should_yield),
+            None => self.run_at_max_speed(debugger, should_yield),
         }
     }
 
@@ -142,17 +147,17 @@ impl Playback {
         &mut self,
         debugger: &mut Debugger,
         span: Duration,
-        mut is_over: impl FnMut() -> bool,
+        mut should_yield: impl FnMut() -> bool,
     ) -> Reply {
         let end = debugger.target().now() + span;
-        while !is_over() {
+        while !should_yield() {
             let now = debugger.target().now();
             let is_stopped = if debugger.target().scheduler().can_schedule() && self.next_cycle_at <= now {
                 self.next_cycle_at = now + CYCLE_INTERVAL;
                 debugger.apply_checked(Operation::StepCycle)
             } else if now < end {
                 let to = if self.next_cycle_at > now { end.min(self.next_cycle_at) } else { end };
-                debugger.advance_to(to, |target| !target.scheduler().can_schedule() && !is_over())
+                debugger.advance_to(to, |target| !target.scheduler().can_schedule() && !should_yield())
             } else {
                 break;
             };
@@ -163,8 +168,8 @@ impl Playback {
         Reply::Done
     }
 
-    fn run_at_max_speed(&mut self, debugger: &mut Debugger, mut is_over: impl FnMut() -> bool) -> Reply {
-        while self.is_running() && !is_over() {
+    fn run_at_max_speed(&mut self, debugger: &mut Debugger, mut should_yield: impl FnMut() -> bool) -> Reply {
+        while self.is_running() && !should_yield() {
             let is_stopped = match debugger.step(Step::Cycle) {
                 StepOutcome::Moved => false,
                 StepOutcome::Stopped => true,
@@ -201,11 +206,11 @@ impl Playback {
         &mut self,
         debugger: &mut Debugger,
         budget: Option<Duration>,
-        mut is_over: impl FnMut() -> bool,
+        mut should_yield: impl FnMut() -> bool,
     ) -> Reply {
         self.credit = self.credit.saturating_add(budget.unwrap_or_default());
         let mut reply = Reply::Done;
-        while self.is_running() && !is_over() {
+        while self.is_running() && !should_yield() {
             let Some(entry) = debugger.next_entry() else { break };
             if budget.is_some() {
                 let gap = entry.summary.at - debugger.target().now();
@@ -217,7 +222,7 @@ impl Playback {
             match debugger.step(Step::Operation) {
                 StepOutcome::Idle => break,
                 StepOutcome::Stopped => reply = self.pause_at_breakpoint(debugger),
-                StepOutcome::Moved => reply = navigation::arrival(debugger).unwrap_or(reply),
+                StepOutcome::Moved => reply = navigation::report_position(debugger).unwrap_or(reply),
             }
             self.pause_at_outcome(debugger);
         }

@@ -34,9 +34,9 @@ const CACHE_SIZE: usize = 4096;
 /// Timeout of a review, including its time in the queue.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of reviews in flight to the API server.
-const RUNNING_REVIEWS: usize = 8;
+const MAX_RUNNING_REVIEWS: usize = 8;
 /// Maximum number of reviews that are in flight or queued.
-const PENDING_REVIEWS: usize = 128;
+const MAX_PENDING_REVIEWS: usize = 128;
 
 /// Why a TokenReview or SubjectAccessReview has no result.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ struct ReviewQueue {
 
 impl ReviewQueue {
     fn new() -> Self {
-        Self { pending: Semaphore::new(PENDING_REVIEWS), running: Semaphore::new(RUNNING_REVIEWS) }
+        Self { pending: Semaphore::new(MAX_PENDING_REVIEWS), running: Semaphore::new(MAX_RUNNING_REVIEWS) }
     }
 
     async fn run<T>(&self, review: impl Future<Output = kube::Result<T>>) -> Result<T, ReviewError> {

@@ -238,11 +238,12 @@ impl Authorities {
             })
             .await;
         };
-        let lacks_any = options.client_ca.is_none() || options.proxy_ca.is_none();
+        let needs_config_map =
+            options.lookup_in_cluster && (options.client_ca.is_none() || options.proxy_ca.is_none());
         let cluster = async {
-            match client.filter(|_| options.lookup_in_cluster && lacks_any) {
+            match client.filter(|_| needs_config_map) {
                 Some(client) => self.watch_config_map(client, registry).await,
-                None if options.lookup_in_cluster && lacks_any => tracing::warn!(
+                None if needs_config_map => tracing::warn!(
                     "No authentication-kubeconfig provided in order to lookup {CONFIG_MAP} in kube-system, so its client CA configuration is not used"
                 ),
                 None => {}
@@ -259,7 +260,7 @@ impl Authorities {
         let mut events = std::pin::pin!(watcher::watcher(maps, config).default_backoff());
         let mut resync = tokio::time::interval(RESYNC_INTERVAL);
         resync.reset();
-        let mut found: Option<ConfigMap> = None;
+        let mut config_map: Option<ConfigMap> = None;
         let mut logged_errors: Vec<String> = Vec::new();
         loop {
             let event = tokio::select! {
@@ -271,15 +272,15 @@ impl Authorities {
             };
             match event {
                 Ok(Event::Init) => {
-                    found = None;
+                    config_map = None;
                     continue;
                 }
                 Ok(Event::InitApply(map)) => {
-                    found = Some(map);
+                    config_map = Some(map);
                     continue;
                 }
-                Ok(Event::Apply(map)) => found = Some(map),
-                Ok(Event::Delete(_)) => found = None,
+                Ok(Event::Apply(map)) => config_map = Some(map),
+                Ok(Event::Delete(_)) => config_map = None,
                 Ok(Event::InitDone) => {}
                 Err(error) => {
                     let error = describe_error(&error);
@@ -300,7 +301,7 @@ impl Authorities {
                     continue;
                 }
             }
-            let data = found.as_ref().and_then(|map| map.data.as_ref());
+            let data = config_map.as_ref().and_then(|map| map.data.as_ref());
             let mut errors = Vec::new();
             for result in self.load_config_map(data, &bundles, &headers) {
                 match result {

@@ -21,7 +21,7 @@ pub struct ProcessState {
     pub watchdog: Arc<Watchdog>,
 }
 
-/// The reason error a health check failed.
+/// The reason why a health check failed.
 #[derive(Debug, thiserror::Error)]
 enum CheckError {
     #[error("failed election to renew leadership on lease kube-scheduler")]

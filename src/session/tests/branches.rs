@@ -3,9 +3,9 @@
 use schedscope_debugger::branches::PodFinalState;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{
-    AnalysisCommand, BackTo, Backend, NavigateCommand, NoticeLevel, RunCommand, SandboxBackend,
-};
+use schedscope_session::{AnalysisCommand, BackTo, Backend, NavigateCommand, NoticeLevel, SandboxBackend};
+
+use crate::helpers::{assert_notice_starts_with, digest, notice, step_cycles};
 
 /// Returns a session with one large node, one small node and pending pods.
 fn session() -> SandboxBackend {
@@ -14,31 +14,13 @@ fn session() -> SandboxBackend {
     SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-huge", "100", "", ""))))
 }
 
-fn digest(session: &SandboxBackend) -> u64 {
-    session.target().scheduler().digest()
-}
-
-fn drain(session: &mut SandboxBackend) {
-    for _ in 0..12 {
-        session.command(RunCommand::StepCycle);
-    }
-}
-
-fn notice(session: &SandboxBackend) -> String {
-    session.notice().map(|notice| notice.text.clone()).unwrap_or_default()
-}
-
-fn edit(session: &mut SandboxBackend, edit: Edit) {
-    session.command(edit);
-}
-
 #[test]
 fn branches_are_compared_pod_by_pod_without_changing_them() {
     let mut session = session();
-    drain(&mut session);
+    step_cycles(&mut session, 12);
     let first = digest(&session);
     session.command(NavigateCommand::Back(BackTo::Start));
-    edit(&mut session, Edit::Cordon("big".into()));
+    session.command(Edit::Cordon("big".into()));
     // The comparison runs the new branch forward, even though it has not been stepped.
     let second = digest(&session);
     let position = session.position();
@@ -68,21 +50,17 @@ fn branches_are_compared_pod_by_pod_without_changing_them() {
 #[test]
 fn comparison_names_the_plugin_that_changes_a_decision() {
     let mut session = session();
-    drain(&mut session);
+    step_cycles(&mut session, 12);
     session.command(NavigateCommand::Back(BackTo::Start));
-    edit(&mut session, Edit::Weight { plugin: "ImageLocality".into(), weight: 3 });
-    assert!(
-        notice(&session).starts_with("ImageLocality now has weight 3 (was 1); now on branch 1"),
-        "{}",
-        notice(&session)
-    );
+    session.command(Edit::Weight { plugin: "ImageLocality".into(), weight: 3 });
+    assert_notice_starts_with(&session, "ImageLocality now has weight 3 (was 1); now on branch 1");
     for (invalid, message) in [
         (("ImageLocality", 0), "invalid weight 0: expected a number from 1 to 1000000"),
         (("Missing", 2), "\"Missing\" is not a Score plugin; Score plugins are DynamicResources"),
     ] {
         let ((plugin, weight), n) = (invalid, session.position().n_branches);
-        edit(&mut session, Edit::Weight { plugin: plugin.into(), weight });
-        assert!(notice(&session).starts_with(message), "{}", notice(&session));
+        session.command(Edit::Weight { plugin: plugin.into(), weight });
+        assert_notice_starts_with(&session, message);
         assert_eq!(session.position().n_branches, n);
     }
     session.command(AnalysisCommand::Compare(0, 1));
@@ -91,7 +69,7 @@ fn comparison_names_the_plugin_that_changes_a_decision() {
     session.command(NavigateCommand::ToBranch(0));
     session.command(NavigateCommand::Back(BackTo::Start));
     let taint = Edit::Taint { node: "big".into(), taint: "slow=yes:PreferNoSchedule".to_owned() };
-    edit(&mut session, taint);
+    session.command(taint);
     session.command(AnalysisCommand::Compare(0, 2));
     let comparison = session.comparison().unwrap().1.clone();
     assert!(!comparison.differences.is_empty());
@@ -130,19 +108,15 @@ profiles:
 #[test]
 fn new_configuration_restarts_the_scheduler_on_a_new_branch() {
     let mut session = session();
-    drain(&mut session);
+    step_cycles(&mut session, 12);
     let configure = |text: &str| Edit::Configure { source: "packing.yaml".to_owned(), text: text.to_owned() };
-    edit(&mut session, configure("kind: Nothing"));
+    session.command(configure("kind: Nothing"));
     assert!(session.notice().is_some_and(|notice| notice.level == NoticeLevel::Error));
     session.command(NavigateCommand::Back(BackTo::Start));
-    edit(&mut session, configure(MOST_ALLOCATED));
-    assert!(
-        notice(&session).starts_with("scheduler restarted with packing.yaml; now on branch"),
-        "{}",
-        notice(&session)
-    );
+    session.command(configure(MOST_ALLOCATED));
+    assert_notice_starts_with(&session, "scheduler restarted with packing.yaml; now on branch");
     let branch = session.position().branch;
-    drain(&mut session);
+    step_cycles(&mut session, 12);
     let objects = session.target().scheduler().objects();
     let on_small = objects.pods.values().filter(|pod| &*pod.spec.node_name == "small").count();
     assert_eq!(on_small, 4, "the small node is filled first");
@@ -165,9 +139,9 @@ fn new_configuration_restarts_the_scheduler_on_a_new_branch() {
 #[test]
 fn restart_loses_only_in_memory_queue_state() {
     let mut session = session();
-    drain(&mut session);
+    step_cycles(&mut session, 12);
     let bound = session.target().scheduler().counts().bound;
-    edit(&mut session, Edit::Configure { source: "x".to_owned(), text: MOST_ALLOCATED.to_owned() });
+    session.command(Edit::Configure { source: "x".to_owned(), text: MOST_ALLOCATED.to_owned() });
     let view = session.target().scheduler().view();
     assert_eq!(view.counts.bound, bound);
     assert_eq!(view.counts.assigned, 4);

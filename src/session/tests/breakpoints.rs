@@ -12,6 +12,8 @@ use schedscope_session::{
     Advance, BackTo, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend, Speed,
 };
 
+use crate::helpers::{assert_notice_starts_with, digest, notice};
+
 /// Returns a session with two 2-CPU nodes, three 1-CPU pods and one pod that fits nowhere.
 fn session() -> SandboxBackend {
     let nodes = node("a", "2") + &node("b", "2");
@@ -25,7 +27,7 @@ fn condition(text: &str) -> Condition {
     Condition::parse(text).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn set(session: &mut SandboxBackend, text: &str) {
+fn set_breakpoint(session: &mut SandboxBackend, text: &str) {
     let condition = condition(text);
     session.command(DebugCommand::Break { condition, is_once: false, n_ignored: 0 });
 }
@@ -49,16 +51,8 @@ fn current_phase(session: &SandboxBackend) -> (String, Phase) {
     (trace.pod_key().name.to_string(), trace.phase)
 }
 
-fn notice(session: &SandboxBackend) -> String {
-    session.notice().map(|notice| notice.text.clone()).unwrap_or_default()
-}
-
 fn hits(session: &SandboxBackend) -> Vec<u64> {
     session.debug_view().breakpoints.iter().map(|breakpoint| breakpoint.n_hits).collect()
-}
-
-fn digest(session: &SandboxBackend) -> u64 {
-    session.target().scheduler().digest()
 }
 
 #[test]
@@ -77,14 +71,13 @@ fn breakpoint_stops_at_the_phase_where_its_condition_becomes_true() {
         ("point == Bind && cycle >= 2", "two", Phase::Bind),
     ] {
         let mut session = session();
-        set(&mut session, text);
+        set_breakpoint(&mut session, text);
         run(&mut session);
         assert!(notice(&session).starts_with("stopped: breakpoint 1 at "), "{text}: {}", notice(&session));
-        let names = if text == "point == Bind && cycle >= 2" { None } else { Some(pod.to_owned()) };
-        let (found, at) = current_phase(&session);
-        assert_eq!(at, phase, "{text}");
-        if let Some(name) = names {
-            assert_eq!(found, name, "{text}");
+        let (actual_pod, actual_phase) = current_phase(&session);
+        assert_eq!(actual_phase, phase, "{text}");
+        if text != "point == Bind && cycle >= 2" {
+            assert_eq!(actual_pod, pod, "{text}");
         }
         assert_eq!(hits(&session), [1], "{text}");
     }
@@ -93,7 +86,10 @@ fn breakpoint_stops_at_the_phase_where_its_condition_becomes_true() {
 #[test]
 fn breakpoint_hit_is_reported_with_the_matching_values() {
     let mut session = session();
-    set(&mut session, "plugin == NodeResourcesFit && code ~ unsched && reason ~ \"Insufficient*\"");
+    set_breakpoint(
+        &mut session,
+        "plugin == NodeResourcesFit && code ~ unsched && reason ~ \"Insufficient*\"",
+    );
     run(&mut session);
     let message = notice(&session);
     let expected = "stopped: breakpoint 1 at Filter of default/zz-big (cycle 4): plugin NodeResourcesFit, \
@@ -108,8 +104,8 @@ fn breakpoint_hit_is_reported_with_the_matching_values() {
 #[test]
 fn continuing_stops_at_the_next_hit_and_counts_each_once() {
     let mut session = session();
-    set(&mut session, "point == Score");
-    set(&mut session, "point == PreScore && pod == three");
+    set_breakpoint(&mut session, "point == Score");
+    set_breakpoint(&mut session, "point == PreScore && pod == three");
     let mut stops = Vec::new();
     loop {
         run(&mut session);
@@ -139,7 +135,7 @@ fn one_shot_ignore_count_and_disabling_are_respected() {
     assert_eq!(hits(&session), [1, 3]);
     session.command(DebugCommand::Enable(2, false));
     run(&mut session);
-    assert!(notice(&session).starts_with("idle: nothing"), "{}", notice(&session));
+    assert_notice_starts_with(&session, "idle: nothing");
     session.command(DebugCommand::Delete(1));
     assert_eq!(session.debug_view().breakpoints.len(), 1);
     session.command(DebugCommand::Delete(1));
@@ -149,16 +145,16 @@ fn one_shot_ignore_count_and_disabling_are_respected() {
 #[test]
 fn breakpoints_stop_on_events_queue_moves_and_outcomes() {
     let mut session = session();
-    set(&mut session, "outcome == Unschedulable");
+    set_breakpoint(&mut session, "outcome == Unschedulable");
     run(&mut session);
     assert!(notice(&session).contains("the end of cycle 4 (default/zz-big)"), "{}", notice(&session));
-    set(&mut session, "event == Node/Update && hint == Queue");
+    set_breakpoint(&mut session, "event == Node/Update && hint == Queue");
     session.command(RunCommand::Continue);
     session.command(Edit::Taint { node: "a".into(), taint: "gpu=yes:NoSchedule".to_owned() });
     assert_eq!(session.run_state(), RunState::Paused, "{}", notice(&session));
     assert!(notice(&session).contains("event Node/UpdateNodeTaint, hint Queue"), "{}", notice(&session));
     // An event matches even if it requeues no pod.
-    set(&mut session, "event == Namespace/Add");
+    set_breakpoint(&mut session, "event == Namespace/Add");
     session.command(RunCommand::Continue);
     let text = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n".to_owned();
     session.command(Edit::Apply { source: "test".to_owned(), text });
@@ -171,13 +167,13 @@ fn breakpoints_stop_on_preemption_and_on_a_non_nominated_node() {
     let low = pod("low-1", "2", "", &on("a")) + &pod("low-2", "2", "", &on("b"));
     let high = pod("zz-high", "2", "", ", priority: 100");
     let mut session = SandboxBackend::new(sandbox(&(node("a", "2") + &node("b", "2") + &low + &high)));
-    set(&mut session, "preemption");
-    set(&mut session, "chosen != last");
+    set_breakpoint(&mut session, "preemption");
+    set_breakpoint(&mut session, "chosen != last");
     run(&mut session);
     assert_eq!(current_phase(&session), ("zz-high".to_owned(), Phase::PostFilter));
     let trace = session.target().scheduler().newest_trace().unwrap();
     let nominated = trace.post_filter.as_ref().unwrap().nominated_node.clone().unwrap();
-    set(&mut session, "victim ~ low");
+    set_breakpoint(&mut session, "victim ~ low");
     session.command(NavigateCommand::ToEnd);
     session.command(Edit::Cordon(nominated.clone()));
     session.command(Edit::Apply { source: "test".to_owned(), text: node("c", "2") });
@@ -188,7 +184,7 @@ fn breakpoints_stop_on_preemption_and_on_a_non_nominated_node() {
 #[test]
 fn stepping_stops_at_breakpoints() {
     let mut session = session();
-    set(&mut session, "point == Filter && cycle == 2");
+    set_breakpoint(&mut session, "point == Filter && cycle == 2");
     session.command(RunCommand::StepCycle);
     assert_eq!(session.debug_view().stopped, None);
     session.command(RunCommand::StepCycle);
@@ -221,15 +217,11 @@ fn run_to_and_run_back_to_stop_at_the_condition() {
     let end = digest(&session);
     // Running backward returns to the same position.
     session.command(DebugCommand::RunBackTo(condition("feasible == 0")));
-    assert!(notice(&session).starts_with("back: here at Filter of default/zz-big"), "{}", notice(&session));
+    assert_notice_starts_with(&session, "back: here at Filter of default/zz-big");
     assert_eq!(digest(&session), at_condition);
     // There is no earlier match.
     session.command(DebugCommand::RunBackTo(condition("feasible == 0")));
-    assert!(
-        notice(&session).starts_with("the condition was not true at any earlier position"),
-        "{}",
-        notice(&session)
-    );
+    assert_notice_starts_with(&session, "the condition was not true at any earlier position");
     assert_eq!(digest(&session), at_condition);
     // Run backward to an earlier phase of the same cycle, then to earlier cycles, newest first.
     session.command(DebugCommand::RunBackTo(condition("point == PreFilter")));
@@ -254,7 +246,7 @@ fn run_to_without_a_match_stops_when_idle() {
         session.tick(Duration::from_millis(10), || false);
     }
     assert_eq!(session.run_state(), RunState::Paused);
-    assert!(notice(&session).starts_with("idle: nothing"), "{}", notice(&session));
+    assert_notice_starts_with(&session, "idle: nothing");
 }
 
 #[test]
@@ -305,7 +297,7 @@ proptest! {
     ) {
         let (mut plain, mut watched) = (session(), session());
         for text in conditions {
-            set(&mut watched, text);
+            set_breakpoint(&mut watched, text);
             watched.command(DebugCommand::Watch(WatchExpression::parse(text).unwrap()));
         }
         for step in steps {
@@ -338,11 +330,11 @@ proptest! {
 #[test]
 fn condition_on_an_unknown_plugin_produces_a_warning() {
     let mut session = session();
-    set(&mut session, "plugin == NodeResourceFit && code == Unschedulable");
+    set_breakpoint(&mut session, "plugin == NodeResourceFit && code == Unschedulable");
     assert!(notice(&session).contains("no profile runs a plugin NodeResourceFit"), "{}", notice(&session));
     let watched = WatchExpression::parse("score(ImageLocalty)").unwrap_or_else(|error| panic!("{error}"));
     session.command(DebugCommand::Watch(watched));
     assert!(notice(&session).contains("no profile runs a plugin ImageLocalty"), "{}", notice(&session));
-    set(&mut session, "plugin == NodeResourcesFit || score(ImageLocality) > 3");
+    set_breakpoint(&mut session, "plugin == NodeResourcesFit || score(ImageLocality) > 3");
     assert!(!notice(&session).contains("no profile"), "{}", notice(&session));
 }

@@ -11,29 +11,19 @@ use schedscope_session::{
     Advance, AnalysisCommand, BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend,
 };
 
+use crate::helpers::{assert_notice_starts_with, digest, notice, step_cycles};
+
 /// Returns a session with two branches in which all pods have been tried. It has two nodes, six pods that fit
 /// and one that does not.
 fn session() -> SandboxBackend {
     let nodes = node("a", "8") + &node("b", "8");
     let pods: String = (0..6).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
     let mut session = SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-huge", "100", "", ""))));
-    for _ in 0..8 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 8);
     session.command(NavigateCommand::Back(BackTo::Start));
     session.command(Edit::Cordon("a".into()));
-    for _ in 0..8 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 8);
     session
-}
-
-fn digest(session: &SandboxBackend) -> u64 {
-    session.target().scheduler().digest()
-}
-
-fn notice(session: &SandboxBackend) -> String {
-    session.notice().map(|notice| notice.text.clone()).unwrap_or_default()
 }
 
 /// Executes a command that is canceled before it starts.
@@ -48,21 +38,19 @@ fn canceled(session: &mut SandboxBackend, command: Command) {
 #[test]
 fn canceled_seek_keeps_the_current_position() {
     let condition = Condition::parse("pod == web-0").expect("a condition");
-    let commands = [
-        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
-        Command::Navigate(NavigateCommand::Back(BackTo::Cycle)),
-        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
-        Command::Navigate(NavigateCommand::Back(BackTo::Change(
-            Kind::Pod,
-            NamespacedName::new("default", "web-1"),
-        ))),
-        Command::Navigate(NavigateCommand::ToElapsed(Duration::ZERO)),
-        Command::Navigate(NavigateCommand::ToBranch(0)),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Percent(10))),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(1))),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Previous(SearchQuery::Text("web-1".to_owned())))),
-        Command::Debug(DebugCommand::RunBackTo(condition)),
+    let navigations = [
+        NavigateCommand::Back(BackTo::Phase),
+        NavigateCommand::Back(BackTo::Cycle),
+        NavigateCommand::Back(BackTo::Start),
+        NavigateCommand::Back(BackTo::Change(Kind::Pod, NamespacedName::new("default", "web-1"))),
+        NavigateCommand::ToElapsed(Duration::ZERO),
+        NavigateCommand::ToBranch(0),
+        NavigateCommand::Seek(SeekTo::Percent(10)),
+        NavigateCommand::Seek(SeekTo::Position(1)),
+        NavigateCommand::Seek(SeekTo::Previous(SearchQuery::Text("web-1".to_owned()))),
     ];
+    let commands =
+        navigations.into_iter().map(Command::from).chain([DebugCommand::RunBackTo(condition).into()]);
     for command in commands {
         let mut session = session();
         // Also test from inside a cycle that was run in a single step.
@@ -152,5 +140,5 @@ fn canceled_time_advance_reports_its_progress() {
     canceled(&mut session, Command::Run(RunCommand::Advance(Advance::By(Duration::from_secs(3600)))));
     let by = session.target().now() - before;
     assert!(by < Duration::from_secs(3600), "{by:?}");
-    assert!(notice(&session).starts_with("interrupted: time advanced by"), "{}", notice(&session));
+    assert_notice_starts_with(&session, "interrupted: time advanced by");
 }

@@ -3,6 +3,7 @@
 
 mod branches;
 mod breakpoints;
+mod helpers;
 mod jobs;
 mod pod_groups;
 mod rewind;

@@ -15,6 +15,8 @@ use schedscope_scheduler::pod_group_trace::{GroupOutcome, GroupStep, GroupTrace,
 use schedscope_scheduler::{SchedulerOptions, TieBreak};
 use schedscope_session::{AnalysisCommand, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
+use crate::helpers::{assert_notice_starts_with, digest};
+
 const GATES: &str = "GenericWorkload=true,GangScheduling=true";
 
 fn group(spec: &str) -> String {
@@ -45,61 +47,61 @@ fn in_zone(name: &str, cpu: &str, zone: &str) -> String {
     node(name, cpu).replacen("labels: {", &format!("labels: {{zone: {zone}, "), 1)
 }
 
-fn gated_by(cluster: &Sandbox, name: &str) -> Option<String> {
-    let view = cluster.scheduler().view();
+fn gated_by(sandbox: &Sandbox, name: &str) -> Option<String> {
+    let view = sandbox.scheduler().view();
     let row = view.unschedulable_pods.iter().find(|row| row.pod.metadata.name.as_ref() == name);
     row.and_then(|row| row.gated_by.as_ref().map(ToString::to_string))
 }
 
-fn trace_of(cluster: &Sandbox) -> GroupTrace {
-    cluster.scheduler().group_trace().as_deref().cloned().expect("the cycle of a group")
+fn trace_of(sandbox: &Sandbox) -> GroupTrace {
+    sandbox.scheduler().group_trace().as_deref().cloned().expect("the cycle of a group")
 }
 
 /// Returns the status, reason and message of the group's `PodGroupScheduled` condition.
-fn condition(cluster: &Sandbox) -> (String, String, String) {
+fn condition(sandbox: &Sandbox) -> (String, String, String) {
     let key = NamespacedName::new("default", "train");
-    let group: &PodGroup = cluster.api().objects().pod_groups.get(&key).unwrap();
+    let group: &PodGroup = sandbox.api().objects().pod_groups.get(&key).unwrap();
     let condition = group.condition("PodGroupScheduled").cloned().unwrap();
     (condition.status, condition.reason, condition.message)
 }
 
-fn message(cluster: &Sandbox, name: &str) -> String {
-    pod_of(cluster, name).unwrap().condition("PodScheduled").cloned().unwrap_or_default().message
+fn message(sandbox: &Sandbox, name: &str) -> String {
+    pod_of(sandbox, name).unwrap().condition("PodScheduled").cloned().unwrap_or_default().message
 }
 
 #[test]
 fn gang_is_ungated_with_group_and_quorum_and_bound_in_one_cycle() {
-    let mut cluster = gang_sandbox(&(node("a", "2") + &node("b", "2") + &worker("w1", "2")));
-    assert_eq!(gated_by(&cluster, "w1").as_deref(), Some("GangScheduling"), "its PodGroup does not exist");
-    apply(&mut cluster, &gang(2));
-    assert_eq!(gated_by(&cluster, "w1").as_deref(), Some("GangScheduling"), "the quorum is not reached");
-    apply(&mut cluster, &worker("w2", "2"));
-    assert_eq!((gated_by(&cluster, "w1"), gated_by(&cluster, "w2")), (None, None));
-    assert!(cluster.step_cycle());
-    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["a", "b"]);
-    assert_eq!(trace_of(&cluster).outcome, GroupOutcome::Scheduled);
-    assert_eq!(condition(&cluster), ("True".to_owned(), "Scheduled".to_owned(), String::new()));
+    let mut sandbox = gang_sandbox(&(node("a", "2") + &node("b", "2") + &worker("w1", "2")));
+    assert_eq!(gated_by(&sandbox, "w1").as_deref(), Some("GangScheduling"), "its PodGroup does not exist");
+    apply(&mut sandbox, &gang(2));
+    assert_eq!(gated_by(&sandbox, "w1").as_deref(), Some("GangScheduling"), "the quorum is not reached");
+    apply(&mut sandbox, &worker("w2", "2"));
+    assert_eq!((gated_by(&sandbox, "w1"), gated_by(&sandbox, "w2")), (None, None));
+    assert!(sandbox.step_cycle());
+    assert_eq!([node_of(&sandbox, "w1"), node_of(&sandbox, "w2")], ["a", "b"]);
+    assert_eq!(trace_of(&sandbox).outcome, GroupOutcome::Scheduled);
+    assert_eq!(condition(&sandbox), ("True".to_owned(), "Scheduled".to_owned(), String::new()));
 }
 
 #[test]
 fn no_member_is_bound_and_each_gets_a_reason_if_the_quorum_does_not_fit() {
     let manifest = node("a", "2") + &gang(2) + &worker("w1", "2") + &worker("w2", "2");
-    let mut cluster = gang_sandbox(&manifest);
-    assert!(cluster.step_cycle());
-    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["", ""]);
+    let mut sandbox = gang_sandbox(&manifest);
+    assert!(sandbox.step_cycle());
+    assert_eq!([node_of(&sandbox, "w1"), node_of(&sandbox, "w2")], ["", ""]);
     assert_eq!(
-        message(&cluster, "w1"),
+        message(&sandbox, "w1"),
         "pod group is unschedulable, waiting for minCount pods from a gang to be scheduled, one or more plugins asked to \
          wait and no plugin rejected pod"
     );
     assert_eq!(
-        message(&cluster, "w2"),
+        message(&sandbox, "w2"),
         "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: \
          1 No preemption victims found for incoming pod."
     );
     let unschedulable = "pod group is unschedulable".to_owned();
-    assert_eq!(condition(&cluster), ("False".to_owned(), "Unschedulable".to_owned(), unschedulable));
-    let view = cluster.scheduler().view();
+    assert_eq!(condition(&sandbox), ("False".to_owned(), "Unschedulable".to_owned(), unschedulable));
+    let view = sandbox.scheduler().view();
     assert_eq!(view.backoff_q.len(), 2, "both are retried after their backoff");
     assert!(view.waiting.is_empty());
 }
@@ -107,11 +109,11 @@ fn no_member_is_bound_and_each_gets_a_reason_if_the_quorum_does_not_fit() {
 #[test]
 fn failed_group_cycle_leaves_the_snapshot_unchanged() {
     let manifest = node("a", "2") + &gang(2) + &worker("w1", "2") + &worker("w2", "2");
-    let mut cluster = gang_sandbox(&manifest);
-    cluster.step_phase();
-    let before = cluster.scheduler().snapshot().clone();
-    cluster.step_cycle();
-    assert_eq!(*cluster.scheduler().snapshot(), before);
+    let mut sandbox = gang_sandbox(&manifest);
+    sandbox.step_phase();
+    let before = sandbox.scheduler().snapshot().clone();
+    sandbox.step_cycle();
+    assert_eq!(*sandbox.scheduler().snapshot(), before);
     assert_eq!(before.list()[0].pods().len(), 0);
 }
 
@@ -119,23 +121,19 @@ fn failed_group_cycle_leaves_the_snapshot_unchanged() {
 fn basic_group_binds_the_members_that_fit() {
     let manifest =
         node("a", "2") + &group("schedulingPolicy: {basic: {}}") + &worker("w1", "2") + &worker("w2", "2");
-    let mut cluster = gang_sandbox(&manifest);
-    assert!(cluster.step_cycle());
-    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["a", ""]);
-    assert_eq!(condition(&cluster).0, "True");
+    let mut sandbox = gang_sandbox(&manifest);
+    assert!(sandbox.step_cycle());
+    assert_eq!([node_of(&sandbox, "w1"), node_of(&sandbox, "w2")], ["a", ""]);
+    assert_eq!(condition(&sandbox).0, "True");
 }
 
 #[test]
 fn highest_priority_member_is_tried_first() {
     let high = pod("w2", "2", "", ", priority: 7, schedulingGroup: {podGroupName: train}");
     let manifest = node("a", "2") + &group("schedulingPolicy: {basic: {}}") + &worker("w1", "2") + &high;
-    let mut cluster = gang_sandbox(&manifest);
-    drain_one(&mut cluster);
-    assert_eq!([node_of(&cluster, "w1"), node_of(&cluster, "w2")], ["", "a"]);
-}
-
-fn drain_one(cluster: &mut Sandbox) {
-    assert!(cluster.step_cycle(), "a cycle");
+    let mut sandbox = gang_sandbox(&manifest);
+    assert!(sandbox.step_cycle());
+    assert_eq!([node_of(&sandbox, "w1"), node_of(&sandbox, "w2")], ["", "a"]);
 }
 
 #[test]
@@ -144,20 +142,21 @@ fn a_group_with_a_topology_constraint_is_put_into_one_domain() {
     let nodes = in_zone("a", "2", "za") + &in_zone("b", "4", "zb") + &in_zone("c", "4", "zb");
     let spec = "schedulingPolicy: {gang: {minCount: 2}}, schedulingConstraints: {topology: [{key: zone}]}";
     let manifest = nodes + &group(spec) + &worker("w1", "2") + &worker("w2", "2");
-    let mut cluster = sandbox_with(&gates, &manifest);
-    assert!(cluster.step_cycle());
+    let mut sandbox = sandbox_with(&gates, &manifest);
+    assert!(sandbox.step_cycle());
     assert!(
-        [node_of(&cluster, "w1"), node_of(&cluster, "w2")].iter().all(|node| ["b", "c"].contains(&&**node))
+        [node_of(&sandbox, "w1"), node_of(&sandbox, "w2")].iter().all(|node| ["b", "c"].contains(&&**node))
     );
-    let trace = trace_of(&cluster);
+    let trace = trace_of(&sandbox);
     let run = trace.schedule_run().unwrap();
     assert_eq!(run.placement_names, ["za".into(), "zb".into()]);
     assert_eq!(run.chosen.as_deref(), Some("zb"));
     let verdicts: Vec<bool> =
         run.placements[0].members.iter().map(|m| matches!(m.verdict, MemberVerdict::Fits { .. })).collect();
     assert_eq!(verdicts, [true, false], "only one fits into the smaller zone");
-    let message = |trace: &GroupTrace| trace.schedule_run().unwrap().placements[0].members[1].verdict.clone();
-    let MemberVerdict::Rejected { message } = message(&trace) else { panic!("rejected") };
+    let MemberVerdict::Rejected { message } = &run.placements[0].members[1].verdict else {
+        panic!("rejected")
+    };
     assert!(message.starts_with("0/1 nodes are available: 1 Insufficient cpu."), "{message}");
 }
 
@@ -169,14 +168,14 @@ fn group_preempts_as_a_whole_and_reprieves_unneeded_victims() {
     let victims = running("v1", "a") + &running("v2", "b") + &running("v3", "c");
     let spec = "schedulingPolicy: {gang: {minCount: 2}}, priority: 5";
     let manifest = nodes + &victims + &group(spec) + &worker("w1", "2") + &worker("w2", "2");
-    let mut cluster = sandbox_with(&gates, &manifest);
-    assert!(cluster.step_cycle());
-    let trace = trace_of(&cluster);
+    let mut sandbox = sandbox_with(&gates, &manifest);
+    assert!(sandbox.step_cycle());
+    let trace = trace_of(&sandbox);
     assert_eq!(trace.victims.len(), 2, "one of three is reprieved");
     assert_eq!(trace.runs.len(), 5, "with all victims, with none, and once per reprieve");
     let GroupOutcome::WaitingOnPreemption { message } = &trace.outcome else { panic!("{:?}", trace.outcome) };
     assert_eq!(message, "pod group is unschedulable");
-    let view = cluster.scheduler().view();
+    let view = sandbox.scheduler().view();
     let note = &view.events.iter().find(|event| event.reason == "Preempted").unwrap().note;
     assert!(note.starts_with("Preempted by podgroup ") && note.ends_with(" on node cluster"), "{note}");
 }
@@ -193,7 +192,7 @@ fn stepping_through_a_group_gives_the_same_placements_as_whole_cycles() {
         phases += 1;
         assert!(phases < 200, "phases do not end");
     }
-    let nodes = |cluster: &Sandbox| ["w1", "w2", "w3"].map(|name| node_of(cluster, name));
+    let nodes = |sandbox: &Sandbox| ["w1", "w2", "w3"].map(|name| node_of(sandbox, name));
     assert_eq!(nodes(&whole), nodes(&stepped));
     assert!(nodes(&whole).iter().all(|node| !node.is_empty()));
     assert!(phases > 20, "each member goes through its phases: {phases}");
@@ -247,8 +246,8 @@ fn test_plugin_calls_can_be_restored_from_a_copy() {
     let before = calls.copy();
     let annotated = pod("w1", "1", &annotations(&[("permit-a", "unschedulable,success")]), "");
     let options = SchedulerOptions::default();
-    let mut cluster = build(&(node("a", "2") + &annotated), Some(WITH_TEST_PLUGINS), &calls, options);
-    cluster.step_cycle();
+    let mut sandbox = build(&(node("a", "2") + &annotated), Some(WITH_TEST_PLUGINS), &calls, options);
+    sandbox.step_cycle();
     assert!(!calls.copy().take().is_empty());
     calls.restore(&before);
     assert!(calls.take().is_empty());
@@ -257,9 +256,9 @@ fn test_plugin_calls_can_be_restored_from_a_copy() {
 #[test]
 fn group_is_ignored_without_the_feature_gates() {
     let manifest = node("a", "4") + &worker("w1", "2");
-    let mut cluster = build(&manifest, None, &Calls::default(), SchedulerOptions::default());
-    drain(&mut cluster);
-    assert_eq!(node_of(&cluster, "w1"), "a");
+    let mut sandbox = build(&manifest, None, &Calls::default(), SchedulerOptions::default());
+    drain(&mut sandbox);
+    assert_eq!(node_of(&sandbox, "w1"), "a");
 }
 
 /// All members of a gang are scheduled in a single step.
@@ -268,19 +267,18 @@ fn run_back_to_reaches_the_cycle_of_each_member() {
     let manifest = node("a", "4") + &gang(3) + &worker("w1", "1") + &worker("w2", "1") + &worker("w3", "1");
     let mut session = SandboxBackend::new(gang_sandbox(&manifest));
     session.command(RunCommand::StepCycle);
-    let after = session.target().scheduler().digest();
+    let after = digest(&session);
     for member in ["w1", "w2", "w3"] {
         let text = format!("pod == {member} && point == Filter");
         let condition = Condition::parse(&text).unwrap();
         session.command(NavigateCommand::ToEnd);
         session.command(DebugCommand::RunBackTo(condition));
-        let notice = session.notice().map(|notice| notice.text.clone()).unwrap_or_default();
-        assert!(notice.starts_with(&format!("back: here at Filter of default/{member}")), "{notice}");
+        assert_notice_starts_with(&session, &format!("back: here at Filter of default/{member}"));
         let trace = session.target().scheduler().newest_trace().expect("a cycle");
         assert_eq!(&*trace.pod_key().name, member);
     }
     session.command(NavigateCommand::ToEnd);
-    assert_eq!(session.target().scheduler().digest(), after);
+    assert_eq!(digest(&session), after);
 }
 
 #[test]

@@ -10,15 +10,13 @@ use schedscope_session::{
     Advance, BackTo, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend,
 };
 
+use crate::helpers::{digest, step_cycles};
+
 /// Returns a session with two nodes, three pods that fit and one that fits nowhere.
 fn session() -> SandboxBackend {
     let nodes = node("a", "2") + &node("b", "2");
     let pods = pod("one", "1", "", "") + &pod("two", "1", "", "") + &pod("three", "1", "", "");
     SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-big", "8", "", ""))))
-}
-
-fn digest(session: &SandboxBackend) -> u64 {
-    session.target().scheduler().digest()
 }
 
 fn cycles(session: &SandboxBackend) -> u64 {
@@ -92,9 +90,7 @@ fn completed_cycle_can_be_revisited_phase_by_phase() {
 #[test]
 fn rewinding_to_the_last_change_of_a_pod_finds_its_binding_cycle() {
     let mut session = session();
-    for _ in 0..4 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 4);
     let key = NamespacedName::new("default", "two");
     session.command(NavigateCommand::Back(BackTo::Change(Kind::Pod, key.clone())));
     assert_eq!(cycles(&session), 3);
@@ -106,16 +102,12 @@ fn rewinding_to_the_last_change_of_a_pod_finds_its_binding_cycle() {
 #[test]
 fn edit_in_the_past_starts_a_branch_and_keeps_the_original() {
     let mut session = session();
-    for _ in 0..4 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 4);
     let first_branch = digest(&session);
     session.command(NavigateCommand::Back(BackTo::Start));
     session.command(Edit::Cordon("a".into()));
     assert!(session.notice().unwrap().text.contains("branch 1"), "{:?}", session.notice());
-    for _ in 0..4 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 4);
     let scheduler = session.target().scheduler();
     let on_a = scheduler.objects().pods.values().filter(|pod| pod.spec.node_name.as_ref() == "a").count();
     assert_eq!(on_a, 0);
@@ -142,9 +134,7 @@ fn edit_inside_a_past_cycle_branches_at_that_phase() {
 #[test]
 fn running_in_the_past_replays_history_and_then_continues_live() {
     let mut session = session();
-    for _ in 0..2 {
-        session.command(RunCommand::StepCycle);
-    }
+    step_cycles(&mut session, 2);
     let expected = digest(&session);
     session.command(NavigateCommand::Back(BackTo::Start));
     session.command(RunCommand::Continue);

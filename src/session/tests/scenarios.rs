@@ -17,6 +17,8 @@ use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_session::{Advance, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
+use crate::helpers::step_cycles;
+
 fn no_file(name: &str) -> Result<String, ReadError> {
     Err(format!("{name}: no such file").into())
 }
@@ -77,22 +79,18 @@ steps:
         manual.advance_time_to(at);
         let StepAction::Edit(edit) = &step.action else { unreachable!() };
         manual.edit(edit).unwrap();
-        run_pending_cycles(&mut manual);
+        while manual.step_cycle() {}
     }
     run_until_idle(&mut manual);
-    let message = |cluster: &Sandbox| -> Vec<(String, String)> {
+    let placements = |cluster: &Sandbox| -> Vec<(String, String)> {
         let pods = cluster.api().objects().pods.values();
         pods.map(|pod| (pod.key().to_string(), pod.spec.node_name.to_string())).collect()
     };
-    assert_eq!(message(&by_scenario), message(&manual));
+    assert_eq!(placements(&by_scenario), placements(&manual));
     let nodes = |cluster: &Sandbox| {
         cluster.api().objects().nodes.values().map(|it| it.spec.clone()).collect::<Vec<_>>()
     };
     assert_eq!(nodes(&by_scenario), nodes(&manual));
-}
-
-fn run_pending_cycles(cluster: &mut Sandbox) {
-    while cluster.step_cycle() {}
 }
 
 #[test]
@@ -117,9 +115,7 @@ steps:
     let mut digests = Vec::new();
     for _ in 0..30 {
         session.command(RunCommand::Advance(Advance::By(Duration::from_secs(20))));
-        for _ in 0..8 {
-            session.command(RunCommand::StepCycle);
-        }
+        step_cycles(&mut session, 8);
         digests.push((session.position().index, session.target().scheduler().digest()));
     }
     assert!(session.target().sandbox().unwrap().scenario().unwrap().arrival_counts().any(|(_, n)| n > 30));
@@ -182,7 +178,7 @@ finally:
     let cluster = run(&file);
     let scenario = cluster.scenario().unwrap();
     assert!(!scenario.has_pending_work());
-    let message: Vec<String> = scenario
+    let mismatches: Vec<String> = scenario
         .results()
         .iter()
         .filter_map(|result| result.mismatch.as_ref())
@@ -190,11 +186,11 @@ finally:
         .collect();
     assert_eq!(scenario.n_failed(), 3);
     assert!(
-        message[0].starts_with("pod default/web pending because of \"Insufficient cpu\": it is on "),
-        "{message:?}"
+        mismatches[0].starts_with("pod default/web pending because of \"Insufficient cpu\": it is on "),
+        "{mismatches:?}"
     );
-    assert_eq!(message[1], "at least 2 of pods default/* on a node: 1 are");
-    assert_eq!(message[2], "at least 1 evicted pods: 0");
+    assert_eq!(mismatches[1], "at least 2 of pods default/* on a node: 1 are");
+    assert_eq!(mismatches[2], "at least 1 evicted pods: 0");
 }
 
 #[test]
@@ -259,8 +255,8 @@ fn bundled_scenarios_meet_their_expectations() {
         assert_eq!(&*file.plan.about, bundled.about);
         let cluster = run(&file);
         let scenario = cluster.scenario().unwrap();
-        let message: Vec<_> = scenario.log().filter(|entry| entry.is_error).collect();
-        assert!(message.is_empty(), "{}: {message:?}", bundled.name);
+        let errors: Vec<_> = scenario.log().filter(|entry| entry.is_error).collect();
+        assert!(errors.is_empty(), "{}: {errors:?}", bundled.name);
         assert_eq!(scenario.n_failed(), 0, "{}", bundled.name);
         assert!(!scenario.has_pending_work(), "{}", bundled.name);
     }

@@ -17,9 +17,9 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{START, api_of, frameworks, node, pod, sandbox};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
-use schedscope_session::{
-    AnalysisCommand, Backend, NavigateCommand, RunCommand, SandboxBackend, WhatIfStatus,
-};
+use schedscope_session::{AnalysisCommand, Backend, NavigateCommand, SandboxBackend, WhatIfStatus};
+
+use crate::helpers::{digest, step_cycles};
 
 fn generated(seed: u64) -> Sandbox {
     let mix = vec![
@@ -90,13 +90,13 @@ fn drain_equals_cordon_plus_deleting_and_recreating_each_pod() {
             .collect();
         for pod in &pods {
             manual.edit(&Edit::DeletePod(pod.key())).unwrap();
-            let mut again = (**pod).clone();
-            again.metadata.name = format!("{}-again", pod.metadata.name).into();
-            again.metadata.uid = "".into();
-            again.metadata.creation_timestamp = None;
-            again.spec.node_name = "".into();
-            again.status = Default::default();
-            manual.apply_external_change(|api, now| api.create(again.into(), now)).unwrap();
+            let mut replacement = (**pod).clone();
+            replacement.metadata.name = format!("{}-again", pod.metadata.name).into();
+            replacement.metadata.uid = "".into();
+            replacement.metadata.creation_timestamp = None;
+            replacement.spec.node_name = "".into();
+            replacement.status = Default::default();
+            manual.apply_external_change(|api, now| api.create(replacement.into(), now)).unwrap();
         }
         run_until_idle(&mut manual);
         let placed = manual.api().objects().pods.values().filter(|pod| pod.is_assigned()).count();
@@ -178,8 +178,8 @@ fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
     let report = what_if(&sandbox(&manifest), "drain a");
     assert_eq!((report.moved.len(), report.blocked.len(), report.stuck.len()), (3, 0, 0), "{report:?}");
     let mut cluster = sandbox(&manifest);
-    let message = cluster.edit(&edits("drain a")[0]).unwrap();
-    assert_eq!(message.to_string(), "node/a cordoned: 1 pods are recreated, 2 wait for disruption budgets");
+    let outcome = cluster.edit(&edits("drain a")[0]).unwrap();
+    assert_eq!(outcome.to_string(), "node/a cordoned: 1 pods are recreated, 2 wait for disruption budgets");
     let healthy = |cluster: &Sandbox| {
         let pods = cluster.api().objects().pods.values();
         pods.filter(|pod| pod.is_assigned() && !pod.is_terminating()).count()
@@ -263,10 +263,8 @@ fn drain_is_reproduced_when_replayed() {
 #[test]
 fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     let mut session = SandboxBackend::new(generated(3));
-    for _ in 0..5 {
-        session.command(RunCommand::StepCycle);
-    }
-    let before = (session.position(), session.target().scheduler().digest());
+    step_cycles(&mut session, 5);
+    let before = (session.position(), digest(&session));
     session.command(AnalysisCommand::WhatIf("drain general-a-0001".to_owned()));
     let report = loop {
         let view = session.what_if().expect("a query");
@@ -277,7 +275,7 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
         }
     };
     assert!(!report.moved.is_empty());
-    assert_eq!((session.position(), session.target().scheduler().digest()), before);
+    assert_eq!((session.position(), digest(&session)), before);
     session.command(AnalysisCommand::ApplyWhatIf);
     assert_eq!((session.position().branch, session.position().n_branches), (1, 2));
     assert!(session.what_if().is_none());
@@ -290,7 +288,7 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
         assert_eq!(node, moved.after, "{}", moved.pod);
     }
     session.command(NavigateCommand::ToBranch(0));
-    assert_eq!(session.target().scheduler().digest(), before.1);
+    assert_eq!(digest(&session), before.1);
     session.command(AnalysisCommand::WhatIf("explode".to_owned()));
     assert!(session.notice().is_some_and(|notice| notice.text.starts_with("unknown change \"explode\"")));
 }
