@@ -205,23 +205,19 @@ fn group_version(api_version: &str) -> Option<(&str, &str)> {
 
 /// Returns the aggregated discovery response for the groups.
 fn aggregated(groups: &[String]) -> ApiResponse {
-    let items: Vec<Value> = groups
-        .iter()
-        .map(|group| {
-            let versions: Vec<Value> = versions(group)
-                .into_iter()
-                .map(|version| {
-                    let resources = aggregated_resources(group, version);
-                    json!({"version": version, "resources": resources, "freshness": "Current"})
-                })
-                .collect();
-            let mut metadata = json!({"creationTimestamp": null});
-            if !group.is_empty() {
-                metadata["name"] = group.clone().into();
-            }
-            json!({"metadata": metadata, "versions": versions})
-        })
-        .collect();
+    let item = |group: &String| {
+        let version = |version| {
+            let resources = aggregated_resources(group, version);
+            json!({"version": version, "resources": resources, "freshness": "Current"})
+        };
+        let versions: Vec<Value> = versions(group).into_iter().map(version).collect();
+        let mut metadata = json!({"creationTimestamp": null});
+        if !group.is_empty() {
+            metadata["name"] = group.clone().into();
+        }
+        json!({"metadata": metadata, "versions": versions})
+    };
+    let items: Vec<Value> = groups.iter().map(item).collect();
     let list = json!({
         "kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items,
     });
@@ -265,24 +261,20 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
 
 /// Returns the path, group and version of each group version, such as `api/v1` and `apis/apps/v1`.
 fn group_paths() -> Vec<(String, String, &'static str)> {
-    let core = (String::from("api/v1"), String::new(), "v1");
-    let others = groups().into_iter().flat_map(|group| {
-        versions(&group)
-            .into_iter()
-            .map(|version| (format!("apis/{group}/{version}"), group.clone(), version))
-            .collect::<Vec<_>>()
-    });
-    std::iter::once(core).chain(others).collect()
+    let mut paths = vec![("api/v1".to_owned(), String::new(), "v1")];
+    for group in groups() {
+        for version in versions(&group) {
+            paths.push((format!("apis/{group}/{version}"), group.clone(), version));
+        }
+    }
+    paths
 }
 
 fn openapi_index() -> Value {
-    let paths: Map<String, Value> = group_paths()
-        .into_iter()
-        .map(|(path, ..)| {
-            let url = json!({"serverRelativeURL": format!("/openapi/v3/{path}")});
-            (path, url)
-        })
-        .collect();
+    let mut paths = Map::new();
+    for (path, ..) in group_paths() {
+        paths.insert(path.clone(), json!({"serverRelativeURL": format!("/openapi/v3/{path}")}));
+    }
     json!({"paths": paths})
 }
 

@@ -272,16 +272,12 @@ fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     if fields.flag("/spec/unschedulable") {
         status.push_str(",SchedulingDisabled");
     }
-    let mut roles: Vec<String> = Vec::new();
-    for (label, value) in fields.get("/metadata/labels").and_then(Value::as_object).into_iter().flatten() {
-        if let Some(role) = label.strip_prefix("node-role.kubernetes.io/").filter(|role| !role.is_empty()) {
-            roles.push(role.to_owned());
-        } else if label == "kubernetes.io/role"
-            && let Some(role) = value.as_str().filter(|role| !role.is_empty())
-        {
-            roles.push(role.to_owned());
-        }
-    }
+    let labels = fields.get("/metadata/labels").and_then(Value::as_object).into_iter().flatten();
+    let roles = labels.filter_map(|(label, value)| match label.as_str() {
+        "kubernetes.io/role" => value.as_str(),
+        label => label.strip_prefix("node-role.kubernetes.io/"),
+    });
+    let mut roles: Vec<String> = roles.filter(|role| !role.is_empty()).map(str::to_owned).collect();
     roles.sort_unstable();
     let address = |type_: &str| {
         let addresses = fields.list("/status/addresses").iter();
@@ -327,15 +323,12 @@ fn job(fields: &Fields<'_>, name: Cell, created: Cell, now: Time) -> Vec<Cell> {
 }
 
 fn service(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
-    let ports: Vec<String> = fields
-        .list("/spec/ports")
-        .iter()
-        .map(|port| {
-            let port = Fields(port);
-            let node_port = scalar(port.get("/nodePort")).map(|port| format!(":{port}")).unwrap_or_default();
-            format!("{}{node_port}/{}", port.text("/port"), port.or("/protocol", "TCP"))
-        })
-        .collect();
+    let port_text = |port: &Value| {
+        let port = Fields(port);
+        let node_port = scalar(port.get("/nodePort")).map(|port| format!(":{port}")).unwrap_or_default();
+        format!("{}{node_port}/{}", port.text("/port"), port.or("/protocol", "TCP"))
+    };
+    let ports: Vec<String> = fields.list("/spec/ports").iter().map(port_text).collect();
     let type_ = fields.or("/spec/type", "ClusterIP");
     let external = match type_.as_str() {
         "LoadBalancer" => "<pending>".to_owned(),
@@ -438,12 +431,9 @@ fn selector(fields: &Fields<'_>, pointer: &str) -> String {
 
 /// Formats a map as `a=b,c=d`, sorted by key.
 fn pairs(map: Option<&Value>) -> String {
-    let map = map.and_then(Value::as_object);
-    let mut pairs: Vec<String> = map
-        .into_iter()
-        .flatten()
-        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()))
-        .collect();
+    let entries = map.and_then(Value::as_object).into_iter().flatten();
+    let mut pairs: Vec<String> =
+        entries.map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default())).collect();
     pairs.sort_unstable();
     join_or_none(&pairs)
 }

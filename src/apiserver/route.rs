@@ -36,10 +36,8 @@ pub(super) struct Target {
 impl Target {
     /// Returns the object's key, with empty strings for the parts that the path lacks.
     pub(super) fn key(&self) -> NamespacedName {
-        NamespacedName::new(
-            self.namespace.as_deref().unwrap_or_default(),
-            self.name.as_deref().unwrap_or_default(),
-        )
+        let [namespace, name] = [&self.namespace, &self.name].map(|part| part.as_deref().unwrap_or_default());
+        NamespacedName::new(namespace, name)
     }
 }
 
@@ -133,12 +131,8 @@ mod tests {
     fn paths_are_routed_like_kube_apiserver() {
         let objects = |group: &str, plural: &str, rest: [Option<&str>; 3]| {
             let [namespace, name, subresource] = rest.map(|text| text.map(str::to_owned));
-            Some(Route::Objects(Target {
-                id: ResourceId::of(group, plural).unwrap(),
-                namespace,
-                name,
-                subresource,
-            }))
+            let id = ResourceId::of(group, plural).unwrap();
+            Some(Route::Objects(Target { id, namespace, name, subresource }))
         };
         for (path, route) in [
             ("/api", Some(Route::Core)),

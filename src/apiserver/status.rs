@@ -94,9 +94,6 @@ pub(super) fn unknown_resource() -> StatusError {
 }
 
 pub(super) fn method_not_allowed() -> StatusError {
-    StatusError::new(
-        405,
-        "MethodNotAllowed",
-        "the server does not allow this method on the requested resource",
-    )
+    let message = "the server does not allow this method on the requested resource";
+    StatusError::new(405, "MethodNotAllowed", message)
 }

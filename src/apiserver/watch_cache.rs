@@ -166,15 +166,10 @@ impl WatchCache {
     /// Lists the objects of a resource in one namespace, or in all if `namespace` is `None`.
     pub fn list(&self, id: ResourceId, namespace: Option<&str>) -> ObjectList {
         let state = self.state();
-        let objects = state.resources.get(&id).map(|resource| &resource.objects);
-        let objects = match (objects, namespace) {
+        let objects = match (state.resources.get(&id), namespace) {
             (None, _) => Vec::new(),
-            (Some(objects), None) => objects.values().cloned().collect(),
-            (Some(objects), Some(namespace)) => objects
-                .range(NamespacedName::new(namespace, "")..)
-                .take_while(|(key, _)| &*key.namespace == namespace)
-                .map(|(_, object)| Arc::clone(object))
-                .collect(),
+            (Some(resource), None) => resource.objects.values().cloned().collect(),
+            (Some(resource), Some(namespace)) => resource.in_namespace(namespace).cloned().collect(),
         };
         ObjectList { objects, version: state.version, now: state.now }
     }
@@ -226,8 +221,7 @@ impl Changes<'_> {
     /// Returns the keys of a resource's objects in a namespace.
     pub fn keys_in(&self, id: ResourceId, namespace: &str) -> Vec<NamespacedName> {
         let Some(resource) = self.state.resources.get(&id) else { return Vec::new() };
-        let from = resource.objects.range(NamespacedName::new(namespace, "")..);
-        from.map(|(key, _)| key).take_while(|key| &*key.namespace == namespace).cloned().collect()
+        resource.in_namespace(namespace).map(|object| object.key.clone()).collect()
     }
 
     /// Returns the number of objects of a resource.
@@ -292,6 +286,11 @@ impl Changes<'_> {
 }
 
 impl ResourceCache {
+    fn in_namespace(&self, namespace: &str) -> impl Iterator<Item = &Arc<CachedObject>> {
+        let from = self.objects.range(NamespacedName::new(namespace, "")..);
+        from.take_while(move |(key, _)| &*key.namespace == namespace).map(|(_, object)| object)
+    }
+
     fn append(&mut self, change: Change) {
         self.log.push_back(change);
         if self.log.len() > MAX_CHANGES
@@ -322,10 +321,8 @@ mod tests {
         let cache = WatchCache::new(100, Time::ZERO);
         let mut version_updates = cache.version_updates();
         let first = cache.change(|changes| changes.put(config_maps(), map("m", 1)));
-        assert_eq!(
-            (first.version, first.to_value()["metadata"]["resourceVersion"].as_str()),
-            (101, Some("101"))
-        );
+        assert_eq!(first.version, 101);
+        assert_eq!(first.to_value()["metadata"]["resourceVersion"], "101");
         cache.change(|changes| changes.put(config_maps(), map("m", 2)));
         cache.change(|changes| changes.remove(config_maps(), &NamespacedName::new("a", "m"))).unwrap();
         assert!(version_updates.has_changed().unwrap());

@@ -48,21 +48,20 @@ async fn list(client: &Client, kind: Kind, result: &mut ReadOnce) -> Result<(), 
     if kind == Kind::Pod {
         params = params.fields(NON_TERMINAL_PODS);
     }
+    let failure = |error| ReadOnceError { resource: kind.resource(), error };
     loop {
         let page = match api.list(&params).await {
             Ok(page) => page,
             Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => {
                 if matches!(kind, Kind::Node | Kind::Pod) {
-                    return Err(ReadOnceError { resource: kind.resource(), error: status.message.clone() });
+                    return Err(failure(status.message.clone()));
                 }
                 let reason =
                     if status.code == 404 { "not served by the API server" } else { &status.message };
                 result.notes.push(format!("{} are skipped: {reason}", kind.resource()));
                 return Ok(());
             }
-            Err(error) => {
-                return Err(ReadOnceError { resource: kind.resource(), error: describe_error(&error) });
-            }
+            Err(error) => return Err(failure(describe_error(&error))),
         };
         for object in page.items {
             match decode(kind, object) {

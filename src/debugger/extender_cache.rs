@@ -79,10 +79,8 @@ impl ExtenderTransport for ExtenderCache {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let Some((response, is_exact)) = state.find(&RequestKey::new(call)) else {
             state.counts.unmatched += 1;
-            return ExtenderAnswer::Failed(format!(
-                "Post {:?}: the original run made no such call",
-                call.url
-            ));
+            let message = format!("Post {:?}: the original run made no such call", call.url);
+            return ExtenderAnswer::Failed(message);
         };
         *(if is_exact { &mut state.counts.exact } else { &mut state.counts.same_pod }) += 1;
         response

@@ -653,26 +653,22 @@ impl<M: Machine> History<M> {
     fn evict_checkpoint(&mut self) -> bool {
         let keys: Vec<(BranchId, usize, Duration)> =
             self.checkpoints.iter().map(|((branch, at), copy)| (*branch, *at, copy.cost)).collect();
+        let gap = |i: usize, (branch, at, cost): (BranchId, usize, Duration)| {
+            let neighbor = |i: usize| keys.get(i).filter(|(id, ..)| *id == branch);
+            let next = neighbor(i + 1);
+            if self.is_recorded_branch(branch) {
+                // Count operations rather than time, so that load on the host does not cause large gaps.
+                let before = i.checked_sub(1).and_then(neighbor).map_or(0, |before| before.1);
+                return (next.map_or(at * 2 - before, |next| next.1) - before) as u128;
+            }
+            // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
+            let cost = cost + next.map_or(cost, |next| next.2);
+            cost.as_nanos() * u128::from(u32::MAX) / (self.position.abs_diff(at) + 1) as u128
+        };
         let candidates =
-            keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at)).map(
-                |(i, this)| {
-                    let next = keys.get(i + 1).filter(|next| next.0 == this.0);
-                    // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
-                    let cost = this.2 + next.map_or(this.2, |next| next.2);
-                    let gap = if self.is_recorded_branch(this.0) {
-                        // Count operations rather than time, so that load on the host does not cause large gaps.
-                        let before =
-                            i.checked_sub(1).and_then(|i| keys.get(i)).filter(|before| before.0 == this.0);
-                        let before = before.map_or(0, |before| before.1);
-                        (next.map_or(this.1 * 2 - before, |next| next.1) - before) as u128
-                    } else {
-                        let age = self.position.abs_diff(this.1) + 1;
-                        cost.as_nanos() * u128::from(u32::MAX) / age as u128
-                    };
-                    (gap, (this.0, this.1))
-                },
-            );
-        let Some((_, least)) = candidates.min() else { return false };
+            keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at));
+        let gaps = candidates.map(|(i, key)| (gap(i, *key), (key.0, key.1)));
+        let Some((_, least)) = gaps.min() else { return false };
         self.drop_checkpoint(least);
         true
     }

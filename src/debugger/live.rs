@@ -121,10 +121,8 @@ impl InputSink for LiveCapture {
             let mut replay = Replay::new(scheduler.clone(), &self.header);
             self.copy_cost = started.elapsed();
             (replay.now, replay.pending) = (now, self.pending.clone());
-            (self.send)(LiveUpdate::Checkpoint(
-                Box::new(Target::Replay(replay)),
-                std::mem::take(&mut self.cost),
-            ));
+            let cost = std::mem::take(&mut self.cost);
+            (self.send)(LiveUpdate::Checkpoint(Box::new(Target::Replay(replay)), cost));
         }
     }
 }

@@ -206,10 +206,8 @@ impl Restart {
         let Self { point, position, base, header, scheduler } = self;
         match (base, point) {
             (Target::Sandbox(_), RestartPoint::Now) => {
-                debugger.apply(Operation::Restart(NewScheduler::new(
-                    scheduler,
-                    log.with_memory().with_header(header),
-                )));
+                let log = log.with_memory().with_header(header);
+                debugger.apply(Operation::Restart(NewScheduler::new(scheduler, log)));
                 debugger.mark(MarkKind::Marker, "restarted");
                 debugger.mark(MarkKind::Note, RESTART_NOTE);
                 Ok(RestartOutcome::Recording)

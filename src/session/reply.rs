@@ -17,26 +17,18 @@ use schedscope_sandbox::edit::EditOutcome;
 
 use crate::view::{AnalysisResult, NoticeLevel};
 
-/// The result of a command, or an event of a running session. Its text is the notice that the user sees.
+/// The result of a command, or an event of a running session. Its text is the notice that the user sees;
+/// `Done` has none.
 #[derive(Debug)]
 #[expect(missing_docs, reason = "the messages in `Display` describe the variants")]
 pub enum Reply {
-    /// There is nothing to report.
     Done,
 
-    NothingToSchedule {
-        next_timer: Option<Str>,
-    },
+    NothingToSchedule { next_timer: Option<Str> },
     NoTimers,
     Idle,
-    TimeAdvanced {
-        by: Duration,
-        is_interrupted: bool,
-    },
-    Edited {
-        outcome: EditOutcome,
-        new_branch: Option<usize>,
-    },
+    TimeAdvanced { by: Duration, is_interrupted: bool },
+    Edited { outcome: EditOutcome, new_branch: Option<usize> },
     BreakpointsChanged(BreakpointChange),
     Stopped(Stop),
     RewoundToCondition(Stop),
@@ -47,101 +39,42 @@ pub enum Reply {
     AtEndOfRecording(Option<Ending>),
     AtLiveCluster,
     AtMarks(Vec<Mark>),
-    AtChange {
-        kind: Kind,
-        key: NamespacedName,
-        cause: Operation,
-        cycle: u64,
-        elapsed: Duration,
-    },
+    AtChange { kind: Kind, key: NamespacedName, cause: Operation, cycle: u64, elapsed: Duration },
     NoEarlierChange(Kind, NamespacedName),
-    Found {
-        description: Option<String>,
-    },
+    Found { description: Option<String> },
     NotFound(SeekTo),
-    NotFoundYet {
-        to: SeekTo,
-        percent_scanned: u8,
-    },
+    NotFoundYet { to: SeekTo, percent_scanned: u8 },
     Diverged(Arc<Divergence>),
-    Branched {
-        branch: usize,
-    },
-    ForkedReplay {
-        branch: usize,
-    },
-    ForkedLive {
-        branch: usize,
-    },
+    Branched { branch: usize },
+    ForkedReplay { branch: usize },
+    ForkedLive { branch: usize },
 
-    Compared {
-        a: usize,
-        b: usize,
-        n_differences: usize,
-    },
+    Compared { a: usize, b: usize, n_differences: usize },
     Analyzed(Arc<AnalysisResult>),
-    FixApplied {
-        branch: usize,
-        title: String,
-        pod: NamespacedName,
-        node: Option<Str>,
-    },
-    WhatIfApplied {
-        query: String,
-        branch: usize,
-    },
+    FixApplied { branch: usize, title: String, pod: NamespacedName, node: Option<Str> },
+    WhatIfApplied { query: String, branch: usize },
 
     Marked(MarkKind, String),
-    IncompleteRecording {
-        reason: String,
-    },
-    Recording {
-        file: Str,
-    },
-    RecordingAfterRestart {
-        file: Str,
-    },
-    RecordingShadow {
-        file: Str,
-    },
-    RecordingStopped {
-        file: Str,
-        n_inputs: Option<u64>,
-    },
-    Saved {
-        file: Str,
-        n_inputs: u64,
-    },
-    SavedLastMinutes {
-        file: Str,
-        n_inputs: u64,
-        run: SavedRun,
-    },
+    IncompleteRecording { reason: String },
+    Recording { file: Str },
+    RecordingAfterRestart { file: Str },
+    RecordingShadow { file: Str },
+    RecordingStopped { file: Str, n_inputs: Option<u64> },
+    Saved { file: Str, n_inputs: u64 },
+    SavedLastMinutes { file: Str, n_inputs: u64, run: SavedRun },
 
     LiveQueueEmpty,
     LiveStopped(Stop),
     PositionDiscarded,
     HasControl,
     Confirming(bool),
-    Armed {
-        profiles: Vec<Str>,
-    },
-    NotArmed {
-        reason: String,
-    },
+    Armed { profiles: Vec<Str> },
+    NotArmed { reason: String },
     Disarmed,
-    WaitingForLease {
-        lease: String,
-    },
-    StandingBy {
-        holder: String,
-    },
-    LeaseFailing {
-        error: String,
-    },
-    LeaseLost {
-        reason: String,
-    },
+    WaitingForLease { lease: String },
+    StandingBy { holder: String },
+    LeaseFailing { error: String },
+    LeaseLost { reason: String },
 }
 
 impl Reply {
@@ -264,12 +197,10 @@ impl fmt::Display for Reply {
                 write!(f, "saved the last {} as a ", human_duration(*span))?;
                 match comparison {
                     Some(comparison) => write!(f, "separate run, {n_inputs} inputs, to {file}: {comparison}"),
-                    None => {
-                        write!(
-                            f,
-                            "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
-                        )
-                    }
+                    None => write!(
+                        f,
+                        "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
+                    ),
                 }
             }
 

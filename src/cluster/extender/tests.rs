@@ -248,17 +248,15 @@ fn server_is_verified_against_configured_ca_and_server_name() {
     assert!(request.starts_with("post /ext/bind http/1.1\r\n"), "{request}");
     assert!(request.contains(&format!("\r\nhost: {}\r\n", server.address)), "{request}");
 
-    let (extender, _server) =
-        over_tls(false, true, ExtenderTls { server_name: "other.test".to_owned(), ..trusting_ca() });
-    let reason =
-        "tls: failed to verify certificate: x509: certificate is valid for extender.test, not other.test";
-    assert_eq!(call(&extender), failed(&extender, reason));
-
-    let (extender, _server) =
-        over_tls(false, true, ExtenderTls { server_name: String::new(), ..trusting_ca() });
-    let reason = "tls: failed to verify certificate: x509: cannot validate certificate for 127.0.0.1 because it \
-                  doesn't contain any IP SANs";
-    assert_eq!(call(&extender), failed(&extender, reason));
+    for (server_name, reason) in [
+        ("other.test", "certificate is valid for extender.test, not other.test"),
+        ("", "cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs"),
+    ] {
+        let tls = ExtenderTls { server_name: server_name.to_owned(), ..trusting_ca() };
+        let (extender, _server) = over_tls(false, true, tls);
+        let reason = format!("tls: failed to verify certificate: x509: {reason}");
+        assert_eq!(call(&extender), failed(&extender, &reason));
+    }
 }
 
 #[test]

@@ -120,19 +120,16 @@ impl Meter for Latencies {
     }
 
     fn take(&self, measurement: Measurement<'_>) {
-        let since = match &measurement {
-            Measurement::Point { since, .. } | Measurement::Plugin { since, .. } => since.0,
+        let (plugin, point, since) = match measurement {
+            Measurement::Point { point, since, .. } => (None, point, since),
+            Measurement::Plugin { plugin, point, since, .. } => (Some(plugin), point, since),
             _ => return,
         };
-        let duration = Duration::from_nanos(self.stamp().0.saturating_sub(since));
-        let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
-        let view = &mut samples.view;
-        match measurement {
-            Measurement::Point { point, .. } => view.points.entry(point).or_default().add(duration),
-            Measurement::Plugin { plugin, point, .. } => {
-                view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration);
-            }
-            _ => {}
+        let duration = Duration::from_nanos(self.stamp().0.saturating_sub(since.0));
+        let view = &mut self.samples.lock().unwrap_or_else(PoisonError::into_inner).view;
+        match plugin {
+            None => view.points.entry(point).or_default().add(duration),
+            Some(plugin) => view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration),
         }
     }
 }

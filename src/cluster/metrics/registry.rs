@@ -216,10 +216,8 @@ impl Registry {
     /// Records an observation in a histogram.
     pub fn observe(&self, metric: Metric, labels: &[&str], observed: f64) {
         self.with(metric, labels, |family, value| {
-            let (Kind::Histogram(bounds), Value::Histogram { counts, sum, count }) = (family.kind, value)
-            else {
-                return;
-            };
+            let Kind::Histogram(bounds) = family.kind else { return };
+            let Value::Histogram { counts, sum, count } = value else { return };
             *sum += observed;
             *count += 1;
             if let Some(bucket) = counts.get_mut(bounds.partition_point(|bound| *bound < observed)) {
@@ -236,8 +234,7 @@ impl Registry {
         let existing = series.values.iter().find(|(values, _)| values.iter().eq(labels.iter()));
         match existing {
             Some((_, Value::Number(number))) => *number,
-            #[expect(clippy::cast_precision_loss, reason = "counts are small")]
-            Some((_, Value::Histogram { count, .. })) => *count as f64,
+            Some((_, Value::Histogram { count, .. })) => count_as_f64(*count),
             None => 0.0,
         }
     }

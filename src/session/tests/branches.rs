@@ -54,11 +54,11 @@ fn comparison_names_the_plugin_that_changes_a_decision() {
     session.command(NavigateCommand::Back(BackTo::Start));
     session.command(Edit::Weight { plugin: "ImageLocality".into(), weight: 3 });
     assert_notice_starts_with(&session, "ImageLocality now has weight 3 (was 1); now on branch 1");
-    for (invalid, message) in [
-        (("ImageLocality", 0), "invalid weight 0: expected a number from 1 to 1000000"),
-        (("Missing", 2), "\"Missing\" is not a Score plugin; Score plugins are DynamicResources"),
+    for (plugin, weight, message) in [
+        ("ImageLocality", 0, "invalid weight 0: expected a number from 1 to 1000000"),
+        ("Missing", 2, "\"Missing\" is not a Score plugin; Score plugins are DynamicResources"),
     ] {
-        let ((plugin, weight), n) = (invalid, session.position().n_branches);
+        let n = session.position().n_branches;
         session.command(Edit::Weight { plugin: plugin.into(), weight });
         assert_notice_starts_with(&session, message);
         assert_eq!(session.position().n_branches, n);
@@ -74,12 +74,8 @@ fn comparison_names_the_plugin_that_changes_a_decision() {
     let comparison = session.comparison().unwrap().1.clone();
     assert!(!comparison.differences.is_empty());
     for difference in &comparison.differences {
-        assert_eq!(
-            difference.deciding_plugins().first().map(String::as_str),
-            Some("TaintToleration"),
-            "{:?}",
-            difference.causes(["A", "B"])
-        );
+        let causes = difference.causes(["A", "B"]);
+        assert_eq!(difference.deciding_plugins()[0], "TaintToleration", "{causes:?}");
     }
     let names: Vec<_> =
         session.debugger().branch_views().iter().map(|branch| branch.change.clone()).collect();
@@ -128,10 +124,10 @@ fn new_configuration_restarts_the_scheduler_on_a_new_branch() {
     let comparison = session.comparison().unwrap().1.clone();
     assert!(!comparison.differences.is_empty());
     for difference in &comparison.differences {
+        let causes = difference.causes(["A", "B"]);
         assert!(
             difference.deciding_plugins().iter().any(|plugin| plugin == "NodeResourcesFit"),
-            "{:?}",
-            difference.causes(["A", "B"])
+            "{causes:?}"
         );
     }
 }

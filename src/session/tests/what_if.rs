@@ -52,6 +52,17 @@ fn owned(name: &str, kind: &str, node: &str) -> String {
     pod(name, "1", &owner, &on(node))
 }
 
+fn web(name: &str, node: &str) -> String {
+    owned(name, "ReplicaSet", node).replace("metadata: {", "metadata: {labels: {app: web}, ")
+}
+
+fn budget(name: &str, spec: &str) -> String {
+    let metadata = format!("{{name: {name}, namespace: default}}");
+    format!(
+        "{{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {metadata}, spec: {{{spec}}}}}\n---\n"
+    )
+}
+
 #[test]
 fn what_if_without_changes_reports_no_differences() {
     for seed in 1..5 {
@@ -140,11 +151,7 @@ fn drain_loses_bare_pods_keeps_stateful_set_names_and_skips_daemon_sets() {
 
 #[test]
 fn drain_reports_unschedulable_pods_and_the_blocking_budget() {
-    let budget = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: default}, spec: \
-                  {minAvailable: 2, selector: {matchLabels: {app: web}}}}\n---\n";
-    let web = |name: &str, node: &str| {
-        owned(name, "ReplicaSet", node).replace("metadata: {", "metadata: {labels: {app: web}, ")
-    };
+    let budget = &budget("web", "minAvailable: 2, selector: {matchLabels: {app: web}}");
     let manifest = node("a", "2")
         + &node("b", "1")
         + budget
@@ -169,12 +176,13 @@ fn drain_reports_unschedulable_pods_and_the_blocking_budget() {
 /// budget.
 #[test]
 fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
-    let budget = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: default}, spec: \
-                  {maxUnavailable: 1, selector: {matchLabels: {app: web}}}}\n---\n";
-    let web =
-        |name: &str| owned(name, "ReplicaSet", "a").replace("metadata: {", "metadata: {labels: {app: web}, ");
-    let manifest =
-        node("a", "4") + &node("b", "4") + budget + &web("web-1-x") + &web("web-1-y") + &web("web-1-z");
+    let budget = &budget("web", "maxUnavailable: 1, selector: {matchLabels: {app: web}}");
+    let manifest = node("a", "4")
+        + &node("b", "4")
+        + budget
+        + &web("web-1-x", "a")
+        + &web("web-1-y", "a")
+        + &web("web-1-z", "a");
     let report = what_if(&sandbox(&manifest), "drain a");
     assert_eq!((report.moved.len(), report.blocked.len(), report.stuck.len()), (3, 0, 0), "{report:?}");
     let mut cluster = sandbox(&manifest);
@@ -193,12 +201,7 @@ fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
 
 #[test]
 fn budget_with_an_empty_selector_covers_all_pods_in_its_namespace() {
-    let budget = |selector: &str| {
-        format!(
-            "{{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {{name: all, namespace: default}}, spec: \
-             {{maxUnavailable: 0{selector}}}}}\n---\n"
-        )
-    };
+    let budget = |selector: &str| budget("all", &format!("maxUnavailable: 0{selector}"));
     let manifest = node("a", "2") + &node("b", "2") + &owned("web-1-x", "ReplicaSet", "a");
     let report = what_if(&sandbox(&(manifest.clone() + &budget(", selector: {}"))), "drain a");
     assert_eq!(report.blocked.iter().map(|it| &*it.pod.name).collect::<Vec<_>>(), ["web-1-x"]);
