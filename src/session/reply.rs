@@ -17,26 +17,18 @@ use schedscope_sandbox::edit::EditOutcome;
 
 use crate::view::{AnalysisResult, NoticeLevel};
 
-/// The result of a command, or an event of a running session. Its text is the notice that the user sees.
+/// The result of a command, or an event of a running session. Its text is the notice that the user sees;
+/// `Done` has none.
 #[derive(Debug)]
 #[expect(missing_docs, reason = "the messages in `Display` describe the variants")]
 pub enum Reply {
-    /// There is nothing to report.
     Done,
 
-    NothingToSchedule {
-        next_timer: Option<Str>,
-    },
+    NothingToSchedule { next_timer: Option<Str> },
     NoTimers,
     Idle,
-    TimeAdvanced {
-        by: Duration,
-        is_interrupted: bool,
-    },
-    Edited {
-        outcome: EditOutcome,
-        new_branch: Option<usize>,
-    },
+    TimeAdvanced { by: Duration, is_interrupted: bool },
+    Edited { outcome: EditOutcome, new_branch: Option<usize> },
     BreakpointsChanged(BreakpointChange),
     Stopped(Stop),
     RewoundToCondition(Stop),
@@ -47,101 +39,42 @@ pub enum Reply {
     AtEndOfRecording(Option<Ending>),
     AtLiveCluster,
     AtMarks(Vec<Mark>),
-    AtChange {
-        kind: Kind,
-        key: NamespacedName,
-        cause: Operation,
-        cycle: u64,
-        elapsed: Duration,
-    },
+    AtChange { kind: Kind, key: NamespacedName, cause: Operation, cycle: u64, elapsed: Duration },
     NoEarlierChange(Kind, NamespacedName),
-    Found {
-        description: Option<String>,
-    },
+    Found { description: Option<String> },
     NotFound(SeekTo),
-    NotFoundYet {
-        to: SeekTo,
-        percent_scanned: u8,
-    },
+    NotFoundYet { to: SeekTo, percent_scanned: u8 },
     Diverged(Arc<Divergence>),
-    Branched {
-        branch: usize,
-    },
-    ForkedReplay {
-        branch: usize,
-    },
-    ForkedLive {
-        branch: usize,
-    },
+    Branched { branch: usize },
+    ForkedReplay { branch: usize },
+    ForkedLive { branch: usize },
 
-    Compared {
-        a: usize,
-        b: usize,
-        n_differences: usize,
-    },
+    Compared { a: usize, b: usize, n_differences: usize },
     Analyzed(Arc<AnalysisResult>),
-    FixApplied {
-        branch: usize,
-        title: String,
-        pod: NamespacedName,
-        node: Option<Str>,
-    },
-    WhatIfApplied {
-        query: String,
-        branch: usize,
-    },
+    FixApplied { branch: usize, title: String, pod: NamespacedName, node: Option<Str> },
+    WhatIfApplied { query: String, branch: usize },
 
     Marked(MarkKind, String),
-    IncompleteRecording {
-        reason: String,
-    },
-    Recording {
-        file: Str,
-    },
-    RecordingAfterRestart {
-        file: Str,
-    },
-    RecordingShadow {
-        file: Str,
-    },
-    RecordingStopped {
-        file: Str,
-        n_inputs: Option<u64>,
-    },
-    Saved {
-        file: Str,
-        n_inputs: u64,
-    },
-    SavedLastMinutes {
-        file: Str,
-        n_inputs: u64,
-        run: SavedRun,
-    },
+    IncompleteRecording { reason: String },
+    Recording { file: Str },
+    RecordingAfterRestart { file: Str },
+    RecordingShadow { file: Str },
+    RecordingStopped { file: Str, n_inputs: Option<u64> },
+    Saved { file: Str, n_inputs: u64 },
+    SavedLastMinutes { file: Str, n_inputs: u64, run: SavedRun },
 
     LiveQueueEmpty,
     LiveStopped(Stop),
     PositionDiscarded,
     HasControl,
     Confirming(bool),
-    Armed {
-        profiles: Vec<Str>,
-    },
-    NotArmed {
-        reason: String,
-    },
+    Armed { profiles: Vec<Str> },
+    NotArmed { reason: String },
     Disarmed,
-    WaitingForLease {
-        lease: String,
-    },
-    StandingBy {
-        holder: String,
-    },
-    LeaseFailing {
-        error: String,
-    },
-    LeaseLost {
-        reason: String,
-    },
+    WaitingForLease { lease: String },
+    StandingBy { holder: String },
+    LeaseFailing { error: String },
+    LeaseLost { reason: String },
 }
 
 impl Reply {
@@ -264,12 +197,10 @@ impl fmt::Display for Reply {
                 write!(f, "saved the last {} as a ", human_duration(*span))?;
                 match comparison {
                     Some(comparison) => write!(f, "separate run, {n_inputs} inputs, to {file}: {comparison}"),
-                    None => {
-                        write!(
-                            f,
-                            "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
-                        )
-                    }
+                    None => write!(
+                        f,
+                        "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
+                    ),
                 }
             }
 
@@ -327,18 +258,18 @@ fn cause_text(cause: &Operation, cycle: u64) -> String {
 }
 
 fn not_found_text(to: &SeekTo) -> String {
-    let (query, side) = match to {
+    let (query, direction) = match to {
         SeekTo::Next(query) => (query, "after this position"),
         SeekTo::Previous(query) => (query, "before this position"),
         SeekTo::Marker(name) => return format!("there is no marker {name:?} on this branch"),
         SeekTo::Position(_) | SeekTo::Percent(_) => return "nothing found".to_owned(),
     };
     match query {
-        SearchQuery::Mark => format!("there is no marker {side}"),
-        SearchQuery::CycleOf(pod) => format!("there is no attempt of {pod} {side}"),
-        SearchQuery::Preemption => format!("there is no preemption {side}"),
-        SearchQuery::Failure => format!("there is no failure {side}"),
-        SearchQuery::Text(text) => format!("there is no {text:?} {side}"),
+        SearchQuery::Mark => format!("there is no marker {direction}"),
+        SearchQuery::CycleOf(pod) => format!("there is no attempt of {pod} {direction}"),
+        SearchQuery::Preemption => format!("there is no preemption {direction}"),
+        SearchQuery::Failure => format!("there is no failure {direction}"),
+        SearchQuery::Text(text) => format!("there is no {text:?} {direction}"),
     }
 }
 
@@ -355,11 +286,8 @@ fn analysis_text(result: &AnalysisResult) -> String {
         (None, []) => format!("no fix for {pod} was found"),
         (None, [only]) => format!("1 fix for {pod}: {} (:try-fix 1 applies it)", only.title()),
         (None, fixes @ [first, ..]) => {
-            format!(
-                "{} fixes for {pod}, the cheapest: {} (:try-fix 1 applies it)",
-                fixes.len(),
-                first.title()
-            )
+            let (n, title) = (fixes.len(), first.title());
+            format!("{n} fixes for {pod}, the cheapest: {title} (:try-fix 1 applies it)")
         }
     }
 }
