@@ -5,17 +5,68 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::registry::in_tree_registry;
+use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::framework::pod_group::PodGroupInfo;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
-    CycleState, ImageStateSummary, NodeInfo, NodeScore, Plugin, PodInfo, QueueingHint, Snapshot, Status,
+    CycleState, Framework, ImageStateSummary, NodeInfo, NodeScore, Plugin, PodInfo, QueueingHint, Snapshot,
+    Status,
 };
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{Node, Pod};
-use schedscope_api::{Object, Str};
+use schedscope_api::{Kind, Object, Str};
+
+pub fn parse<T: serde::de::DeserializeOwned>(yaml: &str) -> T {
+    serde_saphyr::from_str(yaml).unwrap()
+}
+
+/// Returns the YAML of an object. `fields` follow the metadata.
+pub fn manifest(kind: Kind, metadata: &str, fields: &str) -> String {
+    format!(
+        "{{kind: {}, apiVersion: {}, metadata: {{{metadata}}}, {fields}}}",
+        kind.as_str(),
+        kind.api_version()
+    )
+}
+
+/// Parses a multi-document manifest.
+pub fn objects(manifest: &str) -> Vec<Object> {
+    load(&[Source { name: "test".to_owned(), text: manifest.to_owned() }]).unwrap().objects
+}
+
+/// Returns the YAML of a pod in the namespace `default`.
+pub fn pod_with(name: &str, labels: &str, spec: &str) -> String {
+    format!("{{metadata: {{name: {name}, namespace: default, labels: {{{labels}}}}}, spec: {{{spec}}}}}")
+}
+
+/// Returns the YAML of a pod with one container. An empty `node` leaves it unassigned.
+pub fn pod_requesting(name: &str, node: &str, requests: &str) -> String {
+    let container = format!("{{resources: {{requests: {{{requests}}}}}}}");
+    pod_with(name, "", &format!("nodeName: '{node}', containers: [{container}]"))
+}
+
+pub fn group_member(name: &str, group: &str, node: &str) -> String {
+    pod_with(name, "", &format!("nodeName: '{node}', schedulingGroup: {{podGroupName: {group}}}"))
+}
+
+pub fn group_info(name: &str) -> PodGroupInfo {
+    PodGroupInfo { namespace: "default".into(), name: name.into(), unscheduled_pods: Vec::new() }
+}
+
+pub fn node_with_allocatable(name: &str, allocatable: &str) -> String {
+    format!("{{metadata: {{name: {name}}}, status: {{allocatable: {{{allocatable}}}}}}}")
+}
+
+pub fn default_framework() -> Framework {
+    let (registry, gates) = (in_tree_registry(), FeatureGates::default());
+    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    Framework::new(&SchedulerConfig::with_defaults(options).profiles[0], &registry, &gates).unwrap()
+}
 
 /// Parses a pod. The UID defaults to the name.
 pub fn pod(yaml: &str) -> Arc<Pod> {
-    let mut pod: Pod = serde_saphyr::from_str(yaml).unwrap();
+    let mut pod: Pod = parse(yaml);
     if pod.metadata.uid.is_empty() {
         pod.metadata.uid = pod.metadata.name.clone();
     }
@@ -31,7 +82,7 @@ pub fn pod_object(yaml: &str) -> Object {
 }
 
 pub fn node(yaml: &str) -> Arc<Node> {
-    Arc::new(serde_saphyr::from_str(yaml).unwrap())
+    Arc::new(parse(yaml))
 }
 
 pub fn node_object(yaml: &str) -> Object {
@@ -59,14 +110,14 @@ pub fn fixture(nodes: &[&str], pods: &[&str]) -> HandleFixture {
         }
     }
     let mut images: BTreeMap<Str, ImageStateSummary> = BTreeMap::new();
-    let objects: Vec<Arc<Node>> = infos.iter().filter_map(|info| info.node().cloned()).collect();
-    for image in objects.iter().flat_map(|node| &node.status.images) {
+    let nodes: Vec<Arc<Node>> = infos.iter().filter_map(|info| info.node().cloned()).collect();
+    for image in nodes.iter().flat_map(|node| &node.status.images) {
         for name in &image.names {
             let state = images.entry(name.clone()).or_default();
             *state = ImageStateSummary { size: image.size_bytes, num_nodes: state.num_nodes + 1 };
         }
     }
-    for (info, node) in infos.iter_mut().zip(&objects) {
+    for (info, node) in infos.iter_mut().zip(&nodes) {
         let names = node.status.images.iter().flat_map(|image| &image.names);
         info.set_image_states(names.map(|name| (name.clone(), images[name])).collect());
         fixture.objects.insert(Object::Node(Arc::clone(node)));
@@ -75,11 +126,15 @@ pub fn fixture(nodes: &[&str], pods: &[&str]) -> HandleFixture {
     fixture
 }
 
+/// Like `fixture`, for owned pod manifests.
+pub fn cluster(nodes: &[&str], pods: &[String]) -> HandleFixture {
+    fixture(nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>())
+}
+
 /// Builds a fixture from a multi-document manifest. The snapshot contains its nodes and their assigned pods.
 pub fn fixture_from(manifest: &str) -> HandleFixture {
-    let source = Source { name: "test".to_owned(), text: manifest.to_owned() };
     let mut fixture = HandleFixture::default();
-    for object in load(&[source]).unwrap().objects {
+    for object in objects(manifest) {
         fixture.objects.insert(object);
     }
     let nodes = fixture.objects.nodes.values().map(|node| {
@@ -101,14 +156,68 @@ pub fn filter(plugin: &dyn Plugin, pod: &str, nodes: &[&str], pods: &[&str]) -> 
 fn run_filters(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Result<Vec<Status>, Status> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     if let Some(pre_filter) = plugin.as_pre_filter() {
-        let (_, status) = pre_filter.pre_filter(&fixture.handle(), &mut state, &pod, fixture.snapshot.list());
-        if !status.is_success() {
-            return Err(status);
+        require_success(
+            pre_filter.pre_filter(&fixture.handle(), &mut state, &pod, fixture.snapshot.list()).1,
+        )?;
+    }
+    Ok(filter_nodes(plugin, fixture, &state, &pod))
+}
+
+fn require_success(status: Status) -> Result<(), Status> {
+    if status.is_success() { Ok(()) } else { Err(status) }
+}
+
+/// Runs Filter on each node.
+pub fn filter_nodes(
+    plugin: &dyn Plugin,
+    fixture: &HandleFixture,
+    state: &CycleState,
+    pod: &PodInfo,
+) -> Vec<Status> {
+    let filter = plugin.as_filter().unwrap();
+    fixture.snapshot.list().iter().map(|node| filter.filter(&fixture.handle(), state, pod, node)).collect()
+}
+
+/// Returns the Filter result of each node as a letter, or `skip`, or the PreFilter message.
+pub fn filter_letters(
+    plugin: &dyn Plugin,
+    fixture: &HandleFixture,
+    pod: &str,
+    letter: fn(&Status) -> char,
+) -> String {
+    match run_filters(plugin, fixture, pod) {
+        Ok(statuses) => statuses.iter().map(letter).collect(),
+        Err(status) if status.is_skip() => "skip".to_owned(),
+        Err(status) => status.message(),
+    }
+}
+
+/// Asserts that AddPod and RemovePod of `other` give the same Filter results for `incoming` as a cluster with or
+/// without that pod, and leave a copy of the cycle state unchanged.
+pub fn check_add_and_remove(
+    plugin: &dyn Plugin,
+    nodes: &[&str],
+    pods: &[String],
+    incoming: &str,
+    other: &str,
+) {
+    let (without, with) = (cluster(nodes, pods), cluster(nodes, &[pods, &[other.to_owned()]].concat()));
+    let (pod, other, pre_filter) = (pod_info(incoming), pod_info(other), plugin.as_pre_filter().unwrap());
+    let extensions = pre_filter.pre_filter_extensions().unwrap();
+    for (start, goal, is_added) in [(&without, &with, true), (&with, &without, false)] {
+        let (handle, mut state) = (start.handle(), CycleState::new());
+        assert!(pre_filter.pre_filter(&handle, &mut state, &pod, start.snapshot.list()).1.is_success());
+        let (copy, node) = (state.clone(), start.snapshot.get(&other.pod.spec.node_name).unwrap());
+        let status = match is_added {
+            true => extensions.add_pod(&handle, &mut state, &pod, &other, node),
+            false => extensions.remove_pod(&handle, &mut state, &pod, &other, node),
+        };
+        assert!(status.is_success());
+        for (state, expected) in [(&state, goal), (&copy, start)] {
+            let expected = run_filters(plugin, expected, incoming).unwrap();
+            assert_eq!(filter_nodes(plugin, start, state, &pod), expected, "{incoming}");
         }
     }
-    let filter = plugin.as_filter().unwrap();
-    let nodes = fixture.snapshot.list().iter();
-    Ok(nodes.map(|node| filter.filter(&fixture.handle(), &state, &pod, node)).collect())
 }
 
 /// Runs PreFilter and Filter like `filter`, on the objects of a multi-document manifest.
@@ -123,8 +232,7 @@ pub fn filter_in(plugin: &dyn Plugin, manifest: &str, pod: &str) -> Result<Vec<S
 
 /// Parses the first object of a manifest.
 pub fn object(manifest: &str) -> Object {
-    let source = Source { name: "test".to_owned(), text: manifest.to_owned() };
-    load(&[source]).unwrap().objects.remove(0)
+    objects(manifest).remove(0)
 }
 
 /// Returns the raw and normalized score of each node, or the status with which scoring stopped.
@@ -134,15 +242,20 @@ pub fn scores(
     nodes: &[&str],
     pods: &[&str],
 ) -> Result<Vec<(i64, i64)>, Status> {
-    let fixture = fixture(nodes, pods);
+    run_scores(plugin, &fixture(nodes, pods), pod)
+}
+
+/// Like `scores`, on a fixture. Returns `None` if the plugin is skipped, and panics if it fails.
+pub fn scores_in(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Option<Vec<(i64, i64)>> {
+    run_scores(plugin, fixture, pod).inspect_err(|status| assert!(status.is_skip(), "{status:?}")).ok()
+}
+
+fn run_scores(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Result<Vec<(i64, i64)>, Status> {
     let (pod, mut state) = (pod_info(pod), CycleState::new());
     let handle = fixture.handle();
     let nodes = fixture.snapshot.list();
     if let Some(pre_score) = plugin.as_pre_score() {
-        let status = pre_score.pre_score(&handle, &mut state, &pod, nodes);
-        if !status.is_success() {
-            return Err(status);
-        }
+        require_success(pre_score.pre_score(&handle, &mut state, &pod, nodes))?;
     }
     let score = plugin.as_score().unwrap();
     let raw: Vec<i64> =
@@ -151,10 +264,7 @@ pub fn scores(
         nodes.iter().zip(&raw).map(|(node, raw)| NodeScore { name: node.name().clone(), score: *raw });
     let mut normalized: Vec<NodeScore> = scored.collect();
     if let Some(extensions) = score.score_extensions() {
-        let status = extensions.normalize_score(&handle, &state, &pod, &mut normalized);
-        if !status.is_success() {
-            return Err(status);
-        }
+        require_success(extensions.normalize_score(&handle, &state, &pod, &mut normalized))?;
     }
     Ok(raw.into_iter().zip(normalized.into_iter().map(|score| score.score)).collect())
 }

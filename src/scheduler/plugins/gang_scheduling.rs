@@ -120,28 +120,21 @@ fn after_pod_group_added(pod: &Pod, event: Event<'_>) -> Hint {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::framework::QueueingHint;
     use crate::framework::runtime::waiting_pods::WaitingPod;
     use crate::framework::testing::HandleFixture;
-    use crate::plugins::fixtures::{hint, pod};
+    use crate::plugins::fixtures::{group_member, hint, parse, pod, pod_object};
     use schedscope_api::Object;
 
     fn member(name: &str, group: &str, node: &str) -> Arc<Pod> {
-        pod(&format!(
-            "{{metadata: {{name: {name}, namespace: default}}, spec: {{nodeName: '{node}', schedulingGroup: \
-             {{podGroupName: {group}}}}}}}"
-        ))
+        pod(&group_member(name, group, node))
     }
 
     fn group(name: &str, policy: &str) -> Object {
-        let group: PodGroup = serde_saphyr::from_str(&format!(
-            "{{metadata: {{name: {name}, namespace: default}}, spec: {{schedulingPolicy: {policy}}}}}"
-        ))
-        .unwrap();
-        Object::from(group)
+        let metadata = format!("{{name: {name}, namespace: default}}");
+        parse::<PodGroup>(&format!("{{metadata: {metadata}, spec: {{schedulingPolicy: {policy}}}}}")).into()
     }
 
     /// Builds a fixture with a gang of two, a gang of three, a basic group, and the given pods.
@@ -156,10 +149,6 @@ mod tests {
         fixture
     }
 
-    fn result(status: &Status) -> (Code, String) {
-        (status.code(), status.message())
-    }
-
     #[test]
     fn pod_is_gated_until_its_group_and_min_count_pods_exist() {
         let pods = [
@@ -171,20 +160,14 @@ mod tests {
             member("f", "absent", ""),
         ];
         let fixture = fixture(&pods.iter().collect::<Vec<_>>());
-        let run = |pod: &Arc<Pod>| result(&GangScheduling.pre_enqueue(&fixture.handle(), pod));
-        let passes = (Code::Success, String::new());
-        assert_eq!(run(&pods[0]), passes, "pods on nodes count");
+        let run = |pod: &Arc<Pod>| GangScheduling.pre_enqueue(&fixture.handle(), pod);
+        assert_eq!(run(&pods[0]), Status::SUCCESS, "pods on nodes count");
         let too_few = "waiting for minCount pods from a gang to appear in scheduling queue";
-        assert_eq!(run(&pods[2]), (Code::UnschedulableAndUnresolvable, too_few.to_owned()));
-        assert_eq!(run(&pods[4]), passes, "only gangs are counted");
-        assert_eq!(
-            run(&pods[5]),
-            (
-                Code::UnschedulableAndUnresolvable,
-                "waiting for pods's pod group \"absent\" to appear in scheduling queue".to_owned()
-            )
-        );
-        assert_eq!(run(&pod("{metadata: {name: single}}")), passes);
+        assert_eq!(run(&pods[2]), Status::unresolvable(too_few));
+        assert_eq!(run(&pods[4]), Status::SUCCESS, "only gangs are counted");
+        let no_group = "waiting for pods's pod group \"absent\" to appear in scheduling queue";
+        assert_eq!(run(&pods[5]), Status::unresolvable(no_group));
+        assert_eq!(run(&pod("{metadata: {name: single}}")), Status::SUCCESS);
     }
 
     #[test]
@@ -198,10 +181,7 @@ mod tests {
         let on_node = member("a", "pair", "n");
         fixture.pod_groups.assume(&on_node);
         let (status, timeout) = permit(&fixture, &on_node);
-        assert_eq!(
-            result(&status),
-            (Code::Wait, "waiting for minCount pods from a gang to be scheduled".to_owned())
-        );
+        assert_eq!(status, Status::new(Code::Wait, "waiting for minCount pods from a gang to be scheduled"));
         assert_eq!(timeout, Duration::from_secs(300));
         assert_eq!(fixture.requests.take(), [HandleRequest::Activate(vec![Arc::clone(&second)])]);
 
@@ -222,31 +202,24 @@ mod tests {
 
     #[test]
     fn missing_pod_group_is_an_error_at_permit() {
-        let gone = member("a", "absent", "n");
-        let fixture = fixture(&[&gone]);
-        let info = PodInfo::new(gone);
+        let orphan = member("a", "absent", "n");
+        let fixture = fixture(&[&orphan]);
+        let info = PodInfo::new(orphan);
         let (status, _) =
             GangScheduling.permit(&fixture.handle(), &mut CycleState::new(), &info, &"n".into());
-        assert_eq!(
-            result(&status),
-            (
-                Code::Error,
-                "failed to get podGroup default/absent: podgroup.scheduling.k8s.io \"absent\" not found"
-                    .to_owned()
-            )
-        );
+        let message =
+            "failed to get podGroup default/absent: podgroup.scheduling.k8s.io \"absent\" not found";
+        assert_eq!(status, Status::error(message));
     }
 
     #[test]
     fn adding_a_member_or_the_pod_group_requeues_the_pod() {
-        let own = member("a", "pair", "");
-        let added = |index: usize, object: &Object| hint(&GangScheduling, index, &own, None, Some(object));
+        let waiting = member("a", "pair", "");
+        let added =
+            |index: usize, object: &Object| hint(&GangScheduling, index, &waiting, None, Some(object));
         assert_eq!(added(0, &Object::Pod(member("b", "pair", ""))), Ok(QueueingHint::Queue));
         assert_eq!(added(0, &Object::Pod(member("b", "trio", ""))), Ok(QueueingHint::QueueSkip));
-        assert_eq!(
-            added(0, &Object::Pod(pod("{metadata: {namespace: default}}"))),
-            Ok(QueueingHint::QueueSkip)
-        );
+        assert_eq!(added(0, &pod_object("{metadata: {namespace: default}}")), Ok(QueueingHint::QueueSkip));
         assert_eq!(added(1, &group("pair", "{gang: {minCount: 2}}")), Ok(QueueingHint::Queue));
         assert_eq!(added(1, &group("trio", "{gang: {minCount: 2}}")), Ok(QueueingHint::QueueSkip));
     }

@@ -6,7 +6,7 @@
 
 use std::borrow::Cow;
 
-use super::helper::signers;
+use super::helper::{signers, volumes::text};
 use super::names;
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PodInfo, ScorePlugin, SignFragment, SignPlugin,
@@ -55,10 +55,7 @@ impl ScorePlugin for ImageLocality {
 fn images(pod: &Pod) -> impl Iterator<Item = &str> {
     let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
     let volumes = pod.spec.volumes.iter().filter_map(|volume| volume.get("image"));
-    let references = volumes.filter(|image| image.is_object()).map(|image| match image.get("reference") {
-        Some(serde_json::Value::String(reference)) => reference.as_str(),
-        _ => "",
-    });
+    let references = volumes.filter(|image| image.is_object()).map(|image| text(image, "reference"));
     containers.map(|container| container.image.as_ref()).chain(references)
 }
 
@@ -104,11 +101,6 @@ mod tests {
         format!("{{metadata: {{name: {name}}}, status: {{images: [{}]}}}}", images.join(", "))
     }
 
-    fn raw(pod: &str, nodes: &[&str]) -> Vec<i64> {
-        let scores = scores(&ImageLocality, pod, nodes, &[]).unwrap_or_default();
-        scores.into_iter().map(|(raw, _)| raw).collect()
-    }
-
     /// Returns the scores of a pod with this spec on four nodes. The expected values are from kube-scheduler
     /// v1.36.3.
     fn scores_of(spec: &str) -> Vec<i64> {
@@ -119,7 +111,12 @@ mod tests {
             node("n2", &[api, ("shop/pause:1", 60)]),
             node("n3", &[]),
         ];
-        raw(&format!("{{spec: {spec}}}"), &nodes.each_ref().map(String::as_str))
+        let (pod, nodes) = (format!("{{spec: {spec}}}"), nodes.each_ref().map(String::as_str));
+        scores(&ImageLocality, &pod, &nodes, &[])
+            .unwrap_or_default()
+            .into_iter()
+            .map(|(raw, _)| raw)
+            .collect()
     }
 
     #[test]

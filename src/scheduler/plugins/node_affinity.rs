@@ -69,7 +69,7 @@ fn node_names(term: &NodeSelectorTerm) -> Option<BTreeSet<Str>> {
         term.match_fields.iter().filter(by_name).map(|field| {
             field.values.iter().map(|value| Str::from(value.as_str())).collect::<BTreeSet<Str>>()
         });
-    sets.reduce(|names, more| names.intersection(&more).cloned().collect())
+    sets.reduce(|names, other| names.intersection(&other).cloned().collect())
 }
 
 impl NodeAffinity {
@@ -178,12 +178,12 @@ impl ScorePlugin for NodeAffinity {
         let Some(node) = node.node() else { return Ok(0) };
         let score = |terms: &PreferredSchedulingTerms| terms.score(node);
         let added = self.added.added_preferred.as_ref().map_or(0, score);
-        let own = match state.read::<PreScoreState>() {
+        let pod_score = match state.read::<PreScoreState>() {
             Some(state) => state.preferred.as_ref().map_or(0, score),
             // PreScore is not enabled for this plugin.
             None => preferred_of(&pod.pod)?.as_ref().map_or(0, score),
         };
-        Ok(added + own)
+        Ok(added + pod_score)
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
@@ -266,11 +266,11 @@ mod tests {
         let named = |names: &[&str]| Some(names.iter().map(|name| Str::from(*name)).collect::<BTreeSet<_>>());
         let names = |terms: &str| run(terms).0.map(|result| result.node_names);
         let on = |name: &str| format!("{{key: metadata.name, operator: In, values: [{name}]}}");
-        let (a, b) = (on("ssd"), on("gone"));
+        let (a, b) = (on("ssd"), on("missing"));
         assert_eq!(names(&format!("{{matchFields: [{a}]}}")), named(&["ssd"]));
         assert_eq!(
             names(&format!("{{matchFields: [{a}]}}, {{matchFields: [{b}]}}")),
-            named(&["gone", "ssd"])
+            named(&["missing", "ssd"])
         );
         // A term that names no node makes all nodes eligible.
         let other = "{matchExpressions: [{key: disk, operator: Exists}]}";

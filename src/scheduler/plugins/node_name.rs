@@ -50,14 +50,13 @@ impl SignPlugin for NodeName {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::testing::HandleFixture;
-    use crate::plugins::fixtures::{node_info, pod_info};
+    use crate::plugins::fixtures::filter;
 
     #[test]
     fn pod_with_a_node_name_fits_only_that_node() {
-        let fixture = HandleFixture::default();
-        let node = node_info("{metadata: {name: foo}}", &[]);
-        let run = |pod: &str| NodeName.filter(&fixture.handle(), &CycleState::new(), &pod_info(pod), &node);
+        let run = |pod: &str| {
+            filter(&NodeName, pod, &["{metadata: {name: foo}}"], &[]).unwrap_or_default().remove(0)
+        };
         assert_eq!(run("{}"), Status::SUCCESS);
         assert_eq!(run("{spec: {nodeName: foo}}"), Status::SUCCESS);
         assert_eq!(

@@ -99,12 +99,10 @@ impl SignPlugin for NodePorts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plugins::fixtures::{filter, hint, pod, pod_object};
+    use crate::plugins::fixtures::{filter, hint, pod, pod_object, pod_with};
 
     fn with_ports(node: &str, ports: &str) -> String {
-        format!(
-            "{{metadata: {{name: p, uid: p}}, spec: {{nodeName: '{node}', containers: [{{ports: [{ports}]}}]}}}}"
-        )
+        pod_with("p", "", &format!("nodeName: '{node}', containers: [{{ports: [{ports}]}}]"))
     }
 
     /// The expected results are those of kube-scheduler v1.36.3.

@@ -26,7 +26,9 @@ impl NodeUnschedulable {
     fn tolerates(self, pod: &Pod) -> bool {
         let effect = TaintEffect::NoSchedule;
         let mut tolerations = pod.spec.tolerations.iter();
-        tolerations.any(|own| taints::tolerates(own, TAINT_KEY, "", &effect, self.comparison_operators))
+        tolerations.any(|toleration| {
+            taints::tolerates(toleration, TAINT_KEY, "", &effect, self.comparison_operators)
+        })
     }
 }
 
@@ -75,8 +77,7 @@ impl SignPlugin for NodeUnschedulable {
 mod tests {
     use super::*;
     use crate::framework::QueueingHint;
-    use crate::framework::testing::HandleFixture;
-    use crate::plugins::fixtures::{hint, node_info, node_object, pod, pod_info, pod_object};
+    use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object};
     use schedscope_api::Object;
 
     const TOLERANT: &str = "{metadata: {uid: a}, spec: {tolerations: [{key: node.kubernetes.io/unschedulable, \
@@ -84,11 +85,8 @@ mod tests {
 
     #[test]
     fn cordoned_node_accepts_only_pods_with_the_toleration() {
-        let fixture = HandleFixture::default();
-        let run = |pod: &str, node: &str| {
-            let (pod, node) = (pod_info(pod), node_info(node, &[]));
-            NodeUnschedulable::default().filter(&fixture.handle(), &CycleState::new(), &pod, &node)
-        };
+        let plugin = NodeUnschedulable::default();
+        let run = |pod: &str, node: &str| filter(&plugin, pod, &[node], &[]).unwrap_or_default().remove(0);
         let cordoned = "{spec: {unschedulable: true}}";
         assert_eq!(run("{}", cordoned), Status::unresolvable("node(s) were unschedulable"));
         assert_eq!(run(TOLERANT, cordoned), Status::SUCCESS);
@@ -100,14 +98,14 @@ mod tests {
         use QueueingHint::{Queue, QueueSkip};
         let plugin = NodeUnschedulable::default();
         let waiting = pod("{metadata: {uid: a}}");
-        let open = node_object("{}");
-        let closed = node_object("{spec: {unschedulable: true}}");
+        let schedulable = node_object("{}");
+        let cordoned = node_object("{spec: {unschedulable: true}}");
         let node = |old: Option<&Object>, new| hint(&plugin, 0, &waiting, old, Some(new));
-        assert_eq!(node(None, &open), Ok(Queue));
-        assert_eq!(node(None, &closed), Ok(QueueSkip));
-        assert_eq!(node(Some(&closed), &open), Ok(Queue));
-        assert_eq!(node(Some(&open), &open), Ok(QueueSkip));
-        assert_eq!(node(Some(&open), &closed), Ok(QueueSkip));
+        assert_eq!(node(None, &schedulable), Ok(Queue));
+        assert_eq!(node(None, &cordoned), Ok(QueueSkip));
+        assert_eq!(node(Some(&cordoned), &schedulable), Ok(Queue));
+        assert_eq!(node(Some(&schedulable), &schedulable), Ok(QueueSkip));
+        assert_eq!(node(Some(&schedulable), &cordoned), Ok(QueueSkip));
         assert!(node(None, &pod_object("{}")).is_err());
 
         let before = pod_object("{metadata: {uid: a}}");

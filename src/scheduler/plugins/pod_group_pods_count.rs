@@ -67,27 +67,19 @@ mod tests {
 
     use super::*;
     use crate::framework::testing::HandleFixture;
-    use crate::plugins::fixtures::pod;
-
-    fn group() -> PodGroupInfo {
-        PodGroupInfo { namespace: "default".into(), name: "train".into(), unscheduled_pods: Vec::new() }
-    }
+    use crate::plugins::fixtures::{group_info, group_member, pod};
 
     #[test]
     fn scheduled_and_proposed_pods_count_equally() {
-        let member = |name: &str, node: &str| {
-            pod(&format!(
-                "{{metadata: {{name: {name}, namespace: default}}, spec: {{nodeName: '{node}', schedulingGroup: \
-                 {{podGroupName: train}}}}}}"
-            ))
-        };
+        let member = |name: &str, node: &str| pod(&group_member(name, "train", node));
+        let group = group_info("train");
         let mut fixture = HandleFixture::default();
         fixture.pod_groups.put(&member("a", "n1"));
         fixture.pod_groups.put(&member("b", ""));
         let proposed = vec![(member("b", ""), "n2".into())];
         let assignments = PodGroupAssignments { proposed, ..PodGroupAssignments::default() };
-        assert_eq!(PodGroupPodsCount.score_placement(&fixture.handle(), &group(), &assignments).unwrap(), 2);
-        let no_pods = PodGroupInfo { name: "none".into(), ..group() };
+        assert_eq!(PodGroupPodsCount.score_placement(&fixture.handle(), &group, &assignments).unwrap(), 2);
+        let no_pods = group_info("none");
         let status =
             PodGroupPodsCount.score_placement(&fixture.handle(), &no_pods, &assignments).unwrap_err();
         assert_eq!(status.message(), "pod group state not found for pod group default/none");
@@ -97,15 +89,12 @@ mod tests {
     fn normalized(counts: &[i64]) -> Result<Vec<i64>, String> {
         let mut scores: Vec<PlacementScore> =
             counts.iter().map(|count| PlacementScore { name: "rack".into(), score: *count }).collect();
-        let status = PodGroupPodsCount.normalize_placement_score(
-            &HandleFixture::default().handle(),
-            &group(),
-            &mut scores,
-        );
+        let (fixture, group) = (HandleFixture::default(), group_info("train"));
+        let status = PodGroupPodsCount.normalize_placement_score(&fixture.handle(), &group, &mut scores);
         if status.is_error() {
             Err(status.message())
         } else {
-            Ok(scores.iter().map(|one| one.score).collect())
+            Ok(scores.iter().map(|score| score.score).collect())
         }
     }
 

@@ -116,8 +116,8 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
-    use crate::framework::Framework;
+    use crate::config::FeatureGates;
+    use crate::plugins::fixtures::default_framework;
 
     #[test]
     fn every_plugin_is_registered_under_its_own_name() {
@@ -137,11 +137,7 @@ mod tests {
 
     #[test]
     fn the_default_profile_runs_the_plugins_in_upstreams_order() {
-        let (registry, gates) = (in_tree_registry(), FeatureGates::default());
-        let has_plugin = |name: &str| registry.contains(name);
-        let options = LoadOptions { gates: &gates, has_plugin: &has_plugin };
-        let config = SchedulerConfig::with_defaults(options);
-        let framework = Framework::new(&config.profiles[0], &registry, &gates).unwrap();
+        let framework = default_framework();
         let names =
             |plugins: &[Arc<dyn Plugin>]| plugins.iter().map(|plugin| plugin.name()).collect::<Vec<_>>();
         let points = &framework.plugins;
@@ -163,25 +159,8 @@ mod tests {
                 "NodeDeclaredFeatures"
             ]
         );
-        assert_eq!(
-            names(&points.filter),
-            [
-                "NodeUnschedulable",
-                "NodeName",
-                "TaintToleration",
-                "NodeAffinity",
-                "NodePorts",
-                "NodeResourcesFit",
-                "VolumeRestrictions",
-                "NodeVolumeLimits",
-                "VolumeBinding",
-                "VolumeZone",
-                "PodTopologySpread",
-                "InterPodAffinity",
-                "DynamicResources",
-                "NodeDeclaredFeatures"
-            ]
-        );
+        let filter_only = vec!["NodeUnschedulable", "NodeName", "TaintToleration"];
+        assert_eq!(names(&points.filter), [filter_only, names(&points.pre_filter)].concat());
         assert_eq!(names(&points.post_filter), ["DynamicResources", "DefaultPreemption"]);
         assert_eq!(
             names(&points.pre_score),

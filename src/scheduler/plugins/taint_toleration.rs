@@ -11,7 +11,7 @@ use crate::framework::{
     NodeInfo, Plugin, PodInfo, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
     Status,
 };
-use crate::plugins::helper::hints::{after_own_update, hinted, queue_if};
+use crate::plugins::helper::hints::{Event, after_own_update, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
 use std::sync::Arc;
 
@@ -62,8 +62,9 @@ impl PreScorePlugin for TaintToleration {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> Status {
-        let counts =
-            |own: &&Toleration| own.effect.is_empty() || own.effect == TaintEffect::PreferNoSchedule.as_str();
+        let counts = |toleration: &&Toleration| {
+            toleration.effect.is_empty() || toleration.effect == TaintEffect::PreferNoSchedule.as_str()
+        };
         let prefer_no_schedule = pod.pod.spec.tolerations.iter().filter(counts).cloned().collect();
         state.write(self.name(), PreScoreState { prefer_no_schedule });
         Status::SUCCESS
@@ -91,19 +92,15 @@ impl ScorePlugin for TaintToleration {
 impl EnqueueExtensions for TaintToleration {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let comparison = self.comparison_operators;
+        let after_node_change = move |pod: &Pod, event: Event<'_>| {
+            let (old, new) = event.changed::<Node>()?;
+            let is_rejected = |node: &Arc<Node>| {
+                taints::first_untolerated(&node.spec.taints, &pod.spec.tolerations, comparison).is_some()
+            };
+            queue_if(old.is_none_or(is_rejected) && !is_rejected(new))
+        };
         vec![
-            hinted(
-                EventResource::Node,
-                ActionType::ADD | ActionType::UPDATE_NODE_TAINT,
-                move |pod, event| {
-                    let (old, new) = event.changed::<Node>()?;
-                    let is_rejected = |node: &Arc<Node>| {
-                        taints::first_untolerated(&node.spec.taints, &pod.spec.tolerations, comparison)
-                            .is_some()
-                    };
-                    queue_if(old.is_none_or(is_rejected) && !is_rejected(new))
-                },
-            ),
+            hinted(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_TAINT, after_node_change),
             hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, after_own_update),
         ]
     }
@@ -119,7 +116,7 @@ impl SignPlugin for TaintToleration {
 mod tests {
     use super::*;
     use crate::framework::QueueingHint;
-    use crate::plugins::fixtures::{fixture, hint, node_object, pod, pod_object, scores};
+    use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object, scores};
     use schedscope_api::Object;
 
     fn tainted(taints: &str) -> String {
@@ -129,10 +126,7 @@ mod tests {
     #[test]
     fn no_schedule_and_no_execute_taints_must_be_tolerated() {
         let filter = |pod: &str, taints: &str| {
-            let fixture = fixture(&[&tainted(taints)], &[]);
-            let pod = crate::plugins::fixtures::pod_info(pod);
-            let node = &fixture.snapshot.list()[0];
-            TaintToleration::default().filter(&fixture.handle(), &CycleState::new(), &pod, node)
+            filter(&TaintToleration::default(), pod, &[&tainted(taints)], &[]).unwrap_or_default().remove(0)
         };
         let dedicated = "{key: dedicated, value: user1, effect: NoSchedule}";
         let untolerated = Status::unresolvable("node(s) had untolerated taint(s)");

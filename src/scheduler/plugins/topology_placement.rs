@@ -90,8 +90,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::plugins::fixtures::fixture;
-    use schedscope_api::Object;
+    use crate::plugins::fixtures::{cluster, group_info, group_member, parse, pod};
     use schedscope_api::objects::PodGroup;
 
     /// Returns the placements of the group `train` as `domain: nodes`, or the error. `scheduled` lists the
@@ -103,33 +102,19 @@ mod tests {
             "{metadata: {name: b1, labels: {rack: b}}}",
             "{metadata: {name: x1}}",
         ];
-        let pods: Vec<String> = scheduled
-            .iter()
-            .enumerate()
-            .map(|(i, node)| {
-                format!(
-                    "{{metadata: {{name: p{i}, namespace: default}}, spec: {{nodeName: {node}, schedulingGroup: \
-                     {{podGroupName: train}}}}}}"
-                )
-            })
-            .collect();
-        let mut fixture = fixture(&nodes, &pods.iter().map(String::as_str).collect::<Vec<_>>());
-        let group: PodGroup = serde_saphyr::from_str(&format!(
-            "{{metadata: {{name: train, namespace: default}}, spec: {{schedulingConstraints: {constraints}}}}}"
-        ))
-        .unwrap();
-        fixture.objects.insert(Object::from(group));
+        let pods =
+            scheduled.iter().enumerate().map(|(i, node)| group_member(&format!("p{i}"), "train", node));
+        let mut fixture = cluster(&nodes, &pods.collect::<Vec<_>>());
+        let spec = format!("spec: {{schedulingConstraints: {constraints}}}");
+        fixture.put(parse::<PodGroup>(&format!("{{metadata: {{name: train, namespace: default}}, {spec}}}")));
         let members: Vec<Arc<Pod>> = fixture.objects.pods.values().cloned().collect();
         for pod in &members {
             fixture.pod_groups.put(pod);
         }
         if members.is_empty() {
-            let waiting =
-                "{metadata: {name: w, namespace: default}, spec: {schedulingGroup: {podGroupName: train}}}";
-            fixture.pod_groups.put(&crate::plugins::fixtures::pod(waiting));
+            fixture.pod_groups.put(&pod(&group_member("w", "train", "")));
         }
-        let info =
-            PodGroupInfo { namespace: "default".into(), name: "train".into(), unscheduled_pods: Vec::new() };
+        let info = group_info("train");
         let parent = Placement { name: "all".into(), nodes: fixture.snapshot.list().to_vec() };
         let found = TopologyPlacement.generate_placements(&fixture.handle(), &info, &parent);
         let found = found.map_err(|status| status.message())?;

@@ -32,7 +32,6 @@ const DISKS: [&str; 4] = ["gcePersistentDisk", "awsElasticBlockStore", "iscsi", 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct VolumeRestrictions;
 
-/// The PreFilter state.
 #[derive(Clone, Debug)]
 struct ExclusiveClaims {
     /// Names of the pod's ReadWriteOncePod claims.
@@ -85,17 +84,17 @@ pub fn disk_conflicts(pod: &Pod, node: &NodeInfo) -> Vec<DiskConflict> {
     let mut found = Vec::new();
     for volume in &pod.spec.volumes {
         for other in node.pods() {
-            let conflict =
-                other.pod.spec.volumes.iter().find_map(|held| Some((conflict(volume, held)?, held)));
-            let Some((kind, held)) = conflict else { continue };
+            let mut in_use = other.pod.spec.volumes.iter();
+            let conflict = in_use.find_map(|existing| Some((conflict(volume, existing)?, existing)));
+            let Some((kind, existing)) = conflict else { continue };
             let disk = volumes::source(volume, kind);
             found.push(DiskConflict {
                 volume: volumes::name(volume).to_owned(),
                 disk: disk.map_or_else(String::new, |disk| describe_disk(kind, disk)),
                 holder: other.pod.key(),
-                both_read_only: [volume, held]
+                both_read_only: [volume, existing]
                     .into_iter()
-                    .all(|one| volumes::source(one, kind).is_some_and(is_read_only)),
+                    .all(|volume| volumes::source(volume, kind).is_some_and(is_read_only)),
             });
         }
     }
@@ -154,10 +153,10 @@ fn conflict(volume: &Volume, other: &Volume) -> Option<&'static str> {
     })
 }
 
-fn have_common(one: &Value, other: &Value, field: &str) -> bool {
+fn have_common(first: &Value, other: &Value, field: &str) -> bool {
     let list = |disk: &Value| disk.get(field).and_then(Value::as_array).cloned().unwrap_or_default();
     let others = list(other);
-    list(one).iter().any(|value| others.contains(value))
+    list(first).iter().any(|value| others.contains(value))
 }
 
 fn has_volume_conflict<'a>(pod: &Pod, mut others: impl Iterator<Item = &'a Pod>) -> bool {
@@ -169,7 +168,7 @@ fn has_volume_conflict<'a>(pod: &Pod, mut others: impl Iterator<Item = &'a Pod>)
 fn after_pod_deleted(pod: &Pod, event: Event<'_>) -> Hint {
     let deleted = event.old::<Pod>()?;
     let had_disk = has_volume_conflict(pod, std::iter::once(deleted.as_ref()));
-    let had_claim = deleted.claim_names().any(|claim| pod.claim_names().any(|own| own == claim));
+    let had_claim = deleted.claim_names().any(|claim| pod.claim_names().any(|name| name == claim));
     queue_if(pod.metadata.namespace == deleted.metadata.namespace && (had_disk || had_claim))
 }
 
@@ -274,34 +273,27 @@ impl SignPlugin for VolumeRestrictions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::framework::Code;
     use crate::framework::QueueingHint;
     use crate::plugins::fixtures::{
-        filter, filter_in, fixture_from, hint, object, pod, pod_info, pod_object,
+        filter, filter_in, fixture_from, hint, object, pod, pod_info, pod_object, pod_with,
     };
 
     const NODE: &str = "{metadata: {name: n}}";
 
     fn with_volume(name: &str, volume: &str) -> String {
-        format!(
-            "{{metadata: {{name: {name}, namespace: default}}, spec: {{nodeName: n, volumes: [{{name: v, {volume}}}]}}}}"
-        )
+        pod_with(name, "", &format!("nodeName: n, volumes: [{{name: v, {volume}}}]"))
     }
 
     /// Filters a pod with `volume` against a node that runs a pod with `existing`.
-    fn filter_next_to(volume: &str, existing: &str) -> Result<(Code, String), Code> {
-        let (pod, existing) = (with_volume("new", volume), with_volume("old", existing));
-        match filter(&VolumeRestrictions, &pod, &[NODE], &[&existing]) {
-            Ok(statuses) => Ok((statuses[0].code(), statuses[0].message())),
-            Err(status) => Err(status.code()),
-        }
+    fn filter_next_to(volume: &str, existing: &str) -> Result<Vec<Status>, Status> {
+        filter(&VolumeRestrictions, &with_volume("new", volume), &[NODE], &[&with_volume("old", existing)])
     }
 
     #[test]
     fn same_disk_on_a_node_conflicts_unless_shareable_read_only() {
-        let free = Ok((Code::Success, String::new()));
-        let is_in_use = Ok((Code::Unschedulable, "node(s) had no available disk".to_owned()));
-        let rbd = |more: &str| format!("rbd: {{monitors: [m1, m2], image: img{more}}}");
+        let free = Ok(vec![Status::SUCCESS]);
+        let is_in_use = Ok(vec![Status::unschedulable("node(s) had no available disk")]);
+        let rbd = |extra: &str| format!("rbd: {{monitors: [m1, m2], image: img{extra}}}");
         let read_only = rbd(", readOnly: true");
         assert_eq!(filter_next_to(&read_only, &read_only), free);
         assert_eq!(filter_next_to(&rbd(""), &read_only), is_in_use);
@@ -313,15 +305,15 @@ mod tests {
             is_in_use,
             "a monitor in common"
         );
-        let iscsi = |iqn: &str, more: &str| format!("iscsi: {{targetPortal: t, iqn: {iqn}, lun: 0{more}}}");
+        let iscsi = |iqn: &str, extra: &str| format!("iscsi: {{targetPortal: t, iqn: {iqn}, lun: 0{extra}}}");
         assert_eq!(filter_next_to(&iscsi("x", ", readOnly: true"), &iscsi("x", "")), is_in_use);
         assert_eq!(filter_next_to(&iscsi("x", ", readOnly: true"), &iscsi("x", ", readOnly: true")), free);
         assert_eq!(filter_next_to(&iscsi("x", ""), &iscsi("y", "")), free);
-        let gce = |more: &str| format!("gcePersistentDisk: {{pdName: d{more}}}");
+        let gce = |extra: &str| format!("gcePersistentDisk: {{pdName: d{extra}}}");
         assert_eq!(filter_next_to(&gce(", readOnly: true"), &gce(", readOnly: true")), free);
         assert_eq!(filter_next_to(&gce(""), &gce(", readOnly: true")), is_in_use);
         let aws = "awsElasticBlockStore: {volumeID: v, readOnly: true}";
-        assert_eq!(filter_next_to(aws, aws), is_in_use, "reading alone does not help");
+        assert_eq!(filter_next_to(aws, aws), is_in_use, "EBS volumes conflict even if read-only");
     }
 
     #[test]
@@ -329,7 +321,7 @@ mod tests {
         for volume in
             ["emptyDir: {}", "configMap: {name: c}", "csi: {driver: d}", "nfs: {server: s}", "rbd: null"]
         {
-            assert_eq!(filter_next_to(volume, volume), Err(Code::Skip), "{volume}");
+            assert_eq!(filter_next_to(volume, volume), Err(Status::skip()), "{volume}");
         }
     }
 
@@ -337,9 +329,9 @@ mod tests {
     fn deleting_a_pod_with_the_same_disk_or_claim_requeues() {
         let disk = "gcePersistentDisk: {pdName: d}";
         let claim = "persistentVolumeClaim: {claimName: data}";
-        let result = |own: &str, deleted: &str| {
+        let result = |volume: &str, deleted: &str| {
             let deleted = pod_object(&with_volume("old", deleted));
-            hint(&VolumeRestrictions, 0, &pod(&with_volume("new", own)), Some(&deleted), None)
+            hint(&VolumeRestrictions, 0, &pod(&with_volume("new", volume)), Some(&deleted), None)
         };
         assert_eq!(result(disk, disk), Ok(QueueingHint::Queue));
         assert_eq!(result(claim, claim), Ok(QueueingHint::Queue));
@@ -367,36 +359,33 @@ mod tests {
         )
     }
 
-    fn claims(objects: &[String]) -> Result<Vec<String>, (Code, String)> {
+    fn claims(objects: &[String]) -> Result<Vec<Status>, Status> {
         let nodes =
             ["a", "b"].map(|name| format!("{{kind: Node, apiVersion: v1, metadata: {{name: {name}}}}}"));
         let all = [&nodes, objects].concat().join("\n---\n");
         let new = user("new", "default", "data").replace("nodeName: a, ", "");
-        match filter_in(&VolumeRestrictions, &all, &new) {
-            Ok(statuses) => Ok(statuses.iter().map(Status::message).collect()),
-            Err(status) => Err((status.code(), status.message())),
-        }
+        filter_in(&VolumeRestrictions, &all, &new)
     }
 
     #[test]
     fn read_write_once_pod_claim_in_use_rejects_all_nodes() {
-        let own = with_claim("data", "default");
-        let skip = Err((Code::Skip, String::new()));
+        let exclusive = with_claim("data", "default");
+        let skip = Err(Status::skip());
         assert_eq!(
-            claims(&[own.clone(), user("old", "default", "data")]),
-            Ok(vec![CLAIM_IN_USE.to_owned(), CLAIM_IN_USE.to_owned()])
+            claims(&[exclusive.clone(), user("old", "default", "data")]),
+            Ok(vec![Status::unschedulable(CLAIM_IN_USE); 2])
         );
-        assert_eq!(claims(std::slice::from_ref(&own)), skip);
+        assert_eq!(claims(std::slice::from_ref(&exclusive)), skip);
         assert_eq!(
-            claims(&[own.clone(), user("old", "other", "data")]),
+            claims(&[exclusive.clone(), user("old", "other", "data")]),
             skip,
             "a claim of another namespace"
         );
-        let shared = own.replace(", ReadWriteOncePod", "");
+        let shared = exclusive.replace(", ReadWriteOncePod", "");
         assert_eq!(claims(&[shared, user("old", "default", "data")]), skip);
         assert_eq!(
             claims(&[with_claim("data", "other")]),
-            Err((Code::UnschedulableAndUnresolvable, "persistentvolumeclaim \"data\" not found".to_owned()))
+            Err(Status::unresolvable("persistentvolumeclaim \"data\" not found"))
         );
     }
 
@@ -417,13 +406,13 @@ mod tests {
         let old = pod_info(&user("old", "default", "data"));
         let namesake = pod_info(&user("namesake", "other", "data"));
         let extensions = VolumeRestrictions.pre_filter_extensions();
-        let Some(extensions) = extensions else { unreachable!("it has some") };
+        let Some(extensions) = extensions else { unreachable!("the plugin has PreFilter extensions") };
         extensions.remove_pod(&handle, &mut state, &pod, &old, &empty);
         assert_eq!(verdict(&state), "");
         extensions.add_pod(&handle, &mut state, &pod, &namesake, &empty);
         assert_eq!(verdict(&state), CLAIM_IN_USE);
-        let unread = extensions.remove_pod(&handle, &mut CycleState::new(), &pod, &old, &empty);
-        assert_eq!(unread.message(), "cannot read \"PreFilterVolumeRestrictions\" from cycleState");
+        let without_state = extensions.remove_pod(&handle, &mut CycleState::new(), &pod, &old, &empty);
+        assert_eq!(without_state.message(), "cannot read \"PreFilterVolumeRestrictions\" from cycleState");
     }
 
     #[test]

@@ -41,7 +41,7 @@ struct Topology {
 
 impl Topology {
     /// Returns the node's label and value for this key. A beta key falls back to the corresponding GA label.
-    fn found_on<'a>(&self, node: &'a Node) -> Option<(&'static str, &'a str)> {
+    fn label_on<'a>(&self, node: &'a Node) -> Option<(&'static str, &'a str)> {
         let new_key = match self.key {
             BETA_ZONE => ZONE,
             BETA_REGION => REGION,
@@ -51,7 +51,7 @@ impl Topology {
     }
 
     fn admits(&self, node: &Node) -> bool {
-        self.found_on(node).is_some_and(|(_, value)| self.values.contains(value))
+        self.label_on(node).is_some_and(|(_, value)| self.values.contains(value))
     }
 }
 
@@ -63,7 +63,6 @@ struct VolumeLabel {
     topology: Topology,
 }
 
-/// The PreFilter state.
 #[derive(Clone, Debug)]
 struct PreFilterState {
     labels: Arc<[VolumeLabel]>,
@@ -100,7 +99,7 @@ pub fn explain_zones(state: &CycleState, node: &Node) -> Option<Vec<ZoneMatch>> 
         volume: label.volume.clone(),
         key: label.topology.key,
         wanted: label.topology.values.iter().cloned().collect(),
-        found: label.topology.found_on(node).map(|(key, value)| (key, value.to_owned())),
+        found: label.topology.label_on(node).map(|(key, value)| (key, value.to_owned())),
         is_admitted: label.topology.admits(node),
     };
     Some(labels.iter().map(explain).collect())
@@ -245,7 +244,8 @@ mod tests {
     use super::*;
     use crate::framework::Code;
     use crate::framework::QueueingHint;
-    use crate::plugins::fixtures::{filter_in, hint, object, pod};
+    use crate::plugins::fixtures::{filter_in, hint, manifest, object, pod};
+    use schedscope_api::Kind;
 
     const POD: &str = "{metadata: {name: p, namespace: shop}, spec: {volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]}}";
 
@@ -254,62 +254,48 @@ mod tests {
     }
 
     fn claim(spec: &str) -> String {
-        format!(
-            "{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: data, namespace: shop}}, spec: {{{spec}}}}}"
-        )
+        manifest(Kind::PersistentVolumeClaim, "name: data, namespace: shop", &format!("spec: {{{spec}}}"))
     }
 
     fn class(mode: &str) -> String {
-        format!(
-            "{{kind: StorageClass, apiVersion: storage.k8s.io/v1, metadata: {{name: fast}}, provisioner: p{mode}}}"
-        )
+        manifest(Kind::StorageClass, "name: fast", &format!("provisioner: p{mode}"))
     }
 
-    fn filter_results(objects: &[String]) -> Result<Vec<(Code, String)>, (Code, String)> {
-        let read = |status: Status| (status.code(), status.message());
-        match filter_in(&VolumeZone, &objects.join("\n---\n"), POD) {
-            Ok(statuses) => Ok(statuses.into_iter().map(read).collect()),
-            Err(status) => Err(read(status)),
-        }
+    fn filter_results(objects: &[String]) -> Result<Vec<Status>, Status> {
+        filter_in(&VolumeZone, &objects.join("\n---\n"), POD)
     }
 
-    /// Filters a node with the labels `node` for a pod whose bound volume has the labels `of_volume`.
-    fn on_node(node: &str, of_volume: &str) -> Result<Vec<(Code, String)>, (Code, String)> {
+    /// Filters a node with the labels `node` for a pod whose bound volume has the labels `volume_labels`.
+    fn on_node(node: &str, volume_labels: &str) -> Result<Vec<Status>, Status> {
         let node = format!("{{kind: Node, apiVersion: v1, metadata: {{name: n1, labels: {{{node}}}}}}}");
-        filter_results(&[node, volume(of_volume), claim("volumeName: pv")])
+        filter_results(&[node, volume(volume_labels), claim("volumeName: pv")])
     }
 
     #[test]
     fn node_must_match_the_topology_labels_of_the_volume() {
-        let fits = Ok(vec![(Code::Success, String::new())]);
-        let elsewhere =
-            Ok(vec![(Code::UnschedulableAndUnresolvable, "node(s) had no available volume zone".to_owned())]);
+        let fits = Ok(vec![Status::SUCCESS]);
+        let rejected = Ok(vec![Status::unresolvable("node(s) had no available volume zone")]);
         let zone = |zone: &str| format!("topology.kubernetes.io/zone: '{zone}'");
         let old = |zone: &str| format!("failure-domain.beta.kubernetes.io/zone: '{zone}'");
         assert_eq!(on_node(&zone("a"), &zone("a")), fits);
-        assert_eq!(on_node(&zone("b"), &zone("a")), elsewhere);
+        assert_eq!(on_node(&zone("b"), &zone("a")), rejected);
         assert_eq!(on_node(&zone("b"), &zone("a__ b ")), fits, "a list of zones");
         assert_eq!(on_node(&zone("a"), &old("a")), fits, "the volume has a deprecated label");
-        assert_eq!(on_node(&old("a"), &zone("a")), elsewhere, "only the node has a deprecated label");
+        assert_eq!(on_node(&old("a"), &zone("a")), rejected, "only the node has a deprecated label");
         assert_eq!(on_node("", &zone("a")), fits, "a node without any such label");
-        assert_eq!(on_node("topology.kubernetes.io/region: r", &zone("a")), elsewhere);
+        assert_eq!(on_node("topology.kubernetes.io/region: r", &zone("a")), rejected);
         let both = format!("{}, {}", zone("a"), old("b"));
         assert_eq!(on_node(&both, &both), fits);
-        assert_eq!(on_node(&zone("b"), &both), elsewhere);
+        assert_eq!(on_node(&zone("b"), &both), rejected);
     }
 
     #[test]
     fn volumes_without_a_zone_skip_the_plugin() {
-        let skip = Err((Code::Skip, String::new()));
+        let skip = Err(Status::skip());
         assert_eq!(on_node("topology.kubernetes.io/zone: a", "disk: ssd"), skip);
         assert_eq!(on_node("topology.kubernetes.io/zone: a", "topology.kubernetes.io/zone: a____b"), skip);
-        assert_eq!(
-            filter_results(&[
-                claim("storageClassName: fast"),
-                class(", volumeBindingMode: WaitForFirstConsumer")
-            ]),
-            skip
-        );
+        let delayed = class(", volumeBindingMode: WaitForFirstConsumer");
+        assert_eq!(filter_results(&[claim("storageClassName: fast"), delayed]), skip);
         let pod = POD.replace("persistentVolumeClaim: {claimName: data}", "ephemeral: {}");
         let status = filter_in(&VolumeZone, &claim(""), &pod).err().unwrap_or_default();
         assert_eq!(status.code(), Code::Skip, "ephemeral claims are not checked");
@@ -318,7 +304,7 @@ mod tests {
     #[test]
     fn unbound_claim_is_rejected_unless_wait_for_first_consumer() {
         let rejected = |objects: &[String]| match filter_results(objects) {
-            Err((Code::UnschedulableAndUnresolvable, text)) => text,
+            Err(status) if status.code() == Code::UnschedulableAndUnresolvable => status.message(),
             other => format!("{other:?}"),
         };
         assert_eq!(rejected(&[class("")]), "persistentvolumeclaim \"data\" not found");
@@ -342,10 +328,10 @@ mod tests {
 
     #[test]
     fn zone_changes_own_claims_and_wait_for_first_consumer_classes_requeue() {
-        let own = pod(POD);
+        let waiting = pod(POD);
         let hint = |index, old: Option<&str>, new: &str| {
             let (old, new) = (old.map(object), object(new));
-            hint(&VolumeZone, index, &own, old.as_ref(), Some(&new))
+            hint(&VolumeZone, index, &waiting, old.as_ref(), Some(&new))
         };
         let (queue, skip) = (Ok(QueueingHint::Queue), Ok(QueueingHint::QueueSkip));
         assert_eq!(hint(0, None, &class(", volumeBindingMode: WaitForFirstConsumer")), queue);

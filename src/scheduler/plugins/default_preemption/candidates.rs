@@ -166,7 +166,6 @@ mod tests {
 
     use super::*;
     use crate::plugins::fixtures::pod_info;
-    use schedscope_api::Str;
 
     const NOW: Time = Time::from_secs(1_767_225_600);
 
@@ -178,14 +177,9 @@ mod tests {
                 "{{spec: {{priority: {priority}}}, status: {{startTime: '{start}'}}}}"
             )))
         };
-        Candidate {
-            node_name: Str::from(name),
-            victims: Victims {
-                pods: victims.iter().map(victim).collect(),
-                num_pdb_violations: violations,
-                tried: Vec::new(),
-            },
-        }
+        let pods = victims.iter().map(victim).collect();
+        let victims = Victims { pods, num_pdb_violations: violations, tried: Vec::new() };
+        Candidate { node_name: Str::from(name), victims }
     }
 
     fn pick(candidates: &[Candidate]) -> (usize, Criterion) {
@@ -195,36 +189,20 @@ mod tests {
     #[test]
     fn criteria_are_applied_in_order() {
         assert_eq!(pick(&[candidate("a", 3, &[(5, 0)])]), (0, Criterion::OnlyCandidate));
-        assert_eq!(
-            pick(&[candidate("a", 1, &[(1, 0)]), candidate("b", 0, &[(9, 0)])]),
-            (1, Criterion::MinPdbViolations)
-        );
-        assert_eq!(
-            pick(&[candidate("a", 0, &[(9, 0)]), candidate("b", 0, &[(8, 0), (8, 0)])]),
-            (1, Criterion::MinHighestPriority)
-        );
-        assert_eq!(
-            pick(&[candidate("a", 0, &[(9, 0), (5, 0)]), candidate("b", 0, &[(9, 0), (4, 0)])]),
-            (1, Criterion::MinSumPriorities)
-        );
+        let by_violations = pick(&[candidate("a", 1, &[(1, 0)]), candidate("b", 0, &[(9, 0)])]);
+        assert_eq!(by_violations, (1, Criterion::MinPdbViolations));
+        let assert_second_wins = |first: &[(i32, u64)], second: &[(i32, u64)], criterion: Criterion| {
+            assert_eq!(pick(&[candidate("a", 0, first), candidate("b", 0, second)]), (1, criterion));
+        };
+        assert_second_wins(&[(9, 0)], &[(8, 0), (8, 0)], Criterion::MinHighestPriority);
+        assert_second_wins(&[(9, 0), (5, 0)], &[(9, 0), (4, 0)], Criterion::MinSumPriorities);
         // With negative priorities, one victim still has a smaller sum than two.
-        assert_eq!(
-            pick(&[candidate("a", 0, &[(-5, 0), (-5, 0)]), candidate("b", 0, &[(-5, 0)])]),
-            (1, Criterion::MinSumPriorities)
-        );
+        assert_second_wins(&[(-5, 0), (-5, 0)], &[(-5, 0)], Criterion::MinSumPriorities);
         // The sums tie only if the extra victim counts as 0, which requires the lowest possible priority.
-        assert_eq!(
-            pick(&[candidate("a", 0, &[(9, 0), (i32::MIN, 0)]), candidate("b", 0, &[(9, 0)]),]),
-            (1, Criterion::MinNumVictims)
-        );
+        assert_second_wins(&[(9, 0), (i32::MIN, 0)], &[(9, 0)], Criterion::MinNumVictims);
         // Only the earliest start among the highest-priority victims counts.
-        assert_eq!(
-            pick(&[
-                candidate("a", 0, &[(9, 20), (9, 10), (1, 90)]),
-                candidate("b", 0, &[(9, 30), (9, 15), (1, 0)]),
-            ]),
-            (1, Criterion::LatestStartTime)
-        );
+        let (earlier, later) = ([(9, 20), (9, 10), (1, 90)], [(9, 30), (9, 15), (1, 0)]);
+        assert_second_wins(&earlier, &later, Criterion::LatestStartTime);
     }
 
     #[test]

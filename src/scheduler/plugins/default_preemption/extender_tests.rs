@@ -19,7 +19,7 @@ fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
     }
 }
 
-fn responds(candidates: &Value) -> ExtenderAnswer {
+fn response(candidates: &Value) -> ExtenderAnswer {
     ExtenderAnswer::Http { status: 200, body: json!({ "NodeNameToMetaVictims": candidates }).to_string() }
 }
 
@@ -33,7 +33,7 @@ type Selected = (String, Vec<String>);
 /// The result of a preemption attempt.
 struct Outcome {
     status: Status,
-    taken: Option<Selected>,
+    selected: Option<Selected>,
     /// The request bodies sent to the extenders.
     sent: Vec<Value>,
 }
@@ -49,12 +49,12 @@ fn attempt(extenders: Vec<Extender>, responses: &[ExtenderAnswer]) -> Outcome {
         let (_, status) = post_filter(&mut fixture, &pending(1000, 2, ""));
         let missing = fixture.call_results.borrow_mut().take_missing();
         if missing.is_empty() {
-            let taken = fixture.requests.borrow().first().map(|request| {
+            let selected = fixture.requests.borrow().first().map(|request| {
                 let HandleRequest::Preempt { candidate, .. } = request else { unreachable!("{request:?}") };
                 let names = candidate.victims.pods.iter().map(|victim| victim.pod.metadata.name.to_string());
                 (candidate.node_name.to_string(), names.collect())
             });
-            return Outcome { status, taken, sent };
+            return Outcome { status, selected, sent };
         }
         for external_call in missing {
             let ExternalCall::Extender(call) = &external_call else { unreachable!("{external_call:?}") };
@@ -65,18 +65,18 @@ fn attempt(extenders: Vec<Extender>, responses: &[ExtenderAnswer]) -> Outcome {
     }
 }
 
-fn taken(node: &str, victims: &[&str]) -> Option<Selected> {
+fn selected(node: &str, victims: &[&str]) -> Option<Selected> {
     Some((node.to_owned(), victims.iter().map(|victim| (*victim).to_owned()).collect()))
 }
 
 /// Runs PostFilter with one extender and one response. Returns the selected candidate, or the status code and
 /// message.
-fn with(ignorable: bool, result: ExtenderAnswer) -> Result<Option<Selected>, (Code, String)> {
+fn run_one(ignorable: bool, result: ExtenderAnswer) -> Result<Option<Selected>, (Code, String)> {
     let outcome = attempt(vec![extender("one", false, ignorable)], &[result]);
     if outcome.status.is_success() {
-        return Ok(outcome.taken);
+        return Ok(outcome.selected);
     }
-    assert_eq!(outcome.taken, None);
+    assert_eq!(outcome.selected, None);
     Err((outcome.status.code(), message(&outcome.status)))
 }
 
@@ -88,9 +88,9 @@ fn message(status: &Status) -> String {
 #[test]
 fn each_extender_receives_the_candidates_of_the_previous_one() {
     let responses =
-        [responds(&json!({ "b": victims(&["b1"]) })), responds(&json!({ "b": victims(&["b1"]) }))];
+        [response(&json!({ "b": victims(&["b1"]) })), response(&json!({ "b": victims(&["b1"]) }))];
     let outcome = attempt(vec![extender("one", false, false), extender("two", true, false)], &responses);
-    assert_eq!(outcome.taken, taken("b", &["b1"]));
+    assert_eq!(outcome.selected, selected("b", &["b1"]));
     let [first, second] = outcome.sent.as_slice() else { unreachable!("{:?}", outcome.sent) };
     assert_eq!(first["Pod"]["metadata"]["name"], "new");
     assert_eq!(first["NodeNameToMetaVictims"], Value::Null);
@@ -102,14 +102,14 @@ fn each_extender_receives_the_candidates_of_the_previous_one() {
 
 #[test]
 fn victims_from_the_extender_are_used_in_the_returned_order() {
-    let more = responds(&json!({ "a": victims(&["a1", "a2"]), "b": victims(&["b1"]) }));
-    assert_eq!(with(false, more), Ok(taken("a", &["a1", "a2"])));
+    let extra_victim = response(&json!({ "a": victims(&["a1", "a2"]), "b": victims(&["b1"]) }));
+    assert_eq!(run_one(false, extra_victim), Ok(selected("a", &["a1", "a2"])));
 }
 
 #[test]
 fn later_extenders_are_skipped_if_no_candidate_remains() {
     let outcome =
-        attempt(vec![extender("one", false, false), extender("two", false, false)], &[responds(&json!({}))]);
+        attempt(vec![extender("one", false, false), extender("two", false, false)], &[response(&json!({}))]);
     assert_eq!(outcome.status.code(), Code::Unschedulable);
     assert_eq!(message(&outcome.status), "preemption: no candidate node for preemption");
     assert_eq!(outcome.sent.len(), 1);
@@ -120,54 +120,54 @@ fn invalid_extender_response_is_an_error() {
     let failed = ExtenderAnswer::Failed("Post \"http://one.example.com/x/preempt\": EOF".to_owned());
     for (result, text) in [
         (
-            responds(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
+            response(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
             "extender: http://one.example.com/x/ claims to preempt pod (UID: &{a1}) on node: b, but the pod is not \
              found on that node",
         ),
         (
-            responds(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
+            response(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
             "nodeinfo not found for node name \"x\"",
         ),
         (
-            responds(&json!({ "a": victims(&[]), "b": victims(&["b1"]) })),
+            response(&json!({ "a": victims(&[]), "b": victims(&["b1"]) })),
             "expected at least one victim pod on node \"a\"",
         ),
-        (responds(&json!({ "c": victims(&[]) })), "expected at least one victim pod on node \"c\""),
-        (responds(&json!({ "b": null })), "expected at least one victim pod on node \"b\""),
+        (response(&json!({ "c": victims(&[]) })), "expected at least one victim pod on node \"c\""),
+        (response(&json!({ "b": null })), "expected at least one victim pod on node \"b\""),
         (
             ExtenderAnswer::Http { status: 500, body: String::new() },
             "failed preempt with extender at URL http://one.example.com/x/preempt, code 500",
         ),
         (failed, "Post \"http://one.example.com/x/preempt\": EOF"),
     ] {
-        assert_eq!(with(false, result), Err((Code::Error, format!("preemption: {text}"))));
+        assert_eq!(run_one(false, result), Err((Code::Error, format!("preemption: {text}"))));
     }
 }
 
 #[test]
 fn failing_ignorable_extender_is_ignored() {
     for result in [
-        responds(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
-        responds(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
+        response(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
+        response(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
         ExtenderAnswer::Http { status: 500, body: String::new() },
     ] {
-        assert_eq!(with(true, result), Ok(taken("a", &["a2"])));
+        assert_eq!(run_one(true, result), Ok(selected("a", &["a2"])));
     }
 }
 
 #[test]
 fn nodes_without_victims_from_an_ignorable_extender_are_dropped() {
-    let without_a = responds(&json!({ "a": victims(&[]), "b": victims(&["b1"]) }));
-    assert_eq!(with(true, without_a), Ok(taken("b", &["b1"])));
+    let without_a = response(&json!({ "a": victims(&[]), "b": victims(&["b1"]) }));
+    assert_eq!(run_one(true, without_a), Ok(selected("b", &["b1"])));
     let text = "preemption: no candidate node for preemption".to_owned();
-    assert_eq!(with(true, responds(&json!({ "c": victims(&[]) }))), Err((Code::Unschedulable, text)));
+    assert_eq!(run_one(true, response(&json!({ "c": victims(&[]) }))), Err((Code::Unschedulable, text)));
 }
 
 #[test]
 fn extenders_without_preempt_verb_or_matching_resources_are_not_called() {
-    let silent = Extender { preempt_verb: "".into(), ..extender("one", false, false) };
+    let without_verb = Extender { preempt_verb: "".into(), ..extender("one", false, false) };
     let managed = ["example.com/gpu".into()].into();
-    let elsewhere = Extender { managed_resources: managed, ..extender("two", false, false) };
-    let outcome = attempt(vec![silent, elsewhere], &[]);
-    assert_eq!(outcome.taken, taken("a", &["a2"]));
+    let uninterested = Extender { managed_resources: managed, ..extender("two", false, false) };
+    let outcome = attempt(vec![without_verb, uninterested], &[]);
+    assert_eq!(outcome.selected, selected("a", &["a2"]));
 }

@@ -133,20 +133,21 @@ impl DefaultPreemption {
             label_bits: LabelBits::of(&latest.metadata.labels),
             ..pod.clone()
         };
-        let found = match candidates::find_candidates(self.args, handle, state, &preemptor, node_to_status) {
-            Ok(found) => found,
+        let dry_runs = match candidates::find_candidates(self.args, handle, state, &preemptor, node_to_status)
+        {
+            Ok(dry_runs) => dry_runs,
             Err(status) => return (None, status),
         };
-        let rejected = found.statuses.iter();
+        let rejected = dry_runs.statuses.iter();
         let mut evidence = PreemptionEvidence {
             rejected: rejected.map(|(node, status)| (node.clone(), status.message())).collect(),
-            candidates: found.candidates,
+            candidates: dry_runs.candidates,
             ..PreemptionEvidence::default()
         };
         if evidence.candidates.is_empty() {
             let mut fit_error =
                 FitError { num_all_nodes: handle.snapshot.num_nodes(), ..FitError::default() };
-            fit_error.diagnosis.node_to_status = found.statuses;
+            fit_error.diagnosis.node_to_status = dry_runs.statuses;
             let absent = Status::unresolvable("Preemption is not helpful for scheduling");
             fit_error.diagnosis.node_to_status.set_absent(absent);
             let result = PostFilterResult {

@@ -5,14 +5,10 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::config::{LoadOptions, SchedulerConfig};
+use crate::framework::NodeToStatus;
 use crate::framework::preemption::{Criterion, PendingVictim};
 use crate::framework::testing::HandleFixture;
-use crate::framework::{Framework, NodeToStatus};
-use crate::plugins::{
-    fixtures::{fixture, hint, pod, pod_info, pod_object},
-    registry::in_tree_registry,
-};
+use crate::plugins::fixtures::{default_framework, fixture, hint, parse, pod, pod_info, pod_object};
 use schedscope_api::{NamespacedName, Object, Str};
 
 const NODES: [&str; 3] = [
@@ -21,7 +17,7 @@ const NODES: [&str; 3] = [
     "{metadata: {name: c}, status: {allocatable: {cpu: 1, memory: 4Gi, pods: 10}}}",
 ];
 
-fn placed(name: &str, node: &str, priority: i32, cpu: i32, labels: &str) -> String {
+fn assigned(name: &str, node: &str, priority: i32, cpu: i32, labels: &str) -> String {
     format!(
         "{{metadata: {{namespace: default, name: {name}, labels: {{{labels}}}}}, spec: {{nodeName: {node}, priority: \
          {priority}, containers: [{{resources: {{requests: {{cpu: {cpu}}}}}}}]}}, status: {{startTime: \
@@ -29,9 +25,9 @@ fn placed(name: &str, node: &str, priority: i32, cpu: i32, labels: &str) -> Stri
     )
 }
 
-pub(super) fn pending(priority: i32, cpu: i32, more: &str) -> String {
+pub(super) fn pending(priority: i32, cpu: i32, extra: &str) -> String {
     format!(
-        "{{metadata: {{namespace: default, name: new}}, spec: {{priority: {priority}{more}, containers: \
+        "{{metadata: {{namespace: default, name: new}}, spec: {{priority: {priority}{extra}, containers: \
          [{{resources: {{requests: {{cpu: {cpu}}}}}}}]}}}}"
     )
 }
@@ -40,23 +36,16 @@ pub(super) fn pending(priority: i32, cpu: i32, more: &str) -> String {
 /// CPUs each. Node b runs b1, with 4 CPUs.
 pub(super) fn cluster() -> HandleFixture {
     let pods = [
-        placed("a1", "a", 100, 2, "app: db"),
-        placed("a2", "a", 200, 2, "app: web"),
-        placed("b1", "b", 500, 4, ""),
+        assigned("a1", "a", 100, 2, "app: db"),
+        assigned("a2", "a", 200, 2, "app: web"),
+        assigned("b1", "b", 500, 4, ""),
     ];
     let mut fixture = fixture(&NODES, &pods.each_ref().map(String::as_str));
     let budget = "{metadata: {namespace: default, name: db}, spec: {selector: {matchLabels: {app: db}}}, status: \
                   {disruptionsAllowed: 0}}";
-    fixture.objects.insert(Object::PodDisruptionBudget(Arc::new(serde_saphyr::from_str(budget).unwrap())));
+    fixture.objects.insert(Object::PodDisruptionBudget(Arc::new(parse(budget))));
     fixture.framework = default_framework();
     fixture
-}
-
-fn default_framework() -> Framework {
-    let (registry, gates) = (in_tree_registry(), FeatureGates::default());
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
-    let config = SchedulerConfig::with_defaults(options);
-    Framework::new(&config.profiles[0], &registry, &gates).unwrap()
 }
 
 /// Filters the pod on every node and runs PostFilter.
@@ -111,8 +100,7 @@ fn victims_are_minimal_and_pdb_protected_pods_are_reprieved_first() {
 
 #[test]
 fn victims_are_sorted_by_importance() {
-    let mut fixture = cluster();
-    let (result, _) = post_filter(&mut fixture, &pending(1000, 3, ""));
+    let (result, _) = post_filter(&mut cluster(), &pending(1000, 3, ""));
     let evidence = result.unwrap().evidence.unwrap();
     let on_a = evidence.candidates.iter().find(|candidate| candidate.node_name.as_ref() == "a").unwrap();
     let names: Vec<&str> = on_a.victims.pods.iter().map(|victim| victim.pod.metadata.name.as_ref()).collect();
@@ -122,72 +110,46 @@ fn victims_are_sorted_by_importance() {
 
 #[test]
 fn reprieve_attempts_are_recorded_with_their_rejections_protected_pods_first() {
-    let mut fixture = cluster();
-    let (result, _) = post_filter(&mut fixture, &pending(1000, 2, ""));
+    let (result, _) = post_filter(&mut cluster(), &pending(1000, 2, ""));
     let evidence = result.unwrap().evidence.unwrap();
     let on_a = evidence.candidates.iter().find(|candidate| candidate.node_name.as_ref() == "a").unwrap();
-    let tried: Vec<(&str, bool, Option<String>)> = on_a
-        .victims
-        .tried
-        .iter()
-        .map(|tried| {
-            let rejection = tried.rejection.as_ref().map(Status::message);
-            (tried.pod.pod.metadata.name.as_ref(), tried.violates_budget, rejection)
-        })
-        .collect();
+    let tried = on_a.victims.tried.iter().map(|tried| {
+        let rejection = tried.rejection.as_ref().map(Status::message);
+        (tried.pod.pod.metadata.name.as_ref(), tried.violates_budget, rejection)
+    });
+    let tried: Vec<_> = tried.collect();
     assert_eq!(tried, [("a1", true, None), ("a2", false, Some("Insufficient cpu".to_owned()))]);
 }
 
 #[test]
 fn failed_preemption_message_accounts_for_every_node() {
-    let text = |priority, cpu, more: &str| {
+    let cleared = || Some(NominatingInfo::clear());
+    let no_nodes = |reasons: &str| format!("0/3 nodes are available: {reasons}.");
+    let no_victims = "No preemption victims found for incoming pod";
+    let not_helpful = "Preemption is not helpful for scheduling";
+    let too_small = no_nodes(&format!("1 Insufficient cpu, 1 {no_victims}, 1 {not_helpful}"));
+    let never = "not eligible due to preemptionPolicy=Never.".to_owned();
+    for (pod, message, nominating_info) in [
+        (pending(150, 4, ""), too_small, cleared()),
+        (pending(10, 2, ""), no_nodes(&format!("1 {not_helpful}, 2 {no_victims}")), cleared()),
+        (pending(1000, 5, ""), no_nodes(&format!("3 {not_helpful}")), cleared()),
+        // A pod that is not eligible to preempt keeps its nomination.
+        (pending(1000, 2, ", preemptionPolicy: Never"), never, None),
+    ] {
         let mut fixture = cluster();
-        let (result, status) = post_filter(&mut fixture, &pending(priority, cpu, more));
+        let (result, status) = post_filter(&mut fixture, &pod);
         assert_eq!(status.code(), Code::Unschedulable);
         assert!(fixture.requests.borrow().is_empty());
-        (status.message(), result.map(|result| result.nominating_info))
-    };
-    let cleared = Some(NominatingInfo::clear());
-    assert_eq!(
-        text(150, 4, ""),
-        (
-            "no new claims to deallocate, preemption: 0/3 nodes are available: 1 Insufficient cpu, 1 No preemption victims found for incoming \
-             pod, 1 Preemption is not helpful for scheduling."
-                .to_owned(),
-            cleared.clone()
-        )
-    );
-    assert_eq!(
-        text(10, 2, ""),
-        (
-            "no new claims to deallocate, preemption: 0/3 nodes are available: 1 Preemption is not helpful for scheduling, 2 No preemption \
-             victims found for incoming pod."
-                .to_owned(),
-            cleared.clone()
-        )
-    );
-    assert_eq!(
-        text(1000, 5, ""),
-        (
-            "no new claims to deallocate, preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling.".to_owned(),
-            cleared
-        )
-    );
-    // A pod that is not eligible to preempt keeps its nomination.
-    assert_eq!(
-        text(1000, 2, ", preemptionPolicy: Never"),
-        (
-            "no new claims to deallocate, preemption: not eligible due to preemptionPolicy=Never.".to_owned(),
-            None
-        )
-    );
+        assert_eq!(status.message(), format!("no new claims to deallocate, preemption: {message}"));
+        assert_eq!(result.map(|result| result.nominating_info), nominating_info);
+    }
 }
 
 #[test]
 fn preemptor_waits_for_terminating_victims_on_its_nominated_node() {
     let nominated = pending(1000, 2, "").replace("}}]}}", "}}]}, status: {nominatedNodeName: a}}");
-    let going = |condition: &str| {
-        placed("a3", "a", 5, 0, "").replace(
+    let terminating = |condition: &str| {
+        assigned("a3", "a", 5, 0, "").replace(
             "status: {",
             &format!("status: {{conditions: [{{type: DisruptionTarget, status: 'True', reason: {condition}}}], "),
         )
@@ -201,11 +163,11 @@ fn preemptor_waits_for_terminating_victims_on_its_nominated_node() {
         post_filter(&mut fixture, &nominated).1
     };
     assert_eq!(
-        with(&going("PreemptionByScheduler")).message(),
+        with(&terminating("PreemptionByScheduler")).message(),
         "no new claims to deallocate, preemption: not eligible due to a terminating pod on the nominated node."
     );
     // The pod is terminating for a reason other than preemption, so the preemptor does not wait.
-    assert!(with(&going("DeletionByTaintManager")).is_success());
+    assert!(with(&terminating("DeletionByTaintManager")).is_success());
 }
 
 #[test]
@@ -214,18 +176,18 @@ fn preemptor_is_gated_until_its_last_victim_is_terminating() {
     let preemptor = pod("{metadata: {namespace: default, name: new}}");
     let mut fixture = cluster();
     let run = |fixture: &HandleFixture| plugin.pre_enqueue(&fixture.handle(), &preemptor);
-    let held = Status::unresolvable("waiting for the preemption for this pod to be finished");
+    let gated = Status::unresolvable("waiting for the preemption for this pod to be finished");
     assert_eq!(run(&fixture), Status::SUCCESS);
     fixture.preemption.preempting.insert(Str::from("new"));
-    assert_eq!(run(&fixture), held);
+    assert_eq!(run(&fixture), gated);
     fixture.preemption.last_victims_pending_preemption.insert(
         Str::from("new"),
         PendingVictim { namespace: Str::from("default"), name: Str::from("a1"), uid: Str::from("a1") },
     );
-    assert_eq!(run(&fixture), held);
-    let going = placed("a1", "a", 100, 2, "")
+    assert_eq!(run(&fixture), gated);
+    let terminating = assigned("a1", "a", 100, 2, "")
         .replace("name: a1,", "name: a1, deletionTimestamp: '2026-01-01T00:00:00Z',");
-    fixture.objects.insert(pod_object(&going));
+    fixture.objects.insert(pod_object(&terminating));
     assert_eq!(run(&fixture), Status::SUCCESS);
     fixture.objects.pods.remove(&NamespacedName::new("default", "a1"));
     assert_eq!(run(&fixture), Status::SUCCESS);
@@ -241,6 +203,6 @@ fn preemptor_is_gated_until_its_last_victim_is_terminating() {
 #[test]
 fn pod_deletion_is_registered_with_a_queue_skip_hint() {
     let plugin = DefaultPreemption::new(DefaultPreemptionArgs::default(), &FeatureGates::default());
-    let deleted = pod_object(&placed("a1", "a", 1, 1, ""));
+    let deleted = pod_object(&assigned("a1", "a", 1, 1, ""));
     assert_eq!(hint(&plugin, 0, &pod("{}"), Some(&deleted), None), Ok(QueueingHint::QueueSkip));
 }

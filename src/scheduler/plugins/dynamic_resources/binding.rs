@@ -261,8 +261,8 @@ impl Binder<'_> {
         if !self.is_extended() || !is_in_memory(&claim) {
             return self.prepare(&claim, 1);
         }
-        let found = self.data.nodes.get(self.node_name);
-        let Some(extended_claim) = found.and_then(|found| found.extended_claim.clone()) else {
+        let on_node = self.data.nodes.get(self.node_name);
+        let Some(extended_claim) = on_node.and_then(|on_node| on_node.extended_claim.clone()) else {
             return self.fail(format!("extended resource claim not found for node {}", self.node_name));
         };
         let mut extended_claim = ResourceClaim::clone(&extended_claim);
@@ -316,13 +316,13 @@ impl Binder<'_> {
     /// Continues after the claim has been allocated and reserved for the pod.
     fn reserved(&mut self, claim: Arc<ResourceClaim>) -> Next {
         if !self.is_extended() {
-            let is_assumed = self.assume(&claim).is_ok();
-            self.finish(claim, is_assumed);
+            self.remove_in_flight(self.assume(&claim).is_ok());
+            self.update_claim(self.data.binding.index, claim);
             return self.next_claim();
         }
         self.update_claim(self.data.binding.index, Arc::clone(&claim));
-        let found = self.data.nodes.get(self.node_name);
-        let mappings = found.map(|found| found.mappings.clone()).unwrap_or_default();
+        let on_node = self.data.nodes.get(self.node_name);
+        let mappings = on_node.map(|on_node| on_node.mappings.clone()).unwrap_or_default();
         if mappings.is_empty() {
             let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
             let error = format!(
@@ -351,12 +351,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// Completes a claim. Its allocation is no longer in flight, unless other pods share it.
-    fn finish(&mut self, claim: Arc<ResourceClaim>, is_assumed: bool) {
-        self.remove_in_flight(is_assumed);
-        self.update_claim(self.data.binding.index, claim);
-    }
-
+    /// Ends the in-flight allocation of the current claim, unless other pods share it.
     fn remove_in_flight(&self, is_assumed: bool) {
         if self.allocation().is_some() {
             let uid = &self.data.binding.uid;
@@ -423,7 +418,8 @@ impl Binder<'_> {
             let next = now.saturating_add(VISIBLE_INTERVAL).min(until);
             return Next::Wait(Step::Visible { claim, until, next, error }, next);
         }
-        self.finish(claim, false);
+        self.remove_in_flight(false);
+        self.update_claim(self.data.binding.index, claim);
         match error {
             Some(error) => Next::End(Status::error(error)),
             None => self.next_claim(),
@@ -431,7 +427,7 @@ impl Binder<'_> {
     }
 
     fn all_written(&mut self) -> Next {
-        let statuses = self.data.nodes.get(self.node_name).map(|found| found.statuses.clone());
+        let statuses = self.data.nodes.get(self.node_name).map(|on_node| on_node.statuses.clone());
         let statuses = statuses.unwrap_or_default();
         if !self.plugin.node_allocatable || statuses.is_empty() {
             return self.begin_waiting();

@@ -22,8 +22,8 @@ pub(super) fn missing_and_failed(
 ) -> (Vec<Str>, Vec<Str>) {
     let status = status_of(claim, result);
     let is_true = |type_: &Str| {
-        let conditions = status.into_iter().flat_map(|status| &status.conditions);
-        conditions.into_iter().any(|condition| condition.type_ == **type_ && condition.status == "True")
+        let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
+        conditions.any(|condition| condition.type_ == **type_ && condition.status == "True")
     };
     let missing = result.binding_conditions.iter().filter(|type_| !is_true(type_));
     let failed = result.binding_failure_conditions.iter().filter(|type_| is_true(type_));
@@ -50,8 +50,8 @@ pub(super) fn is_ready(claim: &ResourceClaim) -> Result<bool, BindingFailed> {
     for result in results(claim).iter().filter(|result| !result.binding_conditions.is_empty()) {
         let Some(status) = status_of(claim, result) else { return Ok(false) };
         let condition = |type_: &str| status.conditions.iter().find(|condition| condition.type_ == type_);
-        let failed = result.binding_failure_conditions.iter().filter_map(|type_| condition(type_));
-        if let Some(failed) = failed.into_iter().find(|condition| condition.status == "True") {
+        let mut failed = result.binding_failure_conditions.iter().filter_map(|type_| condition(type_));
+        if let Some(failed) = failed.find(|condition| condition.status == "True") {
             let (reason, message) = (failed.reason.clone(), failed.message.clone());
             return Err(BindingFailed { claim: claim.metadata.name.clone(), reason, message });
         }

@@ -96,7 +96,7 @@ fn unavailable_anywhere(
 fn can_be_deallocated(claim: &ResourceClaim, pod: &Pod) -> bool {
     match claim.status.reserved_for.as_slice() {
         [] => true,
-        [one] => one.uid == *pod.uid(),
+        [consumer] => consumer.uid == *pod.uid(),
         _ => false,
     }
 }

@@ -198,9 +198,12 @@ impl Explainer<'_> {
             Some(allocator) => allocator.pools(self.node)?,
             None => Vec::new(),
         };
-        let of_pool = |pool: &Pool<'_>| PoolEvidence { id: pool.id.clone(), problem: problem(pool) };
+        let pool_evidence = |pool: &Pool<'_>| {
+            let missing = pool.is_incomplete.then(|| "slices are missing".to_owned());
+            PoolEvidence { id: pool.id.clone(), problem: missing.or_else(|| pool.invalid.clone()) }
+        };
         Ok(DevicesEvidence {
-            pools: pools.iter().map(of_pool).collect(),
+            pools: pools.iter().map(pool_evidence).collect(),
             claims: claims.iter().map(|claim| self.claim(claim, &pools)).collect(),
         })
     }
@@ -228,10 +231,12 @@ impl Explainer<'_> {
     fn request(&self, allocator: &Allocator, request: &Request<'_>, pools: &[Pool<'_>]) -> RequestEvidence {
         let candidates = Candidate::list(pools, &allocator.allocated);
         let mut devices = Vec::new();
-        for of_pool in candidates.chunk_by(|a, b| a.pool_index == b.pool_index) {
-            let counters = of_pool[0].pool.available_counters(&allocator.allocated);
+        for pool_devices in candidates.chunk_by(|a, b| a.pool_index == b.pool_index) {
+            let counters = pool_devices[0].pool.available_counters(&allocator.allocated);
             let left = |set: &str, counter: &str| counters.get(set)?.get(counter).copied();
-            devices.extend(of_pool.iter().map(|candidate| self.device(allocator, request, candidate, left)));
+            devices.extend(
+                pool_devices.iter().map(|candidate| self.device(allocator, request, candidate, left)),
+            );
         }
         RequestEvidence {
             name: request.full_name(),
@@ -301,10 +306,11 @@ fn selectors(
     index: usize,
 ) -> Vec<SelectorEvidence> {
     let class = allocator.classes.get(request.class);
-    let of_class = class.iter().flat_map(|class| &class.spec.selectors).map(|selector| (selector, true));
-    let of_request = request.selectors.iter().map(|selector| (selector, false));
-    of_class
-        .chain(of_request)
+    let class_selectors =
+        class.iter().flat_map(|class| &class.spec.selectors).map(|selector| (selector, true));
+    let request_selectors = request.selectors.iter().map(|selector| (selector, false));
+    class_selectors
+        .chain(request_selectors)
         .filter_map(|(selector, is_of_class)| {
             let expression = selector.cel.as_ref()?.expression.clone();
             let compiled = allocator.selectors.get_or_compile(&expression);
@@ -314,10 +320,6 @@ fn selectors(
             Some(SelectorEvidence { expression, is_of_class, verdict })
         })
         .collect()
-}
-
-fn problem(pool: &Pool<'_>) -> Option<String> {
-    if pool.is_incomplete { Some("slices are missing".to_owned()) } else { pool.invalid.clone() }
 }
 
 /// Returns the first taint that the request does not tolerate.

@@ -90,7 +90,7 @@ pub(super) fn claim_on_node(
     if !claim.spec.devices.requests.is_empty() {
         return Err(Status::unresolvable("cannot schedule extended resource claim"));
     }
-    let mut of_devices = BTreeSet::new();
+    let mut device_backed = BTreeSet::new();
     let requested = state
         .scalar_resources
         .iter()
@@ -98,15 +98,16 @@ pub(super) fn claim_on_node(
     for (name, _) in requested {
         let allocatable = node.allocatable().scalar_resources.get(name);
         if allocatable.is_none_or(|amount| *amount == 0) && state.extended_resources.class(name).is_some() {
-            of_devices.insert(name);
+            device_backed.insert(name);
         } else if allocatable.is_none() {
             return Err(Status::unresolvable("cannot fit resource"));
         }
     }
-    if state.named_claims().next().is_none() && of_devices.is_empty() || claim.status.allocation.is_some() {
+    if state.named_claims().next().is_none() && device_backed.is_empty() || claim.status.allocation.is_some()
+    {
         return Ok(None);
     }
-    let (requests, mappings) = requests_and_mappings(pod, &of_devices, &state.extended_resources);
+    let (requests, mappings) = requests_and_mappings(pod, &device_backed, &state.extended_resources);
     let mut claim = ResourceClaim::clone(claim);
     claim.spec.devices.requests = requests;
     Ok(Some((Arc::new(claim), mappings)))
@@ -178,8 +179,8 @@ impl<'a> Plan<'a> {
         let mut uses: Vec<_> = owners.iter().map(|owner| (owner.container, owner.request_name())).collect();
         for borrower in &borrowers {
             let mut missing = borrower.count;
-            let own = lenders(borrower).map(|owner| (owner.request_name(), owner.count));
-            for (request, count) in own.chain(extra.clone()) {
+            let borrowed = lenders(borrower).map(|owner| (owner.request_name(), owner.count));
+            for (request, count) in borrowed.chain(extra.clone()) {
                 uses.push((borrower.container, request));
                 missing = missing.saturating_sub(count);
                 if missing <= 0 {

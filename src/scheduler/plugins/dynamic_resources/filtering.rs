@@ -27,8 +27,9 @@ impl PreFilterPlugin for DynamicResources {
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
         let cycle = state.pod_group_cycle;
-        let found = handle.state(|devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle));
-        let (data, status) = match found.unwrap_or_else(|| Ok(StateData::default())) {
+        let result =
+            handle.state(|devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle));
+        let (data, status) = match result.unwrap_or_else(|| Ok(StateData::default())) {
             Ok(data) if data.claims.is_empty() => (data, Status::skip()),
             Ok(data) => (data, Status::SUCCESS),
             // Store an empty state, so that later extension points do nothing.
@@ -114,7 +115,7 @@ fn filter_node(
         let mut usable = data.claims.iter().filter(|entry| entry.is_allocated() && is_reachable(entry, node));
         usable.try_for_each(|entry| node_allocatable::check_sharing(pod, node_info, &entry.claim))?;
     }
-    let mut found = None;
+    let mut result = None;
     if let Some(allocator) = &data.allocator {
         let results = allocate(allocator, &data.claims, extended_claim.as_ref(), node)?;
         let statuses = match plugin.node_allocatable {
@@ -129,7 +130,7 @@ fn filter_node(
             )?,
             false => Vec::new(),
         };
-        found = Some(NodeAllocation {
+        result = Some(NodeAllocation {
             results,
             extended_claim,
             mappings: mappings.unwrap_or_default(),
@@ -139,8 +140,8 @@ fn filter_node(
     if unavailable_claims(plugin, data, node, handle.now).next().is_some() {
         return Err(Status::unresolvable(NOT_AVAILABLE));
     }
-    if let Some(found) = found {
-        data.nodes.put(node.name(), found);
+    if let Some(result) = result {
+        data.nodes.put(node.name(), result);
     }
     Ok(())
 }

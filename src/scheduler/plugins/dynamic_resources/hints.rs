@@ -32,8 +32,8 @@ fn after_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
     let Ok(claims) = claims_of(event.handle, pod) else { return Ok(QueueingHint::QueueSkip) };
     let is_deallocated =
         old.is_some_and(|old| old.status.allocation.is_some()) && new.status.allocation.is_none();
-    let is_own = claims.iter().any(|(_, claim)| claim.metadata.uid == new.metadata.uid);
-    queue_if(is_deallocated || is_own && old.is_none_or(|old| old.status != new.status))
+    let is_referenced = claims.iter().any(|(_, claim)| claim.metadata.uid == new.metadata.uid);
+    queue_if(is_deallocated || is_referenced && old.is_none_or(|old| old.status != new.status))
 }
 
 fn after_pod_change(pod: &Pod, event: Event<'_>) -> Hint {

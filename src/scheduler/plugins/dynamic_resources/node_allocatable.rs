@@ -20,8 +20,8 @@ pub fn node_allocatable_claim_statuses(
     state: &CycleState,
     node_name: &str,
 ) -> Vec<NodeAllocatableResourceClaimStatus> {
-    let found = read(state).ok().and_then(|data| data.nodes.get(node_name));
-    found.map(|found| found.statuses.clone()).unwrap_or_default()
+    let on_node = read(state).ok().and_then(|data| data.nodes.get(node_name));
+    on_node.map(|allocation| allocation.statuses.clone()).unwrap_or_default()
 }
 
 /// Checks that no other pod on the node uses an allocated node-allocatable claim
@@ -43,7 +43,7 @@ pub(super) fn check_sharing(pod: &Pod, node: &NodeInfo, claim: &ResourceClaim) -
         node.pods().iter().filter(|other| uses(&other.pod)).map(|other| other.uid()).collect();
     match users.as_slice() {
         [] => Ok(()),
-        [one] if *one == pod.uid() => Ok(()),
+        [user] if *user == pod.uid() => Ok(()),
         [_] => Err(Status::unresolvable(format!(
             "node allocatable resource claim {name} is already used by another pod"
         ))),
@@ -129,11 +129,12 @@ pub(super) fn check(
         .map_err(|error| Status::error(format!("processing pod resource claims: {error}")))?;
     let status = |(name, (uid, resources)): (&Str, (&Uid, ResourceList))| {
         let is_claim = |reference: &str| {
-            named.iter().any(|(own, claim)| *own == reference && claim.metadata.uid == *uid)
+            named.iter().any(|(name, claim)| *name == reference && claim.metadata.uid == *uid)
         };
         let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
-        let references =
-            containers.flat_map(|it| it.resources.claims.iter().map(|claim| (&it.name, &claim.name)));
+        let references = containers.flat_map(|container| {
+            container.resources.claims.iter().map(|claim| (&container.name, &claim.name))
+        });
         let containers: Vec<Str> =
             references.filter(|(_, claim)| is_claim(claim)).map(|(name, _)| name.clone()).collect();
         if containers.is_empty() {

@@ -71,11 +71,11 @@ pub(super) fn pod_claims<'a>(
         if claim.metadata.deletion_timestamp.is_some() {
             return Err(ClaimError::Deleting(key.name));
         }
-        let is_own = || {
+        let is_owner = || {
             let controller = claim.metadata.controller();
             controller.is_some_and(|owner| owner.uid == pod.uid().as_ref())
         };
-        if is_generated && !is_own() {
+        if is_generated && !is_owner() {
             return Err(ClaimError::NotOwner { claim: key, pod: pod.key() });
         }
         found.push((named.name.as_str(), Arc::clone(claim)));

@@ -35,7 +35,7 @@ impl ReservePlugin for DynamicResources {
                 }
             }
         }
-        let has_statuses = || data.nodes.get(node_name).is_some_and(|found| !found.statuses.is_empty());
+        let has_statuses = || data.nodes.get(node_name).is_some_and(|on_node| !on_node.statuses.is_empty());
         if self.node_allocatable && has_statuses() {
             let mut cleared = super::binding::latest_pod(handle, &pod.pod);
             cleared.status.node_allocatable_resource_claim_statuses.clear();
@@ -52,8 +52,8 @@ fn write(handle: &Handle<'_>, pod: &Pod, verb: WriteVerb, object: impl Into<Obje
 fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Result<(), Status> {
     let pod_group_cycle = state.pod_group_cycle;
     let data = read_mut(state)?;
-    let found = data.nodes.get(node_name).unwrap_or_default();
-    let mut results = found.results.iter();
+    let on_node = data.nodes.get(node_name).unwrap_or_default();
+    let mut results = on_node.results.iter();
     for entry in data.claims.iter_mut().filter(|entry| !entry.is_allocated()) {
         let allocation = match results.next() {
             Some(allocation) => allocation,
@@ -62,7 +62,7 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
             None => return Err(Status::error("claim allocation not found for node")),
         };
         let mut claim = ResourceClaim::clone(
-            found.extended_claim.as_ref().filter(|_| entry.is_extended).unwrap_or(&entry.claim),
+            on_node.extended_claim.as_ref().filter(|_| entry.is_extended).unwrap_or(&entry.claim),
         );
         add_finalizer(&mut claim);
         claim.status.allocation = Some(allocation.clone());

@@ -16,13 +16,8 @@ impl ScorePlugin for DynamicResources {
             return Ok(0);
         }
         let data = read(state)?;
-        if data.claims.is_empty() {
-            return Ok(0);
-        }
-        match data.nodes.get(node.name()) {
-            Some(found) => Ok(chosen_alternatives(data, &found).iter().map(|chosen| chosen.points).sum()),
-            None => Ok(0),
-        }
+        let Some(on_node) = data.nodes.get(node.name()) else { return Ok(0) };
+        Ok(chosen_alternatives(data, &on_node).iter().map(|chosen| chosen.points).sum())
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
@@ -50,8 +45,8 @@ pub fn explain_points(state: &CycleState, node: &str) -> Option<Vec<AlternativeP
 }
 
 /// Returns the `firstAvailable` subrequests that the allocations on a node satisfy.
-fn chosen_alternatives(data: &StateData, found: &NodeAllocation) -> Vec<AlternativePoints> {
-    let mut new_allocations = found.results.iter();
+fn chosen_alternatives(data: &StateData, on_node: &NodeAllocation) -> Vec<AlternativePoints> {
+    let mut new_allocations = on_node.results.iter();
     let mut chosen = Vec::new();
     for PodClaim { claim, .. } in &data.claims {
         let Some(allocation) = claim.status.allocation.as_ref().or_else(|| new_allocations.next()) else {
@@ -64,10 +59,9 @@ fn chosen_alternatives(data: &StateData, found: &NodeAllocation) -> Vec<Alternat
                 place,
                 points: MAX_ALTERNATIVES - place,
             });
+            let results = &allocation.devices.results;
             chosen.extend(
-                alternatives.filter(|it| {
-                    allocation.devices.results.iter().any(|result| *result.request == *it.request)
-                }),
+                alternatives.filter(|sub| results.iter().any(|result| *result.request == *sub.request)),
             );
         }
     }

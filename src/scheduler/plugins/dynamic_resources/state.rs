@@ -98,31 +98,22 @@ pub(super) struct NodeAllocation {
 pub(super) struct NodeAllocations(Mutex<BTreeMap<Str, Arc<NodeAllocation>>>);
 
 impl NodeAllocations {
-    /// Stores the result for a node.
-    pub(super) fn put(&self, node: &Str, found: NodeAllocation) {
+    pub(super) fn put(&self, node: &Str, allocation: NodeAllocation) {
         let mut nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes.insert(node.clone(), Arc::new(found));
+        nodes.insert(node.clone(), Arc::new(allocation));
     }
 
-    /// Returns the result for a node.
     pub(super) fn get(&self, node: &str) -> Option<Arc<NodeAllocation>> {
         let nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         nodes.get(node).cloned()
     }
 }
 
-/// Returns the state written by PreFilter.
-///
-/// # Errors
-/// Returns an error if PreFilter did not run (`fwk.ErrNotFound`).
+/// Returns the state written by PreFilter, or an error if it did not run (`fwk.ErrNotFound`).
 pub(super) fn read(state: &CycleState) -> Result<&StateData, Status> {
     state.read::<StateData>().ok_or_else(not_found)
 }
 
-/// Returns a mutable reference to the state written by PreFilter.
-///
-/// # Errors
-/// Returns an error if PreFilter did not run (`fwk.ErrNotFound`).
 pub(super) fn read_mut(state: &mut CycleState) -> Result<&mut StateData, Status> {
     state.read_mut::<StateData>().ok_or_else(not_found)
 }

@@ -2,30 +2,28 @@
 
 #![expect(clippy::unwrap_used, reason = "tests")]
 
-use super::super::fixtures::{fixture, pod_info};
 use super::*;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
     Code, CycleState, HandleRequest, NodeToStatus, PodInfo, PreBindProgress, QueueingHint, WriteVerb,
 };
+use crate::plugins::fixtures::{filter_nodes, fixture, objects, parse, pod_info};
 use crate::plugins::helper::devices::DeviceId;
-use schedscope_api::manifest::{Source, load};
-use schedscope_api::objects::ResourceClaim;
+use schedscope_api::objects::{DeviceClass, ResourceClaim};
 use schedscope_api::{NamespacedName, Object, Uid};
 
-fn plugin(gates: &str) -> DynamicResources {
+fn try_plugin(gates: &str) -> Result<DynamicResources, UnsupportedGates> {
     let gates = FeatureGates::parse(gates).unwrap();
-    DynamicResources::new(DynamicResourcesArgs::from_value(None, "", &gates).unwrap(), &gates).unwrap()
+    DynamicResources::new(DynamicResourcesArgs::from_value(None, "", &gates).unwrap(), &gates)
+}
+
+fn plugin(gates: &str) -> DynamicResources {
+    try_plugin(gates).unwrap()
 }
 
 #[test]
 fn unsupported_feature_gates_are_rejected() {
-    let rejected = |gates: &str| {
-        let gates = FeatureGates::parse(gates).unwrap();
-        DynamicResources::new(DynamicResourcesArgs::from_value(None, "", &gates).unwrap(), &gates)
-            .unwrap_err()
-            .to_string()
-    };
+    let rejected = |gates: &str| try_plugin(gates).unwrap_err().to_string();
     let rules = "not supported: feature gate DRADeviceTaintRules (turn off with DRADeviceTaintRules=false)";
     assert_eq!(rejected("AllBeta=true"), rules);
     assert_eq!(
@@ -48,9 +46,7 @@ fn cluster(plugin: &DynamicResources, manifests: &str) -> HandleFixture {
     };
     let class = "{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: gpu}, spec: \
                  {extendedResourceName: example.com/gpu}}\n---\n";
-    let text = [class, &slice("one"), &slice("two"), manifests].concat();
-    let sources = [Source { name: "test".to_owned(), text }];
-    for object in load(&sources).unwrap().objects {
+    for object in objects(&[class, &slice("one"), &slice("two"), manifests].concat()) {
         fixture.put(object);
     }
     fixture
@@ -65,7 +61,7 @@ fn claim(name: &str, status: &str) -> String {
 }
 
 /// Returns the status of a claim to which the node's GPU is allocated.
-fn on(node: &str) -> String {
+fn allocated_on(node: &str) -> String {
     format!(
         "allocation: {{devices: {{results: [{{request: r, driver: gpu.example.com, pool: {node}, device: d0}}]}}, \
          nodeSelector: {{nodeSelectorTerms: [{{matchFields: [{{key: metadata.name, operator: In, values: [{node}]}}]}}]}}}}"
@@ -81,43 +77,25 @@ fn pod(claims: &[&str]) -> PodInfo {
     ))
 }
 
-fn code_and_message(status: &Status) -> (Code, String) {
-    (status.code(), status.message())
+/// Runs PreFilter and Filter.
+fn attempt(plugin: &DynamicResources, fixture: &HandleFixture, pod: &PodInfo) -> Attempt {
+    attempt_in_cycle(plugin, fixture, pod, None)
 }
 
-/// Runs PreFilter and Filter. Returns the cycle state, the PreFilter status and the Filter result of each
-/// node.
-fn attempt(
+/// The cycle state, the PreFilter status, and the Filter status of each node if PreFilter succeeded.
+type Attempt = (CycleState, Status, Vec<Status>);
+
+fn attempt_in_cycle(
     plugin: &DynamicResources,
     fixture: &HandleFixture,
     pod: &PodInfo,
-) -> (CycleState, Status, Vec<(Code, String)>) {
+    pod_group_cycle: Option<u64>,
+) -> Attempt {
     let mut state = CycleState::new();
+    state.pod_group_cycle = pod_group_cycle;
     let (_, status) = plugin.pre_filter(&fixture.handle(), &mut state, pod, &[]);
-    let nodes = fixture.snapshot.list().iter();
-    let nodes = nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node)));
-    let node_results = if status.is_success() { nodes.collect() } else { Vec::new() };
-    (state, status, node_results)
-}
-
-/// Runs PreFilter and Filter in a pod group cycle. Returns the Filter results, or the PreFilter status if it
-/// is not Success.
-fn attempt_in_group(
-    plugin: &DynamicResources,
-    fixture: &HandleFixture,
-    pod: &PodInfo,
-    cycle: u64,
-) -> (CycleState, Vec<(Code, String)>) {
-    let mut state = CycleState::new();
-    state.pod_group_cycle = Some(cycle);
-    let (_, status) = plugin.pre_filter(&fixture.handle(), &mut state, pod, &[]);
-    if !status.is_success() {
-        return (state, vec![code_and_message(&status)]);
-    }
-    let nodes = fixture.snapshot.list().iter();
-    let node_results =
-        nodes.map(|node| code_and_message(&plugin.filter(&fixture.handle(), &state, pod, node))).collect();
-    (state, node_results)
+    let nodes = if status.is_success() { filter_nodes(plugin, fixture, &state, pod) } else { Vec::new() };
+    (state, status, nodes)
 }
 
 #[test]
@@ -125,26 +103,23 @@ fn group_members_share_an_allocation_reserved_in_the_same_cycle() {
     let plugin = plugin("");
     let fixture = cluster(&plugin, &claim("a", ""));
     let (pod, node) = (pod(&["a"]), "two".into());
-    let (mut first, _) = attempt_in_group(&plugin, &fixture, &pod, 7);
+    let in_cycle = |cycle| attempt_in_cycle(&plugin, &fixture, &pod, Some(cycle));
+    let (mut first, ..) = in_cycle(7);
     assert!(plugin.reserve(&fixture.handle(), &mut first, &pod, &node).is_success());
-    let (mut second, nodes) = attempt_in_group(&plugin, &fixture, &pod, 7);
-    assert_eq!(nodes, [success(), success()], "upstream does not check the node of shared devices");
+    let (mut second, _, nodes) = in_cycle(7);
+    assert_eq!(
+        nodes,
+        [Status::SUCCESS, Status::SUCCESS],
+        "upstream does not check the node of shared devices"
+    );
     assert!(plugin.reserve(&fixture.handle(), &mut second, &pod, &node).is_success());
-    let in_progress = unresolvable("resource claim default/a is in the process of being allocated");
-    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, std::slice::from_ref(&in_progress));
+    let in_progress = Status::unresolvable("resource claim default/a is in the process of being allocated");
+    assert_eq!(in_cycle(8).1, in_progress);
     // The allocation stays in flight until the last member unreserves it.
     plugin.unreserve(&fixture.handle(), &mut first, &pod, &node);
-    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, [in_progress]);
+    assert_eq!(in_cycle(8).1, in_progress);
     plugin.unreserve(&fixture.handle(), &mut second, &pod, &node);
-    assert_eq!(attempt_in_group(&plugin, &fixture, &pod, 8).1, [success(), success()]);
-}
-
-fn success() -> (Code, String) {
-    (Code::Success, String::new())
-}
-
-fn unresolvable(reason: &str) -> (Code, String) {
-    (Code::UnschedulableAndUnresolvable, reason.to_owned())
+    assert_eq!(in_cycle(8).2, [Status::SUCCESS, Status::SUCCESS]);
 }
 
 #[test]
@@ -155,7 +130,7 @@ fn a_pod_without_claims_has_nothing_to_deallocate_and_scores_0() {
     assert_eq!(status.code(), Code::Skip);
     let handle = fixture.handle();
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(code_and_message(&status), (Code::Unschedulable, "no new claims to deallocate".to_owned()));
+    assert_eq!(status, Status::unschedulable("no new claims to deallocate"));
     assert_eq!(plugin.score(&handle, &state, &pod, &fixture.snapshot.list()[0]), Ok(0));
     assert!(plugin.reserve(&handle, &mut state, &pod, &"one".into()).is_success());
     let (result, status) = plugin.pre_bind_pre_flight(&handle, &mut state, &pod, &"one".into());
@@ -168,41 +143,45 @@ fn post_filter_fails_if_pre_filter_did_not_run() {
     let fixture = cluster(&plugin, "");
     let (handle, mut state) = (fixture.handle(), CycleState::new());
     let (_, status) = plugin.post_filter(&handle, &mut state, &pod, &NodeToStatus::new());
-    assert_eq!(code_and_message(&status), (Code::Error, "not found".to_owned()));
+    assert_eq!(status, Status::error("not found"));
     assert!(!plugin.may_write(&state));
 }
 
 #[test]
 fn pre_enqueue_gates_pods_with_missing_or_invalid_claims() {
     let plugin = plugin("");
-    let going =
-        claim("going", "").replace("uid: going", "uid: going, deletionTimestamp: '2026-01-01T00:00:00Z'");
-    let fixture = cluster(&plugin, &(claim("there", "") + &going));
+    let deleting = claim("deleting", "")
+        .replace("uid: deleting", "uid: deleting, deletionTimestamp: '2026-01-01T00:00:00Z'");
+    let fixture = cluster(&plugin, &(claim("existing", "") + &deleting));
     let run = |spec: &str, status: &str| {
         let pod = format!(
             "{{metadata: {{name: p, uid: p, namespace: default}}, spec: {{resourceClaims: [{spec}]}}, status: {{{status}}}}}"
         );
-        code_and_message(&plugin.pre_enqueue(&fixture.handle(), &pod_info(&pod).pod))
+        plugin.pre_enqueue(&fixture.handle(), &pod_info(&pod).pod)
     };
-    assert_eq!(run("{name: c, resourceClaimName: there}", ""), success());
+    assert_eq!(run("{name: c, resourceClaimName: existing}", ""), Status::SUCCESS);
     assert_eq!(
-        run("{name: c, resourceClaimName: gone}", ""),
-        unresolvable("could not find ResourceClaim \"default/gone\"")
+        run("{name: c, resourceClaimName: missing}", ""),
+        Status::unresolvable("could not find ResourceClaim \"default/missing\"")
     );
     assert_eq!(
-        run("{name: c, resourceClaimName: going}", ""),
-        unresolvable("resourceclaim \"going\" is being deleted")
+        run("{name: c, resourceClaimName: deleting}", ""),
+        Status::unresolvable("resourceclaim \"deleting\" is being deleted")
     );
     let template = "{name: c, resourceClaimTemplateName: t}";
-    assert_eq!(run(template, ""), unresolvable("pod \"default/p\": ResourceClaim not created yet"));
+    assert_eq!(run(template, ""), Status::unresolvable("pod \"default/p\": ResourceClaim not created yet"));
     assert_eq!(
-        run(template, "resourceClaimStatuses: [{name: c, resourceClaimName: there}]"),
-        unresolvable("ResourceClaim default/there was not created for Pod default/p (Pod is not owner)")
+        run(template, "resourceClaimStatuses: [{name: c, resourceClaimName: existing}]"),
+        Status::unresolvable(
+            "ResourceClaim default/existing was not created for Pod default/p (Pod is not owner)"
+        )
     );
-    assert_eq!(run(template, "resourceClaimStatuses: [{name: c}]"), success(), "no claim is needed");
+    assert_eq!(run(template, "resourceClaimStatuses: [{name: c}]"), Status::SUCCESS, "no claim is needed");
     assert_eq!(
         run("{name: c}", ""),
-        unresolvable("pod \"default/p\", spec.resourceClaim \"c\": none of the supported fields are set")
+        Status::unresolvable(
+            "pod \"default/p\", spec.resourceClaim \"c\": none of the supported fields are set"
+        )
     );
 }
 
@@ -213,31 +192,31 @@ fn reserved_devices_are_unavailable_to_other_pods_until_unreserve() {
     let (first, second) = (pod(&["a"]), pod(&["b"]));
     let before = fixture.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
     let (mut state, _, nodes) = attempt(&plugin, &fixture, &first);
-    assert_eq!(nodes, [success(), success()]);
+    assert_eq!(nodes, [Status::SUCCESS, Status::SUCCESS]);
     assert!(plugin.reserve(&fixture.handle(), &mut state, &first, &"one".into()).is_success());
     let (_, _, nodes) = attempt(&plugin, &fixture, &second);
-    assert_eq!(nodes, [unresolvable("cannot allocate all claims"), success()]);
+    assert_eq!(nodes, [Status::unresolvable("cannot allocate all claims"), Status::SUCCESS]);
     let (_, status, _) = attempt(&plugin, &fixture, &first);
     let in_process = "resource claim default/a is in the process of being allocated";
-    assert_eq!(code_and_message(&status), unresolvable(in_process));
+    assert_eq!(status, Status::unresolvable(in_process));
     plugin.unreserve(&fixture.handle(), &mut state, &first, &"one".into());
     let (_, _, nodes) = attempt(&plugin, &fixture, &second);
-    assert_eq!(nodes, [success(), success()]);
+    assert_eq!(nodes, [Status::SUCCESS, Status::SUCCESS]);
     let after = fixture.handle().state(|devices: &DeviceState| devices.claims.allocated_state()).unwrap();
     assert_eq!((after.by_claims, after.in_flight), (before.by_claims, before.in_flight));
-    assert!(fixture.requests.get_mut().is_empty(), "nothing was written, nothing is undone");
+    assert!(fixture.requests.get_mut().is_empty(), "there is no write to undo");
 }
 
 #[test]
 fn allocated_claim_restricts_the_pod_to_its_nodes() {
     let plugin = plugin("");
-    let fixture = cluster(&plugin, &(claim("a", &on("one")) + &claim("b", "")));
-    let not_available = unresolvable("resourceclaim not available on the node");
+    let fixture = cluster(&plugin, &(claim("a", &allocated_on("one")) + &claim("b", "")));
+    let not_available = Status::unresolvable("resourceclaim not available on the node");
     let (_, _, nodes) = attempt(&plugin, &fixture, &pod(&["a"]));
-    assert_eq!(nodes, [success(), not_available]);
+    assert_eq!(nodes, [Status::SUCCESS, not_available]);
     let (_, _, nodes) = attempt(&plugin, &fixture, &pod(&["a", "b"]));
-    let none = unresolvable("cannot allocate all claims");
-    assert_eq!(nodes, [none, unresolvable("resourceclaim not available on the node")]);
+    let none = Status::unresolvable("cannot allocate all claims");
+    assert_eq!(nodes, [none, Status::unresolvable("resourceclaim not available on the node")]);
 }
 
 #[test]
@@ -245,7 +224,7 @@ fn claim_with_an_unknown_class_is_unresolvable() {
     let plugin = plugin("");
     let fixture = cluster(&plugin, &claim("a", "").replace("deviceClassName: gpu", "deviceClassName: tpu"));
     let (_, status, _) = attempt(&plugin, &fixture, &pod(&["a"]));
-    assert_eq!(code_and_message(&status), unresolvable("request r: device class tpu does not exist"));
+    assert_eq!(status, Status::unresolvable("request r: device class tpu does not exist"));
 }
 
 #[test]
@@ -265,17 +244,17 @@ fn pre_bind_writes_finalizer_allocation_and_reservation() {
     };
     let first = write(&mut state);
     assert_eq!((first.verb, &*first.object.metadata().finalizers[0]), (WriteVerb::Update, FINALIZER));
-    let mut answered = first.object.clone();
-    answered.metadata_mut().resource_version = "2".to_owned();
-    state.put_write_result(plugin.name(), first, Ok(answered));
+    let mut response = first.object.clone();
+    response.metadata_mut().resource_version = "2".to_owned();
+    state.put_write_result(plugin.name(), first, Ok(response));
     let second = write(&mut state);
     let Object::ResourceClaim(claim) = &second.object else { unreachable!() };
     assert_eq!(second.verb, WriteVerb::UpdateStatus);
     assert_eq!(claim.status.reserved_for[0].uid, Uid::from("p"));
     assert_eq!(claim.status.allocation.as_ref().unwrap().devices.results[0].pool.as_ref(), "two");
-    let mut answered = second.object.clone();
-    answered.metadata_mut().resource_version = "3".to_owned();
-    state.put_write_result(plugin.name(), second, Ok(answered));
+    let mut response = second.object.clone();
+    response.metadata_mut().resource_version = "3".to_owned();
+    state.put_write_result(plugin.name(), second, Ok(response));
     let progress = plugin.pre_bind(&fixture.handle(), &mut state, &pod, &node, None);
     assert_eq!(progress, PreBindProgress::Done(Status::SUCCESS));
     // The in-flight allocation is now assumed, and the queue is notified.
@@ -284,7 +263,7 @@ fn pre_bind_writes_finalizer_allocation_and_reservation() {
     let in_flight = fixture.handle().state(|devices: &DeviceState| devices.claims.in_flight().count());
     assert_eq!(in_flight, Some(0));
     let (_, _, nodes) = attempt(&plugin, &fixture, &pod);
-    assert_eq!(nodes, [unresolvable("resourceclaim not available on the node"), success()]);
+    assert_eq!(nodes, [Status::unresolvable("resourceclaim not available on the node"), Status::SUCCESS]);
 }
 
 #[test]
@@ -318,27 +297,31 @@ fn claim_update_conflict_is_retried() {
 #[test]
 fn deallocating_any_claim_requeues_pods_whose_claims_exist() {
     let plugin = plugin("");
-    let fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
+    let fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &allocated_on("one"))));
     let object = |name: &str, status: &str| -> Object {
-        let claim: ResourceClaim = serde_saphyr::from_str(&format!(
-            "{{metadata: {{name: {name}, namespace: default, uid: {name}}}, status: {{{status}}}}}"
-        ))
-        .unwrap();
-        claim.into()
+        let metadata = format!("{{name: {name}, namespace: default, uid: {name}}}");
+        parse::<ResourceClaim>(&format!("{{metadata: {metadata}, status: {{{status}}}}}")).into()
     };
     let hint = |pod: &PodInfo, old: Option<&Object>, new: &Object| {
         let events = plugin.events_to_register();
         let hint = events[1].queueing_hint_fn.clone().unwrap();
         hint(&fixture.handle(), &pod.pod, old, Some(new)).unwrap()
     };
-    let (allocated, free) = (object("b", &on("one")), object("b", ""));
+    let (allocated, free) = (object("b", &allocated_on("one")), object("b", ""));
     assert_eq!(hint(&pod(&["a"]), Some(&allocated), &free), QueueingHint::Queue);
     assert_eq!(hint(&pod(&["missing"]), Some(&allocated), &free), QueueingHint::QueueSkip);
-    assert_eq!(hint(&pod(&["a"]), Some(&free), &allocated), QueueingHint::QueueSkip, "the claim of others");
-    let own = object("a", "");
-    assert_eq!(hint(&pod(&["a"]), None, &own), QueueingHint::Queue);
-    assert_eq!(hint(&pod(&["a"]), Some(&own), &own), QueueingHint::QueueSkip, "the same status");
-    assert_eq!(hint(&pod(&["a"]), Some(&own), &object("a", &on("two"))), QueueingHint::Queue);
+    assert_eq!(hint(&pod(&["a"]), Some(&free), &allocated), QueueingHint::QueueSkip, "another pod's claim");
+    let referenced = object("a", "");
+    assert_eq!(hint(&pod(&["a"]), None, &referenced), QueueingHint::Queue);
+    assert_eq!(
+        hint(&pod(&["a"]), Some(&referenced), &referenced),
+        QueueingHint::QueueSkip,
+        "the same status"
+    );
+    assert_eq!(
+        hint(&pod(&["a"]), Some(&referenced), &object("a", &allocated_on("two"))),
+        QueueingHint::Queue
+    );
 }
 
 #[test]
@@ -347,7 +330,7 @@ fn pods_with_claims_cannot_be_signed() {
     assert_eq!(sign(&pod(&[])), Ok(Vec::new()));
     let status = sign(&pod(&["c"])).unwrap_err();
     let text = "pods with dra resource claims are not signable";
-    assert_eq!(code_and_message(&status), (Code::Unschedulable, text.to_owned()));
+    assert_eq!(status, Status::unschedulable(text));
 }
 
 #[test]
@@ -365,7 +348,7 @@ fn earlier_subrequests_score_higher() {
 #[test]
 fn evidence_lists_each_device_and_the_claims_using_it() {
     let plugin = plugin("");
-    let mut fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &on("one"))));
+    let mut fixture = cluster(&plugin, &(claim("a", "") + &claim("b", &allocated_on("one"))));
     let holders = |id: &DeviceId| {
         let is_first = id.to_string() == "gpu.example.com/one/d0";
         if is_first { vec![NamespacedName::new("default", "b")] } else { Vec::new() }
@@ -381,11 +364,8 @@ fn evidence_lists_each_device_and_the_claims_using_it() {
     assert_eq!((device.id.to_string().as_str(), device.is_usable), ("gpu.example.com/one/d0", false));
     assert_eq!(device.holders, [NamespacedName::new("default", "b")]);
     assert!(explain(&fixture, 1).claims[0].requests[0].devices[0].is_usable);
-    let class: schedscope_api::objects::DeviceClass = serde_saphyr::from_str(
-        "{metadata: {name: gpu}, spec: {selectors: [{cel: {expression: 'device.driver == \"other\"'}}]}}",
-    )
-    .unwrap();
-    fixture.put(class);
+    let selectors = "selectors: [{cel: {expression: 'device.driver == \"other\"'}}]";
+    fixture.put(parse::<DeviceClass>(&format!("{{metadata: {{name: gpu}}, spec: {{{selectors}}}}}")));
     let found = explain(&fixture, 1);
     let selector = &found.claims[0].requests[0].devices[0].selectors[0];
     assert_eq!((selector.is_of_class, &selector.verdict), (true, &Ok(false)));
@@ -400,7 +380,7 @@ fn extended_resource_claim_is_built_per_node() {
          {example.com/gpu: 1}}}], containers: [{name: main, resources: {requests: {cpu: 1, example.com/gpu: 1}}}]}}",
     );
     let (state, _, nodes) = attempt(&plugin, &fixture, &pod);
-    assert_eq!(nodes, [success(), success()]);
+    assert_eq!(nodes, [Status::SUCCESS, Status::SUCCESS]);
     let found = state::read(&state).unwrap().nodes.get("one").unwrap();
     // The init container reuses the device of the regular container.
     let mappings: Vec<(&str, &str)> =

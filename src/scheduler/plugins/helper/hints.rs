@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::{ephemeral, volumes};
 use crate::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, Handle, PluginError, QueueingHint,
 };
@@ -88,4 +89,17 @@ pub fn after_own_update(pod: &Pod, event: Event<'_>) -> Hint {
 pub fn after_own_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
     let claim = &event.changed::<PersistentVolumeClaim>()?.1.metadata;
     queue_if(claim.namespace == pod.metadata.namespace && pod.claim_names().any(|name| *name == *claim.name))
+}
+
+/// Like [`after_own_claim_change`], but the claims of the pod's ephemeral volumes also matter.
+pub fn after_used_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
+    let claim = &event.changed::<PersistentVolumeClaim>()?.1.metadata;
+    let is_claim = |volume: &volumes::Volume| match volumes::claim_name(volume) {
+        Some(name) => *name == *claim.name,
+        None => {
+            volumes::has(volume, volumes::EPHEMERAL)
+                && *ephemeral::claim_name(pod, volumes::name(volume)) == *claim.name
+        }
+    };
+    queue_if(claim.namespace == pod.metadata.namespace && pod.spec.volumes.iter().any(is_claim))
 }

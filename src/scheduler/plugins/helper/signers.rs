@@ -89,14 +89,12 @@ pub fn resources(requests: &Resource) -> Result<SignFragment, Status> {
 /// Signs the required and preferred node affinity, with terms and expressions sorted.
 pub fn node_affinity(pod: &Pod) -> Result<SignFragment, Status> {
     let requirements = |list: &[NodeSelectorRequirement]| {
-        let mut list: Vec<(String, String, Vec<String>)> = list
-            .iter()
-            .map(|requirement| {
-                let mut values = requirement.values.clone();
-                values.sort_unstable();
-                (requirement.key.clone(), requirement.operator.clone(), values)
-            })
-            .collect();
+        let normalized = list.iter().map(|requirement| {
+            let mut values = requirement.values.clone();
+            values.sort_unstable();
+            (requirement.key.clone(), requirement.operator.clone(), values)
+        });
+        let mut list: Vec<_> = normalized.collect();
         list.sort_unstable();
         list
     };

@@ -38,17 +38,17 @@ pub fn default_selector(pod: &Pod, objects: &ObjectStore) -> Selector {
 
 /// Combines the labels with the selector's requirements. An invalid selector is ignored.
 fn narrowed(labels: &Labels, selector: Option<&LabelSelector>) -> Selector {
-    let own = Selector::from_labels(labels);
+    let from_labels = Selector::from_labels(labels);
     match Selector::from_label_selector(selector) {
-        Ok(other) => merged(&own, &other),
-        Err(_) => own,
+        Ok(other) => merged(&from_labels, &other),
+        Err(_) => from_labels,
     }
 }
 
 /// Returns a selector with the requirements of both. A selector that matches nothing adds no requirements.
-pub fn merged(one: &Selector, other: &Selector) -> Selector {
+pub fn merged(first: &Selector, other: &Selector) -> Selector {
     let requirements: Vec<Requirement> =
-        one.requirements().iter().chain(other.requirements()).cloned().collect();
+        first.requirements().iter().chain(other.requirements()).cloned().collect();
     Selector::new(requirements)
 }
 
@@ -64,19 +64,11 @@ fn services_of<'a>(pod: &'a Pod, objects: &'a ObjectStore) -> impl Iterator<Item
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use crate::plugins::fixtures::pod;
+    use crate::plugins::fixtures::{parse, pod};
     use schedscope_api::Object;
-    use std::sync::Arc;
-
-    fn object<T: serde::de::DeserializeOwned>(yaml: &str) -> Object
-    where
-        Object: From<Arc<T>>,
-    {
-        Object::from(Arc::new(serde_saphyr::from_str::<T>(yaml).unwrap()))
-    }
+    use schedscope_api::objects::{ReplicaSet, ReplicationController, StatefulSet};
 
     fn selector(owner: &str, objects: &[Object]) -> String {
         let mut store = ObjectStore::default();
@@ -90,15 +82,16 @@ mod tests {
     }
 
     fn owner(api_version: &str, kind: &str) -> String {
-        format!("{{apiVersion: {api_version}, kind: {kind}, name: own, uid: u, controller: true}}")
+        format!("{{apiVersion: {api_version}, kind: {kind}, name: owner, uid: u, controller: true}}")
     }
 
     #[test]
     fn selectors_of_matching_services_in_the_namespace_are_merged() {
         let service = |name: &str, namespace: &str, selector: &str| {
-            object::<Service>(&format!(
-                "{{metadata: {{name: {name}, namespace: {namespace}}}, spec: {{selector: {selector}}}}}"
-            ))
+            let metadata = format!("{{name: {name}, namespace: {namespace}}}");
+            Object::from(parse::<Service>(&format!(
+                "{{metadata: {metadata}, spec: {{selector: {selector}}}}}"
+            )))
         };
         let services = [
             service("a", "ns", "{app: web}"),
@@ -113,17 +106,13 @@ mod tests {
 
     #[test]
     fn the_controller_of_the_pod_adds_its_selector() {
-        let controllers = [
-            object::<schedscope_api::objects::ReplicationController>(
-                "{metadata: {name: own, namespace: ns}, spec: {selector: {rc: x}}}",
-            ),
-            object::<schedscope_api::objects::ReplicaSet>(
-                "{metadata: {name: own, namespace: ns}, spec: {selector: {matchLabels: {rs: x}}}}",
-            ),
-            object::<schedscope_api::objects::StatefulSet>(
-                "{metadata: {name: own, namespace: ns}, spec: {selector: {matchExpressions: [
-                   {key: ss, operator: Exists}]}}}",
-            ),
+        let yaml = |selector: &str| {
+            format!("{{metadata: {{name: owner, namespace: ns}}, spec: {{selector: {selector}}}}}")
+        };
+        let controllers: [Object; 3] = [
+            parse::<ReplicationController>(&yaml("{rc: x}")).into(),
+            parse::<ReplicaSet>(&yaml("{matchLabels: {rs: x}}")).into(),
+            parse::<StatefulSet>(&yaml("{matchExpressions: [{key: ss, operator: Exists}]}")).into(),
         ];
         assert_eq!(selector(&owner("v1", "ReplicationController"), &controllers), "rc in (x)");
         assert_eq!(selector(&owner("apps/v1", "ReplicaSet"), &controllers), "rs in (x)");

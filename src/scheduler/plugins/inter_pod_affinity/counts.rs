@@ -78,7 +78,8 @@ pub(super) struct CountsBuilder<'a> {
     keys: Vec<(Arc<Domains>, Vec<i64>)>,
     /// The nodes whose pods are counted, by position. `None` means all nodes.
     listed: Option<&'a [bool]>,
-    has_added: bool,
+    /// Whether anything was added to any domain, even if the sum is 0.
+    pub(super) has_added: bool,
 }
 
 impl<'a> CountsBuilder<'a> {
@@ -117,14 +118,9 @@ impl<'a> CountsBuilder<'a> {
         }
     }
 
-    /// Whether anything was added to any domain, even if the sum is 0.
-    pub(super) const fn has_added(&self) -> bool {
-        self.has_added
-    }
-
     pub(super) fn finish(self) -> TopologyCounts {
-        let is_set = |numbers: &Vec<i64>| numbers.iter().filter(|number| **number != 0).count();
-        let n_pairs = self.keys.iter().map(|(_, numbers)| is_set(numbers)).sum();
+        let n_nonzero = |numbers: &Vec<i64>| numbers.iter().filter(|number| **number != 0).count();
+        let n_pairs = self.keys.iter().map(|(_, numbers)| n_nonzero(numbers)).sum();
         let keys = self.keys.into_iter().map(|(domains, numbers)| (domains, DomainCounts::new(numbers)));
         TopologyCounts { keys: keys.collect(), n_pairs }
     }

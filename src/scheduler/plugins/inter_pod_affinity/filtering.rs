@@ -74,21 +74,21 @@ impl PreFilterState {
 
     /// Updates the counts for adding `other` to the node (`change` is 1) or removing it (-1).
     fn update(&mut self, snapshot: &Snapshot, pod: &PodInfo, other: &PodInfo, node: &NodeInfo, change: i64) {
-        let (own, others) = (&pod.pod.metadata, &other.pod.metadata);
+        let (incoming, existing_pod) = (&pod.pod.metadata, &other.pod.metadata);
         let terms = Arc::clone(&self.terms);
         let no_terms = PodAffinityTerms::default();
         for term in &other.affinity.as_deref().unwrap_or(&no_terms).required_anti_affinity {
-            if term.matches(&own.namespace, &own.labels, &terms.namespace_labels) {
+            if term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels) {
                 self.existing_anti_affinity.add(snapshot, term.topology_key(), node, change);
             }
         }
-        if matches_all_terms(&terms.affinity, &others.namespace, &others.labels) {
+        if matches_all_terms(&terms.affinity, &existing_pod.namespace, &existing_pod.labels) {
             for term in &terms.affinity {
                 self.affinity.add(snapshot, term.topology_key(), node, change);
             }
         }
         for term in &terms.anti_affinity {
-            if term.matches(&others.namespace, &others.labels, &Labels::new()) {
+            if term.matches(&existing_pod.namespace, &existing_pod.labels, &Labels::new()) {
                 self.anti_affinity.add(snapshot, term.topology_key(), node, change);
             }
         }
@@ -116,15 +116,15 @@ impl PreFilterPlugin for InterPodAffinity {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let own = pod.affinity.as_deref();
-        if let Some(error) = own.and_then(|terms| terms.error.as_ref()) {
+        let incoming = pod.affinity.as_deref();
+        if let Some(error) = incoming.and_then(|terms| terms.error.as_ref()) {
             return (None, Status::unresolvable(format!("parsing pod: {error}")));
         }
         let resolved = |terms: &[AffinityTerm]| -> Vec<AffinityTerm> {
             terms.iter().map(|term| term.clone().with_selected_namespaces(handle.objects)).collect()
         };
-        let affinity = own.map(|terms| resolved(&terms.required_affinity)).unwrap_or_default();
-        let anti_affinity = own.map(|terms| resolved(&terms.required_anti_affinity)).unwrap_or_default();
+        let affinity = incoming.map(|terms| resolved(&terms.required_affinity)).unwrap_or_default();
+        let anti_affinity = incoming.map(|terms| resolved(&terms.required_anti_affinity)).unwrap_or_default();
         let metadata = &pod.pod.metadata;
         let terms = IncomingTerms {
             matches_own_terms: matches_all_terms(&affinity, &metadata.namespace, &metadata.labels),

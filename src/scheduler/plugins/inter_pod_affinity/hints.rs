@@ -27,19 +27,19 @@ fn matches_all(terms: &[AffinityTerm], pod: &Pod) -> bool {
 }
 
 fn after_pod_change(pod: &Pod, event: Event<'_>) -> Hint {
-    let (original, modified) = event.objects::<Pod>()?;
+    let (old, new) = event.objects::<Pod>()?;
     // The pod's own labels changed; its old labels may have matched the anti-affinity of existing pods.
-    if original.is_some() && modified.is_some_and(|modified| modified.uid() == pod.uid()) {
+    if old.is_some() && new.is_some_and(|new| new.uid() == pod.uid()) {
         return Ok(QueueingHint::Queue);
     }
-    if [original, modified].into_iter().flatten().any(|other| !has_node(other)) {
+    if [old, new].into_iter().flatten().any(|other| !has_node(other)) {
         return Ok(QueueingHint::QueueSkip);
     }
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
-    match (original, modified) {
-        (Some(original), Some(modified)) => queue_if(
-            !matches_all(&affinity, original) && matches_all(&affinity, modified)
-                || matches_all(&anti_affinity, original) && !matches_all(&anti_affinity, modified),
+    match (old, new) {
+        (Some(old), Some(new)) => queue_if(
+            !matches_all(&affinity, old) && matches_all(&affinity, new)
+                || matches_all(&anti_affinity, old) && !matches_all(&anti_affinity, new),
         ),
         (None, Some(added)) => queue_if(matches_all(&affinity, added)),
         (Some(deleted), None) => {
@@ -54,16 +54,16 @@ fn after_pod_change(pod: &Pod, event: Event<'_>) -> Hint {
 }
 
 fn after_node_change(pod: &Pod, event: Event<'_>) -> Hint {
-    let (original, modified) = event.changed::<Node>()?;
+    let (old, new) = event.changed::<Node>()?;
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
-    let Some(original) = original else {
+    let Some(old) = old else {
         // For anti-affinity, a node without the key always passes, and a node with it may be in a new domain.
-        let has_key = |term: &AffinityTerm| modified.label(term.topology_key()).is_some();
+        let has_key = |term: &AffinityTerm| new.label(term.topology_key()).is_some();
         return queue_if(affinity.iter().any(has_key) || !anti_affinity.is_empty());
     };
     let values = |term: &AffinityTerm| {
         let label = |node: &Node| node.label(term.topology_key()).map(str::to_owned);
-        (label(original), label(modified))
+        (label(old), label(new))
     };
     let helps_affinity = |term: &AffinityTerm| match values(term) {
         (before, Some(after)) => before.is_none_or(|before| before != after),

@@ -37,11 +37,15 @@ impl TermWeights<'_> {
                 self.builder.add(term.topology_key(), class, i64::from(*weight));
             }
         }
-        let Some(theirs) = class.affinity() else { return };
-        let required = theirs.required_affinity.iter().map(|term| (term, self.hard_weight));
+        let Some(existing) = class.affinity() else { return };
+        let required = existing.required_affinity.iter().map(|term| (term, self.hard_weight));
         let required = required.filter(|(_, weight)| *weight > 0);
-        let affinity = theirs.preferred_affinity.iter().map(|own| (&own.term, i64::from(own.weight)));
-        let anti = theirs.preferred_anti_affinity.iter().map(|own| (&own.term, -i64::from(own.weight)));
+        let affinity =
+            existing.preferred_affinity.iter().map(|weighted| (&weighted.term, i64::from(weighted.weight)));
+        let anti = existing
+            .preferred_anti_affinity
+            .iter()
+            .map(|weighted| (&weighted.term, -i64::from(weighted.weight)));
         for (term, weight) in required.chain(affinity).chain(anti) {
             if term.matches(self.namespace, self.labels, &self.namespace_labels) {
                 self.builder.add(term.topology_key(), class, weight);
@@ -68,17 +72,19 @@ impl PreScorePlugin for InterPodAffinity {
         if self.args.ignore_preferred_terms_of_existing_pods && !has_preferred {
             return Status::skip();
         }
-        let own = pod.affinity.as_deref();
-        if let Some(error) = own.and_then(|terms| terms.error.as_ref()) {
+        let incoming = pod.affinity.as_deref();
+        if let Some(error) = incoming.and_then(|terms| terms.error.as_ref()) {
             return Status::error(format!("failed to parse pod: {error}"));
         }
-        let resolved = |own: &WeightedAffinityTerm, sign: i32| WeightedAffinityTerm {
-            term: own.term.clone().with_selected_namespaces(handle.objects),
-            weight: sign.wrapping_mul(own.weight),
+        let resolved = |weighted: &WeightedAffinityTerm, sign: i32| WeightedAffinityTerm {
+            term: weighted.term.clone().with_selected_namespaces(handle.objects),
+            weight: sign.wrapping_mul(weighted.weight),
         };
-        let preferred = own.map(|terms| {
-            let affinity = terms.preferred_affinity.iter().map(|own| resolved(own, 1));
-            affinity.chain(terms.preferred_anti_affinity.iter().map(|own| resolved(own, -1))).collect()
+        let preferred = incoming.map(|terms| {
+            let affinity = terms.preferred_affinity.iter().map(|weighted| resolved(weighted, 1));
+            affinity
+                .chain(terms.preferred_anti_affinity.iter().map(|weighted| resolved(weighted, -1)))
+                .collect()
         });
         let metadata = &pod.pod.metadata;
         let mut weights = TermWeights {
@@ -96,7 +102,7 @@ impl PreScorePlugin for InterPodAffinity {
         for class in classes.filter(|class| has_preferred || class.affinity().is_some()) {
             weights.add_class(class);
         }
-        if !weights.builder.has_added() {
+        if !weights.builder.has_added {
             return Status::skip();
         }
         state.write(self.name(), PreScoreState { weights: weights.builder.finish() });

@@ -48,19 +48,16 @@ impl FeatureSet {
         set
     }
 
-    /// Returns the feature names in the set.
     pub(super) fn names(self) -> impl Iterator<Item = &'static str> {
         KNOWN.into_iter().zip(self.0).filter(|(_, is_in)| *is_in).map(|(name, _)| name)
     }
 
-    /// Whether the set is empty.
     pub(super) fn is_empty(self) -> bool {
         self == Self::default()
     }
 
-    /// Whether this set is a subset of `other`.
     pub(super) fn is_subset(self, other: Self) -> bool {
-        self.0.iter().zip(other.0).all(|(own, other)| !own || other)
+        self.0.iter().zip(other.0).all(|(is_in_self, other)| !is_in_self || other)
     }
 }
 

@@ -40,8 +40,8 @@ impl BalancedAllocation {
     pub fn new(args: &NodeResourcesBalancedAllocationArgs, gates: &FeatureGates) -> Self {
         let options = RequestOptions::from_gates(gates);
         // Device claims in the status of the incoming pod are not counted.
-        let of_pending_pod = RequestOptions { device_claims: false, ..options };
-        let scorer = ResourceAllocationScorer::new(&args.resources, of_pending_pod, true, gates);
+        let incoming_options = RequestOptions { device_claims: false, ..options };
+        let scorer = ResourceAllocationScorer::new(&args.resources, incoming_options, true, gates);
         Self { scorer, options, gates: *gates }
     }
 }
@@ -141,7 +141,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::plugins::fixtures::scores;
+    use crate::plugins::fixtures::{pod_requesting, scores};
 
     fn plugin(resources: &serde_json::Value) -> BalancedAllocation {
         let args = json!({"resources": resources});
@@ -150,7 +150,7 @@ mod tests {
     }
 
     fn pod(requests: &str) -> String {
-        format!("{{spec: {{containers: [{{resources: {{requests: {{{requests}}}}}}}]}}}}")
+        pod_requesting("new", "", requests)
     }
 
     fn raw(resources: &serde_json::Value, requests: &str, nodes: &[&str], pods: &[&str]) -> Vec<i64> {
@@ -158,10 +158,8 @@ mod tests {
         scores.into_iter().map(|(raw, _)| raw).collect()
     }
 
-    const CPU_AND_MEMORY: &str = r#"[{"name": "cpu"}, {"name": "memory"}]"#;
-
     fn cpu_and_memory() -> serde_json::Value {
-        serde_json::from_str(CPU_AND_MEMORY).unwrap()
+        json!([{"name": "cpu"}, {"name": "memory"}])
     }
 
     #[test]

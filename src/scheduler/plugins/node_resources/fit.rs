@@ -45,7 +45,9 @@ struct PreFilterState {
     /// The scalar resources backed by DRA devices. They are delegated to DynamicResources on nodes that have
     /// none allocatable.
     devices: BTreeSet<Str>,
-    rejections: Rejections,
+    /// Cached rejection statuses, indexed by [`shortfall`]. Thousands of nodes may be rejected, but for only a
+    /// few distinct reasons.
+    rejections: [OnceLock<Status>; 32],
 }
 
 impl fmt::Debug for PreFilterState {
@@ -53,11 +55,6 @@ impl fmt::Debug for PreFilterState {
         f.debug_struct("PreFilterState").field("requests", &self.requests).finish()
     }
 }
-
-/// Cached rejection statuses, indexed by [`shortfall`]. Thousands of nodes may be rejected, but for only a
-/// few distinct reasons.
-#[derive(Default)]
-struct Rejections([OnceLock<Status>; 32]);
 
 /// The pod's request for each scored resource.
 #[derive(Debug)]
@@ -262,7 +259,7 @@ impl PreFilterPlugin for Fit {
     ) -> (Option<PreFilterResult>, Status) {
         let requests = self.requests_of(&pod.pod);
         let devices = backed_by_devices(handle, &requests);
-        state.write(self.name(), PreFilterState { requests, devices, rejections: Rejections::default() });
+        state.write(self.name(), PreFilterState { requests, devices, rejections: Default::default() });
         (None, Status::SUCCESS)
     }
 }
@@ -277,7 +274,7 @@ impl FilterPlugin for Fit {
         }
         match shortfall(&state.requests, node) {
             0 => Status::SUCCESS,
-            bits => match state.rejections.0.get(bits) {
+            bits => match state.rejections.get(bits) {
                 Some(cached) => cached.get_or_init(|| self.filter_status(state, node)).clone(),
                 None => self.filter_status(state, node),
             },
@@ -333,25 +330,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::plugins::fixtures::{filter, scores};
+    use crate::plugins::fixtures::{filter, node_with_allocatable, pod_requesting, scores};
 
     fn fit(args: &serde_json::Value) -> Fit {
         Fit::new(NodeResourcesFitArgs::from_value(Some(args), "").unwrap(), &FeatureGates::default())
     }
 
     fn pod(requests: &str) -> String {
-        format!(
-            "{{metadata: {{uid: a}}, spec: {{containers: [{{resources: {{requests: {{{requests}}}}}}}]}}}}"
-        )
-    }
-
-    fn placed(name: &str, requests: &str) -> String {
-        let named = format!("metadata: {{name: {name}, uid: {name}}}");
-        pod(requests).replace("metadata: {uid: a}", &named).replace("spec: {", "spec: {nodeName: n, ")
-    }
-
-    fn node(allocatable: &str) -> String {
-        format!("{{metadata: {{name: n}}, status: {{allocatable: {{{allocatable}}}}}}}")
+        pod_requesting("a", "", requests)
     }
 
     /// Returns the Filter code and reasons for one node.
@@ -362,15 +348,18 @@ mod tests {
 
     #[test]
     fn requests_must_fit_the_free_resources() {
-        let node = node("cpu: 10m, memory: 20, pods: 32, ephemeral-storage: 20, example.com/aaa: 5");
-        let used = placed("used", "cpu: 5m, memory: 19");
+        let node = node_with_allocatable(
+            "n",
+            "cpu: 10m, memory: 20, pods: 32, ephemeral-storage: 20, example.com/aaa: 5",
+        );
+        let used = pod_requesting("used", "n", "cpu: 5m, memory: 19");
         let run = |requests: &str| result(&json!({}), &pod(requests), &node, &[&used]);
-        let short = |reasons: &[&str]| {
+        let insufficient = |reasons: &[&str]| {
             (Code::Unschedulable, reasons.iter().map(|reason| (*reason).to_owned()).collect::<Vec<_>>())
         };
         assert_eq!(run("cpu: 5m, memory: 1"), (Code::Success, vec![]));
-        assert_eq!(run("cpu: 6m, memory: 1"), short(&["Insufficient cpu"]));
-        assert_eq!(run("cpu: 6m, memory: 2"), short(&["Insufficient cpu", "Insufficient memory"]));
+        assert_eq!(run("cpu: 6m, memory: 1"), insufficient(&["Insufficient cpu"]));
+        assert_eq!(run("cpu: 6m, memory: 2"), insufficient(&["Insufficient cpu", "Insufficient memory"]));
         assert_eq!(run("ephemeral-storage: 20, example.com/aaa: 5"), (Code::Success, vec![]));
         // A request above allocatable is unresolvable, regardless of the other insufficient resources.
         let (code, reasons) = run("cpu: 11m, memory: 2, example.com/bbb: 1");
@@ -382,22 +371,22 @@ mod tests {
 
     #[test]
     fn pod_count_limit_applies_to_pods_without_requests() {
-        let full = node("cpu: 10m, memory: 20, pods: 1");
-        let used = placed("used", "cpu: 20m");
+        let full = node_with_allocatable("n", "cpu: 10m, memory: 20, pods: 1");
+        let used = pod_requesting("used", "n", "cpu: 20m");
         assert_eq!(
             result(&json!({}), &pod(""), &full, &[&used]),
             (Code::Unschedulable, vec!["Too many pods".to_owned()])
         );
         // The node's CPU is overcommitted, but the pod requests none.
-        let roomy = node("cpu: 10m, memory: 20, pods: 2");
-        assert_eq!(result(&json!({}), &pod(""), &roomy, &[&used]), (Code::Success, vec![]));
+        let not_full = node_with_allocatable("n", "cpu: 10m, memory: 20, pods: 2");
+        assert_eq!(result(&json!({}), &pod(""), &not_full, &[&used]), (Code::Success, vec![]));
         // A node without allocatable pods accepts no pod.
-        assert_eq!(result(&json!({}), &pod(""), &node(""), &[]).1, ["Too many pods"]);
+        assert_eq!(result(&json!({}), &pod(""), &node_with_allocatable("n", ""), &[]).1, ["Too many pods"]);
     }
 
     #[test]
     fn extended_resources_can_be_ignored_by_name_or_domain() {
-        let node = node("cpu: 10m, pods: 32");
+        let node = node_with_allocatable("n", "cpu: 10m, pods: 32");
         let args = json!({"ignoredResources": ["example.com/aaa"], "ignoredResourceGroups": ["example.org"]});
         let run = |requests: &str| result(&args, &pod(requests), &node, &[]).1;
         assert!(run("example.com/aaa: 2").is_empty());
@@ -409,19 +398,19 @@ mod tests {
     #[test]
     fn pod_level_requests_apply_to_filter_but_not_to_score() {
         let requests = "{metadata: {uid: a}, spec: {resources: {requests: {cpu: 2}}, containers: [{}]}}";
-        let small = node("cpu: 1, memory: 1Gi, pods: 9");
+        let small = node_with_allocatable("n", "cpu: 1, memory: 1Gi, pods: 9");
         assert_eq!(result(&json!({}), requests, &small, &[]).1, ["Insufficient cpu"]);
         let args = json!({"scoringStrategy": {"type": "MostAllocated", "resources": [{"name": "cpu"}]}});
         // The container requests nothing, so the default of 100m counts.
-        let large = node("cpu: 4, memory: 1Gi, pods: 9");
+        let large = node_with_allocatable("n", "cpu: 4, memory: 1Gi, pods: 9");
         assert_eq!(scores(&fit(&args), requests, &[&large], &[]), Ok(vec![(2, 2)]));
     }
 
     /// Returns the raw score on a node with 4 CPUs and 10000 bytes, of which 1 CPU and 5000 bytes are
     /// requested.
     fn score(strategy: &serde_json::Value, requests: &str) -> i64 {
-        let node = node("cpu: 4, memory: 10000, pods: 9, example.com/gpu: 8");
-        let used = placed("used", "cpu: 1, memory: 5000");
+        let node = node_with_allocatable("n", "cpu: 4, memory: 10000, pods: 9, example.com/gpu: 8");
+        let used = pod_requesting("used", "n", "cpu: 1, memory: 5000");
         let plugin = fit(&json!({"scoringStrategy": strategy}));
         scores(&plugin, &pod(requests), &[&node], &[&used]).unwrap()[0].0
     }

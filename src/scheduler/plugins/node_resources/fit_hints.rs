@@ -22,11 +22,8 @@ impl EnqueueExtensions for Fit {
             hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&fit, pod, event)),
         ];
         if self.has_device_classes() {
-            events.push(hinted(
-                EventResource::DeviceClass,
-                ActionType::ADD | ActionType::UPDATE,
-                after_class_change,
-            ));
+            let classes = ActionType::ADD | ActionType::UPDATE;
+            events.push(hinted(EventResource::DeviceClass, classes, after_class_change));
         }
         events
     }
@@ -47,14 +44,15 @@ fn after_pod_change(options: RequestOptions, pod: &Pod, event: Event<'_>) -> Hin
     // Pod-level requests count here regardless of their feature gate.
     let options = RequestOptions { pod_level: true, ..options };
     let requests = |pod: &Pod| Resource::from_list(&pod_requests(pod, options, None));
-    let (own, before, after) = (requests(pod), requests(old), requests(new));
-    let shrank = |own: i64, before: i64, after: i64| own != 0 && before.max(0) > after.max(0);
-    let mut scalars = own.scalar_resources.iter();
+    let (requested, before, after) = (requests(pod), requests(old), requests(new));
+    let shrank = |requested: i64, before: i64, after: i64| requested != 0 && before.max(0) > after.max(0);
+    let mut scalars = requested.scalar_resources.iter();
     queue_if(
-        shrank(own.milli_cpu, before.milli_cpu, after.milli_cpu)
-            || shrank(own.memory, before.memory, after.memory)
-            || shrank(own.ephemeral_storage, before.ephemeral_storage, after.ephemeral_storage)
-            || scalars.any(|(name, own)| shrank(*own, scalar(&before, name), scalar(&after, name))),
+        shrank(requested.milli_cpu, before.milli_cpu, after.milli_cpu)
+            || shrank(requested.memory, before.memory, after.memory)
+            || shrank(requested.ephemeral_storage, before.ephemeral_storage, after.ephemeral_storage)
+            || scalars
+                .any(|(name, requested)| shrank(*requested, scalar(&before, name), scalar(&after, name))),
     )
 }
 
@@ -73,25 +71,23 @@ fn after_node_change(fit: &Fit, pod: &Pod, event: Event<'_>) -> Hint {
 
 /// Returns Queue if the DeviceClass now backs a resource that the pod requests (KEP-5004).
 fn after_class_change(pod: &Pod, event: Event<'_>) -> Hint {
-    let (original, modified) = event.changed::<DeviceClass>()?;
+    let (old, new) = event.changed::<DeviceClass>()?;
     let requests = pod_requests(pod, RequestOptions::default().of_spec(), None);
-    let name = modified.spec.extended_resource_name.as_deref().unwrap_or_default();
-    queue_if(match original {
-        Some(original) if original.spec.extended_resource_name.as_deref().unwrap_or_default() == name => {
-            false
-        }
-        Some(_) => requests.contains_key(name),
+    let resource_name = |class: &DeviceClass| class.spec.extended_resource_name.clone().unwrap_or_default();
+    let name = &*resource_name(new);
+    queue_if(match old {
+        Some(old) => *resource_name(old) != *name && requests.contains_key(name),
         None => {
-            let implicit = format!("{RESOURCE_DEVICE_CLASS_PREFIX}{}", modified.metadata.name);
+            let implicit = format!("{RESOURCE_DEVICE_CLASS_PREFIX}{}", new.metadata.name);
             requests.contains_key(implicit.as_str()) || requests.contains_key(name)
         }
     })
 }
 
 /// Whether the node's allocatable increased for a requested resource or for the pod count.
-fn has_grown(requests: &Resource, original: &Node, modified: &Node) -> bool {
-    let before = Resource::from_list(&original.status.allocatable);
-    let after = Resource::from_list(&modified.status.allocatable);
+fn has_grown(requests: &Resource, old: &Node, new: &Node) -> bool {
+    let before = Resource::from_list(&old.status.allocatable);
+    let after = Resource::from_list(&new.status.allocatable);
 
     after.allowed_pod_number > before.allowed_pod_number
         || requests.milli_cpu > 0 && after.milli_cpu > before.milli_cpu
@@ -111,34 +107,29 @@ mod tests {
     use crate::config::FeatureGates;
     use crate::config::plugin_args::NodeResourcesFitArgs;
     use crate::framework::QueueingHint;
-    use crate::plugins::fixtures::{hint, node_object, pod, pod_object};
+    use crate::plugins::fixtures::{
+        hint, node_object, node_with_allocatable, pod, pod_object, pod_requesting,
+    };
     use QueueingHint::{Queue, QueueSkip};
 
     fn fit() -> Fit {
         Fit::new(NodeResourcesFitArgs::from_value(None, "").unwrap(), &FeatureGates::default())
     }
 
-    fn pod_yaml(uid: &str, node: &str, requests: &str) -> String {
-        format!(
-            "{{metadata: {{name: {uid}, uid: {uid}}}, spec: {{nodeName: '{node}', containers: [{{resources: \
-             {{requests: {{{requests}}}}}}}]}}}}"
-        )
-    }
-
     #[test]
     fn deleting_any_assigned_or_nominated_pod_requeues_the_pod() {
-        let waiting = pod(&pod_yaml("a", "", "cpu: 1"));
+        let waiting = pod(&pod_requesting("a", "", "cpu: 1"));
         let run = |deleted: &str| hint(&fit(), 0, &waiting, Some(&pod_object(deleted)), None);
-        assert_eq!(run(&pod_yaml("b", "n", "memory: 1")), Ok(Queue));
-        assert_eq!(run(&pod_yaml("b", "", "cpu: 1")), Ok(QueueSkip));
+        assert_eq!(run(&pod_requesting("b", "n", "memory: 1")), Ok(Queue));
+        assert_eq!(run(&pod_requesting("b", "", "cpu: 1")), Ok(QueueSkip));
         assert_eq!(run("{metadata: {uid: b}, status: {nominatedNodeName: n}}"), Ok(Queue));
     }
 
     #[test]
     fn scale_down_of_a_requested_resource_requeues_the_pod() {
-        let waiting = pod(&pod_yaml("a", "", "cpu: 1"));
+        let waiting = pod(&pod_requesting("a", "", "cpu: 1"));
         let run = |uid: &str, node: &str, before: &str, after: &str| {
-            let (old, new) = (pod_yaml(uid, node, before), pod_yaml(uid, node, after));
+            let (old, new) = (pod_requesting(uid, node, before), pod_requesting(uid, node, after));
             hint(&fit(), 0, &waiting, Some(&pod_object(&old)), Some(&pod_object(&new)))
         };
         assert_eq!(run("b", "n", "cpu: 2", "cpu: 1"), Ok(Queue));
@@ -149,10 +140,8 @@ mod tests {
 
     #[test]
     fn added_or_grown_node_requeues_the_pod_if_it_could_fit() {
-        let waiting = pod(&pod_yaml("a", "", "cpu: 1"));
-        let node = |allocatable: &str| {
-            node_object(&format!("{{metadata: {{name: n}}, status: {{allocatable: {{{allocatable}}}}}}}"))
-        };
+        let waiting = pod(&pod_requesting("a", "", "cpu: 1"));
+        let node = |allocatable: &str| node_object(&node_with_allocatable("n", allocatable));
         let run = |old: Option<&str>, new: &str| {
             let old = old.map(node);
             hint(&fit(), 1, &waiting, old.as_ref(), Some(&node(new)))

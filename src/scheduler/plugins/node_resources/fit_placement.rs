@@ -35,11 +35,7 @@ mod tests {
     use crate::config::plugin_args::NodeResourcesFitArgs;
     use crate::framework::pod_group::Placement;
     use crate::framework::testing::HandleFixture;
-    use crate::plugins::fixtures::{node_info, pod};
-
-    fn requests(list: &str) -> String {
-        format!("{{metadata: {{name: p}}, spec: {{containers: [{{resources: {{requests: {{{list}}}}}}}]}}}}")
-    }
+    use crate::plugins::fixtures::{group_info, node_info, node_with_allocatable, pod, pod_requesting};
 
     /// Returns the score of two nodes with 8 CPUs, 24Gi and 4 GPUs each. The first runs a pod that requests
     /// `existing`.
@@ -47,16 +43,13 @@ mod tests {
         let args = json!({"scoringStrategy": {"type": "LeastAllocated", "resources": resources}});
         let args = NodeResourcesFitArgs::from_value(Some(&args), "").unwrap();
         let gates = FeatureGates::parse("GenericWorkload=true,TopologyAwareWorkloadScheduling=true").unwrap();
-        let node = |name: &str, pods: &[&str]| {
-            let has = "allocatable: {cpu: 8, memory: 24Gi, example.com/gpu: 4, pods: 10}";
-            Arc::new(node_info(&format!("{{metadata: {{name: {name}}}, status: {{{has}}}}}"), pods))
-        };
-        let existing = requests(existing);
+        let allocatable = "cpu: 8, memory: 24Gi, example.com/gpu: 4, pods: 10";
+        let node = |name, pods: &[&str]| Arc::new(node_info(&node_with_allocatable(name, allocatable), pods));
+        let existing = pod_requesting("p", "", existing);
         let placement =
             Placement { name: "rack".into(), nodes: vec![node("a", &[&existing]), node("b", &[])] };
-        let proposed = pods.iter().map(|list| (pod(&requests(list)), "b".into())).collect();
-        let group =
-            PodGroupInfo { namespace: "default".into(), name: "g".into(), unscheduled_pods: Vec::new() };
+        let proposed = pods.iter().map(|list| (pod(&pod_requesting("p", "", list)), "b".into())).collect();
+        let group = group_info("g");
         let assignments = PodGroupAssignments { placement, proposed };
         Fit::new(args, &gates)
             .score_placement(&HandleFixture::default().handle(), &group, &assignments)

@@ -137,7 +137,7 @@ impl ResourceAllocationScorer {
             if resource.is_scalar && *request == 0 {
                 return None;
             }
-            let (allocatable, allocated) = self.of_node(node, resource, devices);
+            let (allocatable, allocated) = self.node_amounts(node, resource, devices);
             (allocatable != 0).then(|| Amounts {
                 requested: allocated.wrapping_add(*request),
                 allocated,
@@ -153,11 +153,8 @@ impl ResourceAllocationScorer {
         pods: impl Iterator<Item = &'a Pod>,
         nodes: &[Arc<NodeInfo>],
     ) -> Vec<Amounts> {
-        let mut sums: Vec<Amounts> = self
-            .resources
-            .iter()
-            .map(|resource| Amounts { weight: resource.weight, ..Amounts::default() })
-            .collect();
+        let empty = |resource: &ScoredResource| Amounts { weight: resource.weight, ..Amounts::default() };
+        let mut sums: Vec<Amounts> = self.resources.iter().map(empty).collect();
         for pod in pods {
             for (sum, request) in sums.iter_mut().zip(self.requests_of(pod)) {
                 sum.requested = sum.requested.wrapping_add(request);
@@ -168,7 +165,7 @@ impl ResourceAllocationScorer {
                 if resource.is_scalar && sum.requested == 0 {
                     continue;
                 }
-                let (allocatable, allocated) = self.of_node(node, resource, None);
+                let (allocatable, allocated) = self.node_amounts(node, resource, None);
                 if allocatable != 0 {
                     sum.allocatable = sum.allocatable.wrapping_add(allocatable);
                     sum.allocated = sum.allocated.wrapping_add(allocated);
@@ -181,7 +178,7 @@ impl ResourceAllocationScorer {
     }
 
     /// Returns the node's allocatable and requested amount of a resource.
-    fn of_node(
+    fn node_amounts(
         &self,
         node: &NodeInfo,
         resource: &ScoredResource,
@@ -224,10 +221,10 @@ impl ResourceAllocationScorer {
                 if is_per_device && !device_matches(node, device).ok()? {
                     continue;
                 }
-                if self.is_of_class(slice, index, class)? {
+                if self.matches_class(slice, index, class)? {
                     capacity += 1;
                     let is_allocated =
-                        in_use.iter().flatten().any(|of_pool| of_pool.is_allocated(&device.name));
+                        in_use.iter().flatten().any(|pool_use| pool_use.is_allocated(&device.name));
                     allocated += i64::from(is_allocated);
                 }
             }
@@ -236,7 +233,7 @@ impl ResourceAllocationScorer {
     }
 
     /// Whether the device matches all selectors of the class, or `None` if one of them fails.
-    fn is_of_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Option<bool> {
+    fn matches_class(&self, slice: &IndexedSlice, index: usize, class: &DeviceClass) -> Option<bool> {
         for selector in class.spec.selectors.iter().filter_map(|selector| selector.cel.as_ref()) {
             let selector = self.selectors.get_or_compile(&selector.expression).ok()?;
             if !slice.matches_as_whole(index, &selector).ok()? {

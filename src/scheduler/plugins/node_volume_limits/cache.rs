@@ -107,7 +107,8 @@ impl NodeUsage {
 
     fn is_current_for(&self, node: &NodeInfo) -> bool {
         let pods = node.pods();
-        self.pods.len() == pods.len() && self.pods.iter().zip(pods).all(|(own, pod)| Arc::ptr_eq(own, pod))
+        self.pods.len() == pods.len()
+            && self.pods.iter().zip(pods).all(|(cached, pod)| Arc::ptr_eq(cached, pod))
     }
 }
 
@@ -140,7 +141,7 @@ impl UsageCache {
     }
 
     fn invalidate(&mut self, node: &Str) {
-        fn without<K: std::hash::Hash + Eq>(index: &mut FxHashMap<K, Vec<Str>>, key: &K, node: &Str) {
+        fn unlink<K: std::hash::Hash + Eq>(index: &mut FxHashMap<K, Vec<Str>>, key: &K, node: &Str) {
             if let Some(nodes) = index.get_mut(key) {
                 nodes.retain(|other| other != node);
                 if nodes.is_empty() {
@@ -149,8 +150,8 @@ impl UsageCache {
             }
         }
         let Some(usage) = self.by_node.remove(node) else { return };
-        usage.claims.iter().for_each(|claim| without(&mut self.by_claim, claim, node));
-        usage.volumes.iter().for_each(|volume| without(&mut self.by_volume, volume, node));
+        usage.claims.iter().for_each(|claim| unlink(&mut self.by_claim, claim, node));
+        usage.volumes.iter().for_each(|volume| unlink(&mut self.by_volume, volume, node));
     }
 
     fn changed(&mut self, object: &Object) {

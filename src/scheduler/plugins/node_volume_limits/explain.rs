@@ -9,7 +9,7 @@ use rustc_hash::FxHashMap;
 
 use super::IncomingVolumes;
 use super::cache::{NodeUsage, UsageCache};
-use super::usage::of_claim;
+use super::usage::placeholder_claim;
 use crate::framework::{CycleState, NodeInfo};
 use schedscope_api::Str;
 
@@ -82,25 +82,25 @@ impl DriverUse {
 /// Filter did not evaluate the node or the volumes cannot be determined.
 pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> {
     let usage = state.read::<EvaluatedNodes>()?.0.get(node)?;
-    let own = state.read::<IncomingVolumes>()?.on(usage.csi_node.is_some()).as_ref().ok()?;
+    let incoming = state.read::<IncomingVolumes>()?.on(usage.csi_node.is_some()).as_ref().ok()?;
     let used = usage.used.as_ref().ok()?;
-    let mut drivers: Vec<&Str> = own.values().collect();
+    let mut drivers: Vec<&Str> = incoming.values().collect();
     drivers.sort();
     drivers.dedup();
     let explain = |driver: &Str| {
-        let own = own.iter().filter(|(_, owner)| *owner == driver).map(|(name, _)| name);
-        let (shared, new): (Vec<&String>, Vec<&String>) = own.partition(|name| used.contains_key(*name));
+        let incoming = incoming.iter().filter(|(_, other)| *other == driver).map(|(name, _)| name);
+        let (shared, new): (Vec<&String>, Vec<&String>) = incoming.partition(|name| used.contains_key(*name));
         let new = new.into_iter().map(|name| {
             let handle = name.strip_prefix(&**driver).and_then(|rest| rest.strip_prefix('/')).unwrap_or(name);
-            match of_claim(handle) {
+            match placeholder_claim(handle) {
                 Some(claim) => NewVolume::ForClaim(claim.to_owned()),
                 None => NewVolume::Handle(handle.to_owned()),
             }
         });
         DriverUse {
             driver: driver.clone(),
-            used: used.values().filter(|owner| *owner == driver).count(),
-            attached: usage.attached.values().filter(|owner| *owner == driver).count(),
+            used: used.values().filter(|other| *other == driver).count(),
+            attached: usage.attached.values().filter(|other| *other == driver).count(),
             new: new.collect(),
             shared: shared.len(),
             limit: usage.limits.get(driver).copied(),

@@ -2,8 +2,7 @@
 
 use super::usage::{CountedVolume, translate_inline};
 use crate::plugins::helper::hints::{Event, Hint, has_node, queue_if};
-use crate::plugins::helper::{ephemeral, volumes};
-use schedscope_api::objects::{CSINode, CSINodeDriver, PersistentVolumeClaim, Pod, VolumeAttachment};
+use schedscope_api::objects::{CSINode, CSINodeDriver, Pod, VolumeAttachment};
 
 /// Returns Queue if the deleted pod was assigned or nominated and had a volume that may count toward a limit.
 pub(super) fn after_pod_deleted(_: &Pod, event: Event<'_>) -> Hint {
@@ -11,18 +10,6 @@ pub(super) fn after_pod_deleted(_: &Pod, event: Event<'_>) -> Hint {
     queue_if(
         has_node(deleted) && deleted.spec.volumes.iter().any(|volume| CountedVolume::of(volume).is_some()),
     )
-}
-
-/// Returns Queue if the pod uses the added PVC.
-pub(super) fn after_claim_added(pod: &Pod, event: Event<'_>) -> Hint {
-    let (_, claim) = event.changed::<PersistentVolumeClaim>()?;
-    let name = &*claim.metadata.name;
-    let is_own = pod.spec.volumes.iter().any(|volume| match CountedVolume::of(volume) {
-        Some(CountedVolume::Claim(own)) => own == name,
-        Some(CountedVolume::Ephemeral) => ephemeral::claim_name(pod, volumes::name(volume)) == name,
-        Some(CountedVolume::Inline(_)) | None => false,
-    });
-    queue_if(claim.metadata.namespace == pod.metadata.namespace && is_own)
 }
 
 /// Returns Queue if the pod references a PVC, or has an inline volume whose driver is the deleted

@@ -30,7 +30,7 @@ use crate::framework::{
     NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
     Status,
 };
-use crate::plugins::helper::hints::{always, hinted};
+use crate::plugins::helper::hints::{after_used_claim_change, always, hinted};
 use schedscope_api::objects::{CSINode, Pod};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
@@ -78,7 +78,8 @@ impl IncomingVolumes {
 fn is_driver_available(driver: &Str, csi_node: Option<&CSINode>, objects: &ObjectStore) -> bool {
     let found = objects.csi_drivers.get(&NamespacedName::cluster(driver.clone()));
     let is_required = found.and_then(|found| found.spec.prevent_pod_scheduling_if_missing) == Some(true);
-    !is_required || csi_node.is_some_and(|node| node.spec.drivers.iter().any(|own| own.name == *driver))
+    !is_required
+        || csi_node.is_some_and(|node| node.spec.drivers.iter().any(|installed| installed.name == *driver))
 }
 
 /// Returns the node's volume usage without the incoming pod, computing and caching it if needed.
@@ -86,9 +87,9 @@ fn node_usage(handle: &Handle<'_>, node: &NodeInfo) -> Arc<NodeUsage> {
     if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node)).flatten() {
         return cached;
     }
-    let of = |attachments: &Attachments| NodeUsage::of(node, handle.objects, attachments);
-    let found = handle.state(|cache: &UsageCache| of(&cache.attachments));
-    let found = Arc::new(found.unwrap_or_else(|| of(&Attachments::default())));
+    let compute = |attachments: &Attachments| NodeUsage::of(node, handle.objects, attachments);
+    let found = handle.state(|cache: &UsageCache| compute(&cache.attachments));
+    let found = Arc::new(found.unwrap_or_else(|| compute(&Attachments::default())));
     handle.change_state(|cache: &mut UsageCache| cache.insert(node.name(), Arc::clone(&found)));
     found
 }
@@ -131,16 +132,16 @@ impl FilterPlugin for NodeVolumeLimits {
         }
         let usage = node_usage(handle, node);
         // A profile may enable the plugin at Filter but not at PreFilter.
-        let looked_up;
-        let own = match state.read::<IncomingVolumes>() {
-            Some(own) => own,
+        let resolved;
+        let incoming = match state.read::<IncomingVolumes>() {
+            Some(incoming) => incoming,
             None => {
-                looked_up = IncomingVolumes::of(&pod.pod, handle.objects);
-                &looked_up
+                resolved = IncomingVolumes::of(&pod.pod, handle.objects);
+                &resolved
             }
         };
-        match own.on(usage.csi_node.is_some()) {
-            Ok(own) => self.check(own, &usage, handle.objects),
+        match incoming.on(usage.csi_node.is_some()) {
+            Ok(incoming) => self.check(incoming, &usage, handle.objects),
             Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
             Err(error) => Status::error(error),
         }
@@ -162,23 +163,25 @@ impl FilterPlugin for NodeVolumeLimits {
 }
 
 impl NodeVolumeLimits {
-    /// Checks whether the volumes in `own` can be added to the node.
-    fn check(&self, own: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
+    /// Checks whether the volumes in `incoming` can be added to the node.
+    fn check(&self, incoming: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
         let csi_node = usage.csi_node.as_deref();
         if self.needs_driver
-            && let Some(driver) = own.values().find(|driver| !is_driver_available(driver, csi_node, objects))
+            && let Some(driver) =
+                incoming.values().find(|driver| !is_driver_available(driver, csi_node, objects))
         {
             return Status::unschedulable(format!("{driver} CSI driver is not installed on the node"));
         }
-        if own.is_empty() || usage.limits.is_empty() {
+        if incoming.is_empty() || usage.limits.is_empty() {
             return Status::SUCCESS;
         }
         let used = match &usage.used {
             Ok(used) => used,
             Err(error) => return Status::error(error),
         };
-        let new =
-            per_driver(own.iter().filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver));
+        let new = per_driver(
+            incoming.iter().filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver),
+        );
         let is_exceeded = new.into_iter().any(|(driver, count)| {
             let present = usage.present.get(&driver).copied().unwrap_or_default();
             usage.limits.get(&driver).is_some_and(|limit| present + count > *limit)
@@ -193,7 +196,7 @@ impl EnqueueExtensions for NodeVolumeLimits {
             always(EventResource::CsiNode, ActionType::ADD),
             hinted(EventResource::CsiNode, ActionType::UPDATE, hints::after_csi_node_updated),
             hinted(EventResource::Pod, ActionType::DELETE, hints::after_pod_deleted),
-            hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, hints::after_claim_added),
+            hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, after_used_claim_change),
             hinted(EventResource::VolumeAttachment, ActionType::DELETE, hints::after_attachment_deleted),
         ]
     }

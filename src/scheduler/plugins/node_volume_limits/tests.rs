@@ -1,18 +1,20 @@
 //! Tests of NodeVolumeLimits.
 
-use super::super::fixtures::{filter_in, hint, object, pod, pod_object};
+#![expect(clippy::unwrap_used, reason = "tests")]
 use super::*;
 use crate::framework::{Code, QueueingHint};
+use crate::plugins::fixtures::{filter_in, hint, manifest, object, pod, pod_object};
+use schedscope_api::Kind;
 
 const DRIVER: &str = "csi.example.com";
-const EXCEEDED: &str = "node(s) exceed max volume count";
+const FITS: Status = Status::SUCCESS;
 
 /// Returns a pod with the given volume sources. The volume names are generated.
-fn with_volumes(name: &str, more: &str, volumes: &[&str]) -> String {
+fn with_volumes(name: &str, extra: &str, volumes: &[&str]) -> String {
     let volumes: Vec<String> =
         volumes.iter().enumerate().map(|(i, volume)| format!("{{name: v{i}, {volume}}}")).collect();
     format!(
-        "{{kind: Pod, apiVersion: v1, metadata: {{name: {name}, namespace: shop, uid: {name}}}, spec: {{{more}volumes: [{}]}}}}",
+        "{{kind: Pod, apiVersion: v1, metadata: {{name: {name}, namespace: shop, uid: {name}}}, spec: {{{extra}volumes: [{}]}}}}",
         volumes.join(", ")
     )
 }
@@ -25,32 +27,36 @@ fn on_node(name: &str, volumes: &[&str]) -> String {
     with_volumes(name, "nodeName: n1, ", volumes)
 }
 
-fn claimed(name: &str) -> String {
+fn claim_source(name: &str) -> String {
     format!("persistentVolumeClaim: {{claimName: {name}}}")
+}
+
+fn claim(name: &str, spec: &str) -> String {
+    manifest(
+        Kind::PersistentVolumeClaim,
+        &format!("name: {name}, namespace: shop"),
+        &format!("spec: {{{spec}}}"),
+    )
 }
 
 /// Returns a claim and the CSI volume that it is bound to, both named `name`.
 fn bound(name: &str) -> [String; 2] {
-    [
-        format!(
-            "{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, namespace: shop}}, spec: {{volumeName: {name}}}}}"
-        ),
-        format!(
-            "{{kind: PersistentVolume, apiVersion: v1, metadata: {{name: {name}}}, spec: {{csi: {{driver: {DRIVER}, volumeHandle: h-{name}}}}}}}"
-        ),
-    ]
+    let spec = format!("spec: {{csi: {{driver: {DRIVER}, volumeHandle: h-{name}}}}}");
+    let volume = manifest(Kind::PersistentVolume, &format!("name: {name}"), &spec);
+    [claim(name, &format!("volumeName: {name}")), volume]
 }
 
 /// Returns an unbound claim and its StorageClass with the given provisioner.
 fn unbound(name: &str, provisioner: &str) -> [String; 2] {
-    [
-        format!(
-            "{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, namespace: shop}}, spec: {{storageClassName: c-{name}}}}}"
-        ),
-        format!(
-            "{{kind: StorageClass, apiVersion: storage.k8s.io/v1, metadata: {{name: c-{name}}}, provisioner: {provisioner}}}"
-        ),
-    ]
+    let class =
+        manifest(Kind::StorageClass, &format!("name: c-{name}"), &format!("provisioner: {provisioner}"));
+    [claim(name, &format!("storageClassName: c-{name}")), class]
+}
+
+fn attachment(name: &str, attacher: &str, source: &str) -> String {
+    format!(
+        "{{kind: VolumeAttachment, apiVersion: storage.k8s.io/v1, metadata: {{name: {name}}}, spec: {{attacher: '{attacher}', nodeName: n1, source: {{{source}}}}}}}"
+    )
 }
 
 fn node() -> String {
@@ -61,44 +67,31 @@ fn node() -> String {
 fn node_with(limits: &[(&str, &str)]) -> Vec<String> {
     let drivers: Vec<String> =
         limits.iter().map(|(name, count)| format!("{{name: {name}, nodeID: n1{count}}}")).collect();
-    let csi_node = format!(
-        "{{kind: CSINode, apiVersion: storage.k8s.io/v1, metadata: {{name: n1}}, spec: {{drivers: [{}]}}}}",
-        drivers.join(", ")
-    );
-    vec![node(), csi_node]
+    let spec = format!("spec: {{drivers: [{}]}}", drivers.join(", "));
+    vec![node(), manifest(Kind::CSINode, "name: n1", &spec)]
 }
 
 fn limited(driver: &str, count: u32) -> Vec<String> {
     node_with(&[(driver, &format!(", allocatable: {{count: {count}}}"))])
 }
 
-fn description(plugin: NodeVolumeLimits, objects: &[String], pod: &str) -> (Code, String) {
-    match filter_in(&plugin, &objects.join("\n---\n"), pod) {
-        Ok(statuses) => (statuses[0].code(), statuses[0].message()),
-        Err(status) => (status.code(), format!("PreFilter: {}", status.message())),
-    }
+fn status_with(plugin: NodeVolumeLimits, objects: &[String], pod: &str) -> Status {
+    filter_in(&plugin, &objects.join("\n---\n"), pod).unwrap().remove(0)
 }
 
-fn result(objects: &[String], pod: &str) -> (Code, String) {
-    description(NodeVolumeLimits::default(), objects, pod)
+fn result(objects: &[String], pod: &str) -> Status {
+    status_with(NodeVolumeLimits::default(), objects, pod)
 }
 
-fn fits() -> (Code, String) {
-    (Code::Success, String::new())
-}
-
-fn exceeded() -> (Code, String) {
-    (Code::Unschedulable, EXCEEDED.to_owned())
+fn exceeded() -> Status {
+    Status::unschedulable("node(s) exceed max volume count")
 }
 
 #[test]
 fn volumes_that_do_not_count_skip_the_plugin() {
     for volume in ["emptyDir: {}", "hostPath: {path: /x}", "csi: {driver: d}", "rbd: {image: i}"] {
-        assert_eq!(
-            result(&[node()], &new_pod(&[volume])),
-            (Code::Skip, "PreFilter: ".to_owned()),
-            "{volume}"
-        );
+        let result = filter_in(&NodeVolumeLimits::default(), &node(), &new_pod(&[volume]));
+        assert_eq!(result, Err(Status::skip()), "{volume}");
     }
 }
 
@@ -106,51 +99,52 @@ fn volumes_that_do_not_count_skip_the_plugin() {
 fn node_accepts_volumes_up_to_the_csi_node_limit() {
     let (old, new) = (bound("old"), bound("new"));
     let objects = |count| {
-        [limited(DRIVER, count), vec![on_node("p", &[&claimed("old")])], old.to_vec(), new.to_vec()].concat()
+        [limited(DRIVER, count), vec![on_node("p", &[&claim_source("old")])], old.to_vec(), new.to_vec()]
+            .concat()
     };
-    let pod = new_pod(&[&claimed("new")]);
-    assert_eq!(result(&objects(2), &pod), fits());
+    let pod = new_pod(&[&claim_source("new")]);
+    assert_eq!(result(&objects(2), &pod), FITS);
     assert_eq!(result(&objects(1), &pod), exceeded());
     assert_eq!(
-        result(&objects(1), &new_pod(&[&claimed("old")])),
-        fits(),
+        result(&objects(1), &new_pod(&[&claim_source("old")])),
+        FITS,
         "the volume is already on the node"
     );
-    assert_eq!(result(&objects(2), &new_pod(&[&claimed("new"), &claimed("new")])), fits(), "it counts once");
+    assert_eq!(
+        result(&objects(2), &new_pod(&[&claim_source("new"), &claim_source("new")])),
+        FITS,
+        "it counts once"
+    );
     assert_eq!(result(&objects(0), &pod), exceeded(), "0 is a limit");
 }
 
 #[test]
 fn missing_limit_means_unlimited() {
     let all = |nodes: Vec<String>| [nodes, bound("new").to_vec()].concat();
-    let pod = new_pod(&[&claimed("new")]);
-    assert_eq!(result(&all(vec![node()]), &pod), fits(), "no CSINode");
-    assert_eq!(result(&all(node_with(&[])), &pod), fits(), "no driver");
-    assert_eq!(result(&all(node_with(&[(DRIVER, "")])), &pod), fits(), "no allocatable");
-    assert_eq!(result(&all(node_with(&[(DRIVER, ", allocatable: {}")])), &pod), fits(), "no count");
-    assert_eq!(result(&all(limited("other.example.com", 0)), &pod), fits());
+    let pod = new_pod(&[&claim_source("new")]);
+    assert_eq!(result(&all(vec![node()]), &pod), FITS, "no CSINode");
+    assert_eq!(result(&all(node_with(&[])), &pod), FITS, "no driver");
+    assert_eq!(result(&all(node_with(&[(DRIVER, "")])), &pod), FITS, "no allocatable");
+    assert_eq!(result(&all(node_with(&[(DRIVER, ", allocatable: {}")])), &pod), FITS, "no count");
+    assert_eq!(result(&all(limited("other.example.com", 0)), &pod), FITS);
 }
 
 #[test]
 fn an_unbound_claim_counts_for_the_provisioner_of_its_class() {
-    let of = |provisioner: &str, limit: &str| {
-        result(
-            &[limited(limit, 0), unbound("new", provisioner).to_vec()].concat(),
-            &new_pod(&[&claimed("new")]),
-        )
+    let pod = new_pod(&[&claim_source("new")]);
+    let run = |provisioner: &str, driver: &str| {
+        result(&[limited(driver, 0), unbound("new", provisioner).to_vec()].concat(), &pod)
     };
-    assert_eq!(of(DRIVER, DRIVER), exceeded());
-    assert_eq!(of("kubernetes.io/aws-ebs", "ebs.csi.aws.com"), exceeded(), "the driver has taken over");
-    assert_eq!(of("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"), fits(), "this one has not");
-    assert_eq!(of("kubernetes.io/azure-file", "file.csi.azure.com"), fits());
+    assert_eq!(run(DRIVER, DRIVER), exceeded());
+    assert_eq!(run("kubernetes.io/aws-ebs", "ebs.csi.aws.com"), exceeded(), "the plugin is migrated");
     assert_eq!(
-        result(
-            &[limited(DRIVER, 0), vec![unbound("new", DRIVER)[0].clone()]].concat(),
-            &new_pod(&[&claimed("new")])
-        ),
-        fits(),
-        "the class does not exist"
+        run("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"),
+        FITS,
+        "the plugin is not migrated"
     );
+    assert_eq!(run("kubernetes.io/azure-file", "file.csi.azure.com"), FITS);
+    let without_class = [limited(DRIVER, 0), vec![unbound("new", DRIVER)[0].clone()]].concat();
+    assert_eq!(result(&without_class, &pod), FITS, "the class does not exist");
 }
 
 #[test]
@@ -158,65 +152,54 @@ fn in_tree_volumes_count_for_their_csi_driver_if_a_csi_node_exists() {
     let pod = new_pod(&["awsElasticBlockStore: {volumeID: 'aws://a/vol-1'}"]);
     let driver = "ebs.csi.aws.com";
     assert_eq!(result(&limited(driver, 0), &pod), exceeded());
-    assert_eq!(result(&[node()], &pod), fits());
+    assert_eq!(result(&[node()], &pod), FITS);
     let used = on_node("p", &["awsElasticBlockStore: {volumeID: vol-1}"]);
-    assert_eq!(result(&[limited(driver, 1), vec![used]].concat(), &pod), fits(), "one volume, two spellings");
+    assert_eq!(result(&[limited(driver, 1), vec![used]].concat(), &pod), FITS, "one volume, two spellings");
     assert_eq!(
         result(&limited(driver, 9), &new_pod(&["awsElasticBlockStore: {volumeID: 'aws:///x'}"])),
-        (
-            Code::Error,
-            "converting volume(v0) from inline to csi: failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume (aws:///x)".to_owned()
+        Status::error(
+            "converting volume(v0) from inline to csi: failed to translate Kubernetes ID to EBS Volume ID Invalid format for AWS volume (aws:///x)"
         )
     );
-    let of_volume = "{kind: PersistentVolume, apiVersion: v1, metadata: {name: new}, spec: {portworxVolume: {volumeID: p}}}";
+    let in_tree = "{kind: PersistentVolume, apiVersion: v1, metadata: {name: new}, spec: {portworxVolume: {volumeID: p}}}";
     let objects =
-        [limited("pxd.portworx.com", 0), vec![bound("new")[0].clone(), of_volume.to_owned()]].concat();
-    assert_eq!(result(&objects, &new_pod(&[&claimed("new")])), exceeded());
+        [limited("pxd.portworx.com", 0), vec![bound("new")[0].clone(), in_tree.to_owned()]].concat();
+    assert_eq!(result(&objects, &new_pod(&[&claim_source("new")])), exceeded());
 }
 
 #[test]
 fn attached_volumes_count_even_if_no_pod_uses_them() {
-    let attachment = |name: &str, attacher: &str, source: &str| {
-        format!(
-            "{{kind: VolumeAttachment, apiVersion: storage.k8s.io/v1, metadata: {{name: {name}}}, spec: {{attacher: '{attacher}', nodeName: n1, source: {{{source}}}}}}}"
-        )
-    };
     let with = |attachments: &[String], pods: &[String]| {
-        let objects = [
-            limited(DRIVER, 1),
-            bound("old").to_vec(),
-            bound("new").to_vec(),
-            attachments.to_vec(),
-            pods.to_vec(),
-        ];
-        result(&objects.concat(), &new_pod(&[&claimed("new")]))
+        let objects = [&limited(DRIVER, 1)[..], &bound("old"), &bound("new"), attachments, pods];
+        result(&objects.concat(), &new_pod(&[&claim_source("new")]))
     };
     let old = attachment("a", DRIVER, "persistentVolumeName: old");
     assert_eq!(with(std::slice::from_ref(&old), &[]), exceeded());
-    assert_eq!(with(&[attachment("a", "", "persistentVolumeName: old")], &[]), fits());
-    assert_eq!(with(&[attachment("a", DRIVER, "")], &[]), fits());
-    assert_eq!(with(&[attachment("a", DRIVER, "persistentVolumeName: gone")], &[]), fits());
-    assert_eq!(with(&[old.replace("nodeName: n1", "nodeName: m1")], &[]), fits());
-    let own = attachment("a", DRIVER, "persistentVolumeName: new");
-    assert_eq!(with(std::slice::from_ref(&own), &[]), exceeded(), "it counts as attached and as new");
-    assert_eq!(with(&[own], &[on_node("p", &[&claimed("new")])]), fits(), "a pod on the node uses it");
+    assert_eq!(with(&[attachment("a", "", "persistentVolumeName: old")], &[]), FITS);
+    assert_eq!(with(&[attachment("a", DRIVER, "")], &[]), FITS);
+    assert_eq!(with(&[attachment("a", DRIVER, "persistentVolumeName: lost")], &[]), FITS);
+    assert_eq!(with(&[old.replace("nodeName: n1", "nodeName: m1")], &[]), FITS);
+    let incoming = attachment("a", DRIVER, "persistentVolumeName: new");
+    assert_eq!(with(std::slice::from_ref(&incoming), &[]), exceeded(), "it counts as attached and as new");
+    assert_eq!(
+        with(&[incoming], &[on_node("p", &[&claim_source("new")])]),
+        FITS,
+        "a pod on the node uses it"
+    );
 }
 
 #[test]
 fn only_the_claims_of_the_incoming_pod_must_exist() {
     let objects =
-        [limited(DRIVER, 1), bound("new").to_vec(), vec![on_node("p", &[&claimed("gone")])]].concat();
-    assert_eq!(result(&objects, &new_pod(&[&claimed("new")])), fits());
+        [limited(DRIVER, 1), bound("new").to_vec(), vec![on_node("p", &[&claim_source("lost")])]].concat();
+    assert_eq!(result(&objects, &new_pod(&[&claim_source("new")])), FITS);
     assert_eq!(
-        result(&objects, &new_pod(&[&claimed("gone")])),
-        (
-            Code::UnschedulableAndUnresolvable,
-            "looking up PVC shop/gone: persistentvolumeclaim \"gone\" not found".to_owned()
-        )
+        result(&objects, &new_pod(&[&claim_source("lost")])),
+        Status::unresolvable("looking up PVC shop/lost: persistentvolumeclaim \"lost\" not found")
     );
     assert_eq!(
         result(&objects, &new_pod(&["persistentVolumeClaim: {claimName: ''}"])),
-        (Code::Error, "PersistentVolumeClaim had no name".to_owned())
+        Status::error("PersistentVolumeClaim had no name")
     );
 }
 
@@ -231,31 +214,28 @@ fn ephemeral_claim_must_be_owned_by_the_pod() {
     assert_eq!(result(&[limited(DRIVER, 0), claim("new")].concat(), &pod), exceeded());
     assert_eq!(
         result(&[limited(DRIVER, 0), claim("other")].concat(), &pod),
-        (Code::Error, "PVC shop/new-v0 was not created for pod shop/new (pod is not owner)".to_owned())
+        Status::error("PVC shop/new-v0 was not created for pod shop/new (pod is not owner)")
     );
-    assert_eq!(result(&limited(DRIVER, 0), &pod).0, Code::UnschedulableAndUnresolvable);
+    assert_eq!(result(&limited(DRIVER, 0), &pod).code(), Code::UnschedulableAndUnresolvable);
 }
 
 /// KEP-5030.
 #[test]
 fn missing_required_driver_is_rejected_if_the_feature_gate_is_on() {
-    let driver = |spec: &str| {
-        format!(
-            "{{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {{name: {DRIVER}}}, spec: {{{spec}}}}}"
-        )
-    };
-    let needs = driver("preventPodSchedulingIfMissing: true");
+    let driver =
+        |spec: &str| manifest(Kind::CSIDriver, &format!("name: {DRIVER}"), &format!("spec: {{{spec}}}"));
+    let required = driver("preventPodSchedulingIfMissing: true");
     let gated = NodeVolumeLimits { needs_driver: true };
-    let pod = new_pod(&[&claimed("new")]);
+    let pod = new_pod(&[&claim_source("new")]);
     let run = |plugin, nodes: Vec<String>, driver: &str| {
-        description(plugin, &[nodes, bound("new").to_vec(), vec![driver.to_owned()]].concat(), &pod)
+        status_with(plugin, &[nodes, bound("new").to_vec(), vec![driver.to_owned()]].concat(), &pod)
     };
-    let missing = (Code::Unschedulable, "csi.example.com CSI driver is not installed on the node".to_owned());
-    assert_eq!(run(gated, vec![node()], &needs), missing);
-    assert_eq!(run(gated, node_with(&[]), &needs), missing);
-    assert_eq!(run(gated, node_with(&[(DRIVER, "")]), &needs), fits());
-    assert_eq!(run(gated, node_with(&[]), &driver("")), fits());
-    assert_eq!(run(NodeVolumeLimits::default(), node_with(&[]), &needs), fits());
+    let missing = Status::unschedulable("csi.example.com CSI driver is not installed on the node");
+    assert_eq!(run(gated, vec![node()], &required), missing);
+    assert_eq!(run(gated, node_with(&[]), &required), missing);
+    assert_eq!(run(gated, node_with(&[(DRIVER, "")]), &required), FITS);
+    assert_eq!(run(gated, node_with(&[]), &driver("")), FITS);
+    assert_eq!(run(NodeVolumeLimits::default(), node_with(&[]), &required), FITS);
 }
 
 const QUEUE: Result<QueueingHint, String> = Ok(QueueingHint::Queue);
@@ -263,10 +243,10 @@ const SKIP: Result<QueueingHint, String> = Ok(QueueingHint::QueueSkip);
 
 #[test]
 fn deleting_an_assigned_pod_with_a_counted_volume_requeues_the_pod() {
-    let own = pod(&new_pod(&[&claimed("data")]));
-    let deleted = |volume: &str, more: &str| {
-        let old = pod_object(&with_volumes("p", more, &[volume]));
-        hint(&NodeVolumeLimits::default(), 2, &own, Some(&old), None)
+    let waiting = pod(&new_pod(&[&claim_source("data")]));
+    let deleted = |volume: &str, extra: &str| {
+        let old = pod_object(&with_volumes("p", extra, &[volume]));
+        hint(&NodeVolumeLimits::default(), 2, &waiting, Some(&old), None)
     };
     assert_eq!(deleted("azureDisk: {diskName: d}", "nodeName: n1, "), QUEUE);
     assert_eq!(deleted("azureDisk: {diskName: d}", ""), SKIP);
@@ -275,10 +255,10 @@ fn deleting_an_assigned_pod_with_a_counted_volume_requeues_the_pod() {
 
 #[test]
 fn increasing_the_limit_of_any_driver_requeues_the_pod() {
-    let own = pod(&new_pod(&[&claimed("data")]));
+    let waiting = pod(&new_pod(&[&claim_source("data")]));
     let updated = |old: &[(&str, &str)], new: &[(&str, &str)]| {
         let (old, new) = (object(&node_with(old)[1]), object(&node_with(new)[1]));
-        hint(&NodeVolumeLimits::default(), 1, &own, Some(&old), Some(&new))
+        hint(&NodeVolumeLimits::default(), 1, &waiting, Some(&old), Some(&new))
     };
     let (one, two) = (", allocatable: {count: 1}", ", allocatable: {count: 2}");
     assert_eq!(updated(&[(DRIVER, one)], &[(DRIVER, two)]), QUEUE);
@@ -290,9 +270,9 @@ fn increasing_the_limit_of_any_driver_requeues_the_pod() {
 
 #[test]
 fn adding_a_claim_of_the_pod_requeues_it() {
-    let own = pod(&new_pod(&[&claimed("data"), "ephemeral: {}"]));
+    let waiting = pod(&new_pod(&[&claim_source("data"), "ephemeral: {}"]));
     let added =
-        |name: &str| hint(&NodeVolumeLimits::default(), 3, &own, None, Some(&object(&bound(name)[0])));
+        |name: &str| hint(&NodeVolumeLimits::default(), 3, &waiting, None, Some(&object(&bound(name)[0])));
     assert_eq!(added("data"), QUEUE);
     assert_eq!(added("new-v1"), QUEUE);
     assert_eq!(added("new-v0"), SKIP);
@@ -301,12 +281,10 @@ fn adding_a_claim_of_the_pod_requeues_it() {
 #[test]
 fn deleting_an_attachment_requeues_pods_with_claims_or_disks_of_its_driver() {
     let deleted = |volume: &str| {
-        let old = object(
-            "{kind: VolumeAttachment, apiVersion: storage.k8s.io/v1, metadata: {name: a}, spec: {attacher: ebs.csi.aws.com, nodeName: n1}}",
-        );
+        let old = object(&attachment("a", "ebs.csi.aws.com", ""));
         hint(&NodeVolumeLimits::default(), 4, &pod(&new_pod(&[volume])), Some(&old), None)
     };
-    assert_eq!(deleted(&claimed("any")), QUEUE);
+    assert_eq!(deleted(&claim_source("any")), QUEUE);
     assert_eq!(deleted("awsElasticBlockStore: {volumeID: vol-1}"), QUEUE);
     assert_eq!(deleted("gcePersistentDisk: {pdName: d}"), SKIP);
     assert_eq!(deleted("ephemeral: {}"), SKIP);
@@ -321,16 +299,7 @@ fn deleting_an_attachment_requeues_pods_with_claims_or_disks_of_its_driver() {
 /// the cache entry.
 #[test]
 fn cached_usage_is_invalidated_by_every_relevant_change() {
-    use schedscope_api::Kind;
-    let bound_again = |name: &str, volume: &str| {
-        bound(name)[0].replace(&format!("volumeName: {name}"), &format!("volumeName: {volume}"))
-    };
-    let attachment = |volume: &str| {
-        format!(
-            "{{kind: VolumeAttachment, apiVersion: storage.k8s.io/v1, metadata: {{name: a}}, spec: {{attacher: {DRIVER}, nodeName: n1, source: {{persistentVolumeName: {volume}}}}}}}"
-        )
-    };
-    let pods = [on_node("p", &[&claimed("data"), &claimed("late"), &claimed("gone")])];
+    let pods = [on_node("p", &[&claim_source("data"), &claim_source("late"), &claim_source("lost")])];
     let objects = [limited(DRIVER, 3), pods.to_vec()].concat().join("\n---\n");
     let mut fixture = super::super::fixtures::fixture_from(&objects);
     NodeVolumeLimits::default().add_states(&mut fixture.states);
@@ -362,20 +331,20 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
     assert_eq!(names(&run(&fixture, &node)), (list(&["h-data"]), list(&[])), "a missing class");
     fixture.put(object(&unbound("late", DRIVER)[1]));
     assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-data"]), "the class");
-    fixture.put(object(&attachment("other")));
+    fixture.put(object(&attachment("a", DRIVER, "persistentVolumeName: other")));
     assert_eq!(names(&run(&fixture, &node)).1, list(&[]), "an attachment of a missing volume");
     fixture.put(object(&bound("other")[1]));
     assert_eq!(names(&run(&fixture, &node)).1, list(&["h-other"]), "the attached volume");
     let before = run(&fixture, &node);
-    fixture.put(object(&bound("strange")[0]));
-    fixture.put(object(&bound("strange")[1]));
+    fixture.put(object(&bound("unrelated")[0]));
+    fixture.put(object(&bound("unrelated")[1]));
     assert!(Arc::ptr_eq(&before, &run(&fixture, &node)), "claims and volumes of others do not matter");
-    fixture.put(object(&bound_again("data", "other")));
+    fixture.put(object(&claim("data", "volumeName: other")));
     assert_eq!(names(&run(&fixture, &node)), (list(&["<claim>-shop/late", "h-other"]), list(&[])));
-    fixture.put(object(&bound("gone")[0]));
-    fixture.put(object(&bound("gone")[1]));
-    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-gone", "h-other"]));
-    fixture.remove(Kind::PersistentVolumeClaim, &NamespacedName::new("shop", "gone"));
+    fixture.put(object(&bound("lost")[0]));
+    fixture.put(object(&bound("lost")[1]));
+    assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-lost", "h-other"]));
+    fixture.remove(Kind::PersistentVolumeClaim, &NamespacedName::new("shop", "lost"));
     fixture.remove(Kind::VolumeAttachment, &NamespacedName::cluster("a"));
     assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-other"]));
     fixture.put(object(&limited(DRIVER, 1)[1]));

@@ -16,11 +16,11 @@ use schedscope_api::{ObjectStore, Str};
 pub(super) type Volumes = BTreeMap<String, Str>;
 
 /// The prefix of the placeholder handle of a volume that is not yet provisioned.
-const FOR_CLAIM: &str = "<claim>-";
+const PLACEHOLDER_PREFIX: &str = "<claim>-";
 
 /// Returns the claim in a placeholder handle, or `None` for a real handle.
-pub(super) fn of_claim(handle: &str) -> Option<&str> {
-    handle.strip_prefix(FOR_CLAIM)
+pub(super) fn placeholder_claim(handle: &str) -> Option<&str> {
+    handle.strip_prefix(PLACEHOLDER_PREFIX)
 }
 
 /// An error resolving the volumes of a pod.
@@ -100,13 +100,9 @@ impl Lookup<'_> {
                 }
                 Some(CountedVolume::Ephemeral) => {
                     let name = ephemeral::claim_name(pod, volumes::name(volume));
-                    match self.claim(pod, &name, is_new)? {
-                        Some(claim) => {
-                            ephemeral::check_is_for_pod(pod, claim)?;
-                            self.driver_and_handle(claim)
-                        }
-                        None => None,
-                    }
+                    let Some(claim) = self.claim(pod, &name, is_new)? else { continue };
+                    ephemeral::check_is_for_pod(pod, claim)?;
+                    self.driver_and_handle(claim)
                 }
             };
             if let Some((driver, handle)) = found {
@@ -147,7 +143,7 @@ impl Lookup<'_> {
         let name = &claim.spec.volume_name;
         // A referenced volume that does not exist may have been deleted or not been created yet.
         let volume = if name.is_empty() { None } else { listers::volume(self.objects, name).ok() };
-        let Some(volume) = volume else { return self.of_class(claim) };
+        let Some(volume) = volume else { return self.provisioner_and_handle(claim) };
         let (driver, handle) = match &volume.spec.csi {
             Some(csi) => (csi.driver.clone(), csi.volume_handle.to_string()),
             None => {
@@ -160,7 +156,7 @@ impl Lookup<'_> {
     }
 
     /// Returns the driver that will provision the claim's volume, and a placeholder handle.
-    fn of_class(self, claim: &PersistentVolumeClaim) -> Option<(Str, String)> {
+    fn provisioner_and_handle(self, claim: &PersistentVolumeClaim) -> Option<(Str, String)> {
         let class = listers::class(self.objects, claim.class()).ok()?;
         let driver = match InTreePlugin::by_name(&class.provisioner) {
             Some(plugin) if self.is_migrated(plugin) => Str::from(plugin.driver()),
@@ -168,7 +164,7 @@ impl Lookup<'_> {
             None => class.provisioner.clone(),
         };
         // Upstream uses a random prefix, so that the handle cannot collide with a real one.
-        let handle = format!("{FOR_CLAIM}{}/{}", claim.metadata.namespace, claim.metadata.name);
+        let handle = format!("{PLACEHOLDER_PREFIX}{}/{}", claim.metadata.namespace, claim.metadata.name);
         (!driver.is_empty()).then_some((driver, handle))
     }
 }

@@ -98,10 +98,10 @@ impl ConstraintParser {
         objects: &ObjectStore,
         action: &str,
     ) -> Result<Vec<Constraint>, ConstraintError> {
-        let (own, labels) = (&pod.spec.topology_spread_constraints, &pod.metadata.labels);
+        let (explicit, labels) = (&pod.spec.topology_spread_constraints, &pod.metadata.labels);
         let kind = if action == DO_NOT_SCHEDULE { "hard" } else { "soft" };
-        if !own.is_empty() {
-            return self.parsed(own, labels, action).map_err(|error| ConstraintError::Pod(kind, error));
+        if !explicit.is_empty() {
+            return self.parsed(explicit, labels, action).map_err(|error| ConstraintError::Pod(kind, error));
         }
         let mut constraints = self
             .parsed(&self.defaults, labels, action)
@@ -128,14 +128,14 @@ impl ConstraintParser {
         let parse = |constraint: &TopologySpreadConstraint| {
             let mut selector = Selector::from_label_selector(constraint.label_selector.as_ref())?;
             if self.match_label_keys && !selector.is_nothing() {
-                let own = constraint
+                let pod_labels = constraint
                     .match_label_keys
                     .iter()
                     .filter_map(|key| labels.get_key_value(key.as_str()))
                     .map(|(key, value)| (key.clone(), value.clone()));
-                let own: Labels = own.collect();
-                if !own.is_empty() {
-                    selector = spread::merged(&Selector::from_labels(&own), &selector);
+                let pod_labels: Labels = pod_labels.collect();
+                if !pod_labels.is_empty() {
+                    selector = spread::merged(&Selector::from_labels(&pod_labels), &selector);
                 }
             }
             Ok(Constraint {
@@ -197,16 +197,16 @@ pub(super) fn counted_domains<'a>(
     inclusion: &Inclusion,
     requires_all_keys: bool,
 ) -> Vec<Cow<'a, [Option<DomainId>]>> {
-    let counted = constraints.iter().zip(domains).map(|(constraint, own)| {
-        let blank = if requires_all_keys { None } else { own.find("") };
+    let counted = constraints.iter().zip(domains).map(|(constraint, key_domains)| {
+        let blank = if requires_all_keys { None } else { key_domains.find("") };
         // With one constraint a node that lacks its key has no domain anyway.
         let checks_all_keys = requires_all_keys && domains.len() > 1;
         let includes_all = inclusion.includes_all(constraint);
         if includes_all && !checks_all_keys && blank.is_none() {
-            return Cow::Borrowed(own.of_positions());
+            return Cow::Borrowed(key_domains.of_positions());
         }
         let domain_of = |(position, node): (usize, &Arc<NodeInfo>)| {
-            let domain = own.at(position).or(blank)?;
+            let domain = key_domains.at(position).or(blank)?;
             let has_all = !checks_all_keys || domains.iter().all(|domains| domains.at(position).is_some());
             let is_included = includes_all || inclusion.includes(constraint, node.node()?);
             (has_all && is_included).then_some(domain)

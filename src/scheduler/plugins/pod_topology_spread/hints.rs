@@ -37,17 +37,17 @@ fn matches_any(constraints: &[Constraint], labels: &Labels) -> bool {
 }
 
 fn after_pod_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> Hint {
-    let (original, modified) = event.objects::<Pod>()?;
-    if [original, modified].into_iter().flatten().any(|other| !is_involved(other, pod)) {
+    let (old, new) = event.objects::<Pod>()?;
+    if [old, new].into_iter().flatten().any(|other| !is_involved(other, pod)) {
         return Ok(QueueingHint::QueueSkip);
     }
     let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
-    match (original, modified) {
-        (Some(original), Some(modified)) => {
-            let has_new_tolerations = pod.uid() == modified.uid()
-                && original.spec.tolerations != modified.spec.tolerations
+    match (old, new) {
+        (Some(old), Some(new)) => {
+            let has_new_tolerations = pod.uid() == new.uid()
+                && old.spec.tolerations != new.spec.tolerations
                 && constraints.iter().any(|constraint| constraint.honors_taints);
-            let (before, after) = (&original.metadata.labels, &modified.metadata.labels);
+            let (before, after) = (&old.metadata.labels, &new.metadata.labels);
             let joins_or_leaves = |constraint: &Constraint| {
                 constraint.selector.matches(before) != constraint.selector.matches(after)
             };
@@ -59,23 +59,22 @@ fn after_pod_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> H
 }
 
 fn after_node_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> Hint {
-    let (original, modified) = event.objects::<Node>()?;
+    let (old, new) = event.objects::<Node>()?;
     let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
-    let counts = |node: &Node| has_all_keys(&node.metadata.labels, &constraints);
-    match (original, modified) {
-        (Some(original), Some(modified)) => {
-            if counts(original) != counts(modified) {
+    let is_eligible = |node: &Node| has_all_keys(&node.metadata.labels, &constraints);
+    match (old, new) {
+        (Some(old), Some(new)) => {
+            if is_eligible(old) != is_eligible(new) {
                 return Ok(QueueingHint::Queue);
             }
             let has_moved = |constraint: &Constraint| {
-                original.label(&constraint.topology_key) != modified.label(&constraint.topology_key)
+                old.label(&constraint.topology_key) != new.label(&constraint.topology_key)
             };
             queue_if(
-                counts(modified)
-                    && (constraints.iter().any(has_moved) || original.spec.taints != modified.spec.taints),
+                is_eligible(new) && (constraints.iter().any(has_moved) || old.spec.taints != new.spec.taints),
             )
         }
-        (None, Some(node)) | (Some(node), None) => queue_if(counts(node)),
+        (None, Some(node)) | (Some(node), None) => queue_if(is_eligible(node)),
         (None, None) => Ok(QueueingHint::QueueSkip),
     }
 }

@@ -109,8 +109,8 @@ impl PreScoreState {
                 ignored.insert(node.name().clone());
                 continue;
             }
-            let of_keys = constraints.iter().zip(&domains).zip(&mut scored);
-            for ((constraint, domains), scored) in of_keys {
+            let by_constraint = constraints.iter().zip(&domains).zip(&mut scored);
+            for ((constraint, domains), scored) in by_constraint {
                 if constraint.topology_key.as_ref() == HOSTNAME {
                     continue;
                 }
@@ -189,14 +189,14 @@ impl PreScorePlugin for PodTopologySpread {
         if handle.snapshot.num_nodes() == 0 {
             return Status::skip();
         }
-        let has_own = !pod.pod.spec.topology_spread_constraints.is_empty();
+        let has_constraints = !pod.pod.spec.topology_spread_constraints.is_empty();
         let constraints = match self.parser.constraints(&pod.pod, handle.objects, SCHEDULE_ANYWAY) {
             Ok(constraints) if constraints.is_empty() => return Status::skip(),
             Ok(constraints) => constraints,
             Err(error) => return Status::error(format!("calculating preScoreState: {error}")),
         };
         // The system default constraints still spread by hostname across nodes without a zone.
-        let requires_all_keys = has_own || !self.is_system_defaulted;
+        let requires_all_keys = has_constraints || !self.is_system_defaulted;
         let inclusion = Inclusion::new(&pod.pod, self.comparison_operators);
         let counted =
             PreScoreState::new(handle.snapshot, &pod.pod, &constraints, &inclusion, nodes, requires_all_keys);
@@ -273,8 +273,8 @@ impl ScoreExtensions for PodTopologySpread {
             score.score = match (score.score, highest) {
                 (INVALID_SCORE, _) => 0,
                 (_, 0) => MAX_NODE_SCORE,
-                (own, _) => {
-                    MAX_NODE_SCORE.wrapping_mul(highest.wrapping_add(lowest).wrapping_sub(own)) / highest
+                (raw, _) => {
+                    MAX_NODE_SCORE.wrapping_mul(highest.wrapping_add(lowest).wrapping_sub(raw)) / highest
                 }
             };
         }

@@ -111,10 +111,10 @@ fn choose_source(delayed: &DelayedClaim, labels: &Labels, taken: &[Str]) -> Resu
 /// # Errors
 /// Returns an error if a volume cannot be translated to CSI or a claim's selector cannot be parsed.
 pub fn evaluate_node(claims: &PodVolumeClaims, node: &Node) -> Result<NodeEvaluation, VolumeError> {
-    let of_bound =
+    let from_bound =
         claims.bound.iter().find_map(|bound| bound_conflict(claims, bound, node).transpose()).transpose()?;
-    let (volumes, of_unbound) = plan_unbound(claims, node)?;
-    let mut conflicts = [of_bound, of_unbound];
+    let (volumes, from_unbound) = plan_unbound(claims, node)?;
+    let mut conflicts = [from_bound, from_unbound];
     conflicts.sort_unstable();
     Ok(NodeEvaluation { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
 }

@@ -61,7 +61,8 @@ mod tests {
             None,
             Some(("zone", value(&["a", "b", "b"]))),
         ];
-        let index = ByLabel::of(&list, |one| one.as_ref().map(|(key, values)| (*key, values.as_slice())));
+        let index =
+            ByLabel::of(&list, |element| element.as_ref().map(|(key, values)| (*key, values.as_slice())));
         let labels: Labels =
             [("zone", "b"), ("host", "h1")].map(|(key, value)| (Str::from(key), Str::from(value))).into();
         let first = |from: usize| index.first(&labels, |position| position >= from);

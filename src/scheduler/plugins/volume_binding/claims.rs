@@ -32,11 +32,6 @@ fn claim_of(pod: &Pod, volume: &Volume) -> Option<ClaimRef> {
         .then(|| ClaimRef { name: ephemeral::claim_name(pod, volumes::name(volume)), is_ephemeral: true })
 }
 
-/// Returns the names of the claims that the pod uses.
-pub fn claim_names(pod: &Pod) -> impl Iterator<Item = String> {
-    pod.spec.volumes.iter().filter_map(|volume| claim_of(pod, volume)).map(|claim| claim.name)
-}
-
 impl ClaimRef {
     fn key(&self, pod: &Pod) -> NamespacedName {
         NamespacedName::new(pod.metadata.namespace.clone(), self.name.as_str())
@@ -242,7 +237,7 @@ impl PodVolumeClaims {
         Ok(Self {
             index: Arc::clone(index),
             assumed: assumed.clone(),
-            migrated: index.migrated().clone(),
+            migrated: index.migrated.clone(),
             bound: bound.collect(),
             delayed,
             order,

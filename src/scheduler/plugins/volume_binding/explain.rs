@@ -3,11 +3,9 @@
 //! For display only, computed on demand from the current scheduler state. Filter and Reserve do not use it.
 
 use std::fmt;
-use std::sync::Arc;
 
-use super::volumes::ParsedVolume;
 use crate::framework::CycleState;
-use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim};
+use schedscope_api::objects::{Node, PersistentVolumeClaim};
 use schedscope_api::{NamespacedName, Quantity, Str};
 
 use super::binder::{PodVolumes, evaluate_node};
@@ -155,17 +153,13 @@ pub fn explain_unbound(state: &CycleState) -> &[UnboundClaim] {
 /// available after Reserve.
 pub fn explain_match(state: &CycleState, node: &Node) -> Option<Vec<ClaimExplanation>> {
     let claims = state.read::<StateData>()?.claims.as_ref()?;
-    let mut all: Vec<ClaimExplanation> =
-        claims.bound.iter().map(|bound| explain_bound(claims, bound, node)).collect();
+    let bound = claims.bound.iter().map(|bound| explain_bound(claims, bound, node));
     // An error is reported with the claim that caused it.
     let found = evaluate_node(claims, node).ok().map(|found| found.volumes);
     let (has_failed, volumes) = (found.is_none(), found.unwrap_or_default());
     let explainer = Explainer { node, claims, volumes: &volumes };
-    let outcomes = explainer.outcomes(has_failed);
-    for (delayed, outcome) in claims.delayed.iter().zip(outcomes) {
-        all.push(explainer.explain_delayed(delayed, outcome));
-    }
-    Some(all)
+    let delayed = claims.delayed.iter().zip(explainer.outcomes(has_failed));
+    Some(bound.chain(delayed.map(|(claim, outcome)| explainer.explain_delayed(claim, outcome))).collect())
 }
 
 /// The components of a node's storage capacity score.
@@ -213,17 +207,17 @@ impl Explainer<'_> {
     fn outcomes(&self, has_failed: bool) -> Vec<ClaimOutcome> {
         let node_name = self.node.name();
         let mut outcomes = vec![ClaimOutcome::NotReached; self.claims.delayed.len()];
-        let mut is_elsewhere = false;
+        let mut has_other_node = false;
         for (delayed, outcome) in self.claims.delayed.iter().zip(&mut outcomes) {
             if let Some(selected) = delayed.selected_node.as_ref().filter(|selected| *selected != node_name) {
                 *outcome = ClaimOutcome::OtherNode(selected.clone());
-                is_elsewhere = true;
+                has_other_node = true;
             }
             if let Err(error) = &delayed.candidates {
                 *outcome = ClaimOutcome::Failed(error.to_string());
             }
         }
-        if is_elsewhere || has_failed {
+        if has_other_node || has_failed {
             return outcomes;
         }
         let mut has_failed = false;
@@ -279,12 +273,9 @@ impl Explainer<'_> {
         let mut bindings = self.volumes.bindings.iter();
         let selected = bindings.find(|binding| binding.claim.key() == claim.key());
         let selected = selected.map(|binding| binding.volume.name());
-        let explain = |(parsed, latest, result): (
-            &Arc<ParsedVolume>,
-            &Arc<PersistentVolume>,
-            Result<Match, Mismatch>,
-        )| {
-            let is_taken = |other: &Str| self.volumes.bindings.iter().any(|one| one.volume.name() == other);
+        let candidates = checked.into_iter().map(|(parsed, latest, result)| {
+            let is_taken =
+                |other: &Str| self.volumes.bindings.iter().any(|entry| entry.volume.name() == other);
             let mismatch = match result {
                 Err(mismatch) => Some(mismatch),
                 Ok(_) if selected == Some(latest.name()) => None,
@@ -296,8 +287,8 @@ impl Explainer<'_> {
                 Ok(_) => Some(Mismatch::NotSmallest),
             };
             VolumeCandidate { volume: latest.name().clone(), size: latest.size(), mismatch }
-        };
-        checked.into_iter().map(explain).collect()
+        });
+        candidates.collect()
     }
 
     fn capacity_candidates(&self, class: &str, bytes: i64) -> Vec<CapacityCandidate> {

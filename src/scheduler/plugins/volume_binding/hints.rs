@@ -5,14 +5,12 @@
 //! CSI volumes only.
 
 use crate::framework::{ActionType, ClusterEventWithHint, EventResource, QueueingHint};
-use crate::plugins::helper::hints::{Event, Hint, always, hinted, queue_if};
+use crate::plugins::helper::hints::{Event, Hint, after_used_claim_change, always, hinted, queue_if};
 use crate::plugins::helper::volumes::{source, text};
 use schedscope_api::objects::{
-    CSIDriver, CSINode, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, PersistentVolumeClaim, Pod,
-    StorageClass,
+    CSIDriver, CSINode, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, Pod, StorageClass,
 };
 
-use super::claims::claim_names;
 use super::provisioning::volume_limit;
 
 /// Returns the registered events with their hint functions.
@@ -20,7 +18,7 @@ pub fn events() -> Vec<ClusterEventWithHint> {
     let (add, update) = (ActionType::ADD, ActionType::UPDATE);
     vec![
         hinted(EventResource::StorageClass, add | update, after_storage_class_change),
-        hinted(EventResource::PersistentVolumeClaim, add | update, after_claim_change),
+        hinted(EventResource::PersistentVolumeClaim, add | update, after_used_claim_change),
         always(EventResource::PersistentVolume, add | update),
         always(EventResource::Node, add | ActionType::UPDATE_NODE_LABEL),
         hinted(EventResource::CsiNode, add | update, after_csi_node_change),
@@ -35,13 +33,6 @@ fn after_csi_node_change(_: &Pod, event: Event<'_>) -> Hint {
         node.metadata.annotations.get(MIGRATED_PLUGINS_ANNOTATION).cloned().unwrap_or_else(|| "".into())
     };
     queue_if(old.map(|old| migrated(old)) != Some(migrated(new)))
-}
-
-fn after_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
-    let (_, claim) = event.changed::<PersistentVolumeClaim>()?;
-    let is_used = claim.metadata.namespace == pod.metadata.namespace
-        && claim_names(pod).any(|name| name == *claim.metadata.name);
-    queue_if(is_used)
 }
 
 fn after_storage_class_change(_: &Pod, event: Event<'_>) -> Hint {

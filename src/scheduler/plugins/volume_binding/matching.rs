@@ -130,7 +130,7 @@ impl fmt::Debug for Candidates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (kind, volumes) in [("reserved", &self.reserved), ("available", &self.available)] {
             let names: Vec<&str> =
-                volumes.iter().take(MAX_DEBUG_NAMES).map(|one| &**one.volume.name()).collect();
+                volumes.iter().take(MAX_DEBUG_NAMES).map(|entry| &**entry.volume.name()).collect();
             write!(f, "{} {kind}: {}; ", volumes.len(), names.join(" "))?;
         }
         Ok(())
@@ -167,7 +167,8 @@ impl<'a> ClaimRequirements<'a> {
     fn unusable(&self, volume: &PersistentVolume) -> Option<Mismatch> {
         let (offered, requested) = (&volume.spec, &self.claim.spec);
         let sizes = [volume.size(), self.claim.request()].map(Option::unwrap_or_default);
-        let modes = [&offered.volume_mode, &requested.volume_mode].map(|it| mode(it.as_deref()));
+        let modes = [&offered.volume_mode, &requested.volume_mode]
+            .map(|mode| mode.as_deref().unwrap_or("Filesystem"));
         let classes = [&offered.volume_attributes_class_name, &requested.volume_attributes_class_name]
             .map(|class| class.as_deref().unwrap_or_default());
         match (sizes, modes, classes) {
@@ -202,11 +203,6 @@ impl<'a> ClaimRequirements<'a> {
     }
 }
 
-/// Returns the volume mode, which defaults to `Filesystem` (`CheckVolumeModeMismatches`).
-fn mode(mode: Option<&str>) -> &str {
-    mode.unwrap_or("Filesystem")
-}
-
 /// Whether the volume is reserved for the claim or bound to it (`IsVolumeBoundToClaim`).
 pub fn is_bound_to(volume: &PersistentVolume, claim: &PersistentVolumeClaim) -> bool {
     volume.spec.claim_ref.as_ref().is_some_and(|reference| {
@@ -230,12 +226,12 @@ impl Candidates {
         let mut found = Self::default();
         for volume in index.of_class(claim.class()) {
             let latest = assumed.volume(&volume.volume);
-            let into = match requirements.check(latest) {
+            let list = match requirements.check(latest) {
                 Ok(Match::Reserved) => &mut found.reserved,
                 Ok(Match::Available) => &mut found.available,
                 Err(_) => continue,
             };
-            into.push(Candidate { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
+            list.push(Candidate { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
         }
         // The sort is stable, so volumes of equal size keep their order.
         found.available.sort_by_cached_key(|candidate| candidate.volume.size().unwrap_or_default());

@@ -122,11 +122,8 @@ fn plan_for(
     if let Some((_, volumes)) = data.reserved.as_ref().filter(|(reserved, _)| reserved == node_name) {
         return Ok(Some(volumes.clone()));
     }
-    let node = handle.snapshot.get(node_name).and_then(|info| info.node());
-    match node {
-        Some(node) => Ok(filter_result(handle, data, node)?.map(|found| found.volumes)),
-        None => Ok(None),
-    }
+    let Some(node) = handle.snapshot.get(node_name).and_then(|info| info.node()) else { return Ok(None) };
+    Ok(filter_result(handle, data, node)?.map(|evaluation| evaluation.volumes))
 }
 
 impl Plugin for VolumeBinding {
@@ -189,9 +186,9 @@ impl FilterPlugin for VolumeBinding {
         let (Some(claims), Some(node)) = (&data.claims, node.node()) else { return Status::SUCCESS };
         match evaluate_node(claims, node) {
             Err(error) => Status::error(error),
-            Ok(found) if found.reasons.is_empty() => Status::SUCCESS,
-            Ok(found) => {
-                let reasons = found.reasons.into_iter().map(str::to_owned).collect();
+            Ok(evaluation) if evaluation.reasons.is_empty() => Status::SUCCESS,
+            Ok(evaluation) => {
+                let reasons = evaluation.reasons.into_iter().map(str::to_owned).collect();
                 Status::with_reasons(Code::UnschedulableAndUnresolvable, reasons)
             }
         }
@@ -222,8 +219,8 @@ impl ScorePlugin for VolumeBinding {
         let Some(scorer) = &self.scorer else { return Ok(0) };
         let data = state.read::<StateData>().ok_or_else(not_found)?;
         let Some(node) = node.node() else { return Ok(0) };
-        let found = filter_result(handle, data, node).map_err(Status::error)?;
-        Ok(found.map_or(0, |found| scorer.score(&found.volumes)))
+        let evaluation = filter_result(handle, data, node).map_err(Status::error)?;
+        Ok(evaluation.map_or(0, |evaluation| scorer.score(&evaluation.volumes)))
     }
 }
 
@@ -307,19 +304,19 @@ impl PreBindPlugin for VolumeBinding {
         if data.reserved.is_none() {
             // If the plugin is not enabled at Reserve, use the plan from Filter, provided that it has
             // bindings.
-            let Ok(Some(found)) = plan_for(handle, data, node_name) else {
+            let Ok(Some(plan)) = plan_for(handle, data, node_name) else {
                 return done(no_volumes_for(node_name));
             };
-            if found.bindings.is_empty() {
+            if plan.bindings.is_empty() {
                 let text = format!("failed to get cached bindings for pod {:?}", pod.pod.key().to_string());
                 return done(Status::error(text));
             }
             if let Some(data) = state.read_mut::<StateData>() {
-                data.reserved = Some((node_name.clone(), found));
+                data.reserved = Some((node_name.clone(), plan));
             }
         }
         let Some(data) = state.read::<StateData>() else { return done(not_found()) };
-        let is_writing = data.progress.as_ref().is_some_and(Progress::is_writing);
+        let is_writing = data.progress.as_ref().is_some_and(|progress| progress.is_writing);
         let outcome = if is_writing { state.take_write_result(self.name()) } else { None };
         let Some(data) = state.read_mut::<StateData>() else { return done(not_found()) };
         let Some((_, volumes)) = &mut data.reserved else { return done(no_volumes_for(node_name)) };

@@ -37,9 +37,9 @@ pub struct Progress {
     /// The claims to provision. Each is replaced by the API server's response once it is written.
     claims: Vec<Arc<PersistentVolumeClaim>>,
     /// The number of completed writes.
-    n_written: usize,
+    pub n_written: usize,
     /// Whether a write is in flight.
-    is_writing: bool,
+    pub is_writing: bool,
     schedule: Option<PollSchedule>,
 }
 
@@ -57,19 +57,9 @@ impl Progress {
         Self { claims, n_written: 0, is_writing: false, schedule: None }
     }
 
-    /// Returns the number of completed writes.
-    pub const fn n_written(&self) -> usize {
-        self.n_written
-    }
-
     /// Returns the deadline and the next poll time, or `None` before polling starts.
     pub fn poll_times(&self) -> Option<(Time, Time)> {
         self.schedule.map(|schedule| (schedule.deadline, schedule.next))
-    }
-
-    /// Whether a write is in flight.
-    pub const fn is_writing(&self) -> bool {
-        self.is_writing
     }
 
     /// Returns the next action, and marks a returned write as in flight.
@@ -259,7 +249,7 @@ impl Checker<'_> {
         node: &Node,
         context: fn(VolumeError) -> BindError,
     ) -> Result<(), BindError> {
-        let affinity = self.state.index.migrated().node_affinity_on(node.name(), parsed).map_err(context)?;
+        let affinity = self.state.index.migrated.node_affinity_on(node.name(), parsed).map_err(context)?;
         affinity.check(&node.metadata.labels).map_err(|source| BindError::NodeAffinity {
             volume: parsed.volume.name().clone(),
             node: node.name().clone(),

@@ -55,11 +55,8 @@ impl fmt::Debug for CapacityRequirement {
         match self {
             Self::Unchecked => f.write_str("Unchecked"),
             Self::Within { bytes, capacities, .. } => {
-                let names = capacities
-                    .iter()
-                    .take(MAX_DEBUG_NAMES)
-                    .map(|parsed| parsed.capacity.metadata.key().to_string());
-                let names: Vec<String> = names.collect();
+                let listed = capacities.iter().take(MAX_DEBUG_NAMES);
+                let names: Vec<_> = listed.map(|parsed| parsed.capacity.metadata.key().to_string()).collect();
                 write!(f, "{bytes} bytes in one of {} capacities: {}", capacities.len(), names.join(" "))
             }
         }
@@ -132,8 +129,8 @@ impl Provisioning {
         let capacity = match required_bytes(claim, class, objects) {
             None => CapacityRequirement::Unchecked,
             Some(bytes) => {
-                let of_class = index.capacities(&class.metadata.name);
-                let large_enough = of_class.filter(|parsed| is_large_enough(&parsed.capacity, bytes));
+                let class_capacities = index.capacities(&class.metadata.name);
+                let large_enough = class_capacities.filter(|parsed| is_large_enough(&parsed.capacity, bytes));
                 let capacities: Vec<_> = large_enough.cloned().collect();
                 let by_label = ByLabel::of(&capacities, |parsed| parsed.nodes.required_label());
                 CapacityRequirement::Within { bytes, capacities, by_label }

@@ -85,7 +85,7 @@ pub struct VolumeIndex {
     volumes: BTreeMap<Str, Arc<ParsedVolume>>,
     names_by_class: BTreeMap<Str, BTreeSet<Str>>,
     capacities_by_class: BTreeMap<Str, BTreeMap<NamespacedName, Arc<ParsedCapacity>>>,
-    migrated: MigratedPlugins,
+    pub migrated: MigratedPlugins,
 }
 
 /// The in-tree plugins that are migrated to CSI, by node name.
@@ -144,18 +144,18 @@ impl VolumeIndex {
     /// Adds, updates or removes a CSIStorageCapacity.
     pub fn put_capacity(&mut self, old: Option<&CSIStorageCapacity>, new: Option<&Arc<CSIStorageCapacity>>) {
         if let Some(old) = old
-            && let Some(of_class) = self.capacities_by_class.get_mut(&old.storage_class_name)
+            && let Some(capacities) = self.capacities_by_class.get_mut(&old.storage_class_name)
         {
-            of_class.remove(&old.metadata.key());
-            if of_class.is_empty() {
+            capacities.remove(&old.metadata.key());
+            if capacities.is_empty() {
                 self.capacities_by_class.remove(&old.storage_class_name);
             }
         }
         if let Some(new) = new {
             let nodes = Selector::from_label_selector(new.node_topology.as_ref()).unwrap_or_default();
             let parsed = ParsedCapacity { capacity: Arc::clone(new), nodes };
-            let of_class = self.capacities_by_class.entry(new.storage_class_name.clone()).or_default();
-            of_class.insert(new.metadata.key(), Arc::new(parsed));
+            let capacities = self.capacities_by_class.entry(new.storage_class_name.clone()).or_default();
+            capacities.insert(new.metadata.key(), Arc::new(parsed));
         }
     }
 
@@ -170,11 +170,6 @@ impl VolumeIndex {
         } else {
             by_node.insert(name.clone(), plugins);
         }
-    }
-
-    /// Returns the migrated in-tree plugins of all nodes.
-    pub const fn migrated(&self) -> &MigratedPlugins {
-        &self.migrated
     }
 
     /// Returns the volume with the given name.

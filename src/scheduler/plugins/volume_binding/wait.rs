@@ -29,7 +29,7 @@ pub fn volume_wait(state: &CycleState) -> Option<VolumeWait> {
     Some(VolumeWait {
         bound: bound.collect(),
         provisioned: volumes.provisions.iter().map(|provision| provision.claim.key()).collect(),
-        n_written: data.progress.as_ref().map_or(0, Progress::n_written),
+        n_written: data.progress.as_ref().map_or(0, |progress| progress.n_written),
         until: times.map(|(until, _)| until),
         next_poll: times.map(|(_, next)| next),
     })

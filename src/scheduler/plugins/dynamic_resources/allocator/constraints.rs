@@ -36,8 +36,8 @@ pub(super) struct Proposal<'a> {
 ///
 /// kube-scheduler v1.36 enforces `distinctAttribute` only in part, and decisions must be the same. A device is compared
 /// with the last device of each earlier request, and with its immediate predecessor in its own request. The latter
-/// comparison is dropped once another device has passed the constraint in the same place. `n_relaxed` tracks this:
-/// it is the longest prefix of `constraints` that a device proposed for this place has passed.
+/// comparison is dropped once another device has passed the constraint for the same slot. `n_relaxed` tracks this:
+/// it is the longest prefix of `constraints` that a device proposed for this slot has passed.
 pub(super) fn check(
     constraints: &[Constraint<'_>],
     picks: &Picks<'_>,
@@ -45,7 +45,8 @@ pub(super) fn check(
     n_relaxed: &mut usize,
 ) -> bool {
     let passed = constraints.iter().enumerate();
-    let n_passed = passed.take_while(|(index, one)| one.allows(picks, proposal, *index < *n_relaxed)).count();
+    let n_passed =
+        passed.take_while(|(index, entry)| entry.allows(picks, proposal, *index < *n_relaxed)).count();
     *n_relaxed = n_passed.max(*n_relaxed);
     n_passed == constraints.len()
 }

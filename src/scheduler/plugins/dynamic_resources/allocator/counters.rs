@@ -33,6 +33,15 @@ impl<'a> Balance<'a> {
         balance
     }
 
+    /// Returns the amounts by counter set. They can be negative.
+    pub(super) fn into_sets(self) -> CounterSets<'a> {
+        let mut sets = CounterSets::new();
+        for ((set, counter), amount) in self.0 {
+            sets.entry(set).or_default().insert(counter, amount);
+        }
+        sets
+    }
+
     /// Returns the balance after allocating a device, or `None` if any counter is then negative, even one
     /// that the device does not use.
     pub(super) fn after(&self, device: &Device) -> Option<Self> {
@@ -52,13 +61,4 @@ impl<'a> Balance<'a> {
             }
         }
     }
-}
-
-/// Returns the remaining counters of a pool. Amounts can be negative.
-pub(super) fn available<'a>(pool: &'a Pool<'_>, allocated: &AllocatedState) -> CounterSets<'a> {
-    let mut sets = CounterSets::new();
-    for ((set, counter), amount) in Balance::opening(pool, allocated).0 {
-        sets.entry(set).or_default().insert(counter, amount);
-    }
-    sets
 }

@@ -78,18 +78,9 @@ impl Allocator {
         node: &Node,
         claims: &[Arc<ResourceClaim>],
     ) -> Result<Option<Vec<AllocationResult>>, AllocateError> {
-        let pools = pools::gather_pools(&self.slices, node, self.features)?;
+        let pools = self.pools(node)?;
         let candidates = Candidate::list(&pools, &self.allocated);
-        let cx = Context {
-            features: self.features,
-            allocated: &self.allocated,
-            classes: &self.classes,
-            selectors: &self.selectors,
-            max_steps: self.max_steps,
-            node,
-            pools: &pools,
-            candidates: &candidates,
-        };
+        let cx = Context { allocator: self, node, pools: &pools, candidates: &candidates };
         let plans = claims.iter().map(|claim| ClaimPlan::new(cx, claim)).collect::<Result<Vec<_>, _>>()?;
         if let Some(solution) = search::solve(cx, &plans)? {
             return result::build(cx, &plans, &solution).map(Some);

@@ -72,7 +72,8 @@ impl<'a> Picks<'a> {
 
     /// Returns the counters after the latest pick that was charged to a pool of this name.
     pub(super) fn balance(&self, pool_name: &str) -> Option<&Balance<'a>> {
-        let mut of_pool = self.stack.iter().rev().filter(|pick| *pick.candidate.pool.id.pool == *pool_name);
-        of_pool.find_map(|pick| pick.balance.as_ref())
+        let mut pool_picks =
+            self.stack.iter().rev().filter(|pick| *pick.candidate.pool.id.pool == *pool_name);
+        pool_picks.find_map(|pick| pick.balance.as_ref())
     }
 }

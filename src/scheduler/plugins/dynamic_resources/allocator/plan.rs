@@ -4,17 +4,17 @@
 
 use std::cell::Cell;
 
+use super::Allocator;
 use super::candidates::Candidate;
 use super::capacity::has_capacity_left;
 use super::constraints::Constraint;
 use super::error::{AllocateError, CelError, MAX_DEVICES, RequestError};
-use super::features::Features;
 use super::pools::Pool;
 use super::request::{ALL, EXACT_COUNT, Request};
-use crate::plugins::helper::devices::{AllocatedState, DeviceClasses, device_matches};
+use crate::plugins::helper::devices::device_matches;
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::{DeviceClass, DeviceRequest, DeviceSelector, Node, ResourceClaim};
-use schedscope_cel::{CompileError, SelectorCache};
+use schedscope_cel::CompileError;
 
 /// A valid claim.
 pub(super) struct ClaimPlan<'a> {
@@ -53,11 +53,7 @@ impl Demand {
 /// The inputs of an allocation on one node.
 #[derive(Clone, Copy)]
 pub(super) struct Context<'a> {
-    pub(super) features: Features,
-    pub(super) allocated: &'a AllocatedState,
-    pub(super) classes: &'a DeviceClasses,
-    pub(super) selectors: &'a SelectorCache,
-    pub(super) max_steps: u64,
+    pub(super) allocator: &'a Allocator,
     pub(super) node: &'a Node,
     pub(super) pools: &'a [Pool<'a>],
     pub(super) candidates: &'a [Candidate<'a>],
@@ -70,14 +66,14 @@ impl<'a> ClaimPlan<'a> {
         let requests = spec.requests.iter().map(|request| alternatives(cx, claim, request));
         let requests = requests.collect::<Result<Vec<_>, _>>()?;
 
-        let smallest = requests.iter().filter_map(|list| list.iter().map(|one| one.demand.size()).min());
+        let smallest = requests.iter().filter_map(|list| list.iter().map(|entry| entry.demand.size()).min());
         let total = smallest.fold(0, usize::saturating_add);
         if total > MAX_DEVICES {
             return Err(AllocateError::TooManyDevices { claim: claim.metadata.key(), total });
         }
 
         let constraints = spec.constraints.iter().enumerate().map(|(index, constraint)| {
-            Constraint::new(constraint, cx.features)
+            Constraint::new(constraint, cx.allocator.features)
                 .ok_or_else(|| AllocateError::EmptyConstraint { claim: claim.metadata.key(), index })
         });
         Ok(Self { claim, requests, constraints: constraints.collect::<Result<_, _>>()? })
@@ -90,7 +86,7 @@ fn alternatives<'a>(
     claim: &'a ResourceClaim,
     request: &'a DeviceRequest,
 ) -> Result<Vec<Alternative<'a>>, AllocateError> {
-    let features = cx.features;
+    let features = cx.allocator.features;
     if request.exactly.is_none() && request.first_available.is_empty() {
         return Err(RequestError::UnknownType.at(claim, &request.name));
     }
@@ -99,7 +95,7 @@ fn alternatives<'a>(
     }
     if features.is_incubating()
         && !features.consumable_capacity
-        && let Some(first) = Request::alternatives(request).find(|one| one.capacity.is_some())
+        && let Some(first) = Request::alternatives(request).find(|entry| entry.capacity.is_some())
     {
         let kind = if first.parent.is_some() { "subrequest" } else { "request" };
         return Err(AllocateError::CapacityDisabled {
@@ -108,7 +104,7 @@ fn alternatives<'a>(
             name: first.name.clone(),
         });
     }
-    Request::alternatives(request).map(|one| Alternative::new(cx, claim, one)).collect()
+    Request::alternatives(request).map(|entry| Alternative::new(cx, claim, entry)).collect()
 }
 
 impl<'a> Alternative<'a> {
@@ -121,13 +117,14 @@ impl<'a> Alternative<'a> {
                 index,
             });
         }
-        if request.admin_access.is_some() && !cx.features.admin_access {
+        if request.admin_access.is_some() && !cx.allocator.features.admin_access {
             return Err(invalid(RequestError::AdminAccessDisabled));
         }
         if request.class.is_empty() {
             return Err(invalid(RequestError::NoClassName));
         }
         let class: &DeviceClass = cx
+            .allocator
             .classes
             .get(request.class)
             .ok_or_else(|| invalid(RequestError::ClassNotFound(request.class.clone())))?;
@@ -151,10 +148,11 @@ fn all_devices(
     let n_usable = cx.pools.iter().take_while(|pool| pool.is_usable()).count();
     let mut positions = Vec::new();
     // A selector error in an earlier pool takes precedence over the error for an unusable pool.
-    for (position, candidate) in cx.candidates.iter().take_while(|one| one.pool_index < n_usable).enumerate()
+    for (position, candidate) in
+        cx.candidates.iter().take_while(|device| device.pool_index < n_usable).enumerate()
     {
         if filter.accepts(position)?
-            && (!cx.features.consumable_capacity
+            && (!cx.allocator.features.consumable_capacity
                 || has_capacity_left(
                     &candidate.allocated_capacity(),
                     request.capacity,
@@ -217,12 +215,12 @@ impl<'a> DeviceFilter<'a> {
     fn new(cx: Context<'a>, claim: &'a ResourceClaim, class: &'a DeviceClass, request: &Request<'a>) -> Self {
         let compile = |owner, list: &'a [DeviceSelector]| {
             list.iter().enumerate().filter_map(move |(index, selector)| {
-                let compiled = cx.selectors.get_or_compile(&selector.cel.as_ref()?.expression);
+                let compiled = cx.allocator.selectors.get_or_compile(&selector.cel.as_ref()?.expression);
                 Some(Selector { owner, index, compiled })
             })
         };
-        let of_class = compile(Owner::Class(class), &class.spec.selectors);
-        let selectors = of_class.chain(compile(Owner::Claim(claim), request.selectors)).collect();
+        let class_selectors = compile(Owner::Class(class), &class.spec.selectors);
+        let selectors = class_selectors.chain(compile(Owner::Claim(claim), request.selectors)).collect();
         Self { cx, selectors, verdicts: vec![Cell::new(None); cx.candidates.len()] }
     }
 
@@ -239,7 +237,7 @@ impl<'a> DeviceFilter<'a> {
 
     fn evaluate(&self, candidate: &Candidate<'_>) -> Result<bool, AllocateError> {
         let device = candidate.device;
-        if !device.binding_conditions.is_empty() && !self.cx.features.device_binding_and_status {
+        if !device.binding_conditions.is_empty() && !self.cx.allocator.features.device_binding_and_status {
             return Ok(false);
         }
         for selector in &self.selectors {

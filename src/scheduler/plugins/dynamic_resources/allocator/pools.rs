@@ -7,7 +7,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::counters::{self, CounterSets};
+use super::counters::{Balance, CounterSets};
 use super::error::SliceSelectionError;
 use super::features::Features;
 use crate::plugins::helper::devices::{
@@ -47,7 +47,7 @@ impl Pool<'_> {
 
     /// Returns the pool's remaining counters.
     pub fn available_counters(&self, allocated: &AllocatedState) -> CounterSets<'_> {
-        counters::available(self, allocated)
+        Balance::opening(self, allocated).into_sets()
     }
 
     fn has_binding_conditions(&self) -> bool {
@@ -144,7 +144,9 @@ impl<'a> Generation<'a> {
             for slice in whole_pool {
                 match generation_of(slice).cmp(&number) {
                     Ordering::Greater => return None,
-                    Ordering::Equal if !local.iter().any(|own| Arc::ptr_eq(own, slice)) => remote.push(slice),
+                    Ordering::Equal if !local.iter().any(|other| Arc::ptr_eq(other, slice)) => {
+                        remote.push(slice)
+                    }
                     Ordering::Equal | Ordering::Less => {}
                 }
             }

@@ -78,15 +78,11 @@ impl<'a> Request<'a> {
         self.mode == ALL
     }
 
-    /// Returns the name of the top-level request in the claim.
-    pub fn base_name(&self) -> &'a str {
-        self.parent.unwrap_or(self.name)
-    }
-
     /// Whether the references of a constraint or configuration include this request, as `request` or
     /// `request/subrequest`.
     pub fn is_named_in(&self, references: &[Str]) -> bool {
-        references.iter().filter_map(|reference| reference.strip_prefix(self.base_name())).any(|rest| {
+        let base_name: &str = self.parent.unwrap_or(self.name);
+        references.iter().filter_map(|reference| reference.strip_prefix(base_name)).any(|rest| {
             rest.is_empty() || (self.parent.is_some() && rest.strip_prefix('/') == Some(self.name.as_ref()))
         })
     }

@@ -46,7 +46,7 @@ fn device_result(
     pick: &Pick<'_>,
 ) -> DeviceRequestAllocationResult {
     let (id, device) = (pick.candidate.id(), pick.candidate.device);
-    let with_conditions = cx.features.device_binding_and_status;
+    let with_conditions = cx.allocator.features.device_binding_and_status;
     let conditions = |conditions: &[Str]| if with_conditions { conditions.to_vec() } else { Vec::new() };
     DeviceRequestAllocationResult {
         request: pick.request.full_name(),
@@ -85,13 +85,14 @@ fn share_id(claim: &ResourceClaim, index: usize, device: &str) -> Uid {
 /// Returns the configuration of each class in use, once, for all the requests that use the class.
 fn class_config(chosen: &[&Alternative<'_>]) -> impl Iterator<Item = DeviceAllocationConfiguration> {
     let mut seen = BTreeSet::new();
-    let first_uses =
-        chosen.iter().filter(move |one| !one.class.spec.config.is_empty() && seen.insert(one.request.class));
+    let first_uses = chosen
+        .iter()
+        .filter(move |choice| !choice.class.spec.config.is_empty() && seen.insert(choice.request.class));
     first_uses.flat_map(move |first| {
-        let users = chosen.iter().filter(move |one| one.request.class == first.request.class);
+        let users = chosen.iter().filter(move |choice| choice.request.class == first.request.class);
         first.class.spec.config.iter().map(move |entry| DeviceAllocationConfiguration {
             source: Str::from("FromClass"),
-            requests: users.clone().map(|one| one.request.full_name()).collect(),
+            requests: users.clone().map(|choice| choice.request.full_name()).collect(),
             opaque: entry.opaque.clone(),
         })
     })
@@ -104,7 +105,7 @@ fn claim_config(
     chosen: &[&Alternative<'_>],
 ) -> impl Iterator<Item = DeviceAllocationConfiguration> {
     claim.spec.devices.config.iter().flat_map(move |entry| {
-        let n_named = chosen.iter().filter(|one| one.request.is_named_in(&entry.requests)).count();
+        let n_named = chosen.iter().filter(|choice| choice.request.is_named_in(&entry.requests)).count();
         let config = DeviceAllocationConfiguration {
             source: Str::from("FromClaim"),
             requests: entry.requests.clone(),
@@ -129,7 +130,7 @@ fn accessibility<'a>(cx: Context<'_>, candidate: &Candidate<'a>) -> Accessibilit
     } else {
         (&slice.node_name, &slice.node_selector)
     };
-    if node_name.is_some() || (device.binds_to_node == Some(true) && cx.features.is_incubating()) {
+    if node_name.is_some() || (device.binds_to_node == Some(true) && cx.allocator.features.is_incubating()) {
         return Accessibility::Local;
     }
     Accessibility::Terms(selector.as_ref().map_or(&[], |selector| &selector.node_selector_terms))
@@ -168,7 +169,9 @@ fn unique<'a>(
 ) -> Vec<NodeSelectorRequirement> {
     let mut seen = BTreeSet::new();
     requirements
-        .filter(|&one| seen.insert((&one.key, &one.operator, one.values.iter().collect::<BTreeSet<_>>())))
+        .filter(|&entry| {
+            seen.insert((&entry.key, &entry.operator, entry.values.iter().collect::<BTreeSet<_>>()))
+        })
         .cloned()
         .collect()
 }

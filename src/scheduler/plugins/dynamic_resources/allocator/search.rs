@@ -107,7 +107,7 @@ impl<'a> Search<'a> {
     fn count_step(&mut self) -> Result<(), AllocateError> {
         self.n_steps += 1;
         // DIVERGES: kube-scheduler stops a search for devices after a time; here it ends after a number of steps.
-        if self.n_steps > self.cx.max_steps { Err(AllocateError::TimedOut) } else { Ok(()) }
+        if self.n_steps > self.cx.allocator.max_steps { Err(AllocateError::TimedOut) } else { Ok(()) }
     }
 
     /// Moves a request to its next assignment. Returns false, with no picks for it left, at the end.
@@ -166,7 +166,7 @@ impl<'a> Search<'a> {
         n_picked: usize,
         start: Cursor,
     ) -> Result<Option<Pick<'a>>, AllocateError> {
-        let (owner, request, features) = (state.id, &alternative.request, self.cx.features);
+        let (owner, request, features) = (state.id, &alternative.request, self.cx.allocator.features);
         let positions = match &alternative.demand {
             Demand::Count(_) => start.position..self.cx.candidates.len(),
             Demand::All(all) => start.position.max(all[n_picked])..all[n_picked] + 1,
@@ -228,7 +228,7 @@ impl<'a> Search<'a> {
     /// Whether other claims and earlier picks leave enough of the device's capacity for the request.
     fn has_capacity(&self, position: usize, proposal: Proposal<'_>) -> bool {
         let Proposal { request, candidate, .. } = proposal;
-        if !self.cx.features.consumable_capacity {
+        if !self.cx.allocator.features.consumable_capacity {
             return true;
         }
         let mut picked = ConsumedCapacity::new();
@@ -250,7 +250,7 @@ impl<'a> Search<'a> {
         if device.consumes_counters.is_empty() {
             return Charge::Free;
         }
-        if !self.cx.features.partitionable_devices {
+        if !self.cx.allocator.features.partitionable_devices {
             return Charge::Rejected;
         }
         // A shareable device consumes its counters once, however many shares it has.
@@ -262,7 +262,7 @@ impl<'a> Search<'a> {
         }
         let balance = self.picks.balance(&pool.id.pool).unwrap_or_else(|| {
             let opening = self.opening_balances.entry(&pool.id.pool);
-            opening.or_insert_with(|| Balance::opening(pool, self.cx.allocated))
+            opening.or_insert_with(|| Balance::opening(pool, &self.cx.allocator.allocated))
         });
         balance.after(device).map_or(Charge::Rejected, Charge::Paid)
     }

@@ -9,15 +9,13 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::FileFailurePersistence;
 
-use super::super::super::fixtures::node;
 use super::*;
 use crate::config::FeatureGates;
 use crate::framework::PluginState;
+use crate::plugins::fixtures::{node, objects, parse};
 use crate::plugins::helper::devices::{AllocatedDevices, DeviceState};
 use schedscope_api::ObjectStore;
-use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::AllocationResult;
-use schedscope_cel;
 
 const CLASSES: &str = "
 {apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: any}}
@@ -39,30 +37,30 @@ impl Cluster {
         cluster
     }
 
+    /// Creates a cluster with default feature gates and these devices in the pool `p`.
+    fn with_devices(devices: &str) -> Self {
+        let mut cluster = Self::new("");
+        cluster.slice("p", devices);
+        cluster
+    }
+
     fn add(&mut self, manifests: &str) {
-        let sources = [Source { name: "test".to_owned(), text: manifests.to_owned() }];
-        for object in load(&sources).unwrap().objects {
+        for object in objects(manifests) {
             self.state.object_changed(&ObjectStore::default(), None, Some(&object));
         }
     }
 
     /// Adds a node-local slice that is the only one in its pool.
     fn slice(&mut self, pool: &str, devices: &str) {
-        self.slice_with(pool, pool, "nodeName: one", 1, 1, devices);
+        self.slice_with(pool, pool, "nodeName: one", (1, 1), devices);
     }
 
-    fn slice_with(
-        &mut self,
-        name: &str,
-        pool: &str,
-        place: &str,
-        generation: u32,
-        count: u32,
-        devices: &str,
-    ) {
+    /// `version` is the generation and the slice count of the pool.
+    fn slice_with(&mut self, name: &str, pool: &str, nodes: &str, version: (u32, u32), devices: &str) {
+        let (generation, count) = version;
         self.add(&format!(
             "{{apiVersion: resource.k8s.io/v1, kind: ResourceSlice, metadata: {{name: {name}}}, spec: {{driver: \
-             gpu.example.com, {place}, pool: {{name: {pool}, generation: {generation}, resourceSliceCount: {count}}}, \
+             gpu.example.com, {nodes}, pool: {{name: {pool}, generation: {generation}, resourceSliceCount: {count}}}, \
              devices: [{devices}]}}}}"
         ));
     }
@@ -83,53 +81,52 @@ impl Cluster {
         self.run_all(&[spec])
     }
 
+    fn run_request(&self, count: u32, extra: &str) -> String {
+        self.run(&requests(&[request(count, extra)]))
+    }
+
     fn run_all(&self, specs: &[&str]) -> String {
         let claims: Vec<Arc<ResourceClaim>> =
             specs.iter().enumerate().map(|(i, spec)| Arc::new(claim(&format!("c{i}"), spec))).collect();
         match self.allocator().allocate(&node("{metadata: {name: one, labels: {zone: a}}}"), &claims) {
-            Ok(Some(results)) => results.iter().map(message).collect::<Vec<_>>().join("; "),
+            Ok(Some(results)) => results.iter().map(summary).collect::<Vec<_>>().join("; "),
             Ok(None) => "none".to_owned(),
             Err(error) => error.to_string(),
         }
     }
 
-    /// Allocates a claim and adds it to the cluster. Returns whether allocation succeeded.
-    fn allocate(&mut self, name: &str, spec: &str) -> bool {
+    /// Allocates a claim and adds it to the cluster. Returns it if allocation succeeded.
+    fn allocate(&mut self, name: &str, spec: &str) -> Option<ResourceClaim> {
         let mut claim = claim(name, spec);
         let found = self.allocator().allocate(&node("{metadata: {name: one}}"), &[Arc::new(claim.clone())]);
-        let Ok(Some(mut results)) = found else { return false };
-        claim.status.allocation = results.pop();
-        self.state.object_changed(&ObjectStore::default(), None, Some(&claim.into()));
-        true
+        claim.status.allocation = found.ok()??.pop();
+        self.state.object_changed(&ObjectStore::default(), None, Some(&claim.clone().into()));
+        Some(claim)
     }
 }
 
 fn claim(name: &str, spec: &str) -> ResourceClaim {
-    let yaml = format!(
-        "{{metadata: {{name: {name}, uid: {name}, namespace: default}}, spec: {{devices: {{{spec}}}}}}}"
-    );
-    serde_saphyr::from_str(&yaml).unwrap()
+    let metadata = format!("{{name: {name}, uid: {name}, namespace: default}}");
+    parse(&format!("{{metadata: {metadata}, spec: {{devices: {{{spec}}}}}}}"))
 }
 
-fn message(result: &AllocationResult) -> String {
+fn summary(result: &AllocationResult) -> String {
     let results = result.devices.results.iter();
-    let message: Vec<String> = results
-        .map(|result| {
-            let mut text = format!("{}={}/{}", result.request, result.pool, result.device);
-            for (name, amount) in &result.consumed_capacity {
-                write!(text, " {name}:{amount}").unwrap();
-            }
-            text
-        })
-        .collect();
-    message.join(", ")
+    let devices = results.map(|result| {
+        let mut text = format!("{}={}/{}", result.request, result.pool, result.device);
+        for (name, amount) in &result.consumed_capacity {
+            write!(text, " {name}:{amount}").unwrap();
+        }
+        text
+    });
+    devices.collect::<Vec<_>>().join(", ")
 }
 
-/// Returns a request for `count` devices of class `gpu`, with the extra fields in `more`.
-fn request(count: u32, more: &str) -> String {
-    let name = if more.is_empty() { "r" } else { "q" };
+/// Returns a request for `count` devices of class `gpu`, with the extra fields in `extra`.
+fn request(count: u32, extra: &str) -> String {
+    let name = if extra.is_empty() { "r" } else { "q" };
     format!(
-        "{{name: {name}, exactly: {{deviceClassName: gpu, allocationMode: ExactCount, count: {count}{more}}}}}"
+        "{{name: {name}, exactly: {{deviceClassName: gpu, allocationMode: ExactCount, count: {count}{extra}}}}}"
     )
 }
 
@@ -148,11 +145,11 @@ fn devices(n: usize) -> String {
 #[test]
 fn devices_are_allocated_in_pool_slice_and_list_order() {
     let mut cluster = Cluster::new("");
-    cluster.slice_with("b-second", "b", "nodeName: one", 1, 2, "{name: late}");
-    cluster.slice_with("a-first", "b", "nodeName: one", 1, 2, "{name: z}, {name: a}");
+    cluster.slice_with("b-second", "b", "nodeName: one", (1, 2), "{name: late}");
+    cluster.slice_with("a-first", "b", "nodeName: one", (1, 2), "{name: z}, {name: a}");
     cluster.slice("c", "{name: c}");
-    assert_eq!(cluster.run(&requests(&[request(4, "")])), "r=b/z, r=b/a, r=b/late, r=c/c");
-    assert_eq!(cluster.run(&requests(&[request(5, "")])), "none");
+    assert_eq!(cluster.run_request(4, ""), "r=b/z, r=b/a, r=b/late, r=c/c");
+    assert_eq!(cluster.run_request(5, ""), "none");
 }
 
 #[test]
@@ -160,17 +157,17 @@ fn pools_with_binding_conditions_come_last() {
     let mut cluster = Cluster::new("");
     cluster.slice("a", "{name: d, bindingConditions: [ready]}");
     cluster.slice("b", "{name: d}");
-    assert_eq!(cluster.run(&requests(&[request(2, "")])), "r=b/d, r=a/d");
+    assert_eq!(cluster.run_request(2, ""), "r=b/d, r=a/d");
 }
 
 #[test]
 fn only_the_newest_generation_is_used_and_must_be_complete() {
     let mut cluster = Cluster::new("");
-    cluster.slice_with("old", "p", "nodeName: one", 1, 1, "{name: old}");
-    cluster.slice_with("new", "p", "nodeName: one", 2, 1, "{name: new}");
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=p/new");
-    cluster.slice_with("newer", "p", "nodeName: one", 3, 2, "{name: newer}");
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "none");
+    cluster.slice_with("old", "p", "nodeName: one", (1, 1), "{name: old}");
+    cluster.slice_with("new", "p", "nodeName: one", (2, 1), "{name: new}");
+    assert_eq!(cluster.run_request(1, ""), "r=p/new");
+    cluster.slice_with("newer", "p", "nodeName: one", (3, 2), "{name: newer}");
+    assert_eq!(cluster.run_request(1, ""), "none");
     let all = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: All}}]";
     assert_eq!(
         cluster.run(all),
@@ -180,20 +177,17 @@ fn only_the_newest_generation_is_used_and_must_be_complete() {
 
 #[test]
 fn duplicate_device_names_make_a_pool_invalid() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", "{name: d}, {name: d}");
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "invalid resource pools were encountered");
+    let mut cluster = Cluster::with_devices("{name: d}, {name: d}");
+    assert_eq!(cluster.run_request(1, ""), "invalid resource pools were encountered");
     let all = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: All}}]";
     assert!(cluster.run(all).ends_with("resource pool gpu.example.com/p is currently invalid"));
     cluster.slice("q", "{name: d}");
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=q/d");
+    assert_eq!(cluster.run_request(1, ""), "r=q/d");
 }
 
 #[test]
 fn search_backtracks_to_earlier_requests() {
-    let mut cluster = Cluster::new("");
-    cluster.slice(
-        "p",
+    let cluster = Cluster::with_devices(
         "{name: d0, attributes: {fast: {bool: true}}}, {name: d1, attributes: {fast: {bool: false}}}",
     );
     let fast = request(1, &selector(r#"device.attributes["gpu.example.com"].fast"#));
@@ -202,10 +196,9 @@ fn search_backtracks_to_earlier_requests() {
 
 #[test]
 fn a_claim_has_no_more_than_32_devices() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", &devices(40));
+    let cluster = Cluster::with_devices(&devices(40));
     assert_eq!(
-        cluster.run(&requests(&[request(33, "")])),
+        cluster.run_request(33, ""),
         "claim default/c0: number of requested devices 33 exceeds the claim limit of 32"
     );
     let alternative = |name: &str, count: u32| {
@@ -222,8 +215,7 @@ fn a_claim_has_no_more_than_32_devices() {
 
 #[test]
 fn subrequests_are_evaluated_in_order() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", "{name: d0}");
+    let cluster = Cluster::with_devices("{name: d0}");
     let spec = "requests: [{name: x, firstAvailable: [{name: two, deviceClassName: gpu, allocationMode: ExactCount, \
                 count: 2}, {name: one, deviceClassName: gpu, allocationMode: ExactCount, count: 1}]}]";
     assert_eq!(cluster.run(spec), "x/one=p/d0");
@@ -269,9 +261,7 @@ fn constraints_hold_between_the_devices_of_their_requests() {
 
 #[test]
 fn distinct_attribute_is_enforced_only_in_part_within_one_request() {
-    let mut cluster = Cluster::new("");
-    cluster.slice(
-        "p",
+    let cluster = Cluster::with_devices(
         "{name: d0, attributes: {id: {int: 0}}}, {name: d1, attributes: {id: {int: 1}}}, \
          {name: d2, attributes: {id: {int: 0}}}",
     );
@@ -294,8 +284,7 @@ fn allocation(cluster: &Cluster, spec: &str) -> AllocationResult {
 
 #[test]
 fn the_result_has_the_configuration_of_the_chosen_alternatives() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", &devices(3));
+    let mut cluster = Cluster::with_devices(&devices(3));
     cluster.add(
         "{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: tuned}, spec: {config: [{opaque: \
          {driver: class}}]}}",
@@ -328,10 +317,10 @@ fn the_result_selects_the_nodes_that_can_access_all_devices() {
     let first = terms(&format!("matchExpressions: [{a_or_b}]"));
     let second = terms(&format!("matchExpressions: [{any}, {b_or_a}]"));
     let mut cluster = Cluster::new("");
-    cluster.slice_with("a", "a", "allNodes: true", 1, 1, "{name: d}");
-    cluster.slice_with("b", "b", &format!("nodeSelector: {first}"), 1, 1, "{name: d}");
-    cluster.slice_with("c", "c", &format!("nodeSelector: {second}"), 1, 1, "{name: d}");
-    cluster.slice_with("d", "d", "allNodes: true", 1, 1, "{name: d, bindsToNode: true}");
+    cluster.slice_with("a", "a", "allNodes: true", (1, 1), "{name: d}");
+    cluster.slice_with("b", "b", &format!("nodeSelector: {first}"), (1, 1), "{name: d}");
+    cluster.slice_with("c", "c", &format!("nodeSelector: {second}"), (1, 1), "{name: d}");
+    cluster.slice_with("d", "d", "allNodes: true", (1, 1), "{name: d, bindsToNode: true}");
     let selector_for = |count| allocation(&cluster, &requests(&[request(count, "")])).node_selector;
     let expected = |term: &str| Some(serde_saphyr::from_str(&terms(term)).unwrap());
     assert_eq!(selector_for(1), None);
@@ -351,9 +340,10 @@ fn many_claims_do_not_overflow_the_stack() {
 
 #[test]
 fn tainted_devices_require_a_toleration() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", "{name: d0, taints: [{key: hot, value: very, effect: NoExecute}]}, {name: d1, taints: [{key: hot, effect: None}]}");
-    let with = |tolerations: &str| cluster.run(&requests(&[request(1, tolerations)]));
+    let cluster = Cluster::with_devices(
+        "{name: d0, taints: [{key: hot, value: very, effect: NoExecute}]}, {name: d1, taints: [{key: hot, effect: None}]}",
+    );
+    let with = |tolerations: &str| cluster.run_request(1, tolerations);
     assert_eq!(with(""), "r=p/d1");
     assert_eq!(with(", tolerations: [{key: hot, operator: Exists}]"), "q=p/d0");
     assert_eq!(
@@ -366,16 +356,11 @@ fn tainted_devices_require_a_toleration() {
 
 #[test]
 fn admin_access_can_use_allocated_devices() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", "{name: d0}");
-    assert!(cluster.allocate("other", &requests(&[request(1, "")])));
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "none");
-    assert_eq!(cluster.run(&requests(&[request(1, ", adminAccess: true")])), "q=p/d0");
-    assert_eq!(
-        cluster.run(&requests(&[request(2, ", adminAccess: true")])),
-        "none",
-        "each device once in a claim"
-    );
+    let mut cluster = Cluster::with_devices("{name: d0}");
+    assert!(cluster.allocate("other", &requests(&[request(1, "")])).is_some());
+    assert_eq!(cluster.run_request(1, ""), "none");
+    assert_eq!(cluster.run_request(1, ", adminAccess: true"), "q=p/d0");
+    assert_eq!(cluster.run_request(2, ", adminAccess: true"), "none", "each device once in a claim");
 }
 
 const COUNTERS: &str = "
@@ -400,16 +385,15 @@ fn partitions_share_the_counters_of_their_pool() {
     let mut cluster = Cluster::new("");
     cluster.add(COUNTERS);
     let list = [partition("full", "40Gi"), partition("half0", "20Gi"), partition("half1", "20Gi")].join(", ");
-    cluster.slice_with("devices", "p", "nodeName: one", 1, 2, &list);
-    assert_eq!(cluster.run(&requests(&[request(1, "")])), "r=p/full");
-    assert_eq!(cluster.run(&requests(&[request(2, "")])), "r=p/half0, r=p/half1");
-    assert_eq!(cluster.run(&requests(&[request(3, "")])), "none");
+    cluster.slice_with("devices", "p", "nodeName: one", (1, 2), &list);
+    assert_eq!(cluster.run_request(1, ""), "r=p/full");
+    assert_eq!(cluster.run_request(2, ""), "r=p/half0, r=p/half1");
+    assert_eq!(cluster.run_request(3, ""), "none");
     let half = request(1, &selector(r#"device.driver == "gpu.example.com""#));
-    assert!(cluster.allocate("other", &requests(&[request(2, "")])));
+    assert!(cluster.allocate("other", &requests(&[request(2, "")])).is_some());
     assert_eq!(cluster.run(&requests(&[half])), "none", "nothing is left");
-    let mut broken = Cluster::new("");
-    broken.slice("p", &partition("full", "40Gi"));
-    assert_eq!(broken.run(&requests(&[request(1, "")])), "invalid resource pools were encountered");
+    let broken = Cluster::with_devices(&partition("full", "40Gi"));
+    assert_eq!(broken.run_request(1, ""), "invalid resource pools were encountered");
 }
 
 #[test]
@@ -421,18 +405,14 @@ fn shared_device_is_allocated_until_its_capacity_is_consumed() {
         &format!("{{name: d0, allowMultipleAllocations: true, capacity: {{bw: {{value: 8Gi, {policy}}}}}}}"),
     );
     let with = |amount: &str| format!(", capacity: {{requests: {{bw: {amount}}}}}");
-    assert_eq!(
-        cluster.run(&requests(&[request(1, &with("2Gi"))])),
-        "q=p/d0 bw:3Gi",
-        "rounded up to min + n * step"
-    );
-    assert_eq!(cluster.run(&requests(&[request(1, ", adminAccess: false")])), "q=p/d0 bw:1Gi", "the default");
-    assert!(cluster.allocate("a", &requests(&[request(1, &with("3Gi"))])));
-    assert!(cluster.allocate("b", &requests(&[request(1, &with("3Gi"))])));
-    assert_eq!(cluster.run(&requests(&[request(1, &with("3Gi"))])), "none");
-    assert_eq!(cluster.run(&requests(&[request(1, &with("1Gi"))])), "q=p/d0 bw:1Gi");
+    assert_eq!(cluster.run_request(1, &with("2Gi")), "q=p/d0 bw:3Gi", "rounded up to min + n * step");
+    assert_eq!(cluster.run_request(1, ", adminAccess: false"), "q=p/d0 bw:1Gi", "the default");
+    assert!(cluster.allocate("a", &requests(&[request(1, &with("3Gi"))])).is_some());
+    assert!(cluster.allocate("b", &requests(&[request(1, &with("3Gi"))])).is_some());
+    assert_eq!(cluster.run_request(1, &with("3Gi")), "none");
+    assert_eq!(cluster.run_request(1, &with("1Gi")), "q=p/d0 bw:1Gi");
     let other = ", capacity: {requests: {unknown: 1}}";
-    assert_eq!(cluster.run(&requests(&[request(1, other)])), "none", "a capacity that the device lacks");
+    assert_eq!(cluster.run_request(1, other), "none", "a capacity that the device lacks");
 }
 
 #[test]
@@ -443,27 +423,20 @@ fn slices_apply_only_to_the_nodes_they_name_or_select() {
             "nodeSelector: {{nodeSelectorTerms: [{{matchExpressions: [{{key: zone, operator: In, values: [{zone}]}}]}}]}}"
         )
     };
-    cluster.slice_with("other", "a", "nodeName: m", 1, 1, "{name: d}");
-    cluster.slice_with("far", "b", &zone("b"), 1, 1, "{name: d}");
-    cluster.slice_with("near", "c", &zone("a"), 1, 1, "{name: d}");
-    cluster.slice_with("wide", "e", "allNodes: true", 1, 1, "{name: d}");
-    cluster.slice_with(
-        "mixed",
-        "f",
-        "perDeviceNodeSelection: true",
-        1,
-        1,
-        "{name: d0, nodeName: m}, {name: d1, allNodes: true}",
-    );
-    assert_eq!(cluster.run(&requests(&[request(3, "")])), "r=c/d, r=e/d, r=f/d1");
-    assert_eq!(cluster.run(&requests(&[request(4, "")])), "none");
+    cluster.slice_with("other", "a", "nodeName: m", (1, 1), "{name: d}");
+    cluster.slice_with("far", "b", &zone("b"), (1, 1), "{name: d}");
+    cluster.slice_with("near", "c", &zone("a"), (1, 1), "{name: d}");
+    cluster.slice_with("wide", "e", "allNodes: true", (1, 1), "{name: d}");
+    let mixed = "{name: d0, nodeName: m}, {name: d1, allNodes: true}";
+    cluster.slice_with("mixed", "f", "perDeviceNodeSelection: true", (1, 1), mixed);
+    assert_eq!(cluster.run_request(3, ""), "r=c/d, r=e/d, r=f/d1");
+    assert_eq!(cluster.run_request(4, ""), "none");
 }
 
 #[test]
 fn invalid_claim_returns_a_descriptive_error() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", "{name: d0}");
-    let with = |selector_text: &str| cluster.run(&requests(&[request(1, &selector(selector_text))]));
+    let cluster = Cluster::with_devices("{name: d0}");
+    let with = |selector_text: &str| cluster.run_request(1, &selector(selector_text));
     assert_eq!(
         with(r#"device.attributes["gpu.example.com"].model == "x""#),
         "claim default/c0: selector #0: CEL runtime error: no such key: model"
@@ -473,10 +446,10 @@ fn invalid_claim_returns_a_descriptive_error() {
             .starts_with("claim default/c0: selector #0: CEL compile error: compilation failed")
     );
     let class =
-        "requests: [{name: r, exactly: {deviceClassName: gone, allocationMode: ExactCount, count: 1}}]";
+        "requests: [{name: r, exactly: {deviceClassName: missing, allocationMode: ExactCount, count: 1}}]";
     assert_eq!(
         cluster.run(class),
-        "claim default/c0, request r: could not retrieve device class gone: deviceclass.resource.k8s.io \"gone\" not found"
+        "claim default/c0, request r: could not retrieve device class missing: deviceclass.resource.k8s.io \"missing\" not found"
     );
     let mode = "requests: [{name: r, exactly: {deviceClassName: gpu, allocationMode: Some}}]";
     assert_eq!(cluster.run(mode), "claim default/c0, request r: unsupported count mode Some");
@@ -484,8 +457,7 @@ fn invalid_claim_returns_a_descriptive_error() {
 
 #[test]
 fn claims_of_one_pod_do_not_share_devices() {
-    let mut cluster = Cluster::new("");
-    cluster.slice("p", &devices(3));
+    let cluster = Cluster::with_devices(&devices(3));
     let one = requests(&[request(1, "")]);
     assert_eq!(cluster.run_all(&[&one, &one]), "r=p/d0; r=p/d1");
     let two = requests(&[request(2, "")]);
@@ -568,7 +540,7 @@ proptest! {
         if parts > 0 {
             cluster.add(COUNTERS);
             let list: Vec<String> = (0..parts).map(|i| partition(&format!("part{i}"), "10Gi")).collect();
-            cluster.slice_with("parts", "p", "nodeName: one", 1, 2, &list.join(", "));
+            cluster.slice_with("parts", "p", "nodeName: one", (1, 2), &list.join(", "));
         }
         if shared > 0 {
             let list: Vec<String> = (0..shared).map(|i| {
@@ -581,14 +553,8 @@ proptest! {
             match operation {
                 Operation::Allocate { count, memory } => {
                     let capacity = format!(", capacity: {{requests: {{bw: {memory}Gi}}}}");
-                    let more = if i % 2 == 0 { capacity.as_str() } else { "" };
-                    let mut new = claim(&format!("c{i}"), &requests(&[request(*count, more)]));
-                    let found = cluster.allocator().allocate(&node("{metadata: {name: one}}"), &[Arc::new(new.clone())]);
-                    if let Ok(Some(mut results)) = found {
-                        new.status.allocation = results.pop();
-                        cluster.state.object_changed(&ObjectStore::default(), None, Some(&new.clone().into()));
-                        claims.push(new);
-                    }
+                    let extra = if i % 2 == 0 { capacity.as_str() } else { "" };
+                    claims.extend(cluster.allocate(&format!("c{i}"), &requests(&[request(*count, extra)])));
                 }
                 Operation::Free(index) => {
                     if !claims.is_empty() {

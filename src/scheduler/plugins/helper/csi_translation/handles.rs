@@ -89,9 +89,9 @@ pub(super) fn persistent(
             }
         }
         InTreePlugin::AzureFile => {
-            let own = source.get("secretNamespace").and_then(Value::as_str);
-            let of_claim = volume.spec.claim_ref.as_ref().map(|claim| &*claim.namespace);
-            let namespace = own.or(of_claim).filter(|namespace| !namespace.is_empty());
+            let explicit = source.get("secretNamespace").and_then(Value::as_str);
+            let claim_namespace = volume.spec.claim_ref.as_ref().map(|claim| &*claim.namespace);
+            let namespace = explicit.or(claim_namespace).filter(|namespace| !namespace.is_empty());
             let namespace = namespace.ok_or(TranslationError::NoSecretNamespace)?;
             let group = volume.metadata.annotations.get(RESOURCE_GROUP).map_or("", |group| group);
             Ok(azure_file(group, source, &volume.metadata.name, namespace))

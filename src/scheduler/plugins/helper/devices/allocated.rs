@@ -15,15 +15,15 @@ use schedscope_api::{Digest, Digestible, Quantity, Str, Uid};
 pub type ConsumedCapacity = BTreeMap<Str, Quantity>;
 
 /// Adds the amounts in `more` to `sum`.
-pub fn add_capacity(sum: &mut ConsumedCapacity, more: &ConsumedCapacity) {
-    for (name, amount) in more {
+pub fn add_capacity(sum: &mut ConsumedCapacity, added: &ConsumedCapacity) {
+    for (name, amount) in added {
         sum.entry(name.clone()).and_modify(|sum| *sum += *amount).or_insert(*amount);
     }
 }
 
 /// Subtracts the amounts in `less` from `sum`, ignoring capacities that are not in `sum`.
-fn subtract_capacity(sum: &mut ConsumedCapacity, less: &ConsumedCapacity) {
-    for (name, amount) in less {
+fn subtract_capacity(sum: &mut ConsumedCapacity, removed: &ConsumedCapacity) {
+    for (name, amount) in removed {
         if let Some(sum) = sum.get_mut(name) {
             *sum -= *amount;
         }
@@ -122,16 +122,16 @@ impl AllocatedDevices {
     pub fn add(&mut self, claim: &ResourceClaim, shares: bool) {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
-            let of_pool = self.pools.entry(id.pool).or_default();
+            let pool_use = self.pools.entry(id.pool).or_default();
             match result.share_id.as_ref().filter(|_| shares) {
                 None => {
-                    of_pool.devices.insert(id.device);
+                    pool_use.devices.insert(id.device);
                 }
                 Some(share) => {
-                    of_pool.shares.entry(id.device.clone()).or_default().insert(share.clone());
+                    pool_use.shares.entry(id.device.clone()).or_default().insert(share.clone());
                     if !result.consumed_capacity.is_empty() {
                         add_capacity(
-                            of_pool.capacity.entry(id.device).or_default(),
+                            pool_use.capacity.entry(id.device).or_default(),
                             &result.consumed_capacity,
                         );
                     }
@@ -144,27 +144,27 @@ impl AllocatedDevices {
     pub fn remove(&mut self, claim: &ResourceClaim, shares: bool) {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
-            let Some(of_pool) = self.pools.get_mut(&id.pool) else { continue };
+            let Some(pool_use) = self.pools.get_mut(&id.pool) else { continue };
             match result.share_id.as_ref().filter(|_| shares) {
                 None => {
-                    of_pool.devices.remove(&id.device);
+                    pool_use.devices.remove(&id.device);
                 }
                 Some(share) => {
-                    if let Some(share_ids) = of_pool.shares.get_mut(&id.device) {
+                    if let Some(share_ids) = pool_use.shares.get_mut(&id.device) {
                         share_ids.remove(share);
                         if share_ids.is_empty() {
-                            of_pool.shares.remove(&id.device);
+                            pool_use.shares.remove(&id.device);
                         }
                     }
-                    if let Some(consumed) = of_pool.capacity.get_mut(&id.device) {
+                    if let Some(consumed) = pool_use.capacity.get_mut(&id.device) {
                         subtract_capacity(consumed, &result.consumed_capacity);
                         if consumed.values().all(|amount| amount.is_zero()) {
-                            of_pool.capacity.remove(&id.device);
+                            pool_use.capacity.remove(&id.device);
                         }
                     }
                 }
             }
-            if of_pool.is_empty() {
+            if pool_use.is_empty() {
                 self.pools.remove(&id.pool);
             }
         }
@@ -181,21 +181,21 @@ fn allocated(claim: &ResourceClaim) -> impl Iterator<Item = &DeviceRequestAlloca
 impl Digestible for AllocatedDevices {
     fn digest(&self, digest: &mut Digest) {
         digest.len(self.pools.len());
-        for (id, of_pool) in &self.pools {
+        for (id, pool_use) in &self.pools {
             digest.str(&id.driver).str(&id.pool);
-            digest.len(of_pool.devices.len());
-            for device in &of_pool.devices {
+            digest.len(pool_use.devices.len());
+            for device in &pool_use.devices {
                 digest.str(device);
             }
-            digest.len(of_pool.shares.len());
-            for (device, shares) in &of_pool.shares {
+            digest.len(pool_use.shares.len());
+            for (device, shares) in &pool_use.shares {
                 digest.str(device).len(shares.len());
                 for share in shares {
                     digest.str(share);
                 }
             }
-            digest.len(of_pool.capacity.len());
-            for (device, consumed) in &of_pool.capacity {
+            digest.len(pool_use.capacity.len());
+            for (device, consumed) in &pool_use.capacity {
                 digest.str(device).len(consumed.len());
                 for (name, amount) in consumed {
                     digest.str(name).str(&amount.to_string());

@@ -350,22 +350,22 @@ mod tests {
     #[derive(Clone, Debug)]
     enum Operation {
         Report(bool),
-        Gone,
+        Delete,
         Assume(bool),
         Restore,
         Reserve,
-        GiveBack,
+        Unreserve,
         Written,
     }
 
     fn operations() -> impl Strategy<Value = Vec<Operation>> {
         let operation = prop_oneof![
             any::<bool>().prop_map(Operation::Report),
-            Just(Operation::Gone),
+            Just(Operation::Delete),
             any::<bool>().prop_map(Operation::Assume),
             Just(Operation::Restore),
             Just(Operation::Reserve),
-            Just(Operation::GiveBack),
+            Just(Operation::Unreserve),
             Just(Operation::Written),
         ];
         prop::collection::vec(operation, 0..30)
@@ -383,7 +383,7 @@ mod tests {
                 let with = |is_allocated: bool| claim(version, is_allocated.then_some("d0"));
                 match operation {
                     Operation::Report(is_allocated) => drop(fixture.report(Some(&with(is_allocated)))),
-                    Operation::Gone => drop(fixture.report(None)),
+                    Operation::Delete => drop(fixture.report(None)),
                     Operation::Assume(is_allocated) => {
                         drop(fixture.claims.assume(&fixture.objects, with(is_allocated)));
                     }
@@ -392,7 +392,7 @@ mod tests {
                         n_sharers += 1;
                         fixture.claims.add_in_flight("c".into(), with(true), None);
                     }
-                    Operation::GiveBack => {
+                    Operation::Unreserve => {
                         let was_last = fixture.claims.remove_in_flight(&"c".into(), false);
                         prop_assert_eq!(was_last, n_sharers == 1);
                         n_sharers = n_sharers.saturating_sub(1);

@@ -41,11 +41,11 @@ pub fn node_matches(
 /// Formats a node selector like Go's generated `String` method.
 fn go_string(selector: &objects::NodeSelector) -> String {
     let requirements = |list: &[objects::NodeSelectorRequirement]| {
-        let one = |r: &objects::NodeSelectorRequirement| {
+        let requirement = |r: &objects::NodeSelectorRequirement| {
             let (key, operator, values) = (&r.key, &r.operator, r.values.join(" "));
             format!("NodeSelectorRequirement{{Key:{key},Operator:{operator},Values:[{values}],}},")
         };
-        format!("[]NodeSelectorRequirement{{{}}}", list.iter().map(one).collect::<String>())
+        format!("[]NodeSelectorRequirement{{{}}}", list.iter().map(requirement).collect::<String>())
     };
     let term = |term: &objects::NodeSelectorTerm| {
         let (expressions, fields) = (requirements(&term.match_expressions), requirements(&term.match_fields));

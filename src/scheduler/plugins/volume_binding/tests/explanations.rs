@@ -21,8 +21,7 @@ fn explained(cluster: &Cluster, pod: &PodInfo, node: &str) -> Vec<String> {
 
 #[test]
 fn every_volume_of_the_class_is_listed_with_a_reason() {
-    let cluster = Cluster::new(&format!(
-        "{}{}{}{}{}{}{}{}",
+    let cluster = Cluster::with_manifests(&[
         volume("a5", "5Gi", "east", ""),
         volume("b7", "7Gi", "east", ""),
         volume("c1", "1Gi", "east", ""),
@@ -30,8 +29,8 @@ fn every_volume_of_the_class_is_listed_with_a_reason() {
         volume("e5", "5Gi", "east", "").replace("Available", "Released"),
         volume("f5", "5Gi", "east", ", claimRef: {namespace: team, name: other}"),
         volume("g5", "5Gi", "east", "").replace("[ReadWriteOnce]", "[ReadOnlyMany]"),
-        claim("data", "local", "4Gi", "")
-    ));
+        claim("data", "local", "4Gi", ""),
+    ]);
     assert_eq!(
         explained(&cluster, &pod(&["data"]), "a"),
         [
@@ -50,15 +49,14 @@ fn every_volume_of_the_class_is_listed_with_a_reason() {
 
 #[test]
 fn each_claim_of_a_pod_is_explained_separately() {
-    let cluster = Cluster::new(&format!(
-        "{}{}{}{}{}{}",
+    let cluster = Cluster::with_manifests(&[
         volume("a5", "5Gi", "east", ""),
         volume("b7", "7Gi", "west", ""),
         bound("old", "b7"),
         claim("one", "local", "2Gi", ""),
         claim("two", "local", "3Gi", ""),
-        claim("provisioned", "fast", "9Gi", "")
-    ));
+        claim("provisioned", "fast", "9Gi", ""),
+    ]);
     assert_eq!(
         explained(&cluster, &pod(&["one", "two", "old", "provisioned"]), "a"),
         [
@@ -76,12 +74,8 @@ fn each_claim_of_a_pod_is_explained_separately() {
 
 #[test]
 fn capacities_are_listed_if_a_capacity_check_applies() {
-    let cluster = Cluster::new(&format!(
-        "---\n{{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {{name: csi.example.com}}, spec: {{storageCapacity: true}}}}\n\
-         ---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: e}}, storageClassName: fast, nodeTopology: {{matchLabels: {{zone: east}}}}, capacity: 4Gi}}\n\
-         ---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: w}}, storageClassName: fast, nodeTopology: {{matchLabels: {{zone: west}}}}, capacity: 9Gi}}\n{}",
-        claim("data", "fast", "5Gi", "")
-    ));
+    let capacities = zone_capacity("e", "east", "4Gi") + &zone_capacity("w", "west", "9Gi");
+    let cluster = Cluster::new(&[CSI_DRIVER, &capacities, &claim("data", "fast", "5Gi", "")].concat());
     assert_eq!(
         explained(&cluster, &pod(&["data"]), "a"),
         [
@@ -99,25 +93,24 @@ fn capacities_are_listed_if_a_capacity_check_applies() {
 /// The explanation reports success exactly if Filter does.
 #[test]
 fn explanation_agrees_with_filter() {
-    let cluster = Cluster::new(&format!(
-        "{}{}{}{}",
+    let cluster = Cluster::with_manifests(&[
         volume("v5", "5Gi", "east", ""),
         claim("data", "local", "4Gi", ""),
         claim("more", "local", "4Gi", ""),
-        claim("provisioned", "fast", "4Gi", "")
-    ));
+        claim("provisioned", "fast", "4Gi", ""),
+    ]);
     for claims in [&["data"][..], &["data", "more"], &["provisioned"], &["data", "provisioned"]] {
         for (node, reasons) in cluster.filter(&pod(claims)).unwrap() {
             let found = cluster.fixture.snapshot.get(&node).and_then(|info| info.node()).unwrap();
             let state = cluster.pre_filter(&pod(claims)).unwrap();
             let explained = explain_match(&state, found).unwrap();
-            let is_fine = |claim: &ClaimExplanation| {
+            let is_satisfied = |claim: &ClaimExplanation| {
                 matches!(
                     claim.outcome,
                     ClaimOutcome::Bound(_) | ClaimOutcome::Matched(_) | ClaimOutcome::Provisioned { .. }
                 )
             };
-            assert_eq!(explained.iter().all(is_fine), reasons.is_empty(), "{claims:?} on {node}");
+            assert_eq!(explained.iter().all(is_satisfied), reasons.is_empty(), "{claims:?} on {node}");
         }
     }
 }

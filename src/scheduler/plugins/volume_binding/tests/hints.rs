@@ -3,11 +3,8 @@
 use super::super::super::fixtures;
 use super::*;
 use crate::framework::QueueingHint;
-use schedscope_api::manifest::{Source, load};
-
-fn object(yaml: &str) -> Object {
-    load(&[Source { name: "test".to_owned(), text: yaml.to_owned() }]).unwrap().objects.remove(0)
-}
+use crate::plugins::fixtures::manifest;
+use schedscope_api::Kind;
 
 /// Returns whether the queueing hint for `event` requeues a pod with these volumes.
 fn requeues(event: &str, volumes: &str, old: &str, new: &str) -> Result<bool, String> {
@@ -16,7 +13,7 @@ fn requeues(event: &str, volumes: &str, old: &str, new: &str) -> Result<bool, St
         "{{metadata: {{name: p, namespace: default}}, spec: {{volumes: {volumes}}}}}"
     ));
     let events = cluster.plugin.events_to_register();
-    let position = events.iter().position(|one| one.event.resource.as_str() == event).unwrap();
+    let position = events.iter().position(|registered| registered.event.resource.as_str() == event).unwrap();
     let (old, new) = ((!old.is_empty()).then(|| object(old)), object(new));
     let hint = fixtures::hint(&cluster.plugin, position, &pod, old.as_ref(), Some(&new))?;
     Ok(hint == QueueingHint::Queue)
@@ -31,7 +28,9 @@ fn registers_events_for_seven_resources() {
     let events = Cluster::new("").plugin.events_to_register();
     let events: Vec<_> = events
         .iter()
-        .map(|one| (one.event.resource, one.event.action_type, one.queueing_hint_fn.is_some()))
+        .map(|registered| {
+            (registered.event.resource, registered.event.action_type, registered.queueing_hint_fn.is_some())
+        })
         .collect();
     assert_eq!(
         events,
@@ -50,9 +49,7 @@ fn registers_events_for_seven_resources() {
 #[test]
 fn claim_event_requeues_pods_that_use_the_claim() {
     let claim = |namespace: &str, name: &str| {
-        format!(
-            "{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, namespace: {namespace}}}}}"
-        )
+        manifest(Kind::PersistentVolumeClaim, &format!("name: {name}, namespace: {namespace}"), "")
     };
     let requeues = |volumes: &str, new: &str| requeues("PersistentVolumeClaim", volumes, "", new);
     assert_eq!(requeues(CLAIM, &claim("default", "data")), Ok(true));
@@ -64,11 +61,7 @@ fn claim_event_requeues_pods_that_use_the_claim() {
 
 #[test]
 fn storage_class_event_requeues_if_added_or_allowed_topologies_change() {
-    let class = |more: &str| {
-        format!(
-            "{{kind: StorageClass, apiVersion: storage.k8s.io/v1, metadata: {{name: s}}, provisioner: p{more}}}"
-        )
-    };
+    let class = |extra: &str| manifest(Kind::StorageClass, "name: s", &format!("provisioner: p{extra}"));
     let requeues = |old: &str, new: &str| requeues("storage.k8s.io/StorageClass", CLAIM, old, new);
     assert_eq!(requeues("", &class("")), Ok(true));
     assert_eq!(requeues(&class(""), &class(", reclaimPolicy: Retain")), Ok(false));
@@ -79,11 +72,8 @@ fn storage_class_event_requeues_if_added_or_allowed_topologies_change() {
 
 #[test]
 fn storage_capacity_event_requeues_if_added_or_increased() {
-    let capacity = |more: &str| {
-        format!(
-            "{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: c}}, storageClassName: s{more}}}"
-        )
-    };
+    let capacity =
+        |extra: &str| manifest(Kind::CSIStorageCapacity, "name: c", &format!("storageClassName: s{extra}"));
     let requeues = |old: &str, new: &str| {
         let old = if old == "-" { String::new() } else { capacity(old) };
         requeues("storage.k8s.io/CSIStorageCapacity", CLAIM, &old, &capacity(new))
@@ -114,11 +104,8 @@ fn csi_node_event_requeues_if_added_or_migrated_plugins_change() {
 
 #[test]
 fn csi_driver_disabling_storage_capacity_requeues_pods_with_its_inline_volumes() {
-    let driver = |capacity: &str| {
-        format!(
-            "{{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {{name: d}}, spec: {{storageCapacity: {capacity}}}}}"
-        )
-    };
+    let driver =
+        |value: &str| manifest(Kind::CSIDriver, "name: d", &format!("spec: {{storageCapacity: {value}}}"));
     let requeues = |volumes: &str, old: &str, new: &str| {
         requeues("storage.k8s.io/CSIDriver", volumes, &driver(old), &driver(new))
     };
@@ -127,5 +114,5 @@ fn csi_driver_disabling_storage_capacity_requeues_pods_with_its_inline_volumes()
     assert_eq!(requeues(inline, "true", "null"), Ok(true));
     assert_eq!(requeues(inline, "false", "true"), Ok(false));
     assert_eq!(requeues("[{name: v, csi: {driver: e}}]", "true", "false"), Ok(false));
-    assert_eq!(requeues(CLAIM, "true", "false"), Ok(false), "whatever its claims");
+    assert_eq!(requeues(CLAIM, "true", "false"), Ok(false), "claims are not checked");
 }

@@ -11,11 +11,11 @@ mod scoring;
 
 use std::sync::Arc;
 
-use super::super::fixtures::{fixture_from, pod_info};
 use super::*;
 use crate::framework::ApiWrite;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
 use crate::framework::testing::HandleFixture;
+use crate::plugins::fixtures::{fixture_from, object, pod_info, pod_with};
 use schedscope_api::objects::{PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, NamespacedName, Object};
 
@@ -32,6 +32,9 @@ const CLUSTER: &str = "\
 {kind: StorageClass, apiVersion: storage.k8s.io/v1, metadata: {name: now}, provisioner: csi.example.com, volumeBindingMode: Immediate}
 ";
 
+/// The driver of the class `fast`, which publishes storage capacity.
+const CSI_DRIVER: &str = "---\n{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {name: csi.example.com}, spec: {storageCapacity: true}}\n";
+
 /// The plugin with a small test cluster.
 struct Cluster {
     fixture: HandleFixture,
@@ -46,6 +49,10 @@ impl Cluster {
     /// Creates the default cluster with these additional objects.
     fn new(objects: &str) -> Self {
         Self::with_gates(objects, "")
+    }
+
+    fn with_manifests(manifests: &[String]) -> Self {
+        Self::new(&manifests.concat())
     }
 
     fn with_gates(objects: &str, gates: &str) -> Self {
@@ -123,8 +130,7 @@ impl Cluster {
         node: &str,
     ) -> (PreBindProgress, Vec<ApiWrite>) {
         let progress = self.plugin.pre_bind(&self.fixture.handle(), state, pod, &node.into(), None);
-        let requests = std::mem::take(&mut *self.fixture.requests.borrow_mut());
-        let writes = requests.into_iter().filter_map(|request| match request {
+        let writes = self.fixture.requests.take().into_iter().filter_map(|request| match request {
             HandleRequest::Write { write, .. } => Some(write),
             _ => None,
         });
@@ -151,16 +157,16 @@ impl Cluster {
 }
 
 /// Returns the manifest of a volume of the class `local`.
-fn volume(name: &str, size: &str, zone: &str, more: &str) -> String {
+fn volume(name: &str, size: &str, zone: &str, extra: &str) -> String {
     format!(
-        "---\n{{kind: PersistentVolume, apiVersion: v1, metadata: {{name: {name}}}, spec: {{capacity: {{storage: {size}}}, accessModes: [ReadWriteOnce], storageClassName: local, nodeAffinity: {{required: {{nodeSelectorTerms: [{{matchExpressions: [{{key: zone, operator: In, values: [{zone}]}}]}}]}}}}{more}}}, status: {{phase: Available}}}}\n"
+        "---\n{{kind: PersistentVolume, apiVersion: v1, metadata: {{name: {name}}}, spec: {{capacity: {{storage: {size}}}, accessModes: [ReadWriteOnce], storageClassName: local, nodeAffinity: {{required: {{nodeSelectorTerms: [{{matchExpressions: [{{key: zone, operator: In, values: [{zone}]}}]}}]}}}}{extra}}}, status: {{phase: Available}}}}\n"
     )
 }
 
 /// Returns the manifest of an unbound claim.
-fn claim(name: &str, class: &str, size: &str, more: &str) -> String {
+fn claim(name: &str, class: &str, size: &str, extra: &str) -> String {
     format!(
-        "---\n{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, uid: uid-{name}}}, spec: {{accessModes: [ReadWriteOnce], storageClassName: {class}, resources: {{requests: {{storage: {size}}}}}{more}}}, status: {{phase: Pending}}}}\n"
+        "---\n{{kind: PersistentVolumeClaim, apiVersion: v1, metadata: {{name: {name}, uid: uid-{name}}}, spec: {{accessModes: [ReadWriteOnce], storageClassName: {class}, resources: {{requests: {{storage: {size}}}}}{extra}}}, status: {{phase: Pending}}}}\n"
     )
 }
 
@@ -171,24 +177,30 @@ fn bound(name: &str, volume: &str) -> String {
     )
 }
 
+/// Returns the manifest of a CSIStorageCapacity of the class `fast`.
+fn capacity(name: &str, fields: &str) -> String {
+    let header = "kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, storageClassName: fast";
+    format!("---\n{{{header}, metadata: {{name: {name}}}, {fields}}}\n")
+}
+
+fn zone_capacity(name: &str, zone: &str, size: &str) -> String {
+    capacity(name, &format!("nodeTopology: {{matchLabels: {{zone: {zone}}}}}, capacity: {size}"))
+}
+
 /// Returns a pod that uses these claims.
 fn pod(claims: &[&str]) -> PodInfo {
     named_pod("p", claims)
 }
 
 fn named_pod(name: &str, claims: &[&str]) -> PodInfo {
-    let volumes = claims.iter().enumerate();
-    let volumes: Vec<String> = volumes
-        .map(|(i, claim)| format!("{{name: v{i}, persistentVolumeClaim: {{claimName: {claim}}}}}"))
-        .collect();
-    pod_info(&format!(
-        "{{metadata: {{name: {name}, namespace: default}}, spec: {{volumes: [{}]}}}}",
-        volumes.join(", ")
-    ))
+    let volume = |(i, claim)| format!("{{name: v{i}, persistentVolumeClaim: {{claimName: {claim}}}}}");
+    let volumes: Vec<String> = claims.iter().enumerate().map(volume).collect();
+    pod_info(&pod_with(name, "", &format!("volumes: [{}]", volumes.join(", "))))
 }
 
-fn by_node(results: &[(&str, &str)]) -> FilterResults {
-    Ok(results.iter().map(|(node, reason)| ((*node).to_owned(), (*reason).to_owned())).collect())
+/// Returns the expected Filter messages for the nodes `a` and `b`.
+fn by_node(a: &str, b: &str) -> FilterResults {
+    Ok(vec![("a".to_owned(), a.to_owned()), ("b".to_owned(), b.to_owned())])
 }
 
 fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {

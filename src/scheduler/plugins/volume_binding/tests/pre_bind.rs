@@ -46,7 +46,7 @@ fn poll(cluster: &mut Cluster, state: &mut CycleState, pod: &PodInfo) -> PreBind
     cluster.pre_bind(state, pod, "a").0
 }
 
-fn wait_for_another_second(cluster: &Cluster) -> PreBindProgress {
+fn pending_for_a_second(cluster: &Cluster) -> PreBindProgress {
     PreBindProgress::Pending { wake_at: Some(cluster.fixture.now + Duration::from_secs(1)) }
 }
 
@@ -76,20 +76,19 @@ fn reserve_assumes_volumes_and_unreserve_reverts_them() {
 
 #[test]
 fn assumed_volume_is_unavailable_to_other_claims() {
-    let cluster = Cluster::new(&format!(
-        "{}{}{}",
+    let cluster = Cluster::with_manifests(&[
         volume("v", "5Gi", "east", ""),
         claim("data", "local", "5Gi", ""),
-        claim("more", "local", "5Gi", "")
-    ));
+        claim("more", "local", "5Gi", ""),
+    ]);
     cluster.reserve(&pod(&["data"]), "a");
     let conflict = super::super::binder::BIND_CONFLICT;
     assert_eq!(
         cluster.filter(&named_pod("q", &["more"])),
-        by_node(&[("a", conflict), ("b", conflict)]),
+        by_node(conflict, conflict),
         "the only volume is taken"
     );
-    assert_eq!(cluster.filter(&named_pod("q", &["data"])), by_node(&[("a", ""), ("b", conflict)]));
+    assert_eq!(cluster.filter(&named_pod("q", &["data"])), by_node("", conflict));
 }
 
 #[test]
@@ -108,16 +107,16 @@ fn volumes_are_written_before_claims_and_bindings_are_polled_every_second() {
     assert_eq!(claim.metadata.annotations.get(SELECTED_NODE).map(|node| &**node), Some("a"));
     assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()), "the watch has reported it");
     let progress = poll(&mut cluster, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&cluster));
+    assert_eq!(progress, pending_for_a_second(&cluster));
     bind(&mut cluster, "data", "v");
     // The bindings are not checked again until the poll interval has elapsed.
     let progress = cluster.pre_bind(&mut state, &pod, "a").0;
-    assert_eq!(progress, wait_for_another_second(&cluster));
+    assert_eq!(progress, pending_for_a_second(&cluster));
     let progress = poll(&mut cluster, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&cluster), "the other claim is not bound");
+    assert_eq!(progress, pending_for_a_second(&cluster), "the other claim is not bound");
     bind(&mut cluster, "provisioned", "new");
     let progress = poll(&mut cluster, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&cluster), "its volume has not been reported yet");
+    assert_eq!(progress, pending_for_a_second(&cluster), "its volume has not been reported yet");
     let mut provisioned = cluster.volume("v");
     provisioned.metadata.name = "new".into();
     cluster.put(provisioned.into());
@@ -162,91 +161,55 @@ fn a_volume_that_has_changed_since_filter_cannot_be_assumed() {
     assert_eq!(cluster.assumed(), (Vec::new(), Vec::new()));
 }
 
-/// Completes the writes, runs `happens` and returns the result of the next binding check.
-fn after(claims: &[&str], happens: impl Fn(&mut Cluster)) -> PreBindProgress {
-    let mut cluster = cluster();
-    let pod = pod(claims);
+/// Completes the writes for `claim`, applies `change`, and asserts that the next binding check fails with `reason`.
+#[track_caller]
+fn assert_fails_after(claim: &str, change: impl Fn(&mut Cluster), reason: &str) {
+    let (mut cluster, pod) = (cluster(), pod(&[claim]));
     let mut state = cluster.reserve(&pod, "a");
     write_all(&mut cluster, &mut state, &pod);
-    happens(&mut cluster);
-    poll(&mut cluster, &mut state, &pod)
+    change(&mut cluster);
+    assert_eq!(poll(&mut cluster, &mut state, &pod), done(&format!("binding volumes: {reason}")));
 }
 
 #[test]
-fn binding_check_reports_changes_that_invalidate_the_binding() {
-    let text = |claims: &[&str], happens: &dyn Fn(&mut Cluster)| match after(claims, happens) {
-        PreBindProgress::Done(status) => status.message(),
-        PreBindProgress::Pending { .. } => String::new(),
-    };
-    let (data, provisioned) = (&["data"][..], &["provisioned"][..]);
+fn binding_check_reports_deleted_objects() {
     let key = |name: &str| NamespacedName::new("default", name);
-    let gone = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.fixture.remove(kind, &key);
-    for (claims, happens, expected) in [
-        (
-            data,
-            &gone(Kind::Pod, key("p")) as &dyn Fn(&mut Cluster),
-            "binding volumes: pod does not exist any more: pod \"p\" not found",
-        ),
-        (
-            data,
-            &gone(Kind::Node, NamespacedName::cluster("a")),
-            "binding volumes: failed to get node \"a\": node \"a\" not found",
-        ),
-        (
-            data,
-            &gone(Kind::PersistentVolume, NamespacedName::cluster("v")),
-            "binding volumes: failed to check binding: persistentvolumes \"v\" not found",
-        ),
-        (
-            data,
-            &gone(Kind::PersistentVolumeClaim, key("data")),
-            "binding volumes: failed to check binding: persistentvolumeclaims \"default/data\" not found",
-        ),
-        (
-            provisioned,
-            &gone(Kind::PersistentVolumeClaim, key("provisioned")),
-            "binding volumes: failed to check provisioning pvc: persistentvolumeclaims \"default/provisioned\" not found",
-        ),
-        (
-            data,
-            &|cluster| {
-                let mut volume = cluster.volume("v");
-                volume.spec.claim_ref = None;
-                cluster.put(volume.into());
-            },
-            "binding volumes: ClaimRef got reset for pv \"v\"",
-        ),
-        (
-            data,
-            &|cluster| {
-                let mut node =
-                    schedscope_api::objects::Node::clone(cluster.fixture.objects.node(&"a".into()).unwrap());
-                node.metadata.labels.clear();
-                cluster.put(node.into());
-            },
-            "binding volumes: pv \"v\" node affinity doesn't match node \"a\": no matching NodeSelectorTerms",
-        ),
-        (
-            provisioned,
-            &|cluster| {
-                let mut claim = cluster.claim("provisioned");
-                claim.metadata.annotations.clear();
-                cluster.put(claim.into());
-            },
-            "binding volumes: selectedNode annotation reset for PVC \"provisioned\"",
-        ),
-        (
-            provisioned,
-            &|cluster| {
-                let mut claim = cluster.claim("provisioned");
-                claim.metadata.annotations.insert(SELECTED_NODE.into(), "b".into());
-                cluster.put(claim.into());
-            },
-            "binding volumes: provisioning failed for PVC \"provisioned\"",
-        ),
-    ] {
-        assert_eq!(text(claims, happens), expected);
-    }
+    let delete = |kind, key: NamespacedName| move |cluster: &mut Cluster| cluster.fixture.remove(kind, &key);
+    assert_fails_after(
+        "data",
+        delete(Kind::Pod, key("p")),
+        "pod does not exist any more: pod \"p\" not found",
+    );
+    let reason = "failed to get node \"a\": node \"a\" not found";
+    assert_fails_after("data", delete(Kind::Node, NamespacedName::cluster("a")), reason);
+    let reason = "failed to check binding: persistentvolumes \"v\" not found";
+    assert_fails_after("data", delete(Kind::PersistentVolume, NamespacedName::cluster("v")), reason);
+    let reason = "failed to check binding: persistentvolumeclaims \"default/data\" not found";
+    assert_fails_after("data", delete(Kind::PersistentVolumeClaim, key("data")), reason);
+    let reason = "failed to check provisioning pvc: persistentvolumeclaims \"default/provisioned\" not found";
+    assert_fails_after("provisioned", delete(Kind::PersistentVolumeClaim, key("provisioned")), reason);
+}
+
+#[test]
+fn binding_check_reports_updates_that_invalidate_the_binding() {
+    let reset_volume = |cluster: &mut Cluster| {
+        let mut volume = cluster.volume("v");
+        volume.spec.claim_ref = None;
+        cluster.put(volume.into());
+    };
+    assert_fails_after("data", reset_volume, "ClaimRef got reset for pv \"v\"");
+    let unlabeled = object("{kind: Node, apiVersion: v1, metadata: {name: a}}");
+    let reason = "pv \"v\" node affinity doesn't match node \"a\": no matching NodeSelectorTerms";
+    assert_fails_after("data", |cluster| cluster.put(unlabeled.clone()), reason);
+    let select_node = |cluster: &mut Cluster, node: Option<&str>| {
+        let mut claim = cluster.claim("provisioned");
+        claim.metadata.annotations = node.iter().map(|node| (SELECTED_NODE.into(), (*node).into())).collect();
+        cluster.put(claim.into());
+    };
+    let reason = "selectedNode annotation reset for PVC \"provisioned\"";
+    assert_fails_after("provisioned", |cluster| select_node(cluster, None), reason);
+    let reason = "provisioning failed for PVC \"provisioned\"";
+    assert_fails_after("provisioned", |cluster| select_node(cluster, Some("b")), reason);
 }
 
 #[test]
@@ -261,16 +224,16 @@ fn pre_bind_waits_for_the_watch_event_of_its_own_write() {
     cluster.pre_bind(&mut state, &pod, "a");
     assert_eq!(cluster.assumed().0, ["v"], "it is assumed until then");
     let progress = poll(&mut cluster, &mut state, &pod);
-    assert_eq!(progress, wait_for_another_second(&cluster));
+    assert_eq!(progress, pending_for_a_second(&cluster));
 }
 
 /// Returns the cycle state of a pod whose claim is still unbound one second before the ten-minute timeout.
-fn waited_long(cluster: &mut Cluster, pod: &PodInfo) -> CycleState {
+fn wait_until_last_poll(cluster: &mut Cluster, pod: &PodInfo) -> CycleState {
     let mut state = cluster.reserve(pod, "a");
     write_all(cluster, &mut state, pod);
     for _ in 1..600 {
         let progress = poll(cluster, &mut state, pod);
-        assert_eq!(progress, wait_for_another_second(cluster));
+        assert_eq!(progress, pending_for_a_second(cluster));
     }
     state
 }
@@ -279,7 +242,7 @@ fn waited_long(cluster: &mut Cluster, pod: &PodInfo) -> CycleState {
 fn binding_times_out_after_ten_minutes() {
     let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = waited_long(&mut cluster, &pod);
+    let mut state = wait_until_last_poll(&mut cluster, &pod);
     assert_eq!(poll(&mut cluster, &mut state, &pod), done("binding volumes: context deadline exceeded"));
 }
 
@@ -287,7 +250,7 @@ fn binding_times_out_after_ten_minutes() {
 fn binding_that_completes_exactly_at_the_deadline_succeeds() {
     let mut cluster = cluster();
     let pod = pod(&["data"]);
-    let mut state = waited_long(&mut cluster, &pod);
+    let mut state = wait_until_last_poll(&mut cluster, &pod);
     bind(&mut cluster, "data", "v");
     assert_eq!(poll(&mut cluster, &mut state, &pod), done(""));
 }

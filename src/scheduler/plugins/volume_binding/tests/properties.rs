@@ -11,7 +11,7 @@ use schedscope_api::Kind;
 
 /// An operation on the model. The indices identify pods, claims and volumes.
 #[derive(Clone, Debug)]
-enum Op {
+enum Operation {
     /// Filters the nodes and reserves the pod on the first feasible one.
     Schedule { pod: usize },
     /// Releases the pod's volumes.
@@ -34,17 +34,17 @@ const PODS: usize = 4;
 const CLAIMS: usize = 2 * PODS;
 const VOLUMES: usize = 4;
 
-fn op() -> impl Strategy<Value = Op> {
+fn operation() -> impl Strategy<Value = Operation> {
     let (pod, volume) = (|| 0..PODS, || 0..VOLUMES);
     prop_oneof![
-        4 => pod().prop_map(|pod| Op::Schedule { pod }),
-        2 => pod().prop_map(|pod| Op::Unreserve { pod }),
-        4 => (pod(), prop::bool::weighted(0.2)).prop_map(|(pod, is_rejected)| Op::Write { pod, is_rejected }),
-        2 => (0..CLAIMS).prop_map(|claim| Op::Bind { claim }),
-        1 => volume().prop_map(|volume| Op::Release { volume }),
-        1 => volume().prop_map(|index| Op::Touch { kind: Kind::PersistentVolume, index }),
-        1 => (0..CLAIMS).prop_map(|index| Op::Touch { kind: Kind::PersistentVolumeClaim, index }),
-        1 => volume().prop_map(|volume| Op::Delete { volume }),
+        4 => pod().prop_map(|pod| Operation::Schedule { pod }),
+        2 => pod().prop_map(|pod| Operation::Unreserve { pod }),
+        4 => (pod(), prop::bool::weighted(0.2)).prop_map(|(pod, is_rejected)| Operation::Write { pod, is_rejected }),
+        2 => (0..CLAIMS).prop_map(|claim| Operation::Bind { claim }),
+        1 => volume().prop_map(|volume| Operation::Release { volume }),
+        1 => volume().prop_map(|index| Operation::Touch { kind: Kind::PersistentVolume, index }),
+        1 => (0..CLAIMS).prop_map(|index| Operation::Touch { kind: Kind::PersistentVolumeClaim, index }),
+        1 => volume().prop_map(|volume| Operation::Delete { volume }),
     ]
 }
 
@@ -77,21 +77,15 @@ impl Model {
         Self { cluster, reserved: BTreeMap::new(), empty }
     }
 
-    fn apply(&mut self, op: &Op) {
-        match op {
-            Op::Schedule { pod } if !self.reserved.contains_key(pod) => self.schedule(*pod),
-            Op::Schedule { .. } => {}
-            Op::Unreserve { pod } => self.unreserve(*pod),
-            Op::Write { pod, is_rejected } => self.write(*pod, *is_rejected),
-            Op::Bind { claim } => self.bind(&format!("c{claim}")),
-            Op::Release { volume } => {
-                let source =
-                    schedscope_api::manifest::Source { name: String::new(), text: volume_yaml(*volume) };
-                for object in schedscope_api::manifest::load(&[source]).unwrap().objects {
-                    self.cluster.put(object);
-                }
-            }
-            Op::Touch { kind, index } => {
+    fn apply(&mut self, operation: &Operation) {
+        match operation {
+            Operation::Schedule { pod } if !self.reserved.contains_key(pod) => self.schedule(*pod),
+            Operation::Schedule { .. } => {}
+            Operation::Unreserve { pod } => self.unreserve(*pod),
+            Operation::Write { pod, is_rejected } => self.write(*pod, *is_rejected),
+            Operation::Bind { claim } => self.bind(&format!("c{claim}")),
+            Operation::Release { volume } => self.cluster.put(object(&volume_yaml(*volume))),
+            Operation::Touch { kind, index } => {
                 let key = match kind {
                     Kind::PersistentVolume => NamespacedName::cluster(format!("v{index}")),
                     _ => NamespacedName::new("default", format!("c{index}")),
@@ -100,7 +94,7 @@ impl Model {
                     self.cluster.put(object);
                 }
             }
-            Op::Delete { volume } => {
+            Operation::Delete { volume } => {
                 let key = NamespacedName::cluster(format!("v{volume}"));
                 self.cluster.fixture.remove(Kind::PersistentVolume, &key);
             }
@@ -198,10 +192,10 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn no_volume_is_held_for_two_claims_and_nothing_stays_assumed(ops in prop::collection::vec(op(), 1..60)) {
+    fn no_volume_is_held_for_two_claims_and_nothing_stays_assumed(operations in prop::collection::vec(operation(), 1..60)) {
         let mut model = Model::new();
-        for op in &ops {
-            model.apply(op);
+        for operation in &operations {
+            model.apply(operation);
             model.check();
         }
         for pod in 0..PODS {
@@ -213,10 +207,10 @@ proptest! {
 
     /// The index of volumes by class equals a scan of all volumes.
     #[test]
-    fn class_index_matches_the_object_store(ops in prop::collection::vec(op(), 1..40)) {
+    fn class_index_matches_the_object_store(operations in prop::collection::vec(operation(), 1..40)) {
         let mut model = Model::new();
-        for op in &ops {
-            model.apply(op);
+        for operation in &operations {
+            model.apply(operation);
         }
         let objects = &model.cluster.fixture.objects;
         model.cluster.fixture.states.read(|state: &VolumeState| {

@@ -16,12 +16,12 @@ const GATE: &str = "StorageCapacityScoring=true";
 #[test]
 fn static_volumes_are_scored_by_requested_share_of_capacity() {
     let cluster = Cluster::with_gates(
-        &format!(
-            "{}{}{}",
+        &[
             volume("east", "10Gi", "east", ""),
             volume("west", "5Gi", "west", ""),
-            claim("data", "local", "4Gi", "")
-        ),
+            claim("data", "local", "4Gi", ""),
+        ]
+        .concat(),
         GATE,
     );
     assert_eq!(scores(&cluster, &pod(&["data"])), [60, 20]);
@@ -30,22 +30,9 @@ fn static_volumes_are_scored_by_requested_share_of_capacity() {
 
 #[test]
 fn provisioned_volumes_are_scored_by_free_storage_capacity() {
-    let capacity = |name: &str, zone: &str, size: &str| {
-        format!(
-            "---\n{{kind: CSIStorageCapacity, apiVersion: storage.k8s.io/v1, metadata: {{name: {name}}}, storageClassName: fast, nodeTopology: {{matchLabels: {{zone: {zone}}}}}, capacity: {size}}}\n"
-        )
-    };
-    let driver = "---\n{kind: CSIDriver, apiVersion: storage.k8s.io/v1, metadata: {name: csi.example.com}, spec: {storageCapacity: true}}\n";
-    let cluster = Cluster::with_gates(
-        &format!(
-            "{driver}{}{}{}{}",
-            capacity("e", "east", "100Gi"),
-            capacity("w", "west", "20Gi"),
-            claim("one", "fast", "10Gi", ""),
-            claim("two", "fast", "5Gi", "")
-        ),
-        GATE,
-    );
+    let capacities = zone_capacity("e", "east", "100Gi") + &zone_capacity("w", "west", "20Gi");
+    let claims = claim("one", "fast", "10Gi", "") + &claim("two", "fast", "5Gi", "");
+    let cluster = Cluster::with_gates(&[CSI_DRIVER, &capacities, &claims].concat(), GATE);
     assert_eq!(scores(&cluster, &pod(&["one", "two"])), [85, 25]);
 }
 
