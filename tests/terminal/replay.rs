@@ -13,10 +13,10 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
     let mut terminal = replay("preemption-pdb", 160, 40);
     terminal.wait_text("replay").wait_text("preemption-pdb").wait_text("timeline");
     terminal.wait_text("three full nodes");
-    terminal.send("\'").wait_text("the choice").wait_text("cycle 1");
+    terminal.send("\'").wait_text("victim selected").wait_text("cycle 1");
     terminal.send("b").wait_text("cycle 0");
     terminal.send(")").wait_text("cycle 1").wait_text("evicted 1");
-    terminal.send(":goto the end\r").wait_text("evicted 3");
+    terminal.send(":goto final state\r").wait_text("evicted 3");
     terminal.send("n").wait_text("the recording ends here");
     terminal.send("0").wait_text("at 0/");
     terminal.send(":search critical-2\r").wait_text("critical-2");
@@ -29,7 +29,7 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
 #[test]
 fn on_a_small_screen_the_timeline_is_a_tab() {
     let mut terminal = replay("flush-only", 80, 24);
-    terminal.send("8").wait_text("timeline").wait_text("beside its peer");
+    terminal.send("8").wait_text("timeline").wait_text("affinity rule");
     terminal.send("jj\r").wait_text("cycle 1");
     terminal.send(":speed max\r").wait_text("max");
     terminal.send("r").wait_text("the recording ends here");
