@@ -348,7 +348,7 @@ fn backoff_storm() -> Vec<u8> {
 }
 
 type Generator = (&'static str, fn() -> Vec<u8>);
-const GENERATORS: [Made; 5] = [
+const GENERATORS: [Generator; 5] = [
     ("backoff-storm", backoff_storm),
     ("flush-only", flush_only),
     ("gang-permit", gang_permit),
