@@ -11,7 +11,7 @@ use schedscope_api::hidden::one_line;
 use schedscope_api::objects::{Labels, Pod};
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
+use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{run_until_idle, run_with_observer};
 
@@ -210,7 +210,7 @@ fn settle(sandbox: &mut Sandbox, key: &NamespacedName, may_preempt: bool) {
         if sandbox.step_cycle() {
             continue;
         }
-        if sandbox.is_settled() || !sandbox.go_to_next_timeout() {
+        if sandbox.is_settled() || !sandbox.advance_to_next_timeout() {
             return;
         }
     }
@@ -235,7 +235,7 @@ fn unused_names(sandbox: &Sandbox, pod: &Pod) -> impl Iterator<Item = Str> + use
 }
 
 fn replica(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
-    let mut copy = fresh_copy(pod, name);
+    let mut copy = recreated_pod(pod, name);
     copy.metadata.annotations = Labels::default();
     if !may_preempt {
         copy.spec.preemption_policy = Some("Never".to_owned());

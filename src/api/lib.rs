@@ -30,6 +30,6 @@ pub use quantity::Quantity;
 pub use rng::Rng;
 pub use selector::Selector;
 pub use shared::{SharedHashMap, SharedMap, SharedSet};
-pub use store::{Kind, Object, ObjectStore, OfKind};
+pub use store::{Kind, Object, ObjectStore, TypedObject};
 pub use time::{Duration, Time};
 pub use url::Url;

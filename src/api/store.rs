@@ -18,7 +18,7 @@ use super::objects::{
 use super::{NamespacedName, SharedMap, Str};
 
 /// A type of object that an [`Object`] can hold.
-pub trait OfKind: Sized {
+pub trait TypedObject: Sized {
     /// The kind of this type.
     const KIND: Kind;
 
@@ -110,7 +110,7 @@ macro_rules! kinds {
             fn from(object: $kind) -> Self { Self::$kind(Arc::new(object)) }
         }
 
-        impl OfKind for $kind {
+        impl TypedObject for $kind {
             const KIND: Kind = Kind::$kind;
 
             fn of(object: &Object) -> Option<&Arc<Self>> {

@@ -371,7 +371,7 @@ impl Workload {
         } else {
             "spec.template"
         };
-        if let Some((field, reason)) = self.template().spec.negative_amount() {
+        if let Some((field, reason)) = self.template().spec.find_negative_quantity() {
             return invalid(&format!("{template}.spec.{field}"), reason);
         }
         let negative = self.replicas().filter(|replicas| *replicas < 0);

@@ -21,7 +21,7 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
         file.set_len(0)?;
         Ok(BufWriter::new(&file))
     };
-    let compression = Compression::of_name(&args.output.to_string_lossy());
+    let compression = Compression::from_file_name(&args.output.to_string_lossy());
     let outcome = redact(&mut open, &mut restart_output, compression, &program.registry);
     let report = match outcome {
         Ok(report) => report,

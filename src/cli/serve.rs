@@ -234,8 +234,8 @@ async fn prepare(
     let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
     let mut profiles = Vec::new();
     for profile in setup::profiles(configuration, program)? {
-        meter.expect_profile(&profile);
-        profiles.push(profile.measured_by(Arc::<SchedulerMeter>::clone(&meter)));
+        meter.init_profile_metrics(&profile);
+        profiles.push(profile.with_meter(Arc::<SchedulerMeter>::clone(&meter)));
     }
     let engine =
         Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)

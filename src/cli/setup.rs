@@ -285,7 +285,7 @@ pub(super) fn start_recording(
     let Some(file) = &args.file else { return Ok(None) };
     let header = header.as_ref().map_err(|error| anyhow::anyhow!("recording: {error}"))?;
     let recorder_options = RecorderOptions {
-        compression: Compression::of_name(&file.to_string_lossy()),
+        compression: Compression::from_file_name(&file.to_string_lossy()),
         masking: masking(args, program),
         exits_on_signal: mode == RunMode::Headless,
         redact_with: args.redact.then(|| program.registry.clone()),

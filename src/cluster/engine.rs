@@ -14,7 +14,7 @@ use schedscope_recording::recorder::InputLog;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
-use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderVerb};
+use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
@@ -490,9 +490,9 @@ impl Engine {
                 self.cluster_effects.push_back(effect);
                 return;
             }
-            EffectKind::CallExtender(_) => Input::ExtenderAnswered {
+            EffectKind::CallExtender(_) => Input::ExtenderResponded {
                 id,
-                answer: ExtenderAnswer::Failed("binding is disabled in observe mode".to_owned()),
+                answer: ExtenderResponse::Failed("binding is disabled in observe mode".to_owned()),
             },
             EffectKind::Write(write) => Input::Written { id, result: Ok(write.object.clone()) },
             EffectKind::PatchPodStatus { .. }

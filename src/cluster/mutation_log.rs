@@ -153,7 +153,7 @@ impl MutationLog {
         let (id, failure) = match input {
             Input::EffectDone { id, result } => (id, result.as_ref().err()),
             Input::Written { id, result } => (id, result.as_ref().err()),
-            Input::ExtenderAnswered { id, .. } => (id, None),
+            Input::ExtenderResponded { id, .. } => (id, None),
             _ => return None,
         };
         let error = failure.map(|failure| failure.message.clone());

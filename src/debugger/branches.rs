@@ -303,7 +303,7 @@ fn run_branch(
             beyond += 1;
             sandbox.scheduler().newest_trace().is_none_or(&mut visit)
         } else {
-            !sandbox.is_settled() && sandbox.go_to_next_timeout()
+            !sandbox.is_settled() && sandbox.advance_to_next_timeout()
         };
         if !should_continue {
             break;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use schedscope_sandbox::extender::{RequestKey, StoredResponse};
-use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
+use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::transport::ExtenderTransport;
 
 /// An extender transport that serves stored responses and makes no network calls.
@@ -16,9 +16,9 @@ pub(crate) struct ExtenderCache {
 #[derive(Debug, Default)]
 struct CacheState {
     /// The latest response to each request before the current operation.
-    by_digest: BTreeMap<u64, ExtenderAnswer>,
+    by_digest: BTreeMap<u64, ExtenderResponse>,
     /// The latest response for each URL and pod.
-    by_pod: BTreeMap<Arc<str>, ExtenderAnswer>,
+    by_pod: BTreeMap<Arc<str>, ExtenderResponse>,
     /// Responses of the current operation that have not been requested yet.
     current: VecDeque<StoredResponse>,
     counts: MatchCounts,
@@ -59,7 +59,7 @@ impl CacheState {
     }
 
     /// Returns the best response to a request, and whether it belongs to an identical request.
-    fn find(&mut self, request: &RequestKey) -> Option<(ExtenderAnswer, bool)> {
+    fn find(&mut self, request: &RequestKey) -> Option<(ExtenderResponse, bool)> {
         let exact = self.current.iter().position(|stored| stored.request.digest == request.digest);
         let index = exact.or_else(|| {
             self.current.iter().position(|stored| stored.request.url_and_pod == request.url_and_pod)
@@ -75,12 +75,12 @@ impl CacheState {
 }
 
 impl ExtenderTransport for ExtenderCache {
-    fn call(&self, call: &ExtenderCall) -> ExtenderAnswer {
+    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let Some((response, is_exact)) = state.find(&RequestKey::new(call)) else {
             state.counts.unmatched += 1;
             let message = format!("Post {:?}: the original run made no such call", call.url);
-            return ExtenderAnswer::Failed(message);
+            return ExtenderResponse::Failed(message);
         };
         *(if is_exact { &mut state.counts.exact } else { &mut state.counts.same_pod }) += 1;
         response

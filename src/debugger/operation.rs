@@ -104,7 +104,7 @@ impl Operation {
         match self {
             Self::StepPhase => return OperationResult::Moved(sandbox.step_phase()),
             Self::StepCycle => return OperationResult::Moved(sandbox.step_cycle()),
-            Self::NextTimeout => return OperationResult::Moved(sandbox.go_to_next_timeout()),
+            Self::NextTimeout => return OperationResult::Moved(sandbox.advance_to_next_timeout()),
             Self::Edit(edit) => return OperationResult::Edited(sandbox.edit(edit)),
             Self::Request(request) => return OperationResult::Responded(sandbox.execute_request(request)),
             Self::TimeTo(to) => sandbox.advance_time_to(*to),

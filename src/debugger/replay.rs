@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::{Kind, NamespacedName, Time};
-use schedscope_recording::segment::{Segment, changed_by};
+use schedscope_recording::segment::{Segment, changed_object};
 use schedscope_recording::{Divergence, Header, Record, Replayer};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
@@ -24,8 +24,9 @@ pub(crate) struct PendingEffects(BTreeMap<EffectId, Effect>);
 impl PendingEffects {
     /// Removes the effect that `input` completes and adds the effects that it caused.
     pub fn update(&mut self, input: &Input, effects: &[Effect]) {
-        if let Input::EffectDone { id, .. } | Input::ExtenderAnswered { id, .. } | Input::Written { id, .. } =
-            input
+        if let Input::EffectDone { id, .. }
+        | Input::ExtenderResponded { id, .. }
+        | Input::Written { id, .. } = input
         {
             self.0.remove(id);
         }
@@ -74,7 +75,7 @@ impl Replay {
             if let Record::Input { at, input, .. } = record {
                 self.now = self.now.max(*at);
                 self.pending.update(input, self.replayer.effects());
-                changed.extend(changed_by(input));
+                changed.extend(changed_object(input));
             }
         }
         changed

@@ -12,7 +12,7 @@ use schedscope_recording::segment::Segment;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 
 /// The note added to a recording of a shadow scheduler.
@@ -69,9 +69,9 @@ impl ShadowScheduler {
                 }
                 // These inputs apply only to the live scheduler.
                 Input::EffectDone { .. } | Input::Written { .. } | Input::Timeout => {}
-                Input::ExtenderAnswered { answer, .. } => {
+                Input::ExtenderResponded { answer, .. } => {
                     if let Some(id) = self.calls.pop_front() {
-                        self.handle(at, Input::ExtenderAnswered { id, answer: answer.clone() });
+                        self.handle(at, Input::ExtenderResponded { id, answer: answer.clone() });
                     }
                 }
                 input => {
@@ -97,8 +97,8 @@ impl ShadowScheduler {
     /// Fails the outstanding extender calls, which the live scheduler did not make.
     fn fail_pending_calls(&mut self) {
         while let Some(id) = self.calls.pop_front() {
-            let answer = ExtenderAnswer::Failed("the live scheduler did not make this call".to_owned());
-            self.handle(self.now, Input::ExtenderAnswered { id, answer });
+            let answer = ExtenderResponse::Failed("the live scheduler did not make this call".to_owned());
+            self.handle(self.now, Input::ExtenderResponded { id, answer });
             self.settle();
         }
     }

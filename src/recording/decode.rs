@@ -10,7 +10,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::BackgroundTask;
 
@@ -186,10 +186,10 @@ impl Fields<'_> {
             "answered" => {
                 let id = self.effect_id()?;
                 let answer = match self.status {
-                    Some(status) => ExtenderAnswer::Http { status, body: required(self.body, "body")? },
-                    None => ExtenderAnswer::Failed(required(self.message, "message")?),
+                    Some(status) => ExtenderResponse::Http { status, body: required(self.body, "body")? },
+                    None => ExtenderResponse::Failed(required(self.message, "message")?),
                 };
-                Input::ExtenderAnswered { id, answer }
+                Input::ExtenderResponded { id, answer }
             }
             "written" => {
                 let id = self.effect_id()?;

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use schedscope_api::{Object, ObjectStore, Time};
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::BackgroundTask;
 
@@ -111,11 +111,13 @@ impl Line {
                     self.failure(failure);
                 }
             }
-            Input::ExtenderAnswered { id, answer } => {
+            Input::ExtenderResponded { id, answer } => {
                 self.value("answered").field("id", &id.0);
                 match answer {
-                    ExtenderAnswer::Http { status, body } => self.field("status", status).field("body", body),
-                    ExtenderAnswer::Failed(text) => self.field("message", text),
+                    ExtenderResponse::Http { status, body } => {
+                        self.field("status", status).field("body", body)
+                    }
+                    ExtenderResponse::Failed(text) => self.field("message", text),
                 };
             }
             Input::Written { id, result } => {

@@ -1,7 +1,7 @@
 //! Segments of a recording. A segment is applied as one operation and is one step for the user.
 
 use schedscope_api::{Kind, NamespacedName, Time};
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 
 use crate::record::Record;
@@ -82,9 +82,9 @@ impl Segment {
     }
 
     /// Returns the extender responses in the segment.
-    pub fn extender_responses(&self) -> impl Iterator<Item = &ExtenderAnswer> {
+    pub fn extender_responses(&self) -> impl Iterator<Item = &ExtenderResponse> {
         self.inputs().filter_map(|input| match input {
-            Input::ExtenderAnswered { answer, .. } => Some(answer),
+            Input::ExtenderResponded { answer, .. } => Some(answer),
             _ => None,
         })
     }
@@ -107,13 +107,13 @@ impl Segment {
         if self.kind == SegmentKind::Load {
             Vec::new()
         } else {
-            self.inputs().filter_map(changed_by).collect()
+            self.inputs().filter_map(changed_object).collect()
         }
     }
 }
 
 /// Returns the object that `input` adds, updates or deletes.
-pub fn changed_by(input: &Input) -> Option<(Kind, NamespacedName)> {
+pub fn changed_object(input: &Input) -> Option<(Kind, NamespacedName)> {
     match input {
         Input::Added(object) | Input::Updated { new: object, .. } | Input::Deleted(object) => {
             Some((object.kind(), object.key()))

@@ -23,7 +23,7 @@ pub enum Compression {
 
 impl Compression {
     /// Returns the compression for a file name: zstd if it ends with `.zst`.
-    pub fn of_name(name: &str) -> Self {
+    pub fn from_file_name(name: &str) -> Self {
         if name.ends_with(".zst") { Self::Zstd } else { Self::None }
     }
 }

@@ -118,7 +118,7 @@ pub fn run_with_observer(
     let mut apply = |sandbox: &mut Sandbox, step: RunStep| {
         let has_moved = sandbox.capture_events(|sandbox| match step {
             RunStep::Cycle => sandbox.step_cycle(),
-            RunStep::Timeout => sandbox.go_to_next_timeout(),
+            RunStep::Timeout => sandbox.advance_to_next_timeout(),
             RunStep::TimeTo(to) => {
                 sandbox.advance_time_to(to);
                 true

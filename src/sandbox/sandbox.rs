@@ -13,7 +13,7 @@ use schedscope_recording::recorder::{InputLog, SharedInputLog};
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
 use schedscope_scheduler::framework::Framework;
-use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
+use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
@@ -37,8 +37,8 @@ pub const TICK: Duration = Duration::from_micros(1);
 struct NoTransport;
 
 impl ExtenderTransport for NoTransport {
-    fn call(&self, call: &ExtenderCall) -> ExtenderAnswer {
-        ExtenderAnswer::Failed(format!("Post {:?}: extenders are not called here", call.url))
+    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
+        ExtenderResponse::Failed(format!("Post {:?}: extenders are not called here", call.url))
     }
 }
 
@@ -69,7 +69,7 @@ pub struct Sandbox {
 #[derive(Clone, Debug, Default)]
 struct Capture {
     /// Responses to use instead of calling the extenders.
-    queued_responses: VecDeque<ExtenderAnswer>,
+    queued_responses: VecDeque<ExtenderResponse>,
     responses: Vec<StoredResponse>,
     events: Vec<WatchEvent>,
 }
@@ -323,7 +323,7 @@ impl Sandbox {
 
     /// Starts capturing watch events and extender responses. The next extender calls receive `responses` instead
     /// of using the transport.
-    pub fn begin_capture(&mut self, responses: impl IntoIterator<Item = ExtenderAnswer>) {
+    pub fn begin_capture(&mut self, responses: impl IntoIterator<Item = ExtenderResponse>) {
         self.capture =
             Some(Capture { queued_responses: responses.into_iter().collect(), ..Capture::default() });
         self.last_events.clear();
@@ -432,7 +432,7 @@ impl Sandbox {
     /// returns false.
     pub fn advance_to(&mut self, to: Time, mut at_stop: impl FnMut(&mut Self) -> bool) {
         while self.next_timeout().is_some_and(|(at, _)| at <= to) {
-            self.go_to_next_timeout();
+            self.advance_to_next_timeout();
             if !at_stop(self) {
                 return;
             }
@@ -441,7 +441,7 @@ impl Sandbox {
     }
 
     /// Advances time to the next timer. Returns false if there is none.
-    pub fn go_to_next_timeout(&mut self) -> bool {
+    pub fn advance_to_next_timeout(&mut self) -> bool {
         let Some((at, _)) = self.next_timeout() else { return false };
         // Always advance, even if the timer is not in the future.
         self.now = at.max(self.now + TICK);
@@ -461,7 +461,7 @@ impl Sandbox {
     /// due earlier.
     pub fn advance_clock_to(&mut self, to: Time) {
         while self.next_timeout().is_some_and(|(at, _)| at < to) && self.now < to {
-            self.go_to_next_timeout();
+            self.advance_to_next_timeout();
         }
         self.now = self.now.max(to);
     }
@@ -521,7 +521,7 @@ impl Sandbox {
         }
     }
 
-    fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
+    fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderResponse {
         let Some(capture) = &mut self.capture else { return self.transport.call(call) };
         let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
         capture.responses.push(StoredResponse { request: RequestKey::new(call), response: response.clone() });
@@ -550,7 +550,7 @@ impl Sandbox {
             EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
             EffectKind::CallExtender(call) => {
                 let answer = self.call_extender(&call);
-                return self.handle(Input::ExtenderAnswered { id, answer });
+                return self.handle(Input::ExtenderResponded { id, answer });
             }
             EffectKind::Write(write) => {
                 let result = writes::execute(&mut self.api, &write, self.now);

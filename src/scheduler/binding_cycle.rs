@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::config::Gate;
-use crate::framework::extender::ExtenderAnswer;
+use crate::framework::extender::ExtenderResponse;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::PluginVerdict;
 use crate::framework::runtime::waiting_pods::WaitingPod;
@@ -317,11 +317,16 @@ impl Scheduler {
     }
 
     /// Handles the response of a binder extender.
-    pub(super) fn handle_extender_bind_result(&mut self, uid: &Uid, index: usize, response: &ExtenderAnswer) {
+    pub(super) fn handle_extender_bind_result(
+        &mut self,
+        uid: &Uid,
+        index: usize,
+        response: &ExtenderResponse,
+    ) {
         let extenders = Arc::clone(&self.shared.extenders);
         let Some(extender) = extenders.get(index) else { return };
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
-        match extender.bind_answer(response) {
+        match extender.bind_response(response) {
             Ok(()) => {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);

@@ -66,7 +66,7 @@ pub enum EffectKind {
         /// The pod's UID.
         uid: Uid,
     },
-    /// Call an extender. The result is reported with [`super::input::Input::ExtenderAnswered`].
+    /// Call an extender. The result is reported with [`super::input::Input::ExtenderResponded`].
     CallExtender(ExtenderCall),
     /// Write an object on behalf of a plugin. The result is reported with [`super::input::Input::Written`].
     Write(ApiWrite),

@@ -118,7 +118,7 @@ impl Scheduler {
             _ => return,
         };
         let event = ClusterEvent::new(resource, action);
-        if self.shared.profiles.values().any(|profile| profile.hints.is_of_interest(&event)) {
+        if self.shared.profiles.values().any(|profile| profile.hints.is_registered_event(&event)) {
             self.dispatch_event_to_queue(event, old, new, None);
         }
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::framework::extender::{EXTENDER_NAME, ExtenderAnswer};
+use crate::framework::extender::{EXTENDER_NAME, ExtenderResponse};
 use crate::framework::{Framework, NodeInfo, PodInfo, Status};
 use schedscope_api::Str;
 
@@ -45,7 +45,7 @@ impl Scheduler {
             let Some(response) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
                 return Ok(Vec::new());
             };
-            match extender.filter_answer(&response, &feasible) {
+            match extender.filter_response(&response, &feasible) {
                 Ok(result) => {
                     let unresolvable = &result.failed_and_unresolvable;
                     for (node, reason) in unresolvable {
@@ -92,7 +92,7 @@ impl Scheduler {
     ) -> Vec<(Str, Vec<i64>)> {
         let handle = self.shared.handle(framework);
         let pod = cycle.queued.pod();
-        let responses: Vec<(usize, Option<ExtenderAnswer>)> = self
+        let responses: Vec<(usize, Option<ExtenderResponse>)> = self
             .shared
             .extenders
             .iter()
@@ -107,7 +107,7 @@ impl Scheduler {
             let (Some(extender), Some(response)) = (self.shared.extenders.get(index), response) else {
                 continue;
             };
-            let Ok(scores) = extender.prioritize_answer(&response) else { continue };
+            let Ok(scores) = extender.prioritize_response(&response) else { continue };
             let mut by_node: BTreeMap<&str, i64> = BTreeMap::new();
             for (host, score) in &scores {
                 let weighted = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);

@@ -3,7 +3,7 @@
 //! Each call is emitted as an effect. The phase that needs the response is abandoned, and runs again from its
 //! start when the response arrives.
 
-use crate::framework::extender::ExtenderAnswer;
+use crate::framework::extender::ExtenderResponse;
 use crate::framework::{CallResult, ExternalCall, Framework, PluginStates, WriteResult};
 use schedscope_api::Rng;
 
@@ -66,7 +66,7 @@ impl Scheduler {
     }
 
     /// Handles the response of an extender.
-    pub(super) fn handle_extender_response(&mut self, id: EffectId, response: ExtenderAnswer) {
+    pub(super) fn handle_extender_response(&mut self, id: EffectId, response: ExtenderResponse) {
         match self.pending_effects.remove(&id) {
             Some(PendingEffect::ExternalCall(call)) => {
                 self.handle_call_response(id, call, CallResult::Extender(response));

@@ -6,7 +6,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Uid};
 
 use crate::framework::WriteResult;
-use crate::framework::extender::ExtenderAnswer;
+use crate::framework::extender::ExtenderResponse;
 
 use super::effect::{ApiFailure, EffectId};
 use super::tasks::BackgroundTask;
@@ -33,11 +33,11 @@ pub enum Input {
         result: Result<(), ApiFailure>,
     },
     /// An extender responded or could not be reached.
-    ExtenderAnswered {
+    ExtenderResponded {
         /// The ID of the call.
         id: EffectId,
         /// The response or the failure.
-        answer: ExtenderAnswer,
+        answer: ExtenderResponse,
     },
     /// A write that a plugin requested has completed.
     Written {

@@ -78,7 +78,7 @@ impl Scheduler {
     /// Enables metrics for every profile.
     pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
         for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
-            profile.framework = profile.framework.clone().measured_by(Arc::clone(meter));
+            profile.framework = profile.framework.clone().with_meter(Arc::clone(meter));
         }
     }
 

@@ -162,7 +162,7 @@ impl Scheduler {
             Input::Updated { old, new } => self.object_updated(old, new),
             Input::Deleted(object) => self.object_deleted(object),
             Input::EffectDone { id, result } => self.effect_done(id, result),
-            Input::ExtenderAnswered { id, answer } => self.handle_extender_response(id, answer),
+            Input::ExtenderResponded { id, answer } => self.handle_extender_response(id, answer),
             Input::Written { id, result } => self.handle_write_result(id, result),
             Input::Timeout => {}
             Input::Command(command) => self.command(command),

@@ -161,7 +161,7 @@ impl RecordingControl {
             RecordTo::AnyFile => unused_path(&self.header()?.source),
         };
         let options = RecorderOptions {
-            compression: Compression::of_name(&path.to_string_lossy()),
+            compression: Compression::from_file_name(&path.to_string_lossy()),
             masking: self.masking.clone(),
             ..RecorderOptions::default()
         };

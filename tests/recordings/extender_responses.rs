@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use schedscope::api::manifest::{Source, load};
 use schedscope::api::{Duration, NamespacedName};
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
-use schedscope::framework::extender::{Extender, ExtenderAnswer, ExtenderCall};
+use schedscope::framework::extender::{Extender, ExtenderCall, ExtenderResponse};
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::InputLog;
@@ -33,10 +33,10 @@ const CONFIG: &str = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSche
 struct OnlyB(AtomicUsize);
 
 impl ExtenderTransport for OnlyB {
-    fn call(&self, _: &ExtenderCall) -> ExtenderAnswer {
+    fn call(&self, _: &ExtenderCall) -> ExtenderResponse {
         self.0.fetch_add(1, Ordering::Relaxed);
         let body = r#"{"NodeNames":["b"],"FailedNodes":{"a":"not this one"},"Error":""}"#;
-        ExtenderAnswer::Http { status: 200, body: body.to_owned() }
+        ExtenderResponse::Http { status: 200, body: body.to_owned() }
     }
 }
 

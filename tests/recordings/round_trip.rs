@@ -9,7 +9,7 @@ use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::{Container, ContainerPort, Pod, PodCondition, ResourceRequirements};
 use schedscope::api::{Object, Quantity, Rng, Str, Time};
 use schedscope::config::{FeatureGates, PluginCatalog, ReadOptions, SchedulerConfig};
-use schedscope::framework::extender::ExtenderAnswer;
+use schedscope::framework::extender::ExtenderResponse;
 use schedscope::recording::{Compression, Header, Masking, READ_ANNOTATIONS, Record};
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::effect::{ApiFailure, ApiFailureReason, EffectId};
@@ -127,14 +127,14 @@ fn every_kind_of_input_round_trips() {
         Input::EffectDone { id: EffectId(0), result: Err(failure(ApiFailureReason::Conflict)) },
         Input::Written { id: EffectId(8), result: Ok(Object::Pod(Arc::clone(&pod))) },
         Input::Written { id: EffectId(9), result: Err(failure(ApiFailureReason::Other)) },
-        Input::ExtenderAnswered {
+        Input::ExtenderResponded {
             id: EffectId(10),
-            answer: ExtenderAnswer::Http {
+            answer: ExtenderResponse::Http {
                 status: 200,
                 body: "{\"NodeNames\":[\"\u{1F980}\\\"]}\0\r\n".to_owned(),
             },
         },
-        Input::ExtenderAnswered { id: EffectId(11), answer: ExtenderAnswer::Failed("timeout".to_owned()) },
+        Input::ExtenderResponded { id: EffectId(11), answer: ExtenderResponse::Failed("timeout".to_owned()) },
         Input::Command(Command::ScheduleOne),
         Input::Command(Command::NextPhase),
         Input::Command(Command::ResumeTask(BackgroundTask::Preemption(Str::from("u")))),

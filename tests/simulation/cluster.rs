@@ -8,7 +8,7 @@ use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::Pod;
 use schedscope::api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope::config::{FeatureGates, Gate};
-use schedscope::framework::extender::{Extender, ExtenderAnswer};
+use schedscope::framework::extender::{Extender, ExtenderResponse};
 use schedscope::sandbox::controllers::Controllers;
 use schedscope::sandbox::store::{SandboxApi, writes};
 use schedscope::scheduler::effect::{ApiFailure, EffectKind};
@@ -482,7 +482,7 @@ impl<'a> SimulatedCluster<'a> {
             EffectKind::Event(_) => return Ok(()),
             EffectKind::CallExtender(call) => {
                 let text = format!("Post {:?}: dial tcp: connection refused", call.url);
-                Input::ExtenderAnswered { id, answer: ExtenderAnswer::Failed(text) }
+                Input::ExtenderResponded { id, answer: ExtenderResponse::Failed(text) }
             }
             EffectKind::Write(write) => {
                 let name = write.object.metadata().name.clone();

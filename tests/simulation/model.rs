@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::Pod;
 use schedscope::api::{Duration, Kind, Rng, Time};
-use schedscope::framework::extender::ExtenderAnswer;
+use schedscope::framework::extender::ExtenderResponse;
 use schedscope::sandbox::store::{SandboxApi, writes};
 use schedscope::scheduler::Scheduler;
 use schedscope::scheduler::effect::{ApiFailure, Effect, EffectKind};
@@ -272,7 +272,7 @@ impl Model {
         let (api, now) = (&mut self.api, self.now);
         let answer = match kind {
             EffectKind::CallExtender(_) => {
-                Input::ExtenderAnswered { id, answer: ExtenderAnswer::Failed("not there".to_owned()) }
+                Input::ExtenderResponded { id, answer: ExtenderResponse::Failed("not there".to_owned()) }
             }
             EffectKind::Write(write) => {
                 if lost.is_some() {

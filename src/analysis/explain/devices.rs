@@ -145,7 +145,7 @@ fn request(evidence: &RequestEvidence) -> RequestEvaluation {
     let first = evidence.devices.first();
     let selectors = first.map_or(&[][..], |device| device.selectors.as_slice()).iter().zip('a'..='z');
     let selectors = selectors.map(|(selector, letter)| {
-        let source = if selector.is_of_class { "class" } else { "request" };
+        let source = if selector.is_from_class { "class" } else { "request" };
         (letter, format!("{} ({source})", selector.expression))
     });
     let mut devices: Vec<&DeviceEvidence> = evidence.devices.iter().collect();

@@ -263,7 +263,7 @@ impl ObjectDescriber<'_> {
         let fields = vec![
             ("priority", group.priority().to_string()),
             ("topology", group.topology_key().map(ToString::to_string).unwrap_or_default()),
-            ("disrupted", if group.is_disrupted_as_one() { "together" } else { "individually" }.to_owned()),
+            ("disrupted", if group.is_disrupted_together() { "together" } else { "individually" }.to_owned()),
             ("conditions", conditions.join(", ")),
         ];
         ObjectDescription { headline, fields, related: self.pods("member") }

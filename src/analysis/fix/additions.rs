@@ -7,7 +7,7 @@ use serde_json::json;
 use schedscope_api::objects::{PersistentVolume, Pod, PodGroup};
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::{NamespacedName, Object, ObjectStore, Str};
-use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
+use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_sandbox::edit::{Edit, cluster as sandbox_changes};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
@@ -158,7 +158,7 @@ pub(super) fn quorum(cx: &Context<'_>) -> Vec<Change> {
 }
 
 fn member(pod: &Pod, i: i32) -> Pod {
-    fresh_copy(pod, format!("{}-more-{i}", pod.metadata.name).into())
+    recreated_pod(pod, format!("{}-more-{i}", pod.metadata.name).into())
 }
 
 /// Proposes the lowest priority at which the pod can preempt successfully.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_sandbox::controllers::manager::disruption::counted_status;
+use schedscope_sandbox::controllers::manager::disruption::effective_budget_status;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::edit::cluster::pods_on;
 use schedscope_sandbox::edit::{DrainMode, Edit};
@@ -44,7 +44,7 @@ pub(super) fn violations(api: &SandboxApi, evicted: &[Arc<Pod>]) -> Vec<BudgetVi
         if names.is_empty() {
             continue;
         }
-        let allowed = counted_status(api, budget).disruptions_allowed;
+        let allowed = effective_budget_status(api, budget).disruptions_allowed;
         if i32::try_from(names.len()).unwrap_or(i32::MAX) > allowed {
             names.sort();
             violated.push(BudgetViolation { budget: key.clone(), allowed, evicted: names });

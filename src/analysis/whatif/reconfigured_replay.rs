@@ -209,7 +209,7 @@ impl Lockstep {
                 self.record_omitted("configuration changes");
             }
             Input::Command(manual) => self.sandbox.input(Input::Command(manual)),
-            Input::ExtenderAnswered { .. } => self.record_omitted("extender responses"),
+            Input::ExtenderResponded { .. } => self.record_omitted("extender responses"),
             Input::EffectDone { .. } | Input::Written { .. } => {}
         }
         let recorded = self.recorded.scheduler();

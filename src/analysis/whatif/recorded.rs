@@ -6,7 +6,7 @@ use std::io::BufRead;
 use schedscope_api::{Duration, Object, Time, Uid};
 use schedscope_recording::files::InputBudget;
 use schedscope_recording::{BranchReader, Open, ReadError, ReplayError, Replayer};
-use schedscope_sandbox::controllers::pod_replacement::fresh_copy;
+use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
@@ -71,7 +71,7 @@ pub fn arrivals_of<R: BufRead>(open: Open<'_, R>) -> Result<Vec<(Duration, Objec
         budget.check(branch.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
         match input {
             Input::Added(Object::Pod(pod)) if has_started && !pod.is_assigned() => {
-                pods.push((at - start, fresh_copy(&pod, pod.metadata.name.clone()).into()));
+                pods.push((at - start, recreated_pod(&pod, pod.metadata.name.clone()).into()));
             }
             Input::Command(_) => has_started = true,
             _ => {}

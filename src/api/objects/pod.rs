@@ -143,7 +143,7 @@ impl PodSpec {
 
     /// Returns the first negative resource quantity as its field path relative to `spec` and the API server's
     /// error message.
-    pub fn negative_amount(&self) -> Option<(String, String)> {
+    pub fn find_negative_quantity(&self) -> Option<(String, String)> {
         let in_list = |path: &str, list: &ResourceList| {
             let (name, amount) = list.iter().find(|(_, amount)| amount.signum() < 0)?;
             let reason = format!("Invalid value: \"{amount}\": must be greater than or equal to 0");

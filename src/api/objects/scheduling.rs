@@ -25,7 +25,7 @@ impl PodGroup {
     }
 
     /// Returns whether the group's pods can only be evicted together.
-    pub fn is_disrupted_as_one(&self) -> bool {
+    pub fn is_disrupted_together(&self) -> bool {
         self.spec.disruption_mode.as_deref() == Some("PodGroup")
     }
 

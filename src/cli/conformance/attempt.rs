@@ -239,7 +239,7 @@ impl Run {
                     let response = extenders.call(&call)?;
                     let answer = response.answer.clone();
                     decision.extender_calls.push(ExtenderCallRecord::new(response));
-                    self.scheduler.handle(WALL_CLOCK, Input::ExtenderAnswered { id, answer });
+                    self.scheduler.handle(WALL_CLOCK, Input::ExtenderResponded { id, answer });
                 }
                 (EffectKind::Write(write), _) => {
                     self.scheduler.handle(WALL_CLOCK, Input::Written { id, result: Ok(write.object) });

@@ -91,7 +91,7 @@ fn bench_recording(
     };
     let header = Header::new(&configuration, &bench::options(&case), EPOCH, "bench")?;
     let options = RecorderOptions {
-        compression: Compression::of_name(&file.to_string_lossy()),
+        compression: Compression::from_file_name(&file.to_string_lossy()),
         ..RecorderOptions::default()
     };
     let report = bench::measure_recording(case, Recorder::create(file, &header, options)?)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::api::{ObjectStore, Str};
-use crate::framework::extender::{Extender, ExtenderAnswer, ExtenderCall};
+use crate::framework::extender::{Extender, ExtenderCall, ExtenderResponse};
 use crate::framework::preemption::Candidate;
 use crate::framework::{CallResult, ExternalCall, Handle, NodeInfo, PodInfo, Status};
 use crate::plugins::default_preemption::call_extenders;
@@ -44,10 +44,10 @@ impl CaseExtenders {
     }
 
     /// Simulates a call, converting a simulation error into a failed call.
-    fn response(&mut self, call: &ExtenderCall) -> ExtenderAnswer {
+    fn response(&mut self, call: &ExtenderCall) -> ExtenderResponse {
         match self.call(call) {
             Ok(response) => response.answer,
-            Err(error) => ExtenderAnswer::Failed(error.to_string()),
+            Err(error) => ExtenderResponse::Failed(error.to_string()),
         }
     }
 
@@ -65,7 +65,7 @@ impl CaseExtenders {
                 continue;
             }
             let answer = self.response(&extender.filter_call(index, &pod.pod, &nodes));
-            match extender.filter_answer(&answer, &nodes) {
+            match extender.filter_response(&answer, &nodes) {
                 Ok(result) => nodes = result.nodes,
                 Err(_) if extender.ignorable => {}
                 Err(_) => return None,
@@ -82,7 +82,7 @@ impl CaseExtenders {
                 continue;
             }
             let answer = self.response(&extender.prioritize_call(index, &pod.pod, nodes));
-            let Ok(scores) = extender.prioritize_answer(&answer) else { continue };
+            let Ok(scores) = extender.prioritize_response(&answer) else { continue };
             let name = self.rules.name_of(extender).cloned().unwrap_or_default();
             let by_node = by_extender.entry(name).or_default();
             for (host, score) in scores {

@@ -18,7 +18,7 @@ use ureq::{Agent, Error};
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, go_quoted};
 use schedscope_recording::files::{InputBudget, InputTooLarge};
-use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderCall, is_complete};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, is_complete};
 use schedscope_scheduler::transport::ExtenderTransport;
 
 use super::http_errors::{awaiting_headers, reading_body};
@@ -76,12 +76,12 @@ impl HttpTransport {
 }
 
 impl ExtenderTransport for HttpTransport {
-    fn call(&self, call: &ExtenderCall) -> ExtenderAnswer {
+    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
         let result = match self.clients.get(call.extender) {
             Some(client) => client.call(call),
             None => Err(CallError::UnknownExtender(go_quoted(call.url.redacted()))),
         };
-        result.unwrap_or_else(|error| ExtenderAnswer::Failed(error.to_string()))
+        result.unwrap_or_else(|error| ExtenderResponse::Failed(error.to_string()))
     }
 }
 
@@ -109,7 +109,7 @@ impl Client {
         Ok(Self { agent, last_address, server_name })
     }
 
-    fn call(&self, call: &ExtenderCall) -> Result<ExtenderAnswer, CallError> {
+    fn call(&self, call: &ExtenderCall) -> Result<ExtenderResponse, CallError> {
         let quoted = || go_quoted(call.url.redacted());
         let scheme = call.url.redacted().split_once("://").map_or("", |(scheme, _)| scheme);
         if !matches!(scheme, "http" | "https") {
@@ -130,7 +130,7 @@ impl Client {
         // The body is ignored for any other status.
         let body =
             if status == 200 { read_body(&mut response.body_mut().as_reader())? } else { String::new() };
-        Ok(ExtenderAnswer::Http { status, body })
+        Ok(ExtenderResponse::Http { status, body })
     }
 
     /// Returns the URL with its host replaced by the TLS server name, and the original host for the `Host`

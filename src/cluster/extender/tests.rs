@@ -15,7 +15,7 @@ use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
 
 use schedscope_api::Duration;
 use schedscope_api::objects::Pod;
-use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderTls};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse, ExtenderTls};
 use schedscope_scheduler::transport::ExtenderTransport;
 
 use crate::extender::HttpTransport;
@@ -89,7 +89,7 @@ fn extender(url_prefix: String) -> Extender {
     Extender { url_prefix: url_prefix.into(), bind_verb: "bind".into(), ..Extender::default() }
 }
 
-fn call(extender: &Extender) -> ExtenderAnswer {
+fn call(extender: &Extender) -> ExtenderResponse {
     let pod = serde_saphyr::from_str::<Pod>("{metadata: {namespace: default, name: web}}").unwrap();
     let call = extender.bind_call(0, &pod, &"a".into());
     HttpTransport::new(std::slice::from_ref(extender)).unwrap().call(&call)
@@ -100,16 +100,16 @@ fn extender_for(server: &Server) -> Extender {
 }
 
 /// Returns the client's result for a server that sends `response`.
-fn result_for(response: &'static str) -> ExtenderAnswer {
+fn result_for(response: &'static str) -> ExtenderResponse {
     call(&extender_for(&Server::responding(response)))
 }
 
-fn ok(body: &str) -> ExtenderAnswer {
-    ExtenderAnswer::Http { status: 200, body: body.to_owned() }
+fn ok(body: &str) -> ExtenderResponse {
+    ExtenderResponse::Http { status: 200, body: body.to_owned() }
 }
 
-fn failed(extender: &Extender, reason: &str) -> ExtenderAnswer {
-    ExtenderAnswer::Failed(format!("Post \"{}/bind\": {reason}", extender.name().trim_end_matches('/')))
+fn failed(extender: &Extender, reason: &str) -> ExtenderResponse {
+    ExtenderResponse::Failed(format!("Post \"{}/bind\": {reason}", extender.name().trim_end_matches('/')))
 }
 
 #[test]
@@ -138,9 +138,9 @@ fn reads_chunked_close_delimited_and_empty_bodies() {
 #[test]
 fn body_is_ignored_unless_status_is_200() {
     let answer = result_for("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 100\r\n\r\n{");
-    assert_eq!(answer, ExtenderAnswer::Http { status: 500, body: String::new() });
+    assert_eq!(answer, ExtenderResponse::Http { status: 500, body: String::new() });
     let answer = result_for("HTTP/1.1 204 No Content\r\n\r\n");
-    assert_eq!(answer, ExtenderAnswer::Http { status: 204, body: String::new() });
+    assert_eq!(answer, ExtenderResponse::Http { status: 204, body: String::new() });
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn truncated_body_is_an_error_unless_its_json_is_complete() {
     let complete = result_for("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{} ");
     assert_eq!(complete, ok("{} "));
     let truncated = result_for("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"Error\":");
-    assert_eq!(truncated, ExtenderAnswer::Failed("unexpected EOF".to_owned()));
+    assert_eq!(truncated, ExtenderResponse::Failed("unexpected EOF".to_owned()));
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn refused_connection_is_reported() {
 }
 
 /// Calls a server that sends `response` and then keeps the connection open until the call has timed out.
-fn call_stalling_server(response: String) -> (Extender, ExtenderAnswer) {
+fn call_stalling_server(response: String) -> (Extender, ExtenderResponse) {
     let (_release, wait) = std::sync::mpsc::channel::<()>();
     let server = Server::start(move |mut stream| {
         let request = read_request(&mut stream);
@@ -187,7 +187,7 @@ fn body_timeout_is_an_error_unless_its_json_is_complete() {
     let unfinished =
         |body: &str| call_stalling_server(format!("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{body}")).1;
     let reason = "context deadline exceeded (Client.Timeout or context cancellation while reading body)";
-    assert_eq!(unfinished("{\"Error\":"), ExtenderAnswer::Failed(reason.to_owned()));
+    assert_eq!(unfinished("{\"Error\":"), ExtenderResponse::Failed(reason.to_owned()));
     assert_eq!(unfinished("{}"), ok("{}"));
 }
 
@@ -208,7 +208,7 @@ fn invalid_and_unresolvable_urls_are_reported() {
     let unknown = extender("http://no-such-host.invalid:80");
     assert_eq!(call(&unknown), failed(&unknown, "dial tcp: lookup no-such-host.invalid: no such host"));
     assert!(
-        matches!(call(&extender("http://a b/")), ExtenderAnswer::Failed(text) if text.starts_with("parse "))
+        matches!(call(&extender("http://a b/")), ExtenderResponse::Failed(text) if text.starts_with("parse "))
     );
 }
 

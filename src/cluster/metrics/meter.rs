@@ -37,7 +37,7 @@ impl SchedulerMeter {
     }
 
     /// Initializes the evaluation counters of a profile's plugins, so that they are exported from the start.
-    pub fn expect_profile(&self, framework: &Framework) {
+    pub fn init_profile_metrics(&self, framework: &Framework) {
         let points = &framework.plugins;
         let scores = points.score.iter().map(|weighted| weighted.plugin.name());
         let counted = [

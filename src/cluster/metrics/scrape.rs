@@ -19,7 +19,7 @@ const PAGE_BYTES: f64 = 4096.0;
 
 /// Sets the scheduler's gauges to their current values.
 #[expect(clippy::cast_precision_loss, reason = "counts are small")]
-pub fn put_gauges(registry: &Registry, gauges: &Gauges) {
+pub fn set_scheduler_gauges(registry: &Registry, gauges: &Gauges) {
     let queues = [
         ("active", gauges.active),
         ("backoff", gauges.backoff),
@@ -43,7 +43,7 @@ pub fn put_gauges(registry: &Registry, gauges: &Gauges) {
 }
 
 /// Updates the process metrics from `/proc`. Unavailable values are left unchanged.
-pub fn put_process(registry: &Registry) {
+pub fn set_process_metrics(registry: &Registry) {
     let number = |text: Option<&str>| text.and_then(|text| text.parse::<f64>().ok());
     let set =
         |metric, value: Option<f64>| value.into_iter().for_each(|value| registry.set(metric, &[], value));
@@ -99,7 +99,7 @@ fn boot_time() -> Option<f64> {
 /// Renders `/metrics/resources` (`pkg/scheduler/metrics/resources`): the requests and limits of each pod,
 /// except assigned pods that have terminated.
 pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
-    let options = options.of_spec();
+    let options = options.spec_only();
     let mut text = String::new();
     for metric in [Metric::KubePodResourceLimit, Metric::KubePodResourceRequest] {
         let Some((_, family)) = FAMILIES.get(metric as usize) else { continue };
@@ -204,7 +204,7 @@ mod tests {
     #[test]
     fn process_metrics_are_read_from_proc() {
         let registry = Registry::default();
-        put_process(&registry);
+        set_process_metrics(&registry);
         if std::path::Path::new("/proc/self/stat").exists() {
             assert!(registry.get(Metric::ProcessResidentMemoryBytes, &[]) > 1e6);
             assert!(registry.get(Metric::ProcessStartTimeSeconds, &[]) > 1.6e9);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use schedscope_api::Time;
 use schedscope_scheduler::effect::Effect;
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
 
 use crate::batch_channel::{BatchSender, Sent};
@@ -85,9 +85,9 @@ impl Message {
     /// Returns the bytes that the message owns exclusively. Objects are shared and not counted.
     pub fn owned_bytes(&self) -> u64 {
         match self {
-            Self::Input { input: Input::ExtenderAnswered { answer, .. }, .. } => match answer {
-                ExtenderAnswer::Http { body, .. } => body.len() as u64,
-                ExtenderAnswer::Failed(text) => text.len() as u64,
+            Self::Input { input: Input::ExtenderResponded { answer, .. }, .. } => match answer {
+                ExtenderResponse::Http { body, .. } => body.len() as u64,
+                ExtenderResponse::Failed(text) => text.len() as u64,
             },
             _ => 0,
         }

@@ -8,7 +8,7 @@ use schedscope_api::objects::Condition;
 use schedscope_api::{NamespacedName, Object, Str, Time};
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::api_write::ApiFailure;
-use schedscope_scheduler::framework::extender::ExtenderAnswer;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::BackgroundTask;
@@ -102,15 +102,15 @@ impl Redactor {
             Input::EffectDone { id, result } => {
                 Input::EffectDone { id: *id, result: result.as_ref().copied().map_err(failure) }
             }
-            Input::ExtenderAnswered { id, answer } => {
+            Input::ExtenderResponded { id, answer } => {
                 let answer = match answer {
-                    ExtenderAnswer::Http { status, body } => ExtenderAnswer::Http {
+                    ExtenderResponse::Http { status, body } => ExtenderResponse::Http {
                         status: *status,
                         body: fields::extender_body(&mut self.names, body),
                     },
-                    ExtenderAnswer::Failed(_) => ExtenderAnswer::Failed("redacted".to_owned()),
+                    ExtenderResponse::Failed(_) => ExtenderResponse::Failed("redacted".to_owned()),
                 };
-                Input::ExtenderAnswered { id: *id, answer }
+                Input::ExtenderResponded { id: *id, answer }
             }
             Input::Written { id, result } => {
                 let result = match result {

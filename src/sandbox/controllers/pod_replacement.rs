@@ -79,7 +79,7 @@ impl Controller for PodReplacement {
         }
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
-            let new = fresh_copy(&old, name);
+            let new = recreated_pod(&old, name);
             let key = new.key();
             if cx.api.create(new.into(), cx.now).is_ok() {
                 self.replaced.insert(key, old.key());
@@ -89,7 +89,7 @@ impl Controller for PodReplacement {
 }
 
 /// Returns a copy of the pod as its controller would recreate it.
-pub fn fresh_copy(pod: &Pod, name: Str) -> Pod {
+pub fn recreated_pod(pod: &Pod, name: Str) -> Pod {
     let mut new = pod.clone();
     new.metadata.name = name;
     new.metadata.uid = Uid::from("");

@@ -8,7 +8,7 @@ use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
 
 use super::kubectl::{get_node, write_node};
 use super::{EditError, EditOutcome, WorkloadSelector};
-use crate::controllers::pod_replacement::{free_name, fresh_copy, is_stateful};
+use crate::controllers::pod_replacement::{free_name, is_stateful, recreated_pod};
 use crate::store::admission::UNREACHABLE_TAINT;
 use crate::store::{ApiError, SandboxApi};
 
@@ -145,7 +145,7 @@ pub(super) fn scale_pods(
     let mut last = Pod::clone(&template);
     for _ in before..count {
         let name = if is_stateful(&template) { next_ordinal(api, &template) } else { free_name(api, &last) };
-        last = fresh_copy(&template, name);
+        last = recreated_pod(&template, name);
         api.create(last.clone().into(), now)?;
     }
     Ok(EditOutcome::PodsScaled(selector.clone(), before, count))

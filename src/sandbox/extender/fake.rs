@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use schedscope_api::objects::{Labels, Node, Pod};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Url, go_quoted};
-use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderCall, ExtenderVerb};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, ExtenderVerb};
 
 use super::responses::{
     BindingResult, MetaPod, MetaVictims, PreemptionResult, filter, node, or_dash, preempt, prioritize,
@@ -73,7 +73,7 @@ pub struct FakeResponse {
     /// A text summary of the response. `ok` for a successful bind.
     pub text: String,
     /// The response.
-    pub answer: ExtenderAnswer,
+    pub answer: ExtenderResponse,
     /// The side effects of a bind call.
     pub bind: Option<FakeBind>,
 }
@@ -266,7 +266,7 @@ fn base_response(
     rules: &ExtenderRules,
     call: &ExtenderCall,
     pod: NamespacedName,
-    answer: ExtenderAnswer,
+    answer: ExtenderResponse,
 ) -> FakeResponse {
     FakeResponse {
         extender: rules.name.clone(),
@@ -297,9 +297,9 @@ fn build_response(
     rule: &Rule,
     call: &ExtenderCall,
     result: &impl Serialize,
-) -> (ExtenderAnswer, Option<String>) {
+) -> (ExtenderResponse, Option<String>) {
     let failed =
-        |reason: &str| ExtenderAnswer::Failed(format!("Post {}: {reason}", go_quoted(call.url.redacted())));
+        |reason: &str| ExtenderResponse::Failed(format!("Post {}: {reason}", go_quoted(call.url.redacted())));
     match rule.fail {
         Some(Fail::Timeout) => {
             let reason = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
@@ -312,11 +312,11 @@ fn build_response(
         None => {}
     }
     if rule.status != 0 {
-        let answer = ExtenderAnswer::Http { status: rule.status, body: String::new() };
+        let answer = ExtenderResponse::Http { status: rule.status, body: String::new() };
         return (answer, Some(format!("status {}", rule.status)));
     }
     if let Some(body) = &rule.body {
-        let response = ExtenderAnswer::Http { status: 200, body: body.clone() };
+        let response = ExtenderResponse::Http { status: 200, body: body.clone() };
         return (response, Some(format!("body {}", go_quoted(body))));
     }
     let mut body = serde_json::to_string(result).unwrap_or_default();
@@ -326,14 +326,14 @@ fn build_response(
             body = body.replace(&format!("\"{key}\":"), &format!("\"{}{rest}\":", first.to_lowercase()));
         }
     }
-    (ExtenderAnswer::Http { status: 200, body }, None)
+    (ExtenderResponse::Http { status: 200, body }, None)
 }
 
 impl FakeResponse {
     /// Marks the bind as failed because the pod was deleted (404) or is already bound (409).
     pub fn mark_bind_failed(&mut self, is_deleted: bool) {
         let status = if is_deleted { 404 } else { 409 };
-        self.answer = ExtenderAnswer::Http { status, body: String::new() };
+        self.answer = ExtenderResponse::Http { status, body: String::new() };
         self.text = format!("status {status}");
         if let Some(bind) = &mut self.bind {
             bind.has_failed = true;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use schedscope_api::digest::Digest;
-use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderCall};
+use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
 
 /// An extender response and the request that it belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct StoredResponse {
     /// The request.
     pub request: RequestKey,
     /// The extender's response.
-    pub response: ExtenderAnswer,
+    pub response: ExtenderResponse,
 }
 
 /// Identifies an extender request.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, Object, ObjectStore};
-use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse};
 use schedscope_scheduler::framework::preemption::Victims;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 
@@ -67,7 +67,7 @@ fn filter_of(fakes: &mut FakeExtenders, extender: &Extender, pod: &str) -> FakeR
 /// Returns the text summary and JSON body of a filter call under `rules`.
 fn filtered(rules: &str, node_cache_capable: bool) -> (String, Value) {
     let response = filter_of(&mut fakes(rules), &extender(node_cache_capable), "web");
-    let ExtenderAnswer::Http { status: 200, body } = &response.answer else { unreachable!("{response:?}") };
+    let ExtenderResponse::Http { status: 200, body } = &response.answer else { unreachable!("{response:?}") };
     (response.text, serde_json::from_str(body).unwrap())
 }
 
@@ -154,14 +154,14 @@ fn rules_inject_timeouts_refused_connections_statuses_and_bodies() {
     let url = "http://alpha.example.com/ext/filter";
     let timeout =
         format!("Post \"{url}\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)");
-    assert_eq!(respond("{fail: timeout}").answer, ExtenderAnswer::Failed(timeout));
+    assert_eq!(respond("{fail: timeout}").answer, ExtenderResponse::Failed(timeout));
     let refused = format!("Post \"{url}\": dial tcp 192.0.2.1:80: connect: connection refused");
-    assert_eq!(respond("{fail: refused}").answer, ExtenderAnswer::Failed(refused));
-    let status = ExtenderAnswer::Http { status: 204, body: String::new() };
+    assert_eq!(respond("{fail: refused}").answer, ExtenderResponse::Failed(refused));
+    let status = ExtenderResponse::Http { status: 204, body: String::new() };
     assert_eq!(respond("{status: 204}").answer, status);
     let response = respond("{body: '{\"a\":'}");
     assert_eq!(response.text, "body \"{\\\"a\\\":\"");
-    assert_eq!(response.answer, ExtenderAnswer::Http { status: 200, body: "{\"a\":".to_owned() });
+    assert_eq!(response.answer, ExtenderResponse::Http { status: 200, body: "{\"a\":".to_owned() });
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn preemption_candidates_can_be_dropped_and_added() {
     let rules = "preempt: [{drop: {labels: {disk: hdd}}, victims: {n3: {pods: [default/web, default/gone], pdbViolations: 1}}, keys: lower}]";
     let response = preempted(rules, false);
     assert_eq!(response.text, "n1[default/web default/db]!2,n3[default/web none/default/gone]!1");
-    let ExtenderAnswer::Http { body, .. } = &response.answer else { unreachable!() };
+    let ExtenderResponse::Http { body, .. } = &response.answer else { unreachable!() };
     let body: Value = serde_json::from_str(body).unwrap();
     assert_eq!(
         body["nodeNameToMetaVictims"]["n3"],
@@ -240,7 +240,7 @@ fn bind_can_be_delayed_redirected_or_failed() {
     let mut response = bound("bind: [{}]");
     response.mark_bind_failed(false);
     assert_eq!(response.line(), "extender alpha bind default/web -> n1: binds nothing, status 409");
-    assert_eq!(response.answer, ExtenderAnswer::Http { status: 409, body: String::new() });
+    assert_eq!(response.answer, ExtenderResponse::Http { status: 409, body: String::new() });
 }
 
 #[test]

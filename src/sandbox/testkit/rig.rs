@@ -159,7 +159,7 @@ impl Rig {
         let to = self.sandbox.now() + time;
         self.settle();
         while self.sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
-            self.sandbox.go_to_next_timeout();
+            self.sandbox.advance_to_next_timeout();
             self.settle();
         }
         self.sandbox.advance_time_to(to);

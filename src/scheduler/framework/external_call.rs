@@ -5,7 +5,7 @@
 //! the same request may get a different response the second time.
 
 use super::api_write::{ApiWrite, WriteResult};
-use super::extender::{ExtenderAnswer, ExtenderCall};
+use super::extender::{ExtenderCall, ExtenderResponse};
 
 /// An external request made by a phase.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,7 +20,7 @@ pub enum ExternalCall {
 #[derive(Clone, Debug, PartialEq)]
 pub enum CallResult {
     /// The extender's response, or the failure to reach it.
-    Extender(ExtenderAnswer),
+    Extender(ExtenderResponse),
     /// The result of a write to the API server.
     Write(WriteResult),
 }

@@ -11,7 +11,7 @@ use schedscope_api::{NamespacedName, ObjectStore, Rng, Str, Time, Uid};
 
 use super::api_write::{ApiWrite, WriteResult};
 use super::cycle_state::CycleState;
-use super::extender::{Extender, ExtenderAnswer, ExtenderCall};
+use super::extender::{Extender, ExtenderCall, ExtenderResponse};
 use super::external_call::{CallResult, CallResults, ExternalCall};
 use super::plugin_state::{ObjectChange, PluginState, PluginStates};
 use super::pod_group::PodGroupStates;
@@ -146,7 +146,7 @@ pub struct Handle<'a> {
 impl Handle<'_> {
     /// Calls an extender. On `None` the plugin must return immediately, with any status. The call is then
     /// performed, and the plugin is rerun from the start with the response available.
-    pub fn call_extender(&self, call: ExtenderCall) -> Option<ExtenderAnswer> {
+    pub fn call_extender(&self, call: ExtenderCall) -> Option<ExtenderResponse> {
         match self.call_results.borrow_mut().next_result(ExternalCall::Extender(call))? {
             CallResult::Extender(answer) => Some(answer),
             CallResult::Write(_) => None,

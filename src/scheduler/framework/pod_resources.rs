@@ -38,7 +38,7 @@ impl RequestOptions {
 
     /// Returns these options with the status ignored, for a pod that is not assigned yet.
     #[must_use]
-    pub const fn of_spec(self) -> Self {
+    pub const fn spec_only(self) -> Self {
         Self { use_status: false, pod_level_status: false, device_claims: false, ..self }
     }
 }
@@ -373,7 +373,7 @@ mod tests {
             vec![status("c", &[("cpu", "2"), ("memory", "1Gi")], &[("cpu", "3"), ("memory", "512Mi")])];
         let cpu = |pod: &Pod, options| PodResources::with_options(pod, options).requests.milli_cpu;
         assert_eq!(cpu(&pod, RequestOptions::default()), 3000);
-        assert_eq!(cpu(&pod, RequestOptions::default().of_spec()), 1000);
+        assert_eq!(cpu(&pod, RequestOptions::default().spec_only()), 1000);
 
         pod.spec.containers = vec![container("c", &[("cpu", "8")])];
         assert_eq!(cpu(&pod, RequestOptions::default()), 8000);

@@ -27,7 +27,7 @@ pub struct Snapshot {
     derived: Derived,
 }
 
-/// The node lists (indexed by node position) and used PVCs, as frozen by `keep_lists`.
+/// The node lists (indexed by node position) and used PVCs, as frozen by `freeze_lists`.
 #[derive(Clone, Debug)]
 struct NodeLists {
     with_affinity: Vec<bool>,
@@ -168,7 +168,7 @@ impl Snapshot {
     /// Freezes the lists of nodes that have pods with affinity, and the set of used PVCs, so that pods
     /// assumed later do not change them. kube-scheduler builds these lists when it updates the snapshot, and
     /// simulating a pod group changes only the nodes.
-    pub fn keep_lists(&mut self) {
+    pub fn freeze_lists(&mut self) {
         let with_affinity = self.nodes.iter().map(|node| node.has_pods_with_affinity()).collect();
         let is_anti = |terms: &PodAffinityTerms| !terms.required_anti_affinity.is_empty();
         let has_anti = |node: &Arc<NodeInfo>| {
@@ -180,7 +180,7 @@ impl Snapshot {
     }
 
     /// Unfreezes the lists, so that they reflect the current nodes again.
-    pub fn release_lists(&mut self) {
+    pub fn unfreeze_lists(&mut self) {
         self.lists = None;
     }
 

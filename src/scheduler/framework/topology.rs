@@ -80,7 +80,7 @@ impl Domains {
     }
 
     /// Returns the domains of all nodes, indexed by position.
-    pub fn of_positions(&self) -> &[Option<DomainId>] {
+    pub fn ids_by_position(&self) -> &[Option<DomainId>] {
         &self.by_position
     }
 
@@ -153,14 +153,14 @@ impl fmt::Debug for DomainCounts {
 
 /// A `Debug` formatter for the nonzero counts of a key's domains, by label value. Long lists are truncated.
 #[derive(Clone, Copy)]
-pub struct ShowCounts<'a> {
+pub struct DebugCounts<'a> {
     /// The domains.
     pub domains: &'a Domains,
     /// The count of each domain.
     pub counts: &'a DomainCounts,
 }
 
-impl fmt::Debug for ShowCounts<'_> {
+impl fmt::Debug for DebugCounts<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const ENTRIES_MAX: usize = 20;
         let mut map = f.debug_map();
@@ -189,7 +189,7 @@ mod tests {
     fn each_value_of_the_label_is_a_domain() {
         let nodes: Vec<_> = [Some("a"), None, Some("b"), Some("a")].map(|zone| Arc::new(node(zone))).into();
         let zones = Domains::new(Str::from("zone"), &nodes);
-        assert_eq!(zones.of_positions(), [Some(0), None, Some(1), Some(0)]);
+        assert_eq!(zones.ids_by_position(), [Some(0), None, Some(1), Some(0)]);
         assert_eq!(zones.of(&node(Some("b")), None), Domain::Known(1));
         assert_eq!(zones.of(&node(Some("c")), None), Domain::Foreign);
         assert_eq!(zones.of(&node(None), None), Domain::Absent);
@@ -204,7 +204,7 @@ mod tests {
         assert_eq!(counts.iter().collect::<Vec<_>>(), [(1, 2), (2, 5)]);
         assert_eq!(copy.iter().collect::<Vec<_>>(), [(0, 1), (2, 5)]);
         let zones = Domains::new(Str::from("zone"), &[Arc::new(node(Some("a")))]);
-        assert_eq!(format!("{:?}", ShowCounts { domains: &zones, counts: &copy }), "{zone=a: 1, zone=: 5}");
+        assert_eq!(format!("{:?}", DebugCounts { domains: &zones, counts: &copy }), "{zone=a: 1, zone=: 5}");
         assert_eq!(zones.find("a").unwrap(), 0);
     }
 }

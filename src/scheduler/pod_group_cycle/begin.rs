@@ -106,7 +106,7 @@ impl Scheduler {
             }
         }
         self.cache.update_snapshot(&mut self.shared.snapshot);
-        self.shared.snapshot.keep_lists();
+        self.shared.snapshot.freeze_lists();
         self.shared.snapshot_pod_groups = self.shared.pod_groups.snapshot_of(&namespace, &name);
         self.shared.nominator.mark_group_in_flight(members.iter().map(|info| info.uid().clone()));
         let unscheduled_pods = members.iter().map(|info| Arc::clone(info.pod())).collect();

@@ -50,7 +50,7 @@ impl Scheduler {
                 _ => GroupOutcome::Error { message },
             };
         });
-        self.shared.snapshot.release_lists();
+        self.shared.snapshot.unfreeze_lists();
         self.log.last_group = group.trace.map(Arc::from);
         self.start_preemptions();
     }

@@ -101,7 +101,7 @@ impl Scheduler {
             let started = info.pod.status.start_time.unwrap_or(self.shared.now);
             let mut unit =
                 EvictionUnit { pods: vec![Arc::clone(info)], priority: info.pod.priority(), started };
-            if let Some(object) = object.filter(|object| object.is_disrupted_as_one()) {
+            if let Some(object) = object.filter(|object| object.is_disrupted_together()) {
                 let existing = by_group.get(&object.metadata.uid).and_then(|index| units.get_mut(*index));
                 if let Some(existing) = existing {
                     existing.pods.push(Arc::clone(info));

@@ -318,7 +318,7 @@ impl SchedulingQueue {
         new: Option<&Object>,
         pre_check: Option<&dyn Fn(&Pod) -> bool>,
     ) -> NominationChanges {
-        if !is_of_interest(env, &event) {
+        if !is_registered_event(env, &event) {
             return NominationChanges::default();
         }
         let hints = HintEvaluator::new(env, event, old, new);
@@ -647,8 +647,8 @@ fn hint_evaluation(hints: &HintEvaluator<'_>, info: &QueuedPodInfo, in_flight: b
 }
 
 /// Returns whether any plugin of any profile registered the event.
-fn is_of_interest(env: &QueueEnv<'_>, event: &ClusterEvent) -> bool {
-    event.is_wildcard() || env.profiles.values().any(|profile| profile.hints.is_of_interest(event))
+fn is_registered_event(env: &QueueEnv<'_>, event: &ClusterEvent) -> bool {
+    event.is_wildcard() || env.profiles.values().any(|profile| profile.hints.is_registered_event(event))
 }
 
 /// Runs the PreEnqueue plugins (`runPreEnqueuePlugins`), starting with the current gating plugin. The first

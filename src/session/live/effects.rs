@@ -15,7 +15,7 @@ use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
 use schedscope_cluster::writer::{DISARMED_MESSAGE, EffectContext, Writer};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
-use schedscope_scheduler::framework::extender::{ExtenderAnswer, ExtenderVerb};
+use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::transport::ExtenderTransport;
 
@@ -73,12 +73,12 @@ impl EffectExecutor {
         let (id, results) = (effect.id, self.result_sender.clone());
         if let EffectKind::CallExtender(call) = effect.kind {
             if call.verb == ExtenderVerb::Bind && engine.mode() == Mode::Observe {
-                let answer = ExtenderAnswer::Failed(DISARMED_MESSAGE.to_owned());
-                let _ = results.send(Input::ExtenderAnswered { id, answer });
+                let answer = ExtenderResponse::Failed(DISARMED_MESSAGE.to_owned());
+                let _ = results.send(Input::ExtenderResponded { id, answer });
             } else {
                 let transport = Arc::clone(&self.transport);
                 self.runtime.spawn_blocking(move || {
-                    let _ = results.send(Input::ExtenderAnswered { id, answer: transport.call(&call) });
+                    let _ = results.send(Input::ExtenderResponded { id, answer: transport.call(&call) });
                 });
             }
             return;

@@ -157,9 +157,9 @@ impl Endpoints {
     }
 
     async fn update_gauges(&self) {
-        scrape::put_process(&self.registry);
+        scrape::set_process_metrics(&self.registry);
         if let Some(gauges) = self.inspect(|engine| engine.scheduler().gauges()).await {
-            scrape::put_gauges(&self.registry, &gauges);
+            scrape::set_scheduler_gauges(&self.registry, &gauges);
         }
     }
 

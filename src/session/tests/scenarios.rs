@@ -74,7 +74,7 @@ steps:
     for step in &steps {
         let at = start + step.at;
         while manual.next_timeout().is_some_and(|(next, _)| next < at) {
-            manual.go_to_next_timeout();
+            manual.advance_to_next_timeout();
         }
         manual.advance_time_to(at);
         let StepAction::Edit(edit) = &step.action else { unreachable!() };

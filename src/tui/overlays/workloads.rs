@@ -202,7 +202,7 @@ fn footer(view: &SessionView, dot: &str) -> Vec<String> {
     } else {
         format!("off: {}; enable one with `:controllers NAME on`", off.join(", "))
     };
-    let group = |row: &schedscope_sandbox::controllers::manager::GroupRow| {
+    let group = |row: &schedscope_sandbox::controllers::manager::NodeGroupRow| {
         let booting = if row.booting > 0 { format!(", {} starting", row.booting) } else { String::new() };
         format!(
             "node group {} {dot} {} nodes{booting} of {} to {}",

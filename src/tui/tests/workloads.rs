@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_sandbox::controllers::ControllerEvent;
-use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView, GroupRow, WorkloadRow};
+use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView, NodeGroupRow, WorkloadRow};
 use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
 use schedscope_session::{Command, SessionView};
 use schedscope_tui::shell::{Effect, Shell};
@@ -51,7 +51,7 @@ fn view() -> SessionView {
     ];
     let enabled =
         ControllerKind::ALL.iter().map(|kind| (*kind, *kind != ControllerKind::Autoscaler)).collect();
-    let groups = vec![GroupRow { name: "burst".into(), size: 1, booting: 1, bounds: (0, 4) }];
+    let groups = vec![NodeGroupRow { name: "burst".into(), size: 1, booting: 1, bounds: (0, 4) }];
     let events = vec![ControllerEvent {
         at: Time::from_secs(10),
         controller: "deployment-controller",

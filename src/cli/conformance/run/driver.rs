@@ -532,7 +532,7 @@ impl Driver {
             Ok(response) if call.verb == ExtenderVerb::Bind => self.begin_extender_bind(id, response),
             Ok(response) => {
                 self.lines.add(response.line());
-                self.handle(Input::ExtenderAnswered { id, answer: response.answer });
+                self.handle(Input::ExtenderResponded { id, answer: response.answer });
             }
             Err(error) => self.error = Some(error),
         }
@@ -566,7 +566,7 @@ impl Driver {
             self.apply_simulated_bind(&mut response);
         }
         self.lines.add(response.line());
-        self.handle(Input::ExtenderAnswered { id, answer: response.answer });
+        self.handle(Input::ExtenderResponded { id, answer: response.answer });
     }
 
     /// Binds the pod in the API if the simulated extender's response calls for it.

@@ -65,7 +65,7 @@ struct Plan {
 
 /// The status of a node group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupRow {
+pub struct NodeGroupRow {
     /// Name of the group.
     pub name: Str,
     /// Current number of nodes.
@@ -127,8 +127,8 @@ impl Autoscaler {
         u32::try_from(self.nodes_of(api, group).count() + self.n_booting(group)).unwrap_or(u32::MAX)
     }
 
-    pub(super) fn rows(&self, api: &SandboxApi) -> Vec<GroupRow> {
-        let row = |group: &Arc<NodeGroup>| GroupRow {
+    pub(super) fn rows(&self, api: &SandboxApi) -> Vec<NodeGroupRow> {
+        let row = |group: &Arc<NodeGroup>| NodeGroupRow {
             name: group.name().clone(),
             size: self.nodes_of(api, group.name()).count(),
             booting: self.n_booting(group.name()),

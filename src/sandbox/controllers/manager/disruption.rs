@@ -70,7 +70,7 @@ fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
 }
 
 /// Returns a budget's status. If it is empty, computes one with the existing pods as the expected pods.
-pub fn counted_status(api: &SandboxApi, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
+pub fn effective_budget_status(api: &SandboxApi, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
     if budget.status != PodDisruptionBudgetStatus::default() {
         return budget.status.clone();
     }
@@ -177,7 +177,7 @@ fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, 
 
 /// Stands in for the disruption controller during a drain in a sandbox without the optional controllers.
 ///
-/// A budget starts from [`counted_status`], and its allowed disruptions then follow the number of healthy pods.
+/// A budget starts from [`effective_budget_status`], and its allowed disruptions then follow the number of healthy pods.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BudgetEstimator {
     baselines: BTreeMap<NamespacedName, Baseline>,
@@ -204,7 +204,7 @@ impl BudgetEstimator {
             let status = match baseline {
                 Some(baseline) => baseline.status_with(healthy),
                 None => {
-                    let status = counted_status(api, &budget);
+                    let status = effective_budget_status(api, &budget);
                     let spec = budget.spec.clone();
                     let baseline = Baseline { spec, healthy, status: status.clone() };
                     self.baselines.insert(budget.metadata.key(), baseline);

@@ -26,7 +26,7 @@ use super::event_log::ControllerEvent;
 use crate::edit::EditOutcome;
 use crate::store::{Applied, SandboxApi};
 use autoscaler::Autoscaler;
-pub use autoscaler::GroupRow;
+pub use autoscaler::NodeGroupRow;
 use disruption::DisruptionController;
 use kubelets::Kubelets;
 use node_lifecycle::NodeLifecycleController;
@@ -46,7 +46,7 @@ pub struct ControllersView {
     /// The workloads, grouped by kind.
     pub workloads: Vec<WorkloadRow>,
     /// The node groups.
-    pub groups: Vec<GroupRow>,
+    pub groups: Vec<NodeGroupRow>,
     /// The most recent events, oldest first.
     pub events: Vec<ControllerEvent>,
 }

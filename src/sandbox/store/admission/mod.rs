@@ -56,7 +56,7 @@ pub fn admit_spec(mut object: Object, classes: &PriorityClasses<'_>, now: Time) 
     match &mut object {
         Object::Pod(pod) => {
             let pod = Arc::make_mut(pod);
-            if let Some((field, reason)) = pod.spec.negative_amount() {
+            if let Some((field, reason)) = pod.spec.find_negative_quantity() {
                 return Err(ApiError::invalid("Pod", &pod.metadata.name, &format!("spec.{field}"), reason));
             }
             default_pod(pod);

@@ -68,7 +68,7 @@ pub fn run_checked(sandbox: &mut Sandbox, time: Duration, mut check: impl FnMut(
     drain(sandbox);
     check(sandbox);
     while sandbox.next_timeout().is_some_and(|(at, _)| at <= end) {
-        sandbox.go_to_next_timeout();
+        sandbox.advance_to_next_timeout();
         check(sandbox);
         drain(sandbox);
         check(sandbox);

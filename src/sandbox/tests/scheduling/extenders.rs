@@ -5,7 +5,7 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{START, frameworks, node, pod};
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::effect::{Effect, EffectKind};
-use schedscope_scheduler::framework::extender::{Extender, ExtenderAnswer, ExtenderVerb};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
@@ -52,8 +52,8 @@ fn calls(scheduler: &mut Scheduler) -> Vec<(Effect, ExtenderVerb, String)> {
 }
 
 fn respond(scheduler: &mut Scheduler, effect: &Effect, body: &str) {
-    let answer = ExtenderAnswer::Http { status: 200, body: body.to_owned() };
-    scheduler.handle(START, Input::ExtenderAnswered { id: effect.id, answer });
+    let answer = ExtenderResponse::Http { status: 200, body: body.to_owned() };
+    scheduler.handle(START, Input::ExtenderResponded { id: effect.id, answer });
 }
 
 #[test]
@@ -94,8 +94,8 @@ fn extender_error_fails_the_cycle_unless_ignorable() {
     let manifest = node("a", "4") + &pod("web", "1", "", "");
     for ignorable in [false, true] {
         let (mut scheduler, pending) = start_cycle(extender(["filter", "", "", ""], ignorable), &manifest);
-        let failed = ExtenderAnswer::Http { status: 500, body: String::new() };
-        scheduler.handle(START, Input::ExtenderAnswered { id: pending[0].0.id, answer: failed });
+        let failed = ExtenderResponse::Http { status: 500, body: String::new() };
+        scheduler.handle(START, Input::ExtenderResponded { id: pending[0].0.id, answer: failed });
         let outcome = scheduler.view().cycle.unwrap().outcome.clone();
         if ignorable {
             assert!(matches!(outcome, CycleOutcome::Binding { .. }), "{outcome:?}");
@@ -162,8 +162,8 @@ fn nominated_node_is_sent_alone_first_and_all_nodes_if_it_fails() {
     // An error in the call for the nominated node is ignored.
     let mut fails = scheduler(vec![extender(["filter", "", "", ""], false)], &manifest);
     let first = first_call(&mut fails);
-    let failed = ExtenderAnswer::Failed("no connection".to_owned());
-    fails.handle(START, Input::ExtenderAnswered { id: first.id, answer: failed });
+    let failed = ExtenderResponse::Failed("no connection".to_owned());
+    fails.handle(START, Input::ExtenderResponded { id: first.id, answer: failed });
     let pending = calls(&mut fails);
     let [(second, ExtenderVerb::Filter, body)] = pending.as_slice() else { panic!("{pending:?}") };
     assert_eq!(nodes(body), r#"["a","b"]"#);

@@ -2,7 +2,7 @@
 //!
 //! Follows `pkg/scheduler/extender.go` and `k8s.io/kube-scheduler/extender/v1`. This module does no I/O. A
 //! request is an [`ExtenderCall`], which the core emits as an effect and the driver performs. The result
-//! comes back as an [`ExtenderAnswer`]. The scheduler decides when to call an extender and how to act on the
+//! comes back as an [`ExtenderResponse`]. The scheduler decides when to call an extender and how to act on the
 //! response.
 
 mod go_json;
@@ -144,7 +144,7 @@ pub struct ExtenderCall {
 
 /// The result of a request to an extender.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ExtenderAnswer {
+pub enum ExtenderResponse {
     /// A response.
     Http {
         /// The HTTP status.
@@ -293,9 +293,9 @@ impl Extender {
     /// # Errors
     /// Returns an error if the call failed, or if the response is invalid, reports an error or names a node
     /// that was not sent.
-    pub fn filter_answer(
+    pub fn filter_response(
         &self,
-        response: &ExtenderAnswer,
+        response: &ExtenderResponse,
         nodes: &[Arc<NodeInfo>],
     ) -> Result<ExtenderFilterResult, ExtenderError> {
         let result = results::filter(self.body(ExtenderVerb::Filter, response)?)?;
@@ -335,7 +335,7 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed or the response is invalid.
-    pub fn prioritize_answer(&self, response: &ExtenderAnswer) -> Result<Vec<(Str, i64)>, ExtenderError> {
+    pub fn prioritize_response(&self, response: &ExtenderResponse) -> Result<Vec<(Str, i64)>, ExtenderError> {
         Ok(results::prioritize(self.body(ExtenderVerb::Prioritize, response)?)?)
     }
 
@@ -350,9 +350,9 @@ impl Extender {
     /// # Errors
     /// Returns an error if the call failed, or if the response is invalid or names a node or pod that is not
     /// in the snapshot.
-    pub fn preempt_answer(
+    pub fn preempt_response(
         &self,
-        response: &ExtenderAnswer,
+        response: &ExtenderResponse,
         snapshot: &Snapshot,
     ) -> Result<BTreeMap<Str, Victims>, ExtenderError> {
         let result = results::preempt(self.body(ExtenderVerb::Preempt, response)?)?;
@@ -389,7 +389,7 @@ impl Extender {
     ///
     /// # Errors
     /// Returns an error if the call failed, or if the response is invalid or reports an error.
-    pub fn bind_answer(&self, response: &ExtenderAnswer) -> Result<(), ExtenderError> {
+    pub fn bind_response(&self, response: &ExtenderResponse) -> Result<(), ExtenderError> {
         let error = results::bind(self.body(ExtenderVerb::Bind, response)?)?;
         if error.is_empty() { Ok(()) } else { Err(ExtenderError::Reported(error)) }
     }
@@ -413,15 +413,15 @@ impl Extender {
     }
 
     /// Returns the body of a 200 response.
-    fn body<'a>(&self, verb: ExtenderVerb, response: &'a ExtenderAnswer) -> Result<&'a str, ExtenderError> {
+    fn body<'a>(&self, verb: ExtenderVerb, response: &'a ExtenderResponse) -> Result<&'a str, ExtenderError> {
         match response {
-            ExtenderAnswer::Http { status: 200, body } => Ok(body),
-            ExtenderAnswer::Http { status, .. } => Err(ExtenderError::Status {
+            ExtenderResponse::Http { status: 200, body } => Ok(body),
+            ExtenderResponse::Http { status, .. } => Err(ExtenderError::Status {
                 verb: self.verb(verb).to_string(),
                 url: self.url(verb).to_string(),
                 status: *status,
             }),
-            ExtenderAnswer::Failed(text) => Err(ExtenderError::Transport(text.clone())),
+            ExtenderResponse::Failed(text) => Err(ExtenderError::Transport(text.clone())),
         }
     }
 }

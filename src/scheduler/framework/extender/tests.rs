@@ -47,8 +47,8 @@ fn by_name() -> Extender {
     Extender { node_cache_capable: true, ..extender() }
 }
 
-fn ok(body: &str) -> ExtenderAnswer {
-    ExtenderAnswer::Http { status: 200, body: body.to_owned() }
+fn ok(body: &str) -> ExtenderResponse {
+    ExtenderResponse::Http { status: 200, body: body.to_owned() }
 }
 
 fn body(call: &ExtenderCall) -> Value {
@@ -106,7 +106,7 @@ fn extender_is_interested_only_in_pods_with_managed_resources() {
 fn returned_node_names_resolve_to_the_nodes_that_were_sent() {
     let snapshot = snapshot();
     let filter = |extender: &Extender, text: &str| {
-        extender.filter_answer(&ok(text), snapshot.list()).map_err(|error| error.to_string())
+        extender.filter_response(&ok(text), snapshot.list()).map_err(|error| error.to_string())
     };
     let passed = filter(&by_name(), r#"{"NodeNames":["b","a","b"],"FailedNodes":{"c":"full"}}"#).unwrap();
     assert_eq!(names(&passed.nodes), ["b", "a", "b"]);
@@ -129,7 +129,7 @@ fn returned_node_objects_are_used_as_received_without_pods() {
         {"metadata":{"name":"unknown"},"spec":{"taints":[{"value":"x"}]},"status":{"allocatable":{"cpu":"64"}}}]},
         "FailedAndUnresolvableNodes":{"b":"broken"}}"#;
     for extender in [extender(), by_name()] {
-        let passed = extender.filter_answer(&ok(text), snapshot.list()).unwrap();
+        let passed = extender.filter_response(&ok(text), snapshot.list()).unwrap();
         let [a, unknown] = passed.nodes.as_slice() else { unreachable!("{passed:?}") };
         assert_eq!(
             (a.pods().len(), a.node().unwrap().label("disk"), a.allocatable().milli_cpu),
@@ -141,9 +141,9 @@ fn returned_node_objects_are_used_as_received_without_pods() {
     }
     // If both are returned, `NodeNames` takes precedence only if names were sent.
     let both = text.replacen('{', r#"{"NodeNames":["b"],"#, 1);
-    assert_eq!(names(&by_name().filter_answer(&ok(&both), snapshot.list()).unwrap().nodes), ["b"]);
+    assert_eq!(names(&by_name().filter_response(&ok(&both), snapshot.list()).unwrap().nodes), ["b"]);
     assert_eq!(
-        names(&extender().filter_answer(&ok(&both), snapshot.list()).unwrap().nodes),
+        names(&extender().filter_response(&ok(&both), snapshot.list()).unwrap().nodes),
         ["a", "unknown"]
     );
 }
@@ -152,7 +152,7 @@ fn returned_node_objects_are_used_as_received_without_pods() {
 fn empty_filter_response_passes_no_node() {
     for text in ["null", "{}", r#"{"Nodes":null,"NodeNames":null}"#, r#"{"Nodes":{}}"#] {
         assert_eq!(
-            by_name().filter_answer(&ok(text), &[node("a")]),
+            by_name().filter_response(&ok(text), &[node("a")]),
             Ok(ExtenderFilterResult::default()),
             "{text}"
         );
@@ -161,7 +161,7 @@ fn empty_filter_response_passes_no_node() {
 
 #[test]
 fn scores_are_returned_unchanged() {
-    let scores = |text: &str| extender().prioritize_answer(&ok(text)).map_err(|error| error.to_string());
+    let scores = |text: &str| extender().prioritize_response(&ok(text)).map_err(|error| error.to_string());
     assert_eq!(
         scores(r#"[{"Host":"a","Score":11},{"host":"x","score":-1},{"Host":"a","Score":3}]"#),
         Ok(vec![("a".into(), 11), ("x".into(), -1), ("a".into(), 3)])
@@ -190,14 +190,14 @@ fn victims_are_sent_in_full_or_by_uid() {
     );
     // The victims survive a round trip.
     let response = json!({"NodeNameToMetaVictims": meta["NodeNameToMetaVictims"]}).to_string();
-    assert_eq!(extender().preempt_answer(&ok(&response), &snapshot), Ok(victims));
+    assert_eq!(extender().preempt_response(&ok(&response), &snapshot), Ok(victims));
 }
 
 #[test]
 fn null_victim_is_reported_as_not_found() {
     let text = r#"{"NodeNameToMetaVictims":{"a":{"Pods":[null]}}}"#;
     assert_eq!(
-        extender().preempt_answer(&ok(text), &snapshot()).map_err(|error| error.to_string()),
+        extender().preempt_response(&ok(text), &snapshot()).map_err(|error| error.to_string()),
         Err("extender: http://127.0.0.1:8888/ext// claims to preempt pod (UID: <nil>) on node: a, but the pod is not \
              found on that node"
             .to_owned())
@@ -206,18 +206,18 @@ fn null_victim_is_reported_as_not_found() {
 
 #[test]
 fn anything_but_a_complete_200_response_is_an_error() {
-    let message = |response: &ExtenderAnswer| extender().bind_answer(response).unwrap_err().to_string();
+    let message = |response: &ExtenderResponse| extender().bind_response(response).unwrap_err().to_string();
     for status in [201, 204, 404, 500] {
-        let response = ExtenderAnswer::Http { status, body: "{}".to_owned() };
+        let response = ExtenderResponse::Http { status, body: "{}".to_owned() };
         let text = format!("failed bind with extender at URL http://127.0.0.1:8888/ext/bind, code {status}");
         assert_eq!(message(&response), text);
     }
-    assert_eq!(message(&ExtenderAnswer::Failed("Post \"x\": EOF".to_owned())), "Post \"x\": EOF");
+    assert_eq!(message(&ExtenderResponse::Failed("Post \"x\": EOF".to_owned())), "Post \"x\": EOF");
     assert_eq!(message(&ok("")), "EOF");
     assert_eq!(message(&ok("{")), "unexpected EOF");
     assert_eq!(message(&ok(r#"{"error":"no room"}"#)), "no room");
-    assert_eq!(extender().bind_answer(&ok("{} trailing")), Ok(()));
-    let filter = extender().filter_answer(&ok(r#"{"Error":"no room","Nodes":{}}"#), &[]);
+    assert_eq!(extender().bind_response(&ok("{} trailing")), Ok(()));
+    let filter = extender().filter_response(&ok(r#"{"Error":"no room","Nodes":{}}"#), &[]);
     assert_eq!(filter, Err(ExtenderError::Reported("no room".to_owned())));
 }
 

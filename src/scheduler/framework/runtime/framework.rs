@@ -141,7 +141,7 @@ impl Framework {
 
     /// Attaches a meter.
     #[must_use]
-    pub fn measured_by(mut self, meter: Arc<dyn Meter>) -> Self {
+    pub fn with_meter(mut self, meter: Arc<dyn Meter>) -> Self {
         self.metering = Metering::new(meter, self.plugins.filter.len());
         self
     }

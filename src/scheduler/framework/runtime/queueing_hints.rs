@@ -96,7 +96,7 @@ impl QueueingHintMap {
     }
 
     /// Returns whether any plugin registered the event.
-    pub fn is_of_interest(&self, event: &ClusterEvent) -> bool {
+    pub fn is_registered_event(&self, event: &ClusterEvent) -> bool {
         self.entries.iter().any(|(registered, _)| registered.matches(event))
     }
 
@@ -178,7 +178,7 @@ mod tests {
     fn plugin_with_an_empty_event_list_gets_no_events() {
         let map = hint_map(vec![fake("NoEvents", &[])]);
         assert_eq!(map.events().count(), 0);
-        assert!(!map.is_of_interest(&ClusterEvent::NODE_ADD));
+        assert!(!map.is_registered_event(&ClusterEvent::NODE_ADD));
     }
 
     #[test]

@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 
 use super::tests::{cluster, pending, post_filter};
-use crate::framework::extender::{Extender, ExtenderAnswer};
+use crate::framework::extender::{Extender, ExtenderResponse};
 use crate::framework::{CallResult, Code, ExternalCall, HandleRequest, Status};
 
 fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
@@ -19,8 +19,8 @@ fn extender(name: &str, node_cache_capable: bool, ignorable: bool) -> Extender {
     }
 }
 
-fn response(candidates: &Value) -> ExtenderAnswer {
-    ExtenderAnswer::Http { status: 200, body: json!({ "NodeNameToMetaVictims": candidates }).to_string() }
+fn response(candidates: &Value) -> ExtenderResponse {
+    ExtenderResponse::Http { status: 200, body: json!({ "NodeNameToMetaVictims": candidates }).to_string() }
 }
 
 fn victims(uids: &[&str]) -> Value {
@@ -39,7 +39,7 @@ struct Outcome {
 }
 
 /// Runs PostFilter with the given extenders, whose calls receive `responses` in order.
-fn attempt(extenders: Vec<Extender>, responses: &[ExtenderAnswer]) -> Outcome {
+fn attempt(extenders: Vec<Extender>, responses: &[ExtenderResponse]) -> Outcome {
     let mut fixture = cluster();
     fixture.extenders = extenders;
     let mut sent: Vec<Value> = Vec::new();
@@ -71,7 +71,7 @@ fn selected(node: &str, victims: &[&str]) -> Option<Selected> {
 
 /// Runs PostFilter with one extender and one response. Returns the selected candidate, or the status code and
 /// message.
-fn run_one(ignorable: bool, result: ExtenderAnswer) -> Result<Option<Selected>, (Code, String)> {
+fn run_one(ignorable: bool, result: ExtenderResponse) -> Result<Option<Selected>, (Code, String)> {
     let outcome = attempt(vec![extender("one", false, ignorable)], &[result]);
     if outcome.status.is_success() {
         return Ok(outcome.selected);
@@ -117,7 +117,7 @@ fn later_extenders_are_skipped_if_no_candidate_remains() {
 
 #[test]
 fn invalid_extender_response_is_an_error() {
-    let failed = ExtenderAnswer::Failed("Post \"http://one.example.com/x/preempt\": EOF".to_owned());
+    let failed = ExtenderResponse::Failed("Post \"http://one.example.com/x/preempt\": EOF".to_owned());
     for (result, text) in [
         (
             response(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
@@ -135,7 +135,7 @@ fn invalid_extender_response_is_an_error() {
         (response(&json!({ "c": victims(&[]) })), "expected at least one victim pod on node \"c\""),
         (response(&json!({ "b": null })), "expected at least one victim pod on node \"b\""),
         (
-            ExtenderAnswer::Http { status: 500, body: String::new() },
+            ExtenderResponse::Http { status: 500, body: String::new() },
             "failed preempt with extender at URL http://one.example.com/x/preempt, code 500",
         ),
         (failed, "Post \"http://one.example.com/x/preempt\": EOF"),
@@ -149,7 +149,7 @@ fn failing_ignorable_extender_is_ignored() {
     for result in [
         response(&json!({ "a": victims(&["a2"]), "b": victims(&["a1"]) })),
         response(&json!({ "a": victims(&["a2"]), "x": victims(&["a1"]) })),
-        ExtenderAnswer::Http { status: 500, body: String::new() },
+        ExtenderResponse::Http { status: 500, body: String::new() },
     ] {
         assert_eq!(run_one(true, result), Ok(selected("a", &["a2"])));
     }

@@ -33,7 +33,7 @@ pub fn call_extenders(
             continue;
         }
         let response = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
-        let mut returned = match extender.preempt_answer(&response, handle.snapshot) {
+        let mut returned = match extender.preempt_response(&response, handle.snapshot) {
             Ok(returned) => returned,
             Err(_) if extender.ignorable => continue,
             Err(error) => return Some(Err(Status::error(error))),

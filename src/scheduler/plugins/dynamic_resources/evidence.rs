@@ -107,7 +107,7 @@ pub struct SelectorEvidence {
     /// The CEL expression.
     pub expression: Str,
     /// Whether the selector belongs to the class rather than the request.
-    pub is_of_class: bool,
+    pub is_from_class: bool,
     /// Whether the device matches, or the compile or runtime error.
     pub verdict: Result<bool, CelError>,
 }
@@ -311,13 +311,13 @@ fn selectors(
     let request_selectors = request.selectors.iter().map(|selector| (selector, false));
     class_selectors
         .chain(request_selectors)
-        .filter_map(|(selector, is_of_class)| {
+        .filter_map(|(selector, is_from_class)| {
             let expression = selector.cel.as_ref()?.expression.clone();
             let compiled = allocator.selectors.get_or_compile(&expression);
             let verdict = compiled
                 .map_err(CelError::Compile)
                 .and_then(|selector| slice.matches(index, &selector).map_err(CelError::Runtime));
-            Some(SelectorEvidence { expression, is_of_class, verdict })
+            Some(SelectorEvidence { expression, is_from_class, verdict })
         })
         .collect()
 }

@@ -30,7 +30,7 @@ pub(super) fn claim_of_pod(
     if devices.extended_resources.is_empty() {
         return None;
     }
-    let requests = PodResources::with_options(pod, RequestOptions::default().of_spec()).requests;
+    let requests = PodResources::with_options(pod, RequestOptions::default().spec_only()).requests;
     let is_device = |(name, amount): (&Str, &i64)| {
         *amount != 0
             && is_dra_extended_resource_name(name)

@@ -368,7 +368,7 @@ fn evidence_lists_each_device_and_the_claims_using_it() {
     fixture.put(parse::<DeviceClass>(&format!("{{metadata: {{name: gpu}}, spec: {{{selectors}}}}}")));
     let found = explain(&fixture, 1);
     let selector = &found.claims[0].requests[0].devices[0].selectors[0];
-    assert_eq!((selector.is_of_class, &selector.verdict), (true, &Ok(false)));
+    assert_eq!((selector.is_from_class, &selector.verdict), (true, &Ok(false)));
 }
 
 #[test]

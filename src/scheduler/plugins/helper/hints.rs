@@ -7,7 +7,7 @@ use crate::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, Handle, PluginError, QueueingHint,
 };
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
-use schedscope_api::{Kind, Object, OfKind};
+use schedscope_api::{Kind, Object, TypedObject};
 
 /// The result of a queueing hint function.
 pub type Hint = Result<QueueingHint, PluginError>;
@@ -34,7 +34,7 @@ pub struct Event<'a> {
 
 impl<'a> Event<'a> {
     /// Returns the old and new object (`schedutil.As`).
-    pub fn objects<T: OfKind>(self) -> Result<OldAndNew<'a, T>, UnexpectedObject> {
+    pub fn objects<T: TypedObject>(self) -> Result<OldAndNew<'a, T>, UnexpectedObject> {
         let typed = |object: &'a Object| {
             T::of(object)
                 .ok_or_else(|| UnexpectedObject::WrongKind { expected: T::KIND, actual: object.kind() })
@@ -43,13 +43,13 @@ impl<'a> Event<'a> {
     }
 
     /// Returns the old object, if any, and the new object of an add or update.
-    pub fn changed<T: OfKind>(self) -> Result<(Option<&'a Arc<T>>, &'a Arc<T>), UnexpectedObject> {
+    pub fn changed<T: TypedObject>(self) -> Result<(Option<&'a Arc<T>>, &'a Arc<T>), UnexpectedObject> {
         let (old, new) = self.objects()?;
         Ok((old, new.ok_or(UnexpectedObject::Missing(T::KIND))?))
     }
 
     /// Returns the old object of an update or delete.
-    pub fn old<T: OfKind>(self) -> Result<&'a Arc<T>, UnexpectedObject> {
+    pub fn old<T: TypedObject>(self) -> Result<&'a Arc<T>, UnexpectedObject> {
         self.objects()?.0.ok_or(UnexpectedObject::Missing(T::KIND))
     }
 }

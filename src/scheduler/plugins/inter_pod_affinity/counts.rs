@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::framework::topology::{Domain, DomainCounts, Domains, ShowCounts};
+use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
 use crate::framework::{NodeInfo, PodClass, Snapshot};
 use schedscope_api::Str;
 
@@ -68,7 +68,7 @@ impl TopologyCounts {
 
 impl fmt::Debug for TopologyCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.keys().map(|(domains, counts)| ShowCounts { domains, counts })).finish()
+        f.debug_list().entries(self.keys().map(|(domains, counts)| DebugCounts { domains, counts })).finish()
     }
 }
 

@@ -124,12 +124,12 @@ fn balance(fractions: impl Iterator<Item = f64> + Clone) -> i64 {
 
 impl SignPlugin for BalancedAllocation {
     fn is_signable(&self, handle: &Handle<'_>, pod: &Pod) -> bool {
-        let requests = Resource::from_list(&pod_requests(pod, self.options.of_spec(), None));
+        let requests = Resource::from_list(&pod_requests(pod, self.options.spec_only(), None));
         backed_by_devices(handle, &requests).is_empty()
     }
 
     fn sign_pod(&self, pod: &Pod) -> Result<Vec<SignFragment>, Status> {
-        let requests = Resource::from_list(&pod_requests(pod, self.options.of_spec(), None));
+        let requests = Resource::from_list(&pod_requests(pod, self.options.spec_only(), None));
         Ok(vec![signers::resources(&requests)?])
     }
 }

@@ -92,7 +92,7 @@ impl Fit {
         Self {
             ignored_resources: args.ignored_resources.into_iter().collect(),
             ignored_resource_groups: args.ignored_resource_groups.into_iter().collect(),
-            options: RequestOptions::from_gates(gates).of_spec(),
+            options: RequestOptions::from_gates(gates).spec_only(),
             assigned_options: RequestOptions::from_gates(gates),
             // Upstream sets none of the feature gates for this score: it counts container requests from the
             // spec and ignores pod-level requests.

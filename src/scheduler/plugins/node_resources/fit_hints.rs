@@ -72,7 +72,7 @@ fn after_node_change(fit: &Fit, pod: &Pod, event: Event<'_>) -> Hint {
 /// Returns Queue if the DeviceClass now backs a resource that the pod requests (KEP-5004).
 fn after_class_change(pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.changed::<DeviceClass>()?;
-    let requests = pod_requests(pod, RequestOptions::default().of_spec(), None);
+    let requests = pod_requests(pod, RequestOptions::default().spec_only(), None);
     let resource_name = |class: &DeviceClass| class.spec.extended_resource_name.clone().unwrap_or_default();
     let name = &*resource_name(new);
     queue_if(match old {

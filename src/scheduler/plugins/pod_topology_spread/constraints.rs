@@ -203,7 +203,7 @@ pub(super) fn counted_domains<'a>(
         let checks_all_keys = requires_all_keys && domains.len() > 1;
         let includes_all = inclusion.includes_all(constraint);
         if includes_all && !checks_all_keys && blank.is_none() {
-            return Cow::Borrowed(key_domains.of_positions());
+            return Cow::Borrowed(key_domains.ids_by_position());
         }
         let domain_of = |(position, node): (usize, &Arc<NodeInfo>)| {
             let domain = key_domains.at(position).or(blank)?;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::PodTopologySpread;
 use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, counted_domains, has_all_keys};
 use super::explain::SpreadOnNode;
-use crate::framework::topology::{Domain, DomainCounts, DomainId, Domains, ShowCounts};
+use crate::framework::topology::{DebugCounts, Domain, DomainCounts, DomainId, Domains};
 use crate::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterPlugin,
     PreFilterResult, Snapshot, Status,
@@ -41,7 +41,7 @@ struct Spread {
 impl fmt::Debug for Spread {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Spread")
-            .field("pods", &ShowCounts { domains: &self.domains, counts: &self.counts })
+            .field("pods", &DebugCounts { domains: &self.domains, counts: &self.counts })
             .field("n_domains", &self.n_domains)
             .field("fewest", &self.fewest.0[0].1)
             .field("own", &self.own)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::constraints::{Constraint, Inclusion, SCHEDULE_ANYWAY, counted_domains};
 use super::explain::SpreadScore;
 use super::{HOSTNAME, PodTopologySpread};
-use crate::framework::topology::{Domain, DomainCounts, DomainId, Domains, ShowCounts};
+use crate::framework::topology::{DebugCounts, Domain, DomainCounts, DomainId, Domains};
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeScore, Plugin, PodInfo, PreScorePlugin,
     ScoreExtensions, ScorePlugin, Snapshot, Status,
@@ -47,7 +47,7 @@ impl fmt::Debug for Spread {
         let mut debug = f.debug_struct("Spread");
         debug.field("topology_key", &self.constraint.topology_key).field("weight", &self.weight);
         match &self.pods {
-            Pods::Domain(counts) => debug.field("pods", &ShowCounts { domains: &self.domains, counts }),
+            Pods::Domain(counts) => debug.field("pods", &DebugCounts { domains: &self.domains, counts }),
             Pods::Node(_) => debug.field("pods", &"by node"),
         };
         debug.finish()

@@ -9,14 +9,14 @@ use std::sync::Arc;
 
 use crate::framework::{PluginState, QueueUpdate};
 use schedscope_api::objects::{ObjectMeta, PersistentVolume, PersistentVolumeClaim};
-use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, OfKind, Str};
+use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str, TypedObject};
 
 use super::annotations::SELECTED_NODE;
 use super::error::VolumeError;
 use super::volumes::VolumeIndex;
 
 /// An object that can be assumed.
-pub(super) trait Assumable: OfKind {
+pub(super) trait Assumable: TypedObject {
     fn metadata(&self) -> &ObjectMeta;
     /// Returns the object as last reported by the watch.
     fn reported<'a>(objects: &'a ObjectStore, key: &NamespacedName) -> Option<&'a Arc<Self>>;
@@ -173,24 +173,24 @@ impl PluginState for VolumeState {
         let Some(key) = new.or(old).map(Object::key) else { return QueueUpdate::AsReported };
         match old.or(new).map(Object::kind) {
             Some(Kind::PersistentVolume) => {
-                let (old, new) = (old.and_then(OfKind::of), new.and_then(OfKind::of));
+                let (old, new) = (old.and_then(TypedObject::of), new.and_then(TypedObject::of));
                 Arc::make_mut(&mut self.index).put_volume(old.map(AsRef::as_ref), new);
                 for assumed in self.assumed.values_mut() {
                     assumed.volumes.may_expire(&key, new.map(AsRef::as_ref));
                 }
             }
             Some(Kind::PersistentVolumeClaim) => {
-                let new = new.and_then(OfKind::of).map(AsRef::as_ref);
+                let new = new.and_then(TypedObject::of).map(AsRef::as_ref);
                 for assumed in self.assumed.values_mut() {
                     assumed.claims.may_expire(&key, new);
                 }
             }
             Some(Kind::CSIStorageCapacity) => {
-                let old = old.and_then(OfKind::of).map(AsRef::as_ref);
-                Arc::make_mut(&mut self.index).put_capacity(old, new.and_then(OfKind::of));
+                let old = old.and_then(TypedObject::of).map(AsRef::as_ref);
+                Arc::make_mut(&mut self.index).put_capacity(old, new.and_then(TypedObject::of));
             }
             Some(Kind::CSINode) => {
-                let new = new.and_then(OfKind::of).map(AsRef::as_ref);
+                let new = new.and_then(TypedObject::of).map(AsRef::as_ref);
                 Arc::make_mut(&mut self.index).put_csi_node(&key.name, new);
             }
             _ => {}

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::framework::api_write::ApiFailure;
 use crate::framework::{ApiWrite, WriteResult, WriteVerb};
 use schedscope_api::objects::{Node, ObjectMeta, PersistentVolumeClaim};
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, OfKind, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time, TypedObject};
 
 use super::annotations::SELECTED_NODE;
 use super::assume_cache::VolumeState;
@@ -89,11 +89,11 @@ impl Progress {
         self.n_written += 1;
         let n_bindings = bindings.len();
         if let Some(binding) = bindings.get_mut(index) {
-            if let Some(volume) = OfKind::of(&object) {
+            if let Some(volume) = TypedObject::of(&object) {
                 binding.volume = Arc::clone(volume);
             }
         } else if let Some(claim) = self.claims.get_mut(index - n_bindings)
-            && let Some(written) = OfKind::of(&object)
+            && let Some(written) = TypedObject::of(&object)
         {
             *claim = Arc::clone(written);
         }

@@ -24,7 +24,7 @@ use crate::config::{FeatureGates, Gate};
 use crate::framework::resource::is_extended_resource_name;
 use crate::framework::{PluginState, QueueUpdate};
 use schedscope_api::objects::{DeviceClass, RESOURCE_DEVICE_CLASS_PREFIX};
-use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore, OfKind};
+use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore, TypedObject};
 use schedscope_cel::SelectorCache;
 
 /// The DRA state shared by plugins.
@@ -82,7 +82,7 @@ impl PluginState for DeviceState {
     fn object_changed(&mut self, _: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate {
         match old.or(new).map(Object::kind) {
             Some(Kind::ResourceClaim) => {
-                return self.claims.changed(old.and_then(OfKind::of), new.and_then(OfKind::of));
+                return self.claims.changed(old.and_then(TypedObject::of), new.and_then(TypedObject::of));
             }
             Some(Kind::ResourceSlice) => {
                 let slices = Arc::make_mut(&mut self.slices);
