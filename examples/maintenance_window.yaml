@@ -1,4 +1,4 @@
-# Three nodes: a small one without maintenance, one with it soon, one later; and four pods.
+# Four pods and three nodes: a small node with no maintenance window, one with an imminent window, and one with a later window.
 apiVersion: v1
 kind: Node
 metadata: {name: free}

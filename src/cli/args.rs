@@ -328,13 +328,13 @@ pub struct ExportArgs {
     #[arg(long, group = "format")]
     pub svg: bool,
     /// Start the asciicast or report at this position
-    #[arg(long, value_name = "PLACE", default_value = "start", conflicts_with = "svg")]
+    #[arg(long, value_name = "POSITION", default_value = "start", conflicts_with = "svg")]
     pub from: String,
     /// End the asciicast or report at this position
-    #[arg(long, value_name = "PLACE", default_value = "end", conflicts_with = "svg")]
+    #[arg(long, value_name = "POSITION", default_value = "end", conflicts_with = "svg")]
     pub to: String,
     /// Take the SVG screenshot at this position
-    #[arg(long, value_name = "PLACE", default_value = "end", conflicts_with_all = ["cast", "markdown"])]
+    #[arg(long, value_name = "POSITION", default_value = "end", conflicts_with_all = ["cast", "markdown"])]
     pub at: String,
     /// Console size in columns and rows
     #[arg(long, value_name = "COLUMNSxROWS", default_value = "120x36", conflicts_with = "markdown")]

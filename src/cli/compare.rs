@@ -200,7 +200,7 @@ fn render(results: &[ConfigResult], format: TextFormat) -> String {
         "MEMORY MEAN",
         "SD",
         "EMPTY",
-        "HOLE",
+        "LARGEST FREE",
         "WAIT P50",
         "P90",
         "P99",

@@ -98,7 +98,7 @@ pub(super) fn election(
 
 /// Returns a seed from the clock. Tie-breaking in a live cluster is random; a recording stores the seed.
 pub(super) fn random_seed() -> u64 {
-    #[expect(clippy::disallowed_methods, reason = "the command line may look at the clock")]
+    #[expect(clippy::disallowed_methods, reason = "the command line reads the clock")]
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::from(since_epoch.subsec_nanos()) ^ since_epoch.as_secs().rotate_left(32)
 }

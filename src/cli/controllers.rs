@@ -14,9 +14,9 @@ use crate::sandbox::sample;
 pub enum Sample {
     /// Twelve nodes, and pods that show every outcome; no simulated workloads
     #[default]
-    Still,
+    Static,
     /// Workloads of every kind, a PodDisruptionBudget and a node group
-    ControllerObject,
+    Workloads,
 }
 
 /// Flags for the sample cluster and the simulated controllers.
@@ -67,16 +67,16 @@ impl ControllerArgs {
     /// Returns the display name of the selected sample cluster.
     pub(super) fn name(&self) -> &'static str {
         match self.sample.unwrap_or_default() {
-            Sample::Still => "sample",
-            Sample::ControllerObject => "living sample",
+            Sample::Static => "sample",
+            Sample::Workloads => "workloads sample",
         }
     }
 
     /// Returns the manifests of the selected sample cluster.
     pub(super) fn source(&self) -> Source {
         match self.sample.unwrap_or_default() {
-            Sample::Still => sample::source(),
-            Sample::ControllerObject => sample::workloads_source(),
+            Sample::Static => sample::source(),
+            Sample::Workloads => sample::workloads_source(),
         }
     }
 

@@ -248,14 +248,14 @@ fn reason_document(reason: &CycleResult) -> Value {
         NodeResult::Feasible(scores) => {
             let plugins: serde_json::Map<String, Value> =
                 scores.plugins.iter().map(|(plugin, scores)| (plugin.clone(), (*scores).into())).collect();
-            json!({"standing": "feasible", "total": scores.total, "points": plugins})
+            json!({"result": "feasible", "total": scores.total, "points": plugins})
         }
         NodeResult::Rejected { plugin, reason } => {
-            json!({"standing": "rejected", "plugin": plugin, "reason": reason})
+            json!({"result": "rejected", "plugin": plugin, "reason": reason})
         }
-        NodeResult::NotEvaluated => json!({"standing": "notLookedAt"}),
-        NodeResult::Excluded => json!({"standing": "excluded"}),
-        NodeResult::NodeAbsent => json!({"standing": "notThere"}),
+        NodeResult::NotEvaluated => json!({"result": "notEvaluated"}),
+        NodeResult::Excluded => json!({"result": "excluded"}),
+        NodeResult::NodeAbsent => json!({"result": "nodeAbsent"}),
     };
     json!({
         "attempt": reason.cycle,

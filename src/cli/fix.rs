@@ -150,12 +150,12 @@ struct Report<'a> {
     message: &'a str,
     fixes: Vec<FixJson>,
     candidates: usize,
-    asked: usize,
+    checked: usize,
     runs: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     ended_early: Option<&'static str>,
     tried: Vec<CandidateKind<'a>>,
-    unanswered: Vec<Unfixable<'a>>,
+    unfixable: Vec<Unfixable<'a>>,
     too_large: &'a [String],
 }
 
@@ -227,7 +227,7 @@ impl<'a> Report<'a> {
             message: &report.message,
             fixes: report.fixes.iter().map(|fix| FixJson::new(fix, pod, kubectl)).collect(),
             candidates: report.counts.n_candidates,
-            asked: report.counts.n_checked,
+            checked: report.counts.n_checked,
             runs: report.counts.n_runs,
             ended_early: report.stopped_early.map(|reason| reason.as_str()),
             tried: report
@@ -235,7 +235,7 @@ impl<'a> Report<'a> {
                 .iter()
                 .map(|(changes, sets)| CandidateKind { changes, sets: *sets })
                 .collect(),
-            unanswered: report
+            unfixable: report
                 .unfixable
                 .iter()
                 .map(|(what, nodes)| Unfixable { what, nodes: *nodes })

@@ -29,7 +29,7 @@ pub struct GenerateArgs {
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub zones: usize,
     /// Workload types and their shares of the pods: web,batch or web=5,batch=2
-    #[arg(long, value_name = "WORK[=SHARE],...", default_value = "web=4,api=3,batch=2,db=1,system=1")]
+    #[arg(long, value_name = "WORKLOAD[=SHARE],...", default_value = "web=4,api=3,batch=2,db=1,system=1")]
     pub mix: String,
     /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]

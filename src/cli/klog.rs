@@ -120,7 +120,7 @@ impl<S: Subscriber> Layer<S> for Klog {
         event.record(&mut fields);
         let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default().into());
         let caller = fields.caller(location);
-        #[expect(clippy::disallowed_methods, reason = "a log line has its time")]
+        #[expect(clippy::disallowed_methods, reason = "log lines have timestamps")]
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let line = match self.format {
             LogFormat::Text => text(*metadata.level(), now.as_micros(), &caller, &fields),

@@ -197,14 +197,17 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
         }
     }
     if n_failed > 0 {
-        text.push_str(&format!("{n_failed} of {} lessons do not agree with the engine\n", lessons.len()));
+        text.push_str(&format!(
+            "{n_failed} of {} lessons do not match the scheduler's results\n",
+            lessons.len()
+        ));
         print(&text)?;
         return Ok(exit::DIFFERENT);
     }
     let n_lessons = lessons.len();
     let s = |n: usize| if n == 1 { "" } else { "s" };
     text.push_str(&format!(
-        "{n_lessons} lesson{}, {n_questions} question{}: the engine answers as expected\n",
+        "{n_lessons} lesson{}, {n_questions} question{}: all answers match the scheduler\n",
         s(n_lessons),
         s(n_questions)
     ));

@@ -101,7 +101,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
 }
 
 fn now() -> Time {
-    #[expect(clippy::disallowed_methods, reason = "the command line may look at the clock")]
+    #[expect(clippy::disallowed_methods, reason = "the command line reads the clock")]
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Time::from_secs(since_epoch.as_secs())
 }

@@ -169,7 +169,7 @@ pub struct AttachArgs {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "flags that cannot be read are a failure of the test")]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use clap::Parser;
 

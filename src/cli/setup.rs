@@ -71,7 +71,7 @@ impl Recording {
             String::new()
         } else {
             let waited = human_duration(Duration::from_nanos(stats.waited_ns));
-            format!("; waited {} times for the file, {waited} in all", stats.waits)
+            format!("; waited {} times for the file, {waited} in total", stats.waits)
         };
         print_notice(&format!("recorded {} inputs to {file}{waited}", stats.inputs));
         Ok(())

@@ -138,8 +138,8 @@ fn workloads_without_controllers_and_pods_on_missing_nodes_warn() {
         "{done:?}"
     );
     assert!(done.stderr.contains("on nodes that do not exist: default/lost on ghost"), "{done:?}");
-    let living = dir.run(&["run", "-f", "workloads.yaml", "--controllers"]);
-    assert!(!living.stderr.contains("no pods are created"), "{living:?}");
+    let simulated = dir.run(&["run", "-f", "workloads.yaml", "--controllers"]);
+    assert!(!simulated.stderr.contains("no pods are created"), "{simulated:?}");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn check_reports_custom_lesson_results_through_exit_codes() {
     let dir = TestDir::with(&[("mine/one/lesson.toml", LESSON), ("mine/one/c.yaml", CLUSTER)]);
     let done = dir.learn(&["--check", "mine"], "");
     assert_eq!((done.code, done.stderr.as_str()), (0, ""));
-    assert_eq!(done.stdout, "one: a\n1 lesson, 1 question: the engine answers as expected\n");
+    assert_eq!(done.stdout, "one: a\n1 lesson, 1 question: all answers match the scheduler\n");
     dir.write("mine/two.toml", LESSON.replace("'a'", "'b'").replace("c.yaml", "one/c.yaml"));
     let done = dir.learn(&["--check", "mine"], "");
     assert_eq!(done.code, 1);

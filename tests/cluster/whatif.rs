@@ -76,7 +76,7 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
     );
     let (output, report) = run_json(&cluster, &["whatif", "drain", "a"]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let held: Vec<&Value> = report["held"].as_array().unwrap().iter().map(|it| &it["pod"]).collect();
+    let held: Vec<&Value> = report["blocked"].as_array().unwrap().iter().map(|it| &it["pod"]).collect();
     assert_eq!(held, ["default/web-1-x", "default/web-1-y"], "{report}");
     let packing = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(packing.path(), PACKING).unwrap();

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Compares schedscope with a kube-scheduler that is timed on the same work.
+"""Benchmarks schedscope against kube-scheduler on the same workloads.
 
     compare.py [--rounds N] OURS THEIRS DIR...
 
-OURS is the schedscope program, THEIRS a program whose `bench DIR` prints the JSON of `schedscope conformance bench
-DIR`. Each DIR holds one workload (cluster.json, pending.json). Both run in turns, so that other load on the machine
-meets both. Prints the best rate of each in pods per second, their ratio, and the peak resident memory in MiB. Exits
-with 1 where ours is less than 10 times as fast or takes more memory.
+OURS is the schedscope binary. THEIRS is a program whose `bench DIR` prints the same JSON as `schedscope conformance
+bench DIR`. Each DIR contains one workload (cluster.json, pending.json). The programs run alternately, so that
+background load affects both equally. Prints the best throughput of each in pods per second, their ratio, and the peak
+resident memory in MiB. Exits with code 1 if schedscope is less than 10 times as fast or uses more memory.
 """
 
 import argparse
@@ -19,7 +19,7 @@ RATIO_MIN = 10.0
 
 
 def measure(command):
-    """What the command prints, and its peak resident memory in MiB."""
+    """Returns the command's output and its peak resident memory in MiB."""
     child = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     output = child.stdout.read()
     _, status, usage = os.wait4(child.pid, 0)

@@ -1,17 +1,16 @@
 #!/usr/bin/env python3
-"""How much memory `schedscope live` takes for a large cluster.
+"""Measures the memory use of `schedscope live` on a large cluster.
 
-A small server plays an API server with as many nodes and pods as asked for: list in pages, watch, watch-list. Its pods
-are as large as real ones (environment, arguments, volumes, managedFields, status of containers), so that what is
-thrown away on the way counts. After the first list every watch is told 410 once, so that everything is listed anew.
+A fake API server serves the requested number of nodes and pods, with paginated lists, watches and watch-lists. The pods
+have a realistic size (environment, arguments, volumes, managedFields, container statuses), so that the cost of
+discarded fields is included. After the first list, every watch fails once with 410 Gone to force a relist.
 
     tests/measure/live_memory.py target/release/schedscope [--nodes 5000] [--pods 100000] [--paged] [--console]
 
-With --console it is the console in a terminal that is measured, which keeps the past of the session: after the lists
---changes pods a second change for --seconds, and then somebody goes back.
+With --console, measures the console in a terminal, which retains the session history. After the lists, --changes pods
+are updated per second for --seconds, and then the session is rewound.
 
-Prints resident memory (now and at its highest) after the first list and after the second. Exit code 1 if the highest
-is above --limit.
+Prints the current and peak resident memory after each list. Exits with code 1 if the peak exceeds --limit.
 """
 
 import argparse
@@ -222,7 +221,7 @@ def memory(pid):
 
 
 def settled(pid, patience=600):
-    """Memory when it has not changed for some seconds."""
+    """Returns the memory use once it has been stable for a few seconds."""
     last, end = -1, time.time() + patience
     while (now := memory(pid)[0]) != last and time.time() < end:
         last = now

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Writes workloads with volumes and devices, to be measured by compare.py.
+"""Generates workloads with volumes and devices for compare.py.
 
     workloads.py [--nodes N] [--pods N] DIR
 
-Makes DIR/volumes (each pod has a bound claim whose volume one zone reaches, and a claim that waits for its first
-consumer and is to be provisioned), DIR/local-volumes (a claim that waits for its first consumer, and local volumes on
-the nodes) and DIR/dra (each pod has a claim for one of a node's eight devices, chosen by a selector).
+Creates DIR/volumes (each pod has a claim bound to a zonal volume, and a WaitForFirstConsumer claim that needs
+provisioning), DIR/local-volumes (a WaitForFirstConsumer claim, and local volumes on the nodes) and DIR/dra (each pod
+has a claim that selects one of a node's eight devices).
 """
 
 import argparse

@@ -104,7 +104,7 @@ struct Pair {
 }
 
 impl Pair {
-    #[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
+    #[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
     fn run(plain: &mut Bench, other: &mut Bench, case: Case) -> Self {
         let n_pending = case.pending.len();
         for object in case.objects {
@@ -162,7 +162,7 @@ pub enum RecordingBenchError {
 ///
 /// # Errors
 /// Returns an error if the scheduler cannot be created or the recording cannot be written.
-#[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
+#[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
 pub fn measure_recording(
     case: Case,
     (recorder, input_log): (Recorder, InputLog),
@@ -279,7 +279,7 @@ impl Bench {
     }
 
     /// Runs at most `n_pending` cycles, so that requeued pods do not extend the run.
-    #[expect(clippy::disallowed_methods, reason = "what is measured here is real time")]
+    #[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
     fn run(mut self, n_pending: usize) -> BenchReport {
         let mut durations: Vec<Elapsed> = Vec::with_capacity(n_pending);
         let mut report = BenchReport::default();

@@ -51,7 +51,7 @@ pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
 pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Result<u8> {
     for directory in &args.directories {
         let manifests = files_in(directory, &MANIFESTS);
-        anyhow::ensure!(!manifests.is_empty(), "{}: there is no cluster", directory.display());
+        anyhow::ensure!(!manifests.is_empty(), "{}: no cluster manifests found", directory.display());
         let sources = CaseSources {
             manifests: input::read_sources(&manifests)?,
             config: input::read_sources(&files_in(directory, &[CONFIG]))?.pop(),

@@ -75,7 +75,7 @@ pub enum CaseError {
         error: FakeExtenderError,
     },
     /// The configuration has extenders, but the case has no rules for them.
-    #[error("the configuration has extenders, and there is no extenders.yaml that says what they answer")]
+    #[error("the configuration has extenders, but no extenders.yaml defines their responses")]
     NoRules,
     /// An extender call cannot be simulated.
     #[error(transparent)]
@@ -93,7 +93,7 @@ pub enum CaseError {
     #[error(transparent)]
     Scheduler(#[from] SchedulerError),
     /// The core ran no cycle for the pod.
-    #[error("no attempt was made")]
+    #[error("no scheduling cycle ran for the pod")]
     NoAttempt,
     /// The pod to evaluate is not in the queue.
     #[error("pod {0}: is not in the scheduling queue")]
