@@ -75,7 +75,7 @@ fn whatif_json_has_a_schema_and_before_and_after_totals() {
     assert_eq!(report["changes"], json!(["add 1 like b"]));
     assert_eq!((&report["before"]["nodes"], &report["after"]["nodes"]), (&json!(2), &json!(3)));
     assert_eq!(report["noLongerFit"], json!([]));
-    assert_eq!(report["same"], 2);
+    assert_eq!(report["unchanged"], 2);
     assert_eq!(report["after"]["emptyNodes"], 2);
 }
 
