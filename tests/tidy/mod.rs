@@ -15,6 +15,9 @@ const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
     ("cache", &["config", "framework"]),
 ];
 
+/// The module of the scheduler crate that every layer may import.
+const SHARED_MACROS: &str = "named_enum";
+
 /// APIs and crates that may be used only under the listed module paths.
 const ONLY_IN: &[(&str, &[&str])] = &[
     (
@@ -33,8 +36,8 @@ const ONLY_IN: &[(&str, &[&str])] = &[
         ],
     ),
     ("std::env", &["cli", "tui/lib", "tui/terminal", "tui/event_loop"]),
-    // Device selectors only parse IP addresses. They open no connections.
-    ("std::net", &["cli/serve", "apiserver", "cluster/extender", "session/serving", "cel"]),
+    // Device selectors and the argument parser only parse IP addresses. They open no connections.
+    ("std::net", &["cli/args", "cli/serve", "apiserver", "cluster/extender", "session/serving", "cel"]),
     (
         "std::thread",
         &[
@@ -140,7 +143,7 @@ fn modules_import_only_from_lower_layers() {
                 for part in line.split("crate::").skip(1) {
                     let target: String =
                         part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-                    if target != *layer && !allowed.contains(&target.as_str()) {
+                    if target != *layer && target != SHARED_MACROS && !allowed.contains(&target.as_str()) {
                         violations.push(format!("{file}:{number}: {layer} must not import {target}"));
                     }
                 }
@@ -195,7 +198,7 @@ fn a_plugin_does_not_import_another_plugin() {
 /// The modules that may build a plugin registry: the program, the test kit, and the conformance runner, which
 /// uses only kube-scheduler's in-tree plugins.
 const COMPOSERS: &[&str] =
-    &["cli/program", "cli/script", "cli/conformance", "scheduler/plugins", "sandbox/testkit"];
+    &["cli/mod", "cli/script", "cli/conformance", "scheduler/plugins", "sandbox/testkit"];
 
 #[test]
 fn plugin_registry_is_built_only_in_allowed_modules() {
