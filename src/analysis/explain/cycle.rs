@@ -32,13 +32,8 @@ pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
         }
         CycleOutcome::Tried { node } => format!("fits on {node}, if enough of its group fit"),
         CycleOutcome::Waiting { node } => {
-            let holders: Vec<&str> = trace
-                .permit
-                .iter()
-                .flatten()
-                .filter(|verdict| verdict.status.is_wait())
-                .map(|verdict| verdict.plugin)
-                .collect();
+            let waiting = trace.permit.iter().flatten().filter(|verdict| verdict.status.is_wait());
+            let holders: Vec<&str> = waiting.map(|verdict| verdict.plugin).collect();
             match holders.as_slice() {
                 [] => format!("placed on {node}; held at Permit"),
                 holders => format!("placed on {node}; held at Permit by {}", listed(holders, 3)),
@@ -122,16 +117,14 @@ fn reasons(filter: &FilterTrace) -> String {
     let mut rejections = filter.rejections();
     rejections.sort_by_key(|(_, count, _)| std::cmp::Reverse(*count));
     let n_excluded = filter.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Excluded).count();
-    let mut parts: Vec<String> = rejections
-        .iter()
-        .map(|(plugin, count, reason)| {
-            if reason.is_empty() {
-                format!("{count} by {plugin}")
-            } else {
-                format!("{count} {}", short_reason(reason))
-            }
-        })
-        .collect();
+    let parts = rejections.iter().map(|(plugin, count, reason)| {
+        if reason.is_empty() {
+            format!("{count} by {plugin}")
+        } else {
+            format!("{count} {}", short_reason(reason))
+        }
+    });
+    let mut parts: Vec<String> = parts.collect();
     if n_excluded > 0 {
         parts.push(format!("{n_excluded} excluded by PreFilter"));
     }

@@ -72,9 +72,9 @@ pub fn devices(
     node: &NodeInfo,
 ) -> Option<(Vec<String>, Vec<ClaimEvaluation>)> {
     let holders = holders(view);
-    let of_device = |id: &DeviceId| holders.get(id).cloned().unwrap_or_default();
+    let device_holders = |id: &DeviceId| holders.get(id).cloned().unwrap_or_default();
     let state = if trace.filter.is_some() { &trace.filter_state } else { &trace.cycle_state };
-    let evidence = evidence::explain(state, &trace.pod_info.pod, node, of_device)?;
+    let evidence = evidence::explain(state, &trace.pod_info.pod, node, device_holders)?;
     Some(match evidence {
         Ok(evidence) => (pools(&evidence), evidence.claims.iter().map(claim).collect()),
         Err(error) => (vec![error.to_string()], Vec::new()),
@@ -86,9 +86,9 @@ fn holders(view: &View) -> BTreeMap<DeviceId, Vec<NamespacedName>> {
     let mut holders: BTreeMap<DeviceId, Vec<NamespacedName>> = BTreeMap::new();
     for claim in &view.device_claims {
         for id in devices_of(claim) {
-            let of_device = holders.entry(id).or_default();
-            if !of_device.contains(&claim.metadata.key()) {
-                of_device.push(claim.metadata.key());
+            let device_holders = holders.entry(id).or_default();
+            if !device_holders.contains(&claim.metadata.key()) {
+                device_holders.push(claim.metadata.key());
             }
         }
     }
@@ -161,25 +161,21 @@ fn request(evidence: &RequestEvidence) -> RequestEvaluation {
 
 fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
     let mut why_not = Vec::new();
-    let verdicts =
-        evidence.selectors.iter().zip('a'..='z').map(|(selector, letter)| match &selector.verdict {
-            Ok(true) => format!("{letter} true"),
-            Ok(false) => format!("{letter} false"),
-            Err(_) => format!("{letter} error"),
-        });
-    let verdicts: Vec<String> = verdicts.collect();
+    let mut verdicts = Vec::new();
     for (selector, letter) in evidence.selectors.iter().zip('a'..='z') {
-        match &selector.verdict {
-            Ok(true) => {}
-            Ok(false) => why_not.push(format!("selector {letter} does not match")),
-            Err(error) => why_not.push(format!("selector {letter} fails: {error}")),
-        }
+        let (verdict, reason) = match &selector.verdict {
+            Ok(true) => ("true", None),
+            Ok(false) => ("false", Some(format!("selector {letter} does not match"))),
+            Err(error) => ("error", Some(format!("selector {letter} fails: {error}"))),
+        };
+        verdicts.push(format!("{letter} {verdict}"));
+        why_not.extend(reason);
     }
+    let holders: Vec<String> = evidence.holders.iter().map(|claim| format!("claim {claim}")).collect();
     if !evidence.is_on_node {
         why_not.push("it is not on this node".to_owned());
     }
     if evidence.is_taken {
-        let holders: Vec<String> = evidence.holders.iter().map(|claim| format!("claim {claim}")).collect();
         why_not.push(match holders.as_slice() {
             [] => "it was already allocated during the attempt".to_owned(),
             holders => format!("allocated to {}", listed(holders, N_HOLDERS)),
@@ -197,7 +193,6 @@ fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
         }
     }
     if !evidence.has_capacity {
-        let holders: Vec<String> = evidence.holders.iter().map(|claim| format!("claim {claim}")).collect();
         why_not.push(match holders.as_slice() {
             [] => "insufficient capacity".to_owned(),
             holders => format!("insufficient capacity, shared with {}", listed(holders, N_HOLDERS)),

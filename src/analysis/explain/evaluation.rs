@@ -46,16 +46,16 @@ pub struct RejectionCount {
 
 /// Returns the nodes that exactly one plugin rejects, sorted by shortfall, then by plugin, reason and name.
 pub fn one_change_away(evaluation: &PodEvaluation) -> Vec<OneChange> {
-    let mut found: Vec<OneChange> = evaluation
+    let mut changes: Vec<OneChange> = evaluation
         .nodes
         .iter()
         .filter_map(|node| Some(one_change(evaluation, &node.node, sole_rejection(evaluation, node)?)))
         .collect();
     let order = |change: &OneChange| (change.shortage, change.plugin);
-    found.sort_by(|a, b| {
+    changes.sort_by(|a, b| {
         order(a).cmp(&order(b)).then_with(|| (&a.reason, &a.node).cmp(&(&b.reason, &b.node)))
     });
-    found
+    changes
 }
 
 /// Returns the only rejection that keeps the pod off a node, if there is one. A cordon and its taint count as
@@ -89,15 +89,8 @@ pub fn nearest_node(evaluation: &PodEvaluation) -> Option<&NodeEvaluation> {
 pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -> Option<String> {
     let rejections = &evaluation.nodes.iter().find(|other| *other.node == *node)?.rejections;
     let rejection = rejections.iter().find(|rejection| rejection.plugin == plugin)?;
-    Some(
-        explain_filter_result(
-            &evaluation.trace,
-            evaluation.trace.snapshot.get(node)?,
-            plugin,
-            Some(&rejection.status),
-        )
-        .sentence,
-    )
+    let info = evaluation.trace.snapshot.get(node)?;
+    Some(explain_filter_result(&evaluation.trace, info, plugin, Some(&rejection.status)).sentence)
 }
 
 fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> OneChange {
@@ -195,35 +188,23 @@ pub struct PluginVerdict {
 pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
     let Some(node) = evaluation.nodes.first() else { return Vec::new() };
     let Some(info) = evaluation.trace.snapshot.get(&node.node) else { return Vec::new() };
-    let rejection = |plugin: &str| node.rejections.iter().find(|rejection| rejection.plugin == plugin);
-    let at_pre_filter = node
-        .rejections
-        .iter()
-        .map(|rejection| rejection.plugin)
-        .filter(|plugin| !evaluation.plugins.contains(plugin));
-    let plugins = at_pre_filter.chain(evaluation.plugins.iter().copied());
-    plugins
-        .map(|plugin| {
-            let rejection = rejection(plugin);
-            let explanation = match rejection {
-                None if evaluation.skipped.contains(plugin) => {
-                    ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(plugin)))
-                }
-                _ => explain_filter_result(
-                    &evaluation.trace,
-                    info,
-                    plugin,
-                    rejection.map(|rejection| &rejection.status),
-                ),
-            };
-            let explanation = match rejection {
-                Some(rejection) if rejection.is_for_nominated => explanation
-                    .with_hint("The pod would fit without the nominated pods of equal or higher priority."),
-                _ => explanation,
-            };
-            PluginVerdict { plugin, explanation }
-        })
-        .collect()
+    let rejecting = node.rejections.iter().map(|rejection| rejection.plugin);
+    let at_pre_filter = rejecting.filter(|plugin| !evaluation.plugins.contains(plugin));
+    let verdict = |plugin: &'static str| {
+        let rejection = node.rejections.iter().find(|rejection| rejection.plugin == plugin);
+        let status = rejection.map(|rejection| &rejection.status);
+        let mut explanation = if rejection.is_none() && evaluation.skipped.contains(plugin) {
+            ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(plugin)))
+        } else {
+            explain_filter_result(&evaluation.trace, info, plugin, status)
+        };
+        if rejection.is_some_and(|rejection| rejection.is_for_nominated) {
+            let hint = "The pod would fit without the nominated pods of equal or higher priority.";
+            explanation.hint = Some(hint.to_owned());
+        }
+        PluginVerdict { plugin, explanation }
+    };
+    at_pre_filter.chain(evaluation.plugins.iter().copied()).map(verdict).collect()
 }
 
 /// Summarizes a single-node evaluation in one sentence.

@@ -139,11 +139,7 @@ pub fn gang_headline(gang: &Gang) -> String {
     if n_members < needed {
         return format!("{has}; only {n_members} of its pods exist, {} more needed.", needed - n_members);
     }
-    let blocking: Vec<String> = gang
-        .members
-        .iter()
-        .filter(|member| !member.state.counts_toward_quorum())
-        .map(|member| member.pod.name.to_string())
-        .collect();
+    let blocking = gang.members.iter().filter(|member| !member.state.counts_toward_quorum());
+    let blocking: Vec<&str> = blocking.map(|member| &*member.pod.name).collect();
     format!("{has}; waiting for {} more: {}.", needed - n_placed, listed(&blocking, 4))
 }

@@ -114,20 +114,14 @@ pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
 fn rejected(trace: &CycleTrace, filter: &FilterTrace, node: &str, status: &Status) -> NodeOutcome {
     let plugin = status.plugin();
     let at = filter.plugins.iter().position(|name| *name == plugin);
-    let not_called = match at {
-        Some(at) => {
-            let after = filter.plugins.iter().skip(at + 1).copied();
-            after.filter(|plugin| !filter.skipped.contains(plugin)).collect()
-        }
-        None => Vec::new(),
-    };
+    let after = at.into_iter().flat_map(|at| filter.plugins.iter().skip(at + 1).copied());
+    let not_called = after.filter(|plugin| !filter.skipped.contains(plugin)).collect();
     NodeOutcome::Rejected {
         plugin: if plugin.is_empty() { String::from("an extender") } else { plugin.to_owned() },
         reasons: status.reasons().to_vec(),
-        sentence: match at {
-            Some(_) => plugin_result(trace, ResultPhase::Filter, node, plugin).text(),
-            None => String::new(),
-        },
+        sentence: at
+            .map(|_| plugin_result(trace, ResultPhase::Filter, node, plugin).text())
+            .unwrap_or_default(),
         not_called,
     }
 }
@@ -135,11 +129,11 @@ fn rejected(trace: &CycleTrace, filter: &FilterTrace, node: &str, status: &Statu
 fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutcome> {
     let position = |node: &str| score.nodes.iter().position(|name| name.as_ref() == node);
     let totals = &score.scores.totals;
-    let own = position(node)?;
+    let subject = position(node)?;
     let highest = totals.iter().copied().max()?;
-    let own_total = *totals.get(own)?;
+    let subject_total = *totals.get(subject)?;
     let n_best = totals.iter().filter(|total| **total == highest).count();
-    if own_total == highest {
+    if subject_total == highest {
         return Some(match n_best {
             1 => {
                 NodeOutcome::NotConsidered(String::from("It has the highest score. No node is selected yet."))
@@ -150,11 +144,11 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
     let chosen = trace.selection.as_ref().and_then(|selection| position(&selection.host));
     let chosen = chosen.filter(|chosen| totals.get(*chosen) == Some(&highest));
     let best = chosen.or_else(|| totals.iter().position(|total| *total == highest))?;
-    let distance = highest.saturating_sub(own_total);
+    let distance = highest.saturating_sub(subject_total);
     let plugins = score.scores.plugins.iter();
     let mut gaps: Vec<Gap> = plugins
         .filter_map(|scores| {
-            let pair = (*scores.normalized.get(best)?, *scores.normalized.get(own)?);
+            let pair = (*scores.normalized.get(best)?, *scores.normalized.get(subject)?);
             let points = pair.0.saturating_sub(pair.1).saturating_mul(scores.weight);
             // A plugin that scores every node 0 does not apply to this pod.
             let applies = scores.weight > 0 && scores.normalized.iter().any(|score| *score > 0);
@@ -175,9 +169,9 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
     gaps.sort_by_key(|gap| std::cmp::Reverse(gap.points));
     Some(NodeOutcome::Behind(Behind {
         best: score.nodes.get(best)?.to_string(),
-        totals: (highest, own_total),
+        totals: (highest, subject_total),
         by_extenders: distance.saturating_sub(by_plugins),
-        weights: deciding_weights(&score.scores, own),
+        weights: deciding_weights(&score.scores, subject),
         gaps,
     }))
 }
@@ -224,11 +218,11 @@ fn rejected_lines(plugin: &str, reasons: &[String], sentence: &str, not_called: 
 
 impl Behind {
     fn lines(&self) -> Vec<String> {
-        let (best, own) = self.totals;
+        let (best, subject) = self.totals;
         let distance = self.distance();
         let more = distance.saturating_add(1);
         let mut lines = vec![format!(
-            "Needs {more} more points: it has {own}, {} has {best}, {distance} ahead.",
+            "Needs {more} more points: it has {subject}, {} has {best}, {distance} ahead.",
             self.best
         )];
         let sufficient: Vec<String> = self
@@ -241,8 +235,8 @@ impl Behind {
             some => format!("Any one of these is enough: {}.", listed(some, 8)),
         });
         for gap in self.gaps.iter().filter(|gap| gap.points != 0) {
-            let Gap { plugin, weight, scores: (theirs, ours), points, .. } = gap;
-            lines.push(format!("{plugin}: ({theirs} - {ours}) x {weight} = {points:+}"));
+            let Gap { plugin, weight, scores: (best_score, score), points, .. } = gap;
+            lines.push(format!("{plugin}: ({best_score} - {score}) x {weight} = {points:+}"));
         }
         if self.by_extenders != 0 {
             lines.push(format!("extenders: {:+}", self.by_extenders));

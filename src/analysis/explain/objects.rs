@@ -89,16 +89,10 @@ struct ObjectDescriber<'a> {
 }
 
 impl ObjectDescriber<'_> {
-    fn link(
-        &self,
-        label: &'static str,
-        kind: Kind,
-        key: NamespacedName,
-        note: impl Into<String>,
-    ) -> RelatedObject {
+    fn link(&self, label: &'static str, kind: Kind, key: NamespacedName, note: &str) -> RelatedObject {
         // The store has no nodes. A node's own page shows whether it exists.
         let exists = kind == Kind::Node || self.store.get(kind, &key).is_some();
-        RelatedObject { label, kind, key, note: note.into(), exists }
+        RelatedObject { label, kind, key, note: note.to_owned(), exists }
     }
 
     /// Returns a reference to a cluster-scoped object.
@@ -109,7 +103,7 @@ impl ObjectDescriber<'_> {
     fn pods(&self, label: &'static str) -> Vec<RelatedObject> {
         let location = |node: &Str| if node.is_empty() { "pending".to_owned() } else { format!("on {node}") };
         let pods = self.store.pods.values();
-        pods.map(|pod| self.link(label, Kind::Pod, pod.key(), location(&pod.spec.node_name))).collect()
+        pods.map(|pod| self.link(label, Kind::Pod, pod.key(), &location(&pod.spec.node_name))).collect()
     }
 
     fn claim(&self, claim: &PersistentVolumeClaim) -> ObjectDescription {
@@ -142,7 +136,7 @@ impl ObjectDescriber<'_> {
             related.push(self.link_to("volume", Kind::PersistentVolume, volume));
         }
         if !class.is_empty() {
-            let note = mode.map(|class| binding_mode(class).to_owned()).unwrap_or_default();
+            let note = mode.map(|class| binding_mode(class)).unwrap_or_default();
             related.push(self.link("class", Kind::StorageClass, NamespacedName::cluster(class), note));
         }
         related.extend(self.pods("used by"));
@@ -206,13 +200,15 @@ impl ObjectDescriber<'_> {
         ];
         let mut related = vec![self.link_to("driver", Kind::CSIDriver, &class.provisioner)];
         let claims = self.store.persistent_volume_claims.values();
-        related.extend(claims.map(|claim| {
-            self.link("claim", Kind::PersistentVolumeClaim, claim.key(), claim.status.phase.clone())
-        }));
+        related.extend(
+            claims.map(|claim| {
+                self.link("claim", Kind::PersistentVolumeClaim, claim.key(), &claim.status.phase)
+            }),
+        );
         let volumes = self.store.persistent_volumes.values();
         related.extend(volumes.map(|volume| {
             let key = NamespacedName::cluster(volume.name().clone());
-            self.link("volume", Kind::PersistentVolume, key, volume.status.phase.clone())
+            self.link("volume", Kind::PersistentVolume, key, &volume.status.phase)
         }));
         ObjectDescription { headline: headline.to_owned(), fields, related }
     }
@@ -316,7 +312,7 @@ impl ObjectDescriber<'_> {
         let slices = self.store.resource_slices.values();
         related.extend(slices.map(|slice| {
             let node = slice.spec.node_name.as_ref().map(|node| format!("on {node}")).unwrap_or_default();
-            self.link("slice", Kind::ResourceSlice, slice.metadata.key(), node)
+            self.link("slice", Kind::ResourceSlice, slice.metadata.key(), &node)
         }));
         related.extend(self.pods("used by"));
         ObjectDescription { headline, fields, related }
@@ -362,20 +358,12 @@ impl ObjectDescriber<'_> {
     }
 
     fn device_class(&self, class: &DeviceClass) -> ObjectDescription {
-        let selectors: Vec<String> = class
-            .spec
-            .selectors
-            .iter()
-            .filter_map(|selector| selector.cel.as_ref())
-            .map(|cel| cel.expression.to_string())
-            .collect();
-        let headline = if selectors.is_empty() {
-            "Any device is of this class.".to_owned()
-        } else {
-            format!(
-                "Devices for which {} are of this class.",
-                if selectors.len() == 1 { "this is true" } else { "all of these are true" }
-            )
+        let cel = class.spec.selectors.iter().filter_map(|selector| selector.cel.as_ref());
+        let selectors: Vec<String> = cel.map(|cel| cel.expression.to_string()).collect();
+        let headline = match selectors.len() {
+            0 => "Any device is of this class.",
+            1 => "Devices for which this is true are of this class.",
+            _ => "Devices for which all of these are true are of this class.",
         };
         let mut fields: Vec<(&'static str, String)> =
             selectors.into_iter().map(|expression| ("selects", expression)).collect();
@@ -383,7 +371,7 @@ impl ObjectDescriber<'_> {
         let claims = self.store.resource_claims.keys();
         let related =
             claims.map(|key| self.link("requested by", Kind::ResourceClaim, key.clone(), "")).collect();
-        ObjectDescription { headline, fields, related }
+        ObjectDescription { headline: headline.to_owned(), fields, related }
     }
 
     fn driver(&self, driver: &CSIDriver) -> ObjectDescription {

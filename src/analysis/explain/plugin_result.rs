@@ -63,12 +63,12 @@ pub(super) fn explain_filter_result(
     plugin: &str,
     rejection: Option<&Status>,
 ) -> ResultExplanation {
+    let code = rejection.map_or(Code::Success, Status::code);
     let custom = trace
         .explainers
         .get(plugin)
         .and_then(|custom| custom.explain_filter(&explain_context(trace, node), rejection));
     if let Some(PluginExplanation { sentence, arithmetic, hint }) = custom {
-        let code = rejection.map_or(Code::Success, Status::code);
         return ResultExplanation {
             hint,
             ..ResultExplanation::new(code, sentence).with_arithmetic(arithmetic)
@@ -78,16 +78,18 @@ pub(super) fn explain_filter_result(
         Some(status) => filter_results::rejected(trace, node, plugin, status),
         None => filter_results::passed(&trace.pod_info, node, plugin),
     };
-    match plugin {
-        names::VOLUME_BINDING => volume_results::bound(trace, node, explanation),
-        names::VOLUME_ZONE => volume_results::in_zone(trace, node, explanation),
-        names::NODE_VOLUME_LIMITS => volume_results::within_limits(trace, node, explanation),
-        names::VOLUME_RESTRICTIONS => volume_results::not_in_use(trace, node, explanation),
-        names::POD_TOPOLOGY_SPREAD => topology_results::spread(trace, node, explanation),
-        names::INTER_POD_AFFINITY => topology_results::affinity(trace, node, explanation),
-        names::NODE_DECLARED_FEATURES => topology_results::features(trace, node, explanation),
-        _ => explanation,
-    }
+    // A plugin's details are `None` if they are unavailable or disagree with `code`.
+    let details = match plugin {
+        names::VOLUME_BINDING => volume_results::binding(trace, node),
+        names::VOLUME_ZONE => volume_results::zones(trace, node, code),
+        names::NODE_VOLUME_LIMITS => volume_results::limits(trace, node, code),
+        names::VOLUME_RESTRICTIONS => volume_results::restrictions(trace, node, code),
+        names::POD_TOPOLOGY_SPREAD => topology_results::spread(trace, node, code),
+        names::INTER_POD_AFFINITY => topology_results::affinity(trace, node, code),
+        names::NODE_DECLARED_FEATURES => topology_results::features(trace, node),
+        _ => None,
+    };
+    ResultExplanation { arithmetic: details.unwrap_or(explanation.arithmetic), ..explanation }
 }
 
 /// Returns whether the plugin at index `order` runs after the one that returned `status`.
@@ -104,12 +106,12 @@ pub fn no_filter(trace: &CycleTrace) -> String {
         .find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
     match rejection {
         Some(verdict) => {
-            let more = match verdict.plugin {
+            let unbound_claims = match verdict.plugin {
                 names::VOLUME_BINDING => volume_results::unbound(&trace.cycle_state),
                 _ => String::new(),
             };
             format!(
-                "Filter did not run: {} ended the attempt at PreFilter: {}.{more}",
+                "Filter did not run: {} ended the attempt at PreFilter: {}.{unbound_claims}",
                 verdict.plugin,
                 verdict.status.message()
             )
@@ -119,11 +121,11 @@ pub fn no_filter(trace: &CycleTrace) -> String {
 }
 
 pub(super) fn excluded(trace: &CycleTrace, node: &str) -> String {
-    let by = trace.pre_filter.iter().flatten().find_map(|verdict| {
+    let narrowing = trace.pre_filter.iter().flatten().find_map(|verdict| {
         let names = verdict.node_names.as_ref()?;
         (!names.contains(node)).then_some((verdict.plugin, names.len()))
     });
-    match by {
+    match narrowing {
         Some((plugin, n)) => {
             format!("Excluded: {plugin} narrowed the search to {} at PreFilter.", counted(n, "node"))
         }

@@ -137,47 +137,47 @@ pub struct PodDescription {
     pub next: String,
 }
 
+impl PodDescription {
+    fn new(headline: impl Into<String>, next: impl Into<String>) -> Self {
+        Self { headline: headline.into(), next: next.into() }
+    }
+}
+
 /// Describes a pod's state, or returns `None` if the scheduler does not track it.
 pub fn describe_pod(view: &View, key: &NamespacedName, decision: Decision) -> Option<PodDescription> {
-    let description = match locate_pod(view, key)? {
+    Some(match locate_pod(view, key)? {
         PodLocation::Active(position, row) => active(view, position, row),
         PodLocation::Backoff(row) => backoff(view, row),
         PodLocation::Unschedulable(row) => unschedulable(view, row),
         PodLocation::InCycle(_) => {
             let phase = view.cycle.as_ref().map_or("", |cycle| cycle.phase.as_str());
-            PodDescription {
-                headline: format!("Being scheduled; {phase} is done."),
-                next: String::from("The remaining phases determine the result."),
-            }
+            let headline = format!("Being scheduled; {phase} is done.");
+            PodDescription::new(headline, "The remaining phases determine the result.")
         }
         PodLocation::InGroup(_) => in_group(view, key),
         PodLocation::Waiting(row) => waiting(view, row),
-        PodLocation::Binding(row) if decision == Decision::Predicted => PodDescription {
-            headline: format!(
-                "It would be bound to {} by this scheduler's choice; the cluster has not decided.",
-                row.node
-            ),
-            next: String::from("This is a prediction: nothing is written."),
-        },
-        PodLocation::Binding(row) => PodDescription {
-            headline: format!("It is reserved on {} and is being bound: {}.", row.node, row.phase),
-            next: String::from("If binding fails, the pod is requeued."),
-        },
-        PodLocation::Assigned(pod, node) if pod.is_terminating() => {
-            PodDescription { headline: format!("Terminating on {node}."), next: String::new() }
+        PodLocation::Binding(BindingRow { node, .. }) if decision == Decision::Predicted => {
+            PodDescription::new(
+                format!(
+                    "It would be bound to {node} by this scheduler's choice; the cluster has not decided."
+                ),
+                "This is a prediction: nothing is written.",
+            )
         }
-        PodLocation::Assigned(_, node) => {
-            PodDescription { headline: format!("Scheduled on {node}."), next: String::new() }
+        PodLocation::Binding(row) => PodDescription::new(
+            format!("It is reserved on {} and is being bound: {}.", row.node, row.phase),
+            "If binding fails, the pod is requeued.",
+        ),
+        PodLocation::Assigned(pod, node) => {
+            let state = if pod.is_terminating() { "Terminating" } else { "Scheduled" };
+            PodDescription::new(format!("{state} on {node}."), "")
         }
-    };
-    Some(description)
+    })
 }
 
 /// Describes a pod whose group is currently trying another member.
 fn in_group(view: &View, key: &NamespacedName) -> PodDescription {
-    let Some(group) = &view.group else {
-        return PodDescription { headline: String::new(), next: String::new() };
-    };
+    let Some(group) = &view.group else { return PodDescription::new("", "") };
     let placement = group.schedule_run().and_then(|run| run.placements.last());
     let trial = placement.and_then(|placement| placement.members.iter().find(|member| member.pod == *key));
     let progress = match (trial.map(|trial| &trial.verdict), placement) {
@@ -248,21 +248,14 @@ fn unschedulable(view: &View, row: &QueueRow) -> PodDescription {
         None => headline,
     };
     let flush = row.flush_at.map(|at| human_duration(at.saturating_since(view.now)));
-    let mut registered_events: Vec<String> = registered_events(view, row)
-        .into_iter()
-        .filter_map(|registration| registration.description)
-        .collect();
-    registered_events.dedup();
-    let next = match (registered_events.as_slice(), flush) {
-        ([], Some(flush)) => format!("Only the flush in {flush} can requeue it."),
-        ([], None) => String::from("No event can requeue it."),
-        (registered_events, Some(flush)) => {
-            format!(
-                "Can be requeued by: {}; the flush in {flush} at the latest.",
-                registered_events.join("; ")
-            )
-        }
-        (registered_events, None) => format!("Can be requeued by: {}.", registered_events.join("; ")),
+    let registrations = registered_events(view, row).into_iter();
+    let mut events: Vec<String> = registrations.filter_map(|registration| registration.description).collect();
+    events.dedup();
+    let next = match (events.join("; ").as_str(), flush) {
+        ("", Some(flush)) => format!("Only the flush in {flush} can requeue it."),
+        ("", None) => String::from("No event can requeue it."),
+        (events, Some(flush)) => format!("Can be requeued by: {events}; the flush in {flush} at the latest."),
+        (events, None) => format!("Can be requeued by: {events}."),
     };
     PodDescription { headline, next }
 }
@@ -302,12 +295,8 @@ fn waiting(view: &View, row: &WaitingRow) -> PodDescription {
 }
 
 fn rejectors(row: &QueueRow) -> Vec<&str> {
-    row.unschedulable_plugins
-        .iter()
-        .chain(&row.pending_plugins)
-        .map(AsRef::as_ref)
-        .filter(|name| !name.is_empty())
-        .collect()
+    let plugins = row.unschedulable_plugins.iter().chain(&row.pending_plugins);
+    plugins.map(AsRef::as_ref).filter(|name| !name.is_empty()).collect()
 }
 
 fn by_plugins(row: &QueueRow) -> String {

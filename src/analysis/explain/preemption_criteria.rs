@@ -56,11 +56,8 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
     let mut is_decided = decided == Criterion::OnlyCandidate;
     for criterion in CRITERIA {
         if is_decided {
-            results.push(CriterionResult {
-                criterion,
-                role: CriterionRole::NotEvaluated,
-                text: String::new(),
-            });
+            let role = CriterionRole::NotEvaluated;
+            results.push(CriterionResult { criterion, role, text: String::new() });
             continue;
         }
         let value = |numbers: &CandidateNumbers| value(criterion, numbers);
@@ -73,16 +70,17 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
             .cloned();
         remaining.retain(|(_, numbers)| value(numbers) == best);
         is_decided = criterion == decided;
-        let shown = remaining.first().map(|(_, numbers)| shown(criterion, numbers)).unwrap_or_default();
+        let best_value =
+            remaining.first().map(|(_, numbers)| format_value(criterion, numbers)).unwrap_or_default();
         let text = match (&next, is_decided) {
-            (None, _) => format!("{shown} on all {n_before} remaining"),
+            (None, _) => format!("{best_value} on all {n_before} remaining"),
             (Some((node, numbers)), true) => format!(
-                "{shown} on {}; the next is {node} with {}",
+                "{best_value} on {}; the next is {node} with {}",
                 remaining.first().map(|(node, _)| node.as_str()).unwrap_or_default(),
-                self::shown(criterion, numbers)
+                format_value(criterion, numbers)
             ),
             (Some(_), false) => {
-                format!("{shown} on {} of {n_before}; the others are eliminated", remaining.len())
+                format!("{best_value} on {} of {n_before}; the others are eliminated", remaining.len())
             }
         };
         let role = if is_decided { CriterionRole::Decided } else { CriterionRole::Inconclusive };
@@ -107,7 +105,7 @@ fn value(criterion: Criterion, numbers: &CandidateNumbers) -> i128 {
     }
 }
 
-fn shown(criterion: Criterion, numbers: &CandidateNumbers) -> String {
+fn format_value(criterion: Criterion, numbers: &CandidateNumbers) -> String {
     match criterion {
         Criterion::MinPdbViolations => numbers.n_pdb_violations.to_string(),
         Criterion::MinHighestPriority => numbers.highest_priority.to_string(),

@@ -28,13 +28,13 @@ pub struct RegisteredEvents {
 /// Returns the events that could requeue a pod, for each plugin that rejected or gates it.
 pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
     let no_plugins = BTreeMap::new();
-    let of_profile = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&no_plugins);
+    let events_by_plugin = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&no_plugins);
     let rejectors: Vec<&Str> = match &row.gated_by {
         Some(gate) => vec![gate],
         None => row.unschedulable_plugins.iter().chain(&row.pending_plugins).collect(),
     };
     let registration = |plugin: &Str| {
-        let events = of_profile.get(plugin).map_or(&[][..], Vec::as_slice);
+        let events = events_by_plugin.get(plugin).map_or(&[][..], Vec::as_slice);
         // A manually constructed view has no registered events.
         let has_registrations = !view.listeners.is_empty();
         let events = by_resource(events);
@@ -58,18 +58,18 @@ pub(super) fn by_resource(events: &[ClusterEvent]) -> Vec<String> {
         }
     }
     all.into_iter()
-        .map(|(resource, actions)| format!("{} {}", kind_of(resource), actions_of(actions)))
+        .map(|(resource, actions)| format!("{} {}", kind_name(resource), action_names(actions)))
         .collect()
 }
 
 /// Returns the kind without its API group.
-fn kind_of(resource: EventResource) -> &'static str {
+fn kind_name(resource: EventResource) -> &'static str {
     let name = resource.as_str();
     name.rsplit_once('/').map_or(name, |(_, kind)| kind)
 }
 
 /// Formats action types, collapsing the full set of updates into `Update`.
-fn actions_of(actions: ActionType) -> String {
+fn action_names(actions: ActionType) -> String {
     if actions == ActionType::ALL || !actions.contains(ActionType::UPDATE) {
         return actions.to_string();
     }
@@ -273,47 +273,31 @@ pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult
 mod tests {
     use super::*;
 
-    fn reason(plugin: &str, resource: EventResource, action: ActionType, result: &HintResult) -> String {
-        hint_reason(plugin, ClusterEvent::new(resource, action), result)
-    }
-
     #[test]
-    fn added_node_is_evaluated_as_if_empty() {
-        let add =
-            |result: HintResult| reason("NodeResourcesFit", EventResource::Node, ActionType::ADD, &result);
-        assert_eq!(add(HintResult::Skip), "the requests exceed the node's allocatable");
-        assert_eq!(add(HintResult::Queue), "the node's allocatable covers the requests");
-    }
-
-    #[test]
-    fn taint_update_requeues_for_plugins_registered_for_node_add() {
-        let text = reason(
-            "NodeResourcesFit",
-            EventResource::Node,
-            ActionType::UPDATE_NODE_TAINT,
-            &HintResult::Queue,
-        );
-        assert_eq!(
-            text,
-            "a plugin registered for Node Add also receives taint updates, and the pod is requeued"
-        );
-        // TaintToleration evaluates the taints itself.
-        let text =
-            reason("TaintToleration", EventResource::Node, ActionType::UPDATE_NODE_TAINT, &HintResult::Skip);
-        assert_eq!(text, "the node still has an untolerated taint, or had none");
-    }
-
-    #[test]
-    fn new_volume_requeues_every_pod_rejected_by_volume_binding() {
-        let text =
-            reason("VolumeBinding", EventResource::PersistentVolume, ActionType::ADD, &HintResult::Queue);
-        assert_eq!(text, "the plugin requeues on every such event");
+    fn hint_reason_depends_on_the_plugin_the_event_and_the_result() {
+        use HintResult::{Queue, Skip};
+        let node_add = ClusterEvent::new(EventResource::Node, ActionType::ADD);
+        let taint = ClusterEvent::new(EventResource::Node, ActionType::UPDATE_NODE_TAINT);
+        let volume_add = ClusterEvent::new(EventResource::PersistentVolume, ActionType::ADD);
+        let implied = "a plugin registered for Node Add also receives taint updates, and the pod is requeued";
+        for (plugin, event, result, expected) in [
+            // An added node is evaluated as if it were empty.
+            ("NodeResourcesFit", node_add, Skip, "the requests exceed the node's allocatable"),
+            ("NodeResourcesFit", node_add, Queue, "the node's allocatable covers the requests"),
+            ("NodeResourcesFit", taint, Queue, implied),
+            // TaintToleration evaluates the taints itself.
+            ("TaintToleration", taint, Skip, "the node still has an untolerated taint, or had none"),
+            ("VolumeBinding", volume_add, Queue, "the plugin requeues on every such event"),
+        ] {
+            assert_eq!(hint_reason(plugin, event, &result), expected);
+        }
     }
 
     #[test]
     fn failed_hint_is_reported_with_its_error() {
         let error = HintResult::Error("expected a Pod, but got nothing".to_owned());
-        let text = reason("NodePorts", EventResource::AssignedPod, ActionType::DELETE, &error);
+        let event = ClusterEvent::new(EventResource::AssignedPod, ActionType::DELETE);
+        let text = hint_reason("NodePorts", event, &error);
         assert!(text.ends_with("counts as Queue: expected a Pod, but got nothing"), "{text}");
     }
 

@@ -64,25 +64,25 @@ pub fn first_resolvable<'r>(view: &View, node: &str, pods: Vec<&'r QueueRow>) ->
 
 /// Aggregates a node's verdicts in the last attempts of pending pods.
 pub fn node_rejections(view: &View, node: &str) -> NodeRejections {
-    let mut found = NodeRejections::default();
+    let mut rejections = NodeRejections::default();
     let mut by_reason: BTreeMap<(Str, Str), Vec<NamespacedName>> = BTreeMap::new();
     let mut verdict = last_verdict_on(view, node);
     for row in pending(view).take(N_PODS) {
         match verdict(row) {
-            Some(VerdictClass::Feasible) => found.n_fit += 1,
+            Some(VerdictClass::Feasible) => rejections.n_fit += 1,
             Some(VerdictClass::Rejected { plugin, reason }) => {
                 by_reason.entry((plugin.clone(), reason.clone())).or_default().push(row.pod.key());
             }
             Some(VerdictClass::Excluded) => {
                 by_reason.entry(("PreFilter".into(), "excluded".into())).or_default().push(row.pod.key());
             }
-            Some(VerdictClass::NotEvaluated | VerdictClass::Other) | None => found.n_unknown += 1,
+            Some(VerdictClass::NotEvaluated | VerdictClass::Other) | None => rejections.n_unknown += 1,
         }
     }
-    found.n_left_out = pending(view).count().saturating_sub(N_PODS);
-    found.by_reason = by_reason.into_iter().collect();
-    found.by_reason.sort_by(|(a, x), (b, y)| y.len().cmp(&x.len()).then_with(|| a.cmp(b)));
-    found
+    rejections.n_left_out = pending(view).count().saturating_sub(N_PODS);
+    rejections.by_reason = by_reason.into_iter().collect();
+    rejections.by_reason.sort_by(|(a, x), (b, y)| y.len().cmp(&x.len()).then_with(|| a.cmp(b)));
+    rejections
 }
 
 /// The pods that a plugin currently blocks, and its queueing activity.
@@ -130,14 +130,9 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
     activity.pods.sort_by_key(|(_, is_alone)| !is_alone);
     activity.nodes = nodes.into_iter().collect();
     activity.nodes.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
-    activity.events = view
-        .listeners
-        .iter()
-        .filter_map(|(profile, plugins)| {
-            let events = plugins.get(plugin)?;
-            Some((profile.clone(), by_resource(events)))
-        })
-        .collect();
+    for (profile, plugins) in view.listeners.iter() {
+        activity.events.extend(plugins.get(plugin).map(|events| (profile.clone(), by_resource(events))));
+    }
     activity.hints = view
         .moves
         .iter()

@@ -29,14 +29,8 @@ impl ResultExplanation {
         Self::new(Code::Skip, sentence)
     }
 
-    pub(super) fn with_arithmetic(mut self, arithmetic: Vec<String>) -> Self {
-        self.arithmetic = arithmetic;
-        self
-    }
-
-    pub(super) fn with_hint(mut self, hint: impl Into<String>) -> Self {
-        self.hint = Some(hint.into());
-        self
+    pub(super) fn with_arithmetic(self, arithmetic: Vec<String>) -> Self {
+        Self { arithmetic, ..self }
     }
 
     /// Returns the sentence followed by the hint.

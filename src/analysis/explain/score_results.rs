@@ -305,7 +305,7 @@ fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, line
         };
         ((1.0 - deviation) * 100.0) as i64
     };
-    let shown = |amount: fn(&Share) -> i64| {
+    let format_usage = |amount: fn(&Share) -> i64| {
         let percent = |share: &Share| fraction(share, amount(share)) * 100.0;
         let all: Vec<String> =
             shares.clone().map(|share| format!("{} {:.1}%", share.resource, percent(&share))).collect();
@@ -314,10 +314,14 @@ fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, line
     let (with, without) = (balance(|share| share.with_pod), balance(|share| share.without_pod));
     let half = MAX_NODE_SCORE / 2;
     let value = half + (half + with - without) / 2;
-    lines
-        .add(|| format!("with the pod: {}; 100 - half the distance = {with}", shown(|share| share.with_pod)));
     lines.add(|| {
-        format!("without it: {}; 100 - half the distance = {without}", shown(|share| share.without_pod))
+        format!("with the pod: {}; 100 - half the distance = {with}", format_usage(|share| share.with_pod))
+    });
+    lines.add(|| {
+        format!(
+            "without it: {}; 100 - half the distance = {without}",
+            format_usage(|share| share.without_pod)
+        )
     });
     lines.add(|| format!("{half} + ({half} + {with} - {without}) / 2 = {value}"));
     value
@@ -339,8 +343,8 @@ fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
         let scaled_size = (state.size as f64 * spread) as i64;
         sum = sum.saturating_add(scaled_size);
         lines.add(|| {
-            let (size, of_nodes) = (bytes_short(state.size), counted(n_nodes, "node"));
-            format!("{image}: {size} x {} of {of_nodes} = {}", state.num_nodes, bytes_short(scaled_size))
+            let (size, all_nodes) = (bytes_short(state.size), counted(n_nodes, "node"));
+            format!("{image}: {size} x {} of {all_nodes} = {}", state.num_nodes, bytes_short(scaled_size))
         });
     }
     let n_containers = i64::try_from(spec.init_containers.len() + spec.containers.len()).unwrap_or(1).max(1);
@@ -378,15 +382,15 @@ fn preferred_terms(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &
     let affinity = pod.pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
     let mut value = 0;
     for preferred in affinity.map_or(&[][..], |affinity| &affinity.preferred) {
-        let missing = node.node().and_then(|node| first_mismatch(&preferred.preference, node));
-        if missing.is_none() {
+        let mismatch = node.node().and_then(|node| first_mismatch(&preferred.preference, node));
+        if mismatch.is_none() {
             value += i64::from(preferred.weight);
         }
         lines.add(|| {
             let term = describe_term(&preferred.preference);
-            match &missing {
+            match &mismatch {
                 None => format!("{term}: {}", preferred.weight),
-                Some(missing) => format!("{term}: 0, {}", missing.found),
+                Some(mismatch) => format!("{term}: 0, {}", mismatch.found),
             }
         });
     }

@@ -235,7 +235,7 @@ pub fn affinities(nodes: &[Arc<NodeInfo>], pod: &PodInfo) -> Vec<AffinityView> {
     let mut views = Vec::new();
     let mut add = |kind, term: &PodAffinityTerm| {
         if let Ok(parsed) = AffinityTerm::new(&pod.pod.metadata.namespace, term) {
-            views.push(own_term(nodes, kind, term, &parsed));
+            views.push(evaluate_term(nodes, kind, term, &parsed));
         }
     };
     if let Some(affinity) = spec.and_then(|affinity| affinity.pod_affinity.as_ref()) {
@@ -250,7 +250,7 @@ pub fn affinities(nodes: &[Arc<NodeInfo>], pod: &PodInfo) -> Vec<AffinityView> {
     views
 }
 
-fn own_term(
+fn evaluate_term(
     nodes: &[Arc<NodeInfo>],
     kind: AffinityKind,
     term: &PodAffinityTerm,

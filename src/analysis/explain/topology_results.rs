@@ -11,26 +11,16 @@ use schedscope_scheduler::plugins::pod_topology_spread::{
 };
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::result_explanation::ResultExplanation;
 use super::text::counted;
 
 /// Maximum number of domains listed.
 const N_DOMAINS: usize = 8;
 
-/// Adds the pod counts for each constraint to the explanation of PodTopologySpread.
-pub(super) fn spread(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
-    let Some(spreads) = explain_spread(&trace.filter_state, &trace.snapshot, node) else {
-        return explanation;
-    };
+/// PodTopologySpread: lists the pod counts for each constraint.
+pub(super) fn spread(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<Vec<String>> {
+    let spreads = explain_spread(&trace.filter_state, &trace.snapshot, node)?;
     let passes = spreads.iter().all(SpreadOnNode::is_kept);
-    if passes != (explanation.code == Some(Code::Success)) {
-        return explanation;
-    }
-    explanation.with_arithmetic(spreads.iter().flat_map(spread_lines).collect())
+    (passes == (code == Code::Success)).then(|| spreads.iter().flat_map(spread_lines).collect())
 }
 
 /// Formats the skew calculation: `topology.kubernetes.io/zone=a: 3 matching + 1 (the pod itself) - 1 (the
@@ -67,18 +57,9 @@ fn spread_lines(spread: &SpreadOnNode) -> Vec<String> {
     lines
 }
 
-/// Adds the number of matching pods in the node's domains to the explanation of InterPodAffinity.
-pub(super) fn affinity(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
-    let Some(evidence) = explain_affinity(&trace.filter_state, &trace.snapshot, node) else {
-        return explanation;
-    };
-    if evidence.is_kept() != (explanation.code == Some(Code::Success)) {
-        return explanation;
-    }
+/// InterPodAffinity: lists the number of matching pods in the node's domains.
+pub(super) fn affinity(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<Vec<String>> {
+    let evidence = explain_affinity(&trace.filter_state, &trace.snapshot, node)?;
     let mut lines = Vec::new();
     for pods in &evidence.affinity {
         // A pod that matches all terms is counted once per term with this topology key.
@@ -102,7 +83,7 @@ pub(super) fn affinity(
         let condition = "have anti-affinity to this pod; none allowed";
         lines.push(line("existing pods' anti-affinity", pods, pods.number, condition));
     }
-    explanation.with_arithmetic(lines)
+    (evidence.is_kept() == (code == Code::Success)).then_some(lines)
 }
 
 fn line(rule: &str, pods: &PodsInDomain, n_pods: i64, condition: &str) -> String {
@@ -115,18 +96,13 @@ fn line(rule: &str, pods: &PodsInDomain, n_pods: i64, condition: &str) -> String
     }
 }
 
-/// Adds the required features, and whether the node declares them, to the explanation of
-/// NodeDeclaredFeatures.
-pub(super) fn features(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
-    let Some(features) = explain_features(&trace.filter_state, node) else { return explanation };
+/// NodeDeclaredFeatures: lists the required features, and whether the node declares them.
+pub(super) fn features(trace: &CycleTrace, node: &NodeInfo) -> Option<Vec<String>> {
+    let features = explain_features(&trace.filter_state, node)?;
     let lines = features.into_iter().map(|(feature, is_declared)| {
         format!("{feature}: needed, {}", if is_declared { "declared" } else { "not declared by the node" })
     });
-    explanation.with_arithmetic(lines.collect())
+    Some(lines.collect())
 }
 
 /// Breaks down PodTopologySpread's raw score by constraint. Returns `None` if the rounded sum differs from

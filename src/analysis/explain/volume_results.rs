@@ -12,21 +12,15 @@ use schedscope_scheduler::plugins::volume_zone::{ZoneMatch, explain_zones};
 use schedscope_scheduler::trace::CycleTrace;
 
 use super::amount::bytes_short;
-use super::result_explanation::ResultExplanation;
 use super::text::counted;
 
 /// Maximum number of volumes or capacities listed per claim.
 const LISTED_MAX: usize = 12;
 
-/// Adds the result for each claim to the explanation of VolumeBinding.
-pub(super) fn bound(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
+/// VolumeBinding: lists the result for each claim.
+pub(super) fn binding(trace: &CycleTrace, node: &NodeInfo) -> Option<Vec<String>> {
     let claims = node.node().and_then(|node| explain_match(&trace.filter_state, node));
-    let lines = claims.unwrap_or_default().iter().flat_map(claim_lines).collect();
-    explanation.with_arithmetic(lines)
+    Some(claims.unwrap_or_default().iter().flat_map(claim_lines).collect())
 }
 
 /// Describes the claims that VolumeBinding found unbound at PreFilter. Each sentence starts with a space.
@@ -35,26 +29,17 @@ pub(super) fn unbound(state: &CycleState) -> String {
     claims.map(|claim| format!(" Claim {claim}.")).collect()
 }
 
-/// Adds a comparison of the volumes' topology labels with the node's to the explanation of VolumeZone.
-pub(super) fn in_zone(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
-    let zones = node.node().and_then(|node| explain_zones(&trace.filter_state, node));
-    let Some(zones) = zones else { return explanation };
+/// VolumeZone: compares the volumes' topology labels with the node's.
+pub(super) fn zones(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<Vec<String>> {
+    let mut zones = explain_zones(&trace.filter_state, node.node()?)?;
     let passes = zones.iter().all(|zone| zone.is_admitted);
-    if !agrees_with_plugin(passes, Code::UnschedulableAndUnresolvable, &explanation) {
-        return explanation;
-    }
+    zones.sort_by_key(|zone| zone.is_admitted);
     let lines = if zones.is_empty() {
         vec!["The node has no zone or region label, so any volume matches.".to_owned()]
     } else {
-        let mut lines: Vec<&ZoneMatch> = zones.iter().collect();
-        lines.sort_by_key(|zone| zone.is_admitted);
-        truncated(lines.into_iter().map(zone), zones.len(), "label")
+        truncated(zones.iter().map(zone), "label")
     };
-    explanation.with_arithmetic(lines)
+    agrees_with_plugin(passes, Code::UnschedulableAndUnresolvable, code).then_some(lines)
 }
 
 /// Formats one comparison: `Claim default/data, volume pv-1: topology.kubernetes.io/zone must be a; the node
@@ -66,22 +51,16 @@ fn zone(comparison: &ZoneMatch) -> String {
         Some((label, value)) if label == key => format!("the node has {value}"),
         Some((label, value)) => format!("the node has {label}={value}"),
     };
-    let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
-    format!("Claim {claim}, volume {volume}: {key} must be {}; {found}.", wanted.join(" or "))
+    let values: Vec<&str> = wanted.iter().map(String::as_str).collect();
+    format!("Claim {claim}, volume {volume}: {key} must be {}; {found}.", values.join(" or "))
 }
 
-/// Adds each driver's volume count and limit to the explanation of NodeVolumeLimits.
-pub(super) fn within_limits(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
-    let Some(drivers) = explain_limits(&trace.filter_state, node.name()) else { return explanation };
+/// NodeVolumeLimits: lists each driver's volume count and limit.
+pub(super) fn limits(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<Vec<String>> {
+    let drivers = explain_limits(&trace.filter_state, node.name())?;
     let passes = !drivers.iter().any(DriverUse::is_exceeded);
-    if !agrees_with_plugin(passes, Code::Unschedulable, &explanation) {
-        return explanation;
-    }
-    explanation.with_arithmetic(drivers.iter().flat_map(|driver| driver_lines(driver, node.name())).collect())
+    let lines = drivers.iter().flat_map(|driver| driver_lines(driver, node.name()));
+    agrees_with_plugin(passes, Code::Unschedulable, code).then(|| lines.collect())
 }
 
 /// Formats a driver's volume count against the limit in the node's CSINode, and lists the new volumes.
@@ -110,16 +89,12 @@ fn driver_lines(usage: &DriverUse, node: &str) -> Vec<String> {
         lines.push(format!("  {} of the pod already in use on the node", counted(usage.shared, "volume")));
     }
     let new_volumes = usage.new.iter().map(|volume| format!("  new: {volume}"));
-    lines.extend(truncated(new_volumes, new, "volume"));
+    lines.extend(truncated(new_volumes, "volume"));
     lines
 }
 
-/// Adds the pods that use the same disks or ReadWriteOncePod claims to the explanation of VolumeRestrictions.
-pub(super) fn not_in_use(
-    trace: &CycleTrace,
-    node: &NodeInfo,
-    explanation: ResultExplanation,
-) -> ResultExplanation {
+/// VolumeRestrictions: lists the pods that use the same disks or ReadWriteOncePod claims.
+pub(super) fn restrictions(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<Vec<String>> {
     let pod = &trace.pod_info.pod;
     let disks = disk_conflicts(pod, node);
     let exclusive = exclusive_claims(&trace.filter_state);
@@ -128,23 +103,20 @@ pub(super) fn not_in_use(
         .iter()
         .flat_map(|name| users(trace, &NamespacedName::new(namespace.clone(), name.as_str())));
     let users: Vec<String> = users.collect();
-    if !agrees_with_plugin(disks.is_empty() && users.is_empty(), Code::Unschedulable, &explanation) {
-        return explanation;
-    }
-    let mut lines = truncated(disks.iter().map(disk), disks.len(), "disk");
-    let n_users = users.len();
-    lines.extend(truncated(users.into_iter(), n_users, "pod"));
-    explanation.with_arithmetic(lines)
+    let passes = disks.is_empty() && users.is_empty();
+    let mut lines = truncated(disks.iter().map(disk), "disk");
+    lines.extend(truncated(users.into_iter(), "pod"));
+    agrees_with_plugin(passes, Code::Unschedulable, code).then_some(lines)
 }
 
 fn disk(conflict: &DiskConflict) -> String {
     let DiskConflict { volume, disk, holder, both_read_only } = conflict;
-    let why = if *both_read_only {
+    let access = if *both_read_only {
         "although both mounts are read-only"
     } else {
         "and at least one mount is read-write"
     };
-    format!("Volume {volume}, {disk}: pod {holder} on this node uses it, {why}.")
+    format!("Volume {volume}, {disk}: pod {holder} on this node uses it, {access}.")
 }
 
 /// Describes the pods that use a ReadWriteOncePod claim.
@@ -160,8 +132,8 @@ fn users(trace: &CycleTrace, claim: &NamespacedName) -> Vec<String> {
 }
 
 /// Returns whether the recomputed result agrees with the plugin's: Success if `passes`, or else `otherwise`.
-fn agrees_with_plugin(passes: bool, otherwise: Code, explanation: &ResultExplanation) -> bool {
-    explanation.code == Some(if passes { Code::Success } else { otherwise })
+fn agrees_with_plugin(passes: bool, otherwise: Code, code: Code) -> bool {
+    code == if passes { Code::Success } else { otherwise }
 }
 
 /// Describes a claim, followed by its candidate volumes, closest match first.
@@ -175,14 +147,15 @@ fn claim_lines(claim: &ClaimExplanation) -> Vec<String> {
         Some(mismatch) => format!("  {}{} {mismatch}", candidate.volume, size(candidate.size)),
         None => format!("  {}{} is selected", candidate.volume, size(candidate.size)),
     });
-    lines.extend(truncated(volumes, candidates.len(), "volume"));
+    lines.extend(truncated(volumes, "volume"));
     let capacities = claim.capacities.iter().map(|capacity| format!("  {capacity}"));
-    lines.extend(truncated(capacities, claim.capacities.len(), "capacity object"));
+    lines.extend(truncated(capacities, "capacity object"));
     lines
 }
 
 /// Returns the first lines, followed by a count of the omitted ones.
-fn truncated(lines: impl Iterator<Item = String>, count: usize, noun: &str) -> Vec<String> {
+fn truncated(lines: impl ExactSizeIterator<Item = String>, noun: &str) -> Vec<String> {
+    let count = lines.len();
     let mut first: Vec<String> = lines.take(LISTED_MAX).collect();
     if count > first.len() {
         first.push(format!("  and {} more", counted(count - first.len(), noun)));
@@ -207,11 +180,8 @@ pub(super) fn score(trace: &CycleTrace, node: &NodeInfo, raw: i64) -> Vec<String
     let found = node.node().and_then(|node| explain_capacity(&trace.cycle_state, node));
     let Some(CapacityScore { classes, shape }) = found else { return Vec::new() };
     if classes.is_empty() {
-        return if raw == 0 {
-            vec!["No claim with a storage request is bound or provisioned on this node: 0 points.".to_owned()]
-        } else {
-            Vec::new()
-        };
+        let line = "No claim with a storage request is bound or provisioned on this node: 0 points.";
+        return if raw == 0 { vec![line.to_owned()] } else { Vec::new() };
     }
     let n = i64::try_from(classes.len()).unwrap_or(i64::MAX);
     let sum: i64 = classes.iter().map(|class| class.score).sum();

@@ -13,7 +13,7 @@ use schedscope_sandbox::edit::{Edit, cluster as sandbox_changes};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::full_evaluation::Probe;
 
-use super::change::{Change, ChangeKind, apply_command, patched, put};
+use super::change::{Change, ChangeKind, apply_command, apply_edit, patched};
 use super::context::Context;
 use super::patch::PatchOp;
 use crate::explain::shortages;
@@ -25,18 +25,18 @@ const PRIORITY_MAX: i32 = 1_000_000_000;
 
 /// Proposes adding an empty copy of a node. Returns `None` if the pod would not fit on it.
 pub(super) fn clone_node(cx: &Context<'_>, template: &NodeInfo) -> Option<Change> {
-    let old = template.node()?;
-    let name: Str = unused_name(cx.objects, &format!("{}-copy", old.name())).into();
-    let objects = sandbox_changes::clone_node(cx.objects, old, &name);
+    let original = template.node()?;
+    let name: Str = unused_name(cx.objects, &format!("{}-copy", original.name())).into();
+    let objects = sandbox_changes::clone_node(cx.objects, original, &name);
     let Some(Object::Node(node)) = objects.first() else { return None };
     if !shortages(&cx.trace.pod_info, &NodeInfo::with_node(Arc::clone(node))).is_empty() {
         return None;
     }
-    let edits: Option<Vec<Edit>> = objects.iter().map(put).collect();
+    let edits: Option<Vec<Edit>> = objects.iter().map(apply_edit).collect();
     let edits = edits?;
-    let description = format!("add a node like {} ({name})", old.name());
-    let command = ShellCommand::comment("# add one node to the node group of").arg(old.name());
-    Some(Change::of_cluster(ChangeKind::AddNode, description, 10, edits, vec![command]))
+    let description = format!("add a node like {} ({name})", original.name());
+    let command = ShellCommand::comment("# add one node to the node group of").arg(original.name());
+    Some(Change::for_cluster(ChangeKind::AddNode, description, 10, edits, vec![command]))
 }
 
 fn unused_name(objects: &ObjectStore, name: &str) -> String {
@@ -46,7 +46,7 @@ fn unused_name(objects: &ObjectStore, name: &str) -> String {
 }
 
 /// Returns a key that groups equivalent nodes by allocatable resources, labels and taints.
-pub(super) fn shape(node: &NodeInfo) -> String {
+pub(super) fn equivalence_key(node: &NodeInfo) -> String {
     let Some(object) = node.node() else { return String::new() };
     let labels = object.metadata.labels.iter().filter(|(key, _)| &***key != HOSTNAME);
     let labels: Vec<String> = labels.map(|(key, value)| format!("{key}={value}")).collect();
@@ -80,7 +80,7 @@ pub(super) fn volumes(cx: &Context<'_>) -> Option<Change> {
         });
         let volume: PersistentVolume = serde_json::from_value(document).ok()?;
         let object = Object::from(volume);
-        edits.push(put(&object)?);
+        edits.push(apply_edit(&object)?);
         commands.extend(apply_command(&object));
         claims.push(name.to_owned());
     }
@@ -88,7 +88,7 @@ pub(super) fn volumes(cx: &Context<'_>) -> Option<Change> {
         return None;
     }
     let description = format!("add a volume for {}", claims.join(", "));
-    Some(Change::of_cluster(ChangeKind::AddVolumes, description, 8, edits, commands))
+    Some(Change::for_cluster(ChangeKind::AddVolumes, description, 8, edits, commands))
 }
 
 /// Proposes removing all scheduling gates.
@@ -99,7 +99,7 @@ pub(super) fn remove_gates(pod: &Pod) -> Option<Change> {
     }
     let description =
         format!("remove the scheduling gate{} {}", if names.len() > 1 { "s" } else { "" }, names.join(", "));
-    Some(Change::of_pod(
+    Some(Change::for_pod(
         ChangeKind::RemoveGates,
         description,
         1,
@@ -129,16 +129,16 @@ pub(super) fn quorum(cx: &Context<'_>) -> Vec<Change> {
             .namespace(&cx.pod.metadata.namespace)
             .flag("--type", "merge")
             .flag("-p", &patch.to_string());
-        let edits = put(&Object::from(smaller)).into_iter().collect();
+        let edits = apply_edit(&Object::from(smaller)).into_iter().collect();
         let description = format!("lower minCount of gang {name} from {needed} to {to}");
         let cost = 3 + u32::try_from(needed - to).unwrap_or(1);
-        changes.push(Change::of_cluster(ChangeKind::LowerMinCount, description, cost, edits, vec![command]));
+        changes.push(Change::for_cluster(ChangeKind::LowerMinCount, description, cost, edits, vec![command]));
     };
     if n < needed && n > 0 {
         lower(n);
         let missing = needed - n;
         let copies: Option<Vec<_>> =
-            (1..=missing.min(50)).map(|i| member(cx.pod, i)).map(|pod| put(&pod.into())).collect();
+            (1..=missing.min(50)).map(|i| member(cx.pod, i)).map(|pod| apply_edit(&pod.into())).collect();
         if let Some(edits) = copies.filter(|_| missing <= 50) {
             let description = format!("add {missing} more to gang {name}, like {}", cx.pod.metadata.name);
             let command = ShellCommand::comment("# scale up the workload of PodGroup")
@@ -146,7 +146,13 @@ pub(super) fn quorum(cx: &Context<'_>) -> Vec<Change> {
                 .arg("by")
                 .arg(&missing.to_string());
             let cost = 4 + u32::try_from(missing).unwrap_or(50);
-            changes.push(Change::of_cluster(ChangeKind::AddMembers, description, cost, edits, vec![command]));
+            changes.push(Change::for_cluster(
+                ChangeKind::AddMembers,
+                description,
+                cost,
+                edits,
+                vec![command],
+            ));
         }
     } else if needed > 1 {
         // Enough members exist, but they do not all fit.
@@ -171,7 +177,7 @@ pub(super) fn priority(cx: &Context<'_>, probe: &Probe) -> Option<Change> {
     let is_never = cx.pod.spec.preemption_policy.as_deref() == Some("Never");
     let allow = || PatchOp::add("/spec/preemptionPolicy", "PreemptLowerPriority");
     let can_preempt = |ops: &[PatchOp]| {
-        let change = Change::of_pod(ChangeKind::RaisePriority, "", 0, ops.to_vec());
+        let change = Change::for_pod(ChangeKind::RaisePriority, "", 0, ops.to_vec());
         let pod = patched(cx.pod, [&change])?;
         let trace = probe.attempt(&pod.into())?;
         trace.post_filter?.nominated_node.map(drop)
@@ -180,7 +186,7 @@ pub(super) fn priority(cx: &Context<'_>, probe: &Probe) -> Option<Change> {
         let ops = vec![allow()];
         if can_preempt(&ops).is_some() {
             let description = "allow the pod to preempt (preemptionPolicy PreemptLowerPriority)";
-            return Some(Change::of_pod(ChangeKind::AllowPreemption, description, 5, ops));
+            return Some(Change::for_pod(ChangeKind::AllowPreemption, description, 5, ops));
         }
     }
     let above = priorities.into_iter().filter(|priority| *priority >= current && *priority < PRIORITY_MAX);
@@ -205,7 +211,7 @@ pub(super) fn priority(cx: &Context<'_>, probe: &Probe) -> Option<Change> {
             ops.push(allow());
         }
         if can_preempt(&ops).is_some() {
-            return Some(Change::of_pod(ChangeKind::RaisePriority, description, 6, ops));
+            return Some(Change::for_pod(ChangeKind::RaisePriority, description, 6, ops));
         }
     }
     None

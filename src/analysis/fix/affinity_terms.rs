@@ -14,7 +14,7 @@ use super::change::{Change, ChangeKind};
 use super::patch::PatchOp;
 
 /// Returns the JSON pointer to the required terms of an affinity type.
-fn required(field: &str) -> String {
+pub(super) fn required_path(field: &str) -> String {
     format!("/spec/affinity/{field}/requiredDuringSchedulingIgnoredDuringExecution")
 }
 
@@ -23,7 +23,7 @@ fn required(field: &str) -> String {
 pub(super) fn relax_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<Change> {
     let mut changes = Vec::new();
     for (at, term) in selector.node_selector_terms.iter().enumerate() {
-        let root = format!("{}/nodeSelectorTerms/{at}", required("nodeAffinity"));
+        let root = format!("{}/nodeSelectorTerms/{at}", required_path("nodeAffinity"));
         let is_met = |is_field: bool, requirement: &NodeSelectorRequirement| {
             let mut alone = NodeSelectorTerm::default();
             let list = if is_field { &mut alone.match_fields } else { &mut alone.match_expressions };
@@ -47,7 +47,7 @@ pub(super) fn relax_node_affinity(selector: &NodeSelector, node: &Node) -> Vec<C
         }
         texts.reverse();
         let description = format!("drop {} from the required node affinity", texts.join(", "));
-        changes.push(Change::of_pod(ChangeKind::DropNodeAffinity, description, cost(ops.len()), ops));
+        changes.push(Change::for_pod(ChangeKind::DropNodeAffinity, description, cost(ops.len()), ops));
     }
     changes
 }
@@ -78,16 +78,8 @@ pub(super) fn relax_pod_anti_affinity(pod: &Pod, keys: &[&Str]) -> Vec<Change> {
         sets.push(matching);
     }
     sets.retain(|set| set.len() < terms.len());
-    let drop = |set: &Vec<usize>| {
-        drop_terms(
-            ChangeKind::DropPodAntiAffinity,
-            "podAntiAffinity",
-            "required pod anti-affinity",
-            terms,
-            set,
-        )
-    };
-    sets.iter().filter_map(drop).collect()
+    let (kind, description) = (ChangeKind::DropPodAntiAffinity, "required pod anti-affinity");
+    sets.iter().filter_map(|set| drop_terms(kind, "podAntiAffinity", description, terms, set)).collect()
 }
 
 fn drop_terms(
@@ -97,18 +89,14 @@ fn drop_terms(
     terms: &[PodAffinityTerm],
     indices: &[usize],
 ) -> Option<Change> {
-    let root = required(field);
+    let root = required_path(field);
     let ops: Vec<PatchOp> = indices.iter().rev().map(|at| PatchOp::remove(format!("{root}/{at}"))).collect();
     let texts: Option<Vec<String>> = indices
         .iter()
         .map(|at| Some(format!("term {} (over {})", at + 1, terms.get(*at)?.topology_key)))
         .collect();
-    Some(Change::of_pod(
-        kind,
-        format!("drop {} of the {description}", texts?.join(", ")),
-        cost(ops.len()),
-        ops,
-    ))
+    let description = format!("drop {} of the {description}", texts?.join(", "));
+    Some(Change::for_pod(kind, description, cost(ops.len()), ops))
 }
 
 /// Returns the cost of dropping `n` items: less than dropping the whole affinity for one, and never more for

@@ -15,13 +15,15 @@ use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::full_evaluation::Rejection;
 use schedscope_scheduler::plugins::helper::taints::{any_tolerates, blocks_scheduling};
-use schedscope_scheduler::plugins::inter_pod_affinity::explain_affinity;
+use schedscope_scheduler::plugins::inter_pod_affinity::{PodsInDomain, explain_affinity};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::plugins::pod_topology_spread::explain_spread;
 
 use super::change::{Change, ChangeKind, Remediation};
 use super::context::Context;
-use super::evictions::{evict_for_resources, evict_from_domains, evict_port_holders, evict_resource_holder};
+use super::evictions::{
+    AntiAffinityCheck, evict_for_resources, evict_from_domains, evict_port_holders, evict_resource_holder,
+};
 use super::patch::{PatchOp, key};
 use super::{additions, affinity_terms};
 use crate::explain::{Demand, shortages};
@@ -46,9 +48,9 @@ pub(super) fn changes_for(cx: &Context<'_>, node: &NodeInfo, rejection: &Rejecti
             evict_resource_holder(cx, node, "devices", |pod| !pod.pod.spec.resource_claims.is_empty())
         }
         names::VOLUME_RESTRICTIONS => {
-            let own = &cx.trace.pod_info.claims;
+            let claims = &cx.trace.pod_info.claims;
             evict_resource_holder(cx, node, "a claim", |pod| {
-                pod.claims.iter().any(|claim| own.contains(claim))
+                pod.claims.iter().any(|claim| claims.contains(claim))
             })
         }
         names::VOLUME_BINDING => additions::volumes(cx).into_iter().collect(),
@@ -87,7 +89,7 @@ fn taints(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let n = u32::try_from(untolerated.len()).unwrap_or(1);
     let cost = if is_condition { 8 } else { 1 + n };
     let values: Vec<Value> = untolerated.iter().copied().map(toleration).collect();
-    let tolerate = Change::of_pod(
+    let tolerate = Change::for_pod(
         ChangeKind::AddTolerations,
         format!("tolerate {}", names.join(", ")),
         cost,
@@ -101,7 +103,7 @@ fn taints(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let edits = removals().map(|taint| Edit::Taint { node: node.name().clone(), taint });
     let commands =
         removals().map(|taint| ShellCommand::kubectl("taint").object("node", node.name()).arg(&taint));
-    let remove = Change::of_cluster(
+    let remove = Change::for_cluster(
         ChangeKind::RemoveTaints,
         format!("remove taint {} from {}", names.join(", "), node.name()),
         3 + n,
@@ -133,7 +135,7 @@ fn cordoned(node: &NodeInfo) -> Vec<Change> {
     let name = node.name();
     let commands = vec![ShellCommand::kubectl("uncordon").name(name)];
     let edits = vec![Edit::Uncordon(name.clone())];
-    vec![Change::of_cluster(ChangeKind::Uncordon, format!("uncordon {name}"), 3, edits, commands)]
+    vec![Change::for_cluster(ChangeKind::Uncordon, format!("uncordon {name}"), 3, edits, commands)]
 }
 
 fn fit(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
@@ -170,7 +172,7 @@ fn lower_requests(pod: &Pod, missing: &[Demand]) -> Option<Change> {
         ));
     }
     let description = format!("lower requests: {}", reductions.join(", "));
-    Some(Change::of_pod(ChangeKind::LowerRequests, description, cost, ops))
+    Some(Change::for_pod(ChangeKind::LowerRequests, description, cost, ops))
 }
 
 /// Lowers the pod-level request, or else that of the container with the largest request.
@@ -190,22 +192,16 @@ fn lower(pod: &Pod, resource: &str, by: i64) -> Option<Vec<PatchOp>> {
         ops
     };
     let pod_level =
-        pod.spec.resources.as_ref().and_then(|own| Some((own, amount(own.requests.get(resource)?))));
-    if let Some((own, old)) = pod_level {
-        return (old > by).then(|| lowered(old, "/spec/resources", own.limits.contains_key(resource)));
+        pod.spec.resources.as_ref().and_then(|spec| Some((spec, amount(spec.requests.get(resource)?))));
+    if let Some((spec, old)) = pod_level {
+        return (old > by).then(|| lowered(old, "/spec/resources", spec.limits.contains_key(resource)));
     }
     let request = |container: &Container| container.resources.requests.get(resource).map_or(0, amount);
     let containers = pod.spec.containers.iter().enumerate();
     let (at, largest) =
         containers.max_by_key(|(at, container)| (request(container), std::cmp::Reverse(*at)))?;
-    let old = request(largest);
-    (old > by).then(|| {
-        lowered(
-            old,
-            &format!("/spec/containers/{at}/resources"),
-            largest.resources.limits.contains_key(resource),
-        )
-    })
+    let (old, path) = (request(largest), format!("/spec/containers/{at}/resources"));
+    (old > by).then(|| lowered(old, &path, largest.resources.limits.contains_key(resource)))
 }
 
 fn is_extended(resource: &str) -> bool {
@@ -243,7 +239,7 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let selector_text: Vec<String> = unmet.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let selector_text = selector_text.join(", ");
     if !unmet.is_empty() {
-        changes.push(Change::of_pod(
+        changes.push(Change::for_pod(
             ChangeKind::DropNodeSelector,
             format!("drop {selector_text} from the node selector"),
             4,
@@ -262,12 +258,11 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
             let description =
                 format!("drop {selector_text} from the node selector, and {}", part.description);
             let ops = drop_selector.iter().chain(ops).cloned().collect();
-            changes.push(Change::of_pod(part.kind, description, 4 + part.cost, ops));
+            changes.push(Change::for_pod(part.kind, description, 4 + part.cost, ops));
         }
     }
-    let at = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
-    let drop_affinity = PatchOp::remove(at);
-    changes.push(Change::of_pod(
+    let drop_affinity = PatchOp::remove(affinity_terms::required_path("nodeAffinity"));
+    changes.push(Change::for_pod(
         ChangeKind::DropNodeAffinity,
         "drop the required node affinity",
         5,
@@ -276,7 +271,7 @@ fn affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     if !unmet.is_empty() {
         let mut ops = drop_selector;
         ops.push(drop_affinity);
-        changes.push(Change::of_pod(
+        changes.push(Change::for_pod(
             ChangeKind::DropNodeAffinity,
             format!("drop {selector_text} from the node selector and the required node affinity"),
             9,
@@ -313,7 +308,7 @@ fn label(node: &NodeInfo, labels: &[(String, String)]) -> Change {
     let command = ShellCommand::kubectl("label").object("node", node.name()).switch("--overwrite");
     let command = texts.iter().fold(command, |command, label| command.arg(label));
     let description = format!("label {} with {}", node.name(), texts.join(", "));
-    Change::of_cluster(
+    Change::for_cluster(
         ChangeKind::LabelNode,
         description,
         if is_well_known { 9 } else { 3 },
@@ -324,16 +319,14 @@ fn label(node: &NodeInfo, labels: &[(String, String)]) -> Change {
 
 fn ports(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     let mut changes: Vec<Change> = evict_port_holders(cx, node).into_iter().collect();
-    let containers = cx.pod.spec.containers.iter().enumerate();
-    let ops: Vec<PatchOp> = containers
-        .flat_map(|(at, container)| {
-            container.ports.iter().enumerate().map(move |(port, own)| (at, port, own))
-        })
-        .filter(|(_, _, own)| own.host_port > 0)
-        .map(|(at, port, _)| PatchOp::replace(format!("/spec/containers/{at}/ports/{port}/hostPort"), 0))
-        .collect();
+    let mut ops = Vec::new();
+    for (at, container) in cx.pod.spec.containers.iter().enumerate() {
+        for (index, _) in container.ports.iter().enumerate().filter(|(_, port)| port.host_port > 0) {
+            ops.push(PatchOp::replace(format!("/spec/containers/{at}/ports/{index}/hostPort"), 0));
+        }
+    }
     if !ops.is_empty() && !cx.pod.spec.host_network {
-        changes.push(Change::of_pod(ChangeKind::DropHostPorts, "drop the host ports", 5, ops));
+        changes.push(Change::for_pod(ChangeKind::DropHostPorts, "drop the host ports", 5, ops));
     }
     changes
 }
@@ -374,7 +367,7 @@ fn spread(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     if keys.is_empty() {
         return Vec::new();
     }
-    let mut changes = vec![Change::of_pod(
+    let mut changes = vec![Change::for_pod(
         ChangeKind::RelaxSpread,
         format!("relax the spread over {} to ScheduleAnyway", keys.join(", ")),
         4,
@@ -383,9 +376,15 @@ fn spread(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
     if can_raise && max_increase <= MAX_SKEW_INCREASE {
         let cost = 2 + u32::try_from(max_increase).unwrap_or(1);
         let description = format!("allow more skew: maxSkew of {}", skews.join(", "));
-        changes.push(Change::of_pod(ChangeKind::RaiseMaxSkew, description, cost, raise));
+        changes.push(Change::for_pod(ChangeKind::RaiseMaxSkew, description, cost, raise));
     }
     changes
+}
+
+/// Returns the topology key and value of each domain that has matching pods.
+fn occupied_domains(domains: &[PodsInDomain]) -> Vec<(&Str, &Str)> {
+    let occupied = domains.iter().filter(|pods| pods.number > 0);
+    occupied.filter_map(|pods| Some((&pods.key, pods.domain.as_ref()?))).collect()
 }
 
 fn pod_affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
@@ -397,8 +396,8 @@ fn pod_affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
         .iter()
         .all(|pods| pods.domain.is_some() && (pods.number > 0 || evidence.may_be_first));
     let drop = |kind, field: &str, description: &str| {
-        let path = format!("/spec/affinity/{field}/requiredDuringSchedulingIgnoredDuringExecution");
-        Change::of_pod(kind, format!("drop {description}"), 5, vec![PatchOp::remove(path)])
+        let path = affinity_terms::required_path(field);
+        Change::for_pod(kind, format!("drop {description}"), 5, vec![PatchOp::remove(path)])
     };
     let mut per_rule: Vec<Vec<Change>> = Vec::new();
     if !is_met {
@@ -407,32 +406,18 @@ fn pod_affinity(cx: &Context<'_>, node: &NodeInfo) -> Vec<Change> {
         options.push(drop(ChangeKind::DropPodAffinity, "podAffinity", description));
         per_rule.push(options);
     }
-    let conflicts: Vec<(&Str, &Str)> = evidence
-        .anti_affinity
-        .iter()
-        .filter(|pods| pods.number > 0)
-        .filter_map(|pods| Some((&pods.key, pods.domain.as_ref()?)))
-        .collect();
+    let conflicts = occupied_domains(&evidence.anti_affinity);
     if !conflicts.is_empty() {
         let description = "the required pod anti-affinity";
         let keys: Vec<&Str> = conflicts.iter().map(|(key, _)| *key).collect();
         let mut options = affinity_terms::relax_pod_anti_affinity(cx.pod, &keys);
         options.push(drop(ChangeKind::DropPodAntiAffinity, "podAntiAffinity", description));
-        options.extend(evict_from_domains(cx, &conflicts, |check, other, topology| {
-            check.pod_excludes(other, topology)
-        }));
+        options.extend(evict_from_domains(cx, &conflicts, AntiAffinityCheck::pod_excludes));
         per_rule.push(options);
     }
-    let others: Vec<(&Str, &Str)> = evidence
-        .existing_anti_affinity
-        .iter()
-        .filter(|pods| pods.number > 0)
-        .filter_map(|pods| Some((&pods.key, pods.domain.as_ref()?)))
-        .collect();
+    let others = occupied_domains(&evidence.existing_anti_affinity);
     if !others.is_empty() {
-        let evict = evict_from_domains(cx, &others, |check, other, topology| {
-            check.pod_is_excluded_by(other, topology)
-        });
+        let evict = evict_from_domains(cx, &others, AntiAffinityCheck::pod_is_excluded_by);
         per_rule.push(evict.into_iter().collect());
     }
     // Skip a node that violates several rules; other nodes may offer a simpler fix.
@@ -450,5 +435,5 @@ pub(super) fn pin_to(pod: &Pod, node: &NodeInfo) -> Option<Change> {
     } else {
         PatchOp::add(format!("/spec/nodeSelector/{}", key(HOSTNAME)), name)
     };
-    Some(Change::of_pod(ChangeKind::PinToNode, format!("pin the pod to {}", node.name()), 4, vec![op]))
+    Some(Change::for_pod(ChangeKind::PinToNode, format!("pin the pod to {}", node.name()), 4, vec![op]))
 }

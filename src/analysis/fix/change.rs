@@ -115,36 +115,26 @@ pub struct Change {
 
 impl Change {
     /// Creates a change to the pod.
-    pub(super) fn of_pod(
+    pub(super) fn for_pod(
         kind: ChangeKind,
         description: impl Into<String>,
         cost: u32,
         ops: Vec<PatchOp>,
     ) -> Self {
-        Self {
-            kind,
-            description: description.into(),
-            cost,
-            remediation: Remediation::PatchPod(ops),
-            evicts: Vec::new(),
-        }
+        let remediation = Remediation::PatchPod(ops);
+        Self { kind, description: description.into(), cost, remediation, evicts: Vec::new() }
     }
 
     /// Creates a change to the cluster.
-    pub(super) fn of_cluster(
+    pub(super) fn for_cluster(
         kind: ChangeKind,
-        description: impl Into<String>,
+        description: String,
         cost: u32,
         edits: Vec<Edit>,
         commands: Vec<ShellCommand>,
     ) -> Self {
-        Self {
-            kind,
-            description: description.into(),
-            cost,
-            remediation: Remediation::Cluster(edits, commands),
-            evicts: Vec::new(),
-        }
+        let remediation = Remediation::Cluster(edits, commands);
+        Self { kind, description, cost, remediation, evicts: Vec::new() }
     }
 
     /// Returns the patch operations on the pod. Empty for a change to the cluster.
@@ -166,7 +156,7 @@ fn manifest(object: &Object) -> Option<String> {
 }
 
 /// Returns an edit that creates or replaces an object.
-pub(super) fn put(object: &Object) -> Option<Edit> {
+pub(super) fn apply_edit(object: &Object) -> Option<Edit> {
     Some(Edit::Apply { source: "fix".to_owned(), text: manifest(object)? })
 }
 
@@ -184,13 +174,15 @@ pub(super) fn patched<'a>(pod: &Pod, changes: impl IntoIterator<Item = &'a Chang
 pub(super) fn edits(pod: &Pod, changes: &[Change]) -> Option<Vec<Edit>> {
     let mut edits: Vec<Edit> = Vec::new();
     for change in changes {
-        if let Remediation::Cluster(own, _) = &change.remediation {
+        if let Remediation::Cluster(cluster_edits, _) = &change.remediation {
             // Two changes may evict the same pod.
-            edits.extend(own.iter().filter(|edit| !edits.contains(edit)).cloned().collect::<Vec<_>>());
+            edits.extend(
+                cluster_edits.iter().filter(|edit| !edits.contains(edit)).cloned().collect::<Vec<_>>(),
+            );
         }
     }
     if changes.iter().any(|change| !change.ops().is_empty()) {
-        edits.push(put(&patched(pod, changes)?.into())?);
+        edits.push(apply_edit(&patched(pod, changes)?.into())?);
     }
     edits.push(Edit::Activate(pod.key()));
     Some(edits)
@@ -207,11 +199,10 @@ fn is_mutable(op: &PatchOp) -> bool {
 pub(super) fn commands(pod: &Pod, changes: &[Change]) -> Vec<ShellCommand> {
     let mut commands: Vec<ShellCommand> = Vec::new();
     for change in changes {
-        if let Remediation::Cluster(_, own) = &change.remediation {
-            for command in own {
-                if !commands.contains(command) {
-                    commands.push(command.clone());
-                }
+        let Remediation::Cluster(_, cluster_commands) = &change.remediation else { continue };
+        for command in cluster_commands {
+            if !commands.contains(command) {
+                commands.push(command.clone());
             }
         }
     }

@@ -73,7 +73,7 @@ fn evict(cx: &Context<'_>, pods: &[&PodInfo]) -> Change {
     let edits = keys.iter().cloned().map(Edit::DeletePod).collect();
     let description = format!("evict {} from {node}", names.join(", "));
     let cost = pods.iter().map(|info| eviction_cost(cx, &info.pod)).sum();
-    Change { evicts: keys, ..Change::of_cluster(ChangeKind::EvictPods, description, cost, edits, commands) }
+    Change { evicts: keys, ..Change::for_cluster(ChangeKind::EvictPods, description, cost, edits, commands) }
 }
 
 fn eviction_cost(cx: &Context<'_>, pod: &Pod) -> u32 {
@@ -105,19 +105,14 @@ pub(super) fn evict_resource_holder(
         let pods = node.pods().iter().filter(|info| can_evict(cx, info) && holds(info));
         pods.min_by_key(|info| (info.pod.priority(), info.pod.key())).cloned()
     };
-    let found = least_important(node).or_else(|| {
+    let holder = least_important(node).or_else(|| {
         let elsewhere = cx.trace.nodes().iter().filter_map(|node| least_important(node));
         elsewhere.min_by_key(|info| (info.pod.priority(), info.pod.key()))
     });
-    found
-        .map(|info| {
-            let mut change = evict(cx, &[&info]);
-            change.description = format!("{}, which frees {resource}", change.description);
-            change.cost += 2;
-            change
-        })
-        .into_iter()
-        .collect()
+    let Some(holder) = holder else { return Vec::new() };
+    let change = evict(cx, &[&holder]);
+    let description = format!("{}, which frees {resource}", change.description);
+    vec![Change { description, cost: change.cost + 2, ..change }]
 }
 
 /// Evaluates required anti-affinity between the pod and other pods.
@@ -130,7 +125,11 @@ pub(super) struct AntiAffinityCheck<'a> {
 impl AntiAffinityCheck<'_> {
     fn labels_of(&self, namespace: &str) -> Labels {
         let key = NamespacedName::cluster(namespace);
-        self.objects.namespaces.get(&key).map(|found| found.metadata.labels.clone()).unwrap_or_default()
+        self.objects
+            .namespaces
+            .get(&key)
+            .map(|namespace| namespace.metadata.labels.clone())
+            .unwrap_or_default()
     }
 
     fn has_term(&self, terms: Option<&PodAffinityTerms>, target: &Pod, topology: &str) -> bool {
@@ -156,13 +155,13 @@ impl AntiAffinityCheck<'_> {
 }
 
 /// Proposes evicting the conflicting pods in the given topology domains, if there are at most `N_PODS`.
-pub(super) fn evict_from_domains(
-    cx: &Context<'_>,
+pub(super) fn evict_from_domains<'a>(
+    cx: &Context<'a>,
     domains: &[(&Str, &Str)],
-    is_conflicting: impl Fn(&AntiAffinityCheck<'_>, &PodInfo, &str) -> bool,
+    is_conflicting: impl Fn(&AntiAffinityCheck<'a>, &PodInfo, &str) -> bool,
 ) -> Option<Change> {
     let check = AntiAffinityCheck { pod: cx.pod, terms: PodAffinityTerms::of(cx.pod), objects: cx.objects };
-    let mut found: Vec<&PodInfo> = Vec::new();
+    let mut conflicting: Vec<&PodInfo> = Vec::new();
     for node in cx.trace.nodes() {
         let Some(object) = node.node() else { continue };
         for (key, domain) in domains {
@@ -170,14 +169,14 @@ pub(super) fn evict_from_domains(
                 continue;
             }
             for info in node.pods().iter().filter(|info| is_conflicting(&check, info, key)) {
-                if !can_evict(cx, info) || found.len() >= N_PODS {
+                if !can_evict(cx, info) || conflicting.len() >= N_PODS {
                     return None;
                 }
-                if found.iter().all(|other| other.uid() != info.uid()) {
-                    found.push(info);
+                if conflicting.iter().all(|other| other.uid() != info.uid()) {
+                    conflicting.push(info);
                 }
             }
         }
     }
-    (!found.is_empty()).then(|| evict(cx, &found))
+    (!conflicting.is_empty()).then(|| evict(cx, &conflicting))
 }

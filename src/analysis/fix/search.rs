@@ -161,19 +161,19 @@ impl Candidates {
     }
 
     fn add(&mut self, candidate: Candidate) {
-        let kept = self.by_kinds.entry(candidate.kinds()).or_default();
+        let cheapest = self.by_kinds.entry(candidate.kinds()).or_default();
         if let Some(existing) =
-            kept.iter_mut().find(|existing| existing.descriptions() == candidate.descriptions())
+            cheapest.iter_mut().find(|existing| existing.descriptions() == candidate.descriptions())
         {
             // The same changes help on several nodes.
             existing.n_other_nodes += 1;
             return;
         }
         *self.n_by_kinds.entry(candidate.kinds()).or_default() += 1;
-        let at = kept.partition_point(|existing| existing.compare(&candidate).is_lt());
+        let at = cheapest.partition_point(|existing| existing.compare(&candidate).is_lt());
         if at < MAX_CANDIDATES_PER_KIND {
-            kept.insert(at, candidate);
-            kept.truncate(MAX_CANDIDATES_PER_KIND);
+            cheapest.insert(at, candidate);
+            cheapest.truncate(MAX_CANDIDATES_PER_KIND);
         }
     }
 }
@@ -237,7 +237,7 @@ impl Search<'_> {
     /// Adds the candidates that resolve the rejections of each node.
     fn add_for_nodes(&self, cx: &Context<'_>, evaluation: &PodEvaluation, candidates: &mut Candidates) {
         let target = self.query.target_node.as_ref();
-        let mut shapes: BTreeSet<String> = BTreeSet::new();
+        let mut copied_nodes: BTreeSet<String> = BTreeSet::new();
         for node in evaluation.nodes.iter().filter(|node| target.is_none_or(|name| *name == node.node)) {
             let Some(info) = evaluation.trace.snapshot.get(&node.node) else { continue };
             let pin = target.and_then(|_| pin_to(cx.pod, info));
@@ -264,7 +264,7 @@ impl Search<'_> {
                     candidates.propose(changes, &node.node);
                 }
             }
-            if target.is_none() && shapes.insert(additions::shape(info)) {
+            if target.is_none() && copied_nodes.insert(additions::equivalence_key(info)) {
                 add_for_node_copy(cx, info, rejections, candidates);
             }
         }
@@ -378,7 +378,7 @@ fn weight_changes(scheduler: &Scheduler, pod: &Arc<Pod>, all: &PodEvaluation, no
         let command = ShellCommand::comment("# in the KubeSchedulerConfiguration, set the weight of");
         let command = command.arg(plugin).arg("to").arg(&weight.to_string());
         let description = format!("change the weight of {plugin} from {current} to {weight}");
-        Change::of_cluster(ChangeKind::SetWeight, description, 5, edits, vec![command])
+        Change::for_cluster(ChangeKind::SetWeight, description, 5, edits, vec![command])
     });
     changes.collect()
 }
@@ -388,11 +388,11 @@ fn too_large(cx: &Context<'_>) -> Vec<String> {
     let empty = |node: &Arc<NodeInfo>| node.node().map(|node| NodeInfo::with_node(Arc::clone(node)));
     let nodes: Vec<Vec<Demand>> =
         cx.trace.nodes().iter().filter_map(empty).map(|node| shortages(&cx.trace.pod_info, &node)).collect();
-    let Some(of_first_node) = nodes.first() else { return Vec::new() };
-    let messages = of_first_node.iter().filter_map(|demand| {
+    let Some(first_shortages) = nodes.first() else { return Vec::new() };
+    let messages = first_shortages.iter().filter_map(|demand| {
         let largest = nodes.iter().map(|node| {
-            let of_node = node.iter().find(|other| other.resource == demand.resource);
-            of_node.map(|other| other.allocatable)
+            let shortage = node.iter().find(|other| other.resource == demand.resource);
+            shortage.map(|other| other.allocatable)
         });
         // A node without a shortage has enough.
         let largest = largest.collect::<Option<Vec<i64>>>()?.into_iter().max()?;

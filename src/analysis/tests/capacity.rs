@@ -5,19 +5,21 @@ use std::sync::Arc;
 
 use schedscope_analysis::capacity::{CapacityQuery, CapacityReport};
 use schedscope_analysis::{Analysis, StopReason};
+use schedscope_api::Str;
 use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::generate::{GenerateOptions, manifests};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::testkit::sandboxes::{api_of, apply, node, pod, pod_of, sandbox};
 
+use crate::support::{assert_starts_with, key};
+
 fn count(cluster: &str, template: &str, may_preempt: bool) -> CapacityReport {
-    let simulator = sandbox(&(cluster.to_owned() + template));
-    let pod: Arc<Pod> = simulator.api().objects().pods[&NamespacedName::new("default", "web")].clone();
+    let sandbox = sandbox(&(cluster.to_owned() + template));
+    let pod: Arc<Pod> = sandbox.api().objects().pods[&key("web")].clone();
     let query = CapacityQuery { pod, may_preempt, max_replicas: 50 };
-    query.run(&simulator, &JobHandle::default()).unwrap()
+    query.run(&sandbox, &JobHandle::default()).unwrap()
 }
 
 #[test]
@@ -31,7 +33,7 @@ fn capacity_fills_all_nodes_and_reports_the_limiting_resource() {
         .map(|reason| (reason.reason.as_str(), reason.n_nodes, reason.n_alone))
         .collect();
     assert_eq!(reasons, [("Insufficient cpu", 2, 2)]);
-    assert!(report.message.starts_with("0/2 nodes are available: 2 Insufficient cpu."), "{}", report.message);
+    assert_starts_with(&report.message, "0/2 nodes are available: 2 Insufficient cpu.");
     assert_eq!(report.nodes.iter().map(|node| node.n).sum::<usize>(), 5);
 }
 
@@ -54,7 +56,7 @@ fn copies_preempt_only_if_allowed() {
     assert_eq!((report.n, report.evicted.len()), (0, 0));
     let report = count(&cluster, &web, true);
     assert_eq!(report.n, 3);
-    assert_eq!(report.evicted, [NamespacedName::new("default", "low")]);
+    assert_eq!(report.evicted, [key("low")]);
 }
 
 #[test]
@@ -65,14 +67,14 @@ fn truncated_count_is_reported() {
 
 /// Applies copies as manifests one at a time, running to quiescence with full tracing after each. Returns the
 /// count per node.
-fn one_by_one(simulator: &Sandbox, template: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
-    let mut simulator = simulator.clone();
-    run_until_idle(&mut simulator);
+fn one_by_one(sandbox: &Sandbox, template: &dyn Fn(usize) -> String) -> BTreeMap<Str, usize> {
+    let mut sandbox = sandbox.clone();
+    run_until_idle(&mut sandbox);
     let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
     for number in 1.. {
-        apply(&mut simulator, &template(number));
-        run_until_idle(&mut simulator);
-        let pod = pod_of(&simulator, &format!("web-{number}")).unwrap();
+        apply(&mut sandbox, &template(number));
+        run_until_idle(&mut sandbox);
+        let pod = pod_of(&sandbox, &format!("web-{number}")).unwrap();
         if !pod.is_assigned() {
             break;
         }
@@ -87,13 +89,13 @@ fn capacity_placements_match_applying_copies_one_by_one() {
                   whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}}]";
     for (seed, spec) in [(1, ""), (2, ""), (3, spread)] {
         let options = GenerateOptions { nodes: 8, pods: 60, pending: 0, seed, ..GenerateOptions::default() };
-        let simulator = sandbox(&manifests(&options).concat());
+        let sandbox = sandbox(&manifests(&options).concat());
         let text =
             |name: &str| pod(name, "2", ", labels: {app: web}", &format!(", preemptionPolicy: Never{spec}"));
-        let expected = one_by_one(&simulator, &|number| text(&format!("web-{number}")));
-        let pod = api_of(&text("web")).objects().pods[&NamespacedName::new("default", "web")].clone();
+        let expected = one_by_one(&sandbox, &|number| text(&format!("web-{number}")));
+        let pod = api_of(&text("web")).objects().pods[&key("web")].clone();
         let query = CapacityQuery { pod, may_preempt: false, max_replicas: 1_000 };
-        let report = query.run(&simulator, &JobHandle::default()).unwrap();
+        let report = query.run(&sandbox, &JobHandle::default()).unwrap();
         let nodes = report.nodes.iter().filter(|node| node.n > 0);
         let by_node: BTreeMap<Str, usize> = nodes.map(|node| (node.node.clone(), node.n)).collect();
         assert!(expected.len() > 2, "too few nodes are used for a meaningful comparison");

@@ -7,3 +7,4 @@ mod explain;
 mod fix;
 mod fixture;
 mod pod_history;
+mod support;

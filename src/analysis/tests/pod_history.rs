@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::{Decision, EventLine};
-use schedscope_api::{Duration, NamespacedName};
+use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::plugins::Calls;
@@ -16,21 +16,18 @@ use schedscope_scheduler::queue::QueueMove;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
-fn view(simulator: &Sandbox) -> View {
-    simulator.scheduler().view()
+use crate::support::{assert_starts_with, drained, key};
+
+fn view(sandbox: &Sandbox) -> View {
+    sandbox.scheduler().view()
 }
 
-fn log(simulator: &Sandbox, name: &str) -> Arc<PodLog> {
-    let key = NamespacedName::new("default", name);
-    Arc::clone(view(simulator).pod_logs.get(&key).expect("a log of the pod"))
+fn log(sandbox: &Sandbox, name: &str) -> Arc<PodLog> {
+    Arc::clone(view(sandbox).pod_logs.get(&key(name)).expect("a log of the pod"))
 }
 
-fn since(simulator: &Sandbox, name: &str) -> Vec<EventLine> {
-    explain::since_last_attempt(&log(simulator, name))
-}
-
-fn last(simulator: &Sandbox, name: &str) -> EventLine {
-    since(simulator, name).pop().expect("an event")
+fn last_event(sandbox: &Sandbox, name: &str) -> EventLine {
+    explain::since_last_attempt(&log(sandbox, name)).pop().expect("an event")
 }
 
 /// Returns each plugin's queueing hint as `plugin hint: reason`.
@@ -38,51 +35,43 @@ fn hints(line: &EventLine) -> Vec<String> {
     line.hints.iter().map(|(plugin, hint, reason)| format!("{plugin} {hint}: {reason}")).collect()
 }
 
-fn delete(simulator: &mut Sandbox, name: &str) {
-    let key = NamespacedName::new("default", name);
-    simulator.edit(&Edit::DeletePod(key)).expect("a deletion");
+fn delete(sandbox: &mut Sandbox, name: &str) {
+    sandbox.edit(&Edit::DeletePod(key(name))).expect("a deletion");
 }
 
-fn placed(name: &str, cpu: &str, node: &str) -> String {
+fn bound_pod(name: &str, cpu: &str, node: &str) -> String {
     pod(name, cpu, "", &format!(", nodeName: {node}, terminationGracePeriodSeconds: 0"))
 }
 
 #[test]
 fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
-    let manifest = node("a", "1") + &placed("filler", "1", "a") + &pod("p", "1", "", "");
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    let description =
-        explain::describe_pod(&view(&simulator), &NamespacedName::new("default", "p"), Decision::Applied)
-            .unwrap();
-    assert!(
-        description.next.starts_with("Can be requeued by: deletion of a scheduled pod"),
-        "{}",
-        description.next
-    );
+    let manifest = node("a", "1") + &bound_pod("filler", "1", "a") + &pod("p", "1", "", "");
+    let mut sandbox = drained(&manifest);
+    let description = explain::describe_pod(&view(&sandbox), &key("p"), Decision::Applied).unwrap();
+    assert_starts_with(&description.next, "Can be requeued by: deletion of a scheduled pod");
     assert!(description.next.contains("the flush in"), "{}", description.next);
-    assert_eq!(last(&simulator, "p").text, "back to unschedulablePods after the attempt");
+    assert_eq!(last_event(&sandbox, "p").text, "back to unschedulablePods after the attempt");
 
     // This node is too small even when empty.
-    apply(&mut simulator, &node("small", "500m"));
-    let line = last(&simulator, "p");
+    apply(&mut sandbox, &node("small", "500m"));
+    let line = last_event(&sandbox, "p");
     assert_eq!((line.text.as_str(), line.has_moved), ("NodeAdd small: stayed", false));
     assert_eq!(hints(&line), ["NodeResourcesFit Skip: the requests exceed the node's allocatable"]);
     // Consecutive events of the same kind are merged.
-    apply(&mut simulator, &node("smaller", "400m"));
-    assert_eq!(last(&simulator, "p").text, "NodeAdd 2 times, last smaller: stayed");
+    apply(&mut sandbox, &node("smaller", "400m"));
+    assert_eq!(last_event(&sandbox, "p").text, "NodeAdd 2 times, last smaller: stayed");
 
-    delete(&mut simulator, "filler");
-    let line = last(&simulator, "p");
+    delete(&mut sandbox, "filler");
+    let line = last_event(&sandbox, "p");
     assert_eq!(
         (line.text.as_str(), line.has_moved),
         ("AssignedPodDelete default/filler: moved to backoffQ", true)
     );
     assert_eq!(hints(&line), ["NodeResourcesFit Queue: a scheduled pod was deleted, freeing its resources"]);
 
-    drain(&mut simulator);
-    assert_eq!(node_of(&simulator, "p"), "a");
-    let log = log(&simulator, "p");
+    drain(&mut sandbox);
+    assert_eq!(node_of(&sandbox, "p"), "a");
+    let log = log(&sandbox, "p");
     let numbers: Vec<u64> = log.attempts.iter().map(|attempt| attempt.number).collect();
     assert_eq!(numbers, [1, 2]);
     let (attempt, before) = explain::attempt_of(&log, 2).expect("the second attempt");
@@ -109,65 +98,63 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
 
 #[test]
 fn rejecting_plugins_list_their_registered_events() {
-    let mut simulator = sandbox(&(node("a", "1") + &pod("p", "2", "", "")));
-    drain(&mut simulator);
-    let view = view(&simulator);
+    let sandbox = drained(&(node("a", "1") + &pod("p", "2", "", "")));
+    let view = view(&sandbox);
     let registered_events = explain::registered_events(&view, &view.unschedulable_pods[0]);
-    let of_fit = &registered_events[0];
-    assert_eq!(&*of_fit.plugin, "NodeResourcesFit");
+    let fit = &registered_events[0];
+    assert_eq!(&*fit.plugin, "NodeResourcesFit");
     // UpdateNodeTaint is added for every plugin that registers node additions.
     let expected = ["Node Add|UpdateNodeAllocatable|UpdateNodeTaint", "Pod Delete|UpdatePodScaleDown"];
     for events in expected {
-        assert!(of_fit.events.contains(&events.to_owned()), "{:?}", of_fit.events);
+        assert!(fit.events.contains(&events.to_owned()), "{:?}", fit.events);
     }
 }
 
 #[test]
 fn in_flight_event_is_labeled_as_such() {
-    let manifest = node("a", "1") + &placed("filler", "1", "a") + &pod("p", "1", "", "");
-    let mut simulator = sandbox(&manifest);
-    while simulator.scheduler().next_cycle_phase() != Some(Phase::PostFilter) {
-        assert!(simulator.step_phase());
+    let manifest = node("a", "1") + &bound_pod("filler", "1", "a") + &pod("p", "1", "", "");
+    let mut sandbox = sandbox(&manifest);
+    while sandbox.scheduler().next_cycle_phase() != Some(Phase::PostFilter) {
+        assert!(sandbox.step_phase());
     }
-    delete(&mut simulator, "filler");
-    while simulator.scheduler().is_in_cycle() {
-        assert!(simulator.step_phase());
+    delete(&mut sandbox, "filler");
+    while sandbox.scheduler().is_in_cycle() {
+        assert!(sandbox.step_phase());
     }
-    let line = last(&simulator, "p");
+    let line = last_event(&sandbox, "p");
     assert_eq!(line.text, "AssignedPodDelete default/filler during the attempt: moved to backoffQ");
-    drain(&mut simulator);
-    let log = log(&simulator, "p");
+    drain(&mut sandbox);
+    let log = log(&sandbox, "p");
     let trigger = log.attempts.back().and_then(|attempt| attempt.triggered_by.clone()).expect("a cause");
-    assert_eq!(trigger.object, Some(NamespacedName::new("default", "filler")));
+    assert_eq!(trigger.object, Some(key("filler")));
 }
 
 #[test]
 fn pod_log_requires_tracing_and_is_dropped_with_the_pod() {
     let manifest = node("a", "1") + &pod("p", "2", "", "");
     let untraced = SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() };
-    let mut simulator = build(&manifest, None, &Calls::default(), untraced);
-    drain(&mut simulator);
-    assert!(view(&simulator).pod_logs.is_empty());
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    assert_eq!(view(&simulator).pod_logs.len(), 1);
-    delete(&mut simulator, "p");
-    assert!(view(&simulator).pod_logs.is_empty());
+    let mut untraced = build(&manifest, None, &Calls::default(), untraced);
+    drain(&mut untraced);
+    assert!(view(&untraced).pod_logs.is_empty());
+    let mut sandbox = drained(&manifest);
+    assert_eq!(view(&sandbox).pod_logs.len(), 1);
+    delete(&mut sandbox, "p");
+    assert!(view(&sandbox).pod_logs.is_empty());
 }
 
 #[test]
 fn pod_log_is_bounded_and_counts_dropped_attempts() {
-    let mut simulator = sandbox(&(node("a", "1") + &pod("p", "2", "", "")));
+    let mut sandbox = sandbox(&(node("a", "1") + &pod("p", "2", "", "")));
     for _ in 0..20 {
-        drain(&mut simulator);
+        drain(&mut sandbox);
         // A taint change requeues pods rejected by any plugin that registers node additions.
         for taint in ["t=x:PreferNoSchedule", "t:PreferNoSchedule-"] {
             let edit = Edit::Taint { node: "a".into(), taint: taint.to_owned() };
-            simulator.edit(&edit).expect("an edit");
+            sandbox.edit(&edit).expect("an edit");
         }
     }
-    drain(&mut simulator);
-    let log = log(&simulator, "p");
+    drain(&mut sandbox);
+    let log = log(&sandbox, "p");
     assert_eq!((log.attempts.len(), log.n_older_attempts), (12, 9));
     // Identical verdicts share one allocation.
     let verdicts: Vec<_> = log.attempts.iter().filter_map(|attempt| attempt.verdicts.as_ref()).collect();
@@ -198,24 +185,24 @@ fn waiting_for_volumes(until: Phase) -> Sandbox {
                    persistentVolumeClaim: {claimName: logs}}]";
     let manifest =
         [node("a", "4"), CLASS.to_owned(), volume.to_owned(), claim("data", "9Gi"), claim("logs", "1Gi")];
-    let mut simulator = sandbox(&(manifest.concat() + &pod("p", "1", "", volumes)));
+    let mut sandbox = sandbox(&(manifest.concat() + &pod("p", "1", "", volumes)));
     if until == Phase::Reserve {
-        while simulator.scheduler().next_cycle_phase() != Some(Phase::Permit) {
-            assert!(simulator.step_phase());
+        while sandbox.scheduler().next_cycle_phase() != Some(Phase::Permit) {
+            assert!(sandbox.step_phase());
         }
     } else {
-        drain(&mut simulator);
+        drain(&mut sandbox);
     }
-    simulator
+    sandbox
 }
 
 #[test]
 fn binding_reports_pending_volumes_and_its_deadline() {
-    let mut simulator = waiting_for_volumes(Phase::PreBind);
+    let mut sandbox = waiting_for_volumes(Phase::PreBind);
     let second = Duration::from_secs(1);
-    let now = simulator.now();
-    simulator.advance_to(now.saturating_add(second), |_| true);
-    let view = view(&simulator);
+    let now = sandbox.now();
+    sandbox.advance_to(now.saturating_add(second), |_| true);
+    let view = view(&sandbox);
     let row = &view.binding[0];
     assert_eq!(row.phase, Phase::PreBind);
     let wait = &row.waits[0];
@@ -232,8 +219,8 @@ fn binding_reports_pending_volumes_and_its_deadline() {
 
 #[test]
 fn assumed_volumes_are_shown_until_a_watch_confirms_them() {
-    let simulator = waiting_for_volumes(Phase::Reserve);
-    let assumed: Vec<String> = view(&simulator)
+    let sandbox = waiting_for_volumes(Phase::Reserve);
+    let assumed: Vec<String> = view(&sandbox)
         .assumptions
         .iter()
         .map(|assumption| format!("{} {} {}", assumption.kind, assumption.object, assumption.change))

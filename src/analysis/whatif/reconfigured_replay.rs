@@ -99,7 +99,7 @@ pub fn replay_with_config<R: BufRead>(
 
 /// The effects of the recorded scheduler.
 #[derive(Default)]
-struct OwnWrites {
+struct SchedulerWrites {
     bound: BTreeSet<Uid>,
     evicted: BTreeSet<Uid>,
     written: BTreeSet<(Kind, NamespacedName)>,
@@ -107,7 +107,7 @@ struct OwnWrites {
     conditions: BTreeSet<(Uid, String)>,
 }
 
-impl OwnWrites {
+impl SchedulerWrites {
     fn record(&mut self, effects: &[Effect]) {
         for effect in effects {
             match &effect.kind {
@@ -128,12 +128,12 @@ impl OwnWrites {
     }
 
     /// Returns whether a pod condition is owned by the scheduler.
-    fn is_condition(&self, uid: &Uid, condition: &PodCondition) -> bool {
+    fn owns_condition(&self, uid: &Uid, condition: &PodCondition) -> bool {
         condition.type_ == POD_SCHEDULED || self.conditions.contains(&(uid.clone(), condition.type_.clone()))
     }
 
     /// Returns the pod without the fields that result from the scheduler's effects.
-    fn without_own_writes(&self, pod: &Pod) -> Pod {
+    fn strip(&self, pod: &Pod) -> Pod {
         let uid = &pod.metadata.uid;
         let mut stripped = pod.clone();
         stripped.metadata.resource_version.clear();
@@ -142,7 +142,7 @@ impl OwnWrites {
             stripped.status.start_time = None;
         }
         stripped.status.nominated_node_name = "".into();
-        stripped.status.conditions.retain(|condition| !self.is_condition(uid, condition));
+        stripped.status.conditions.retain(|condition| !self.owns_condition(uid, condition));
         stripped
     }
 }
@@ -150,7 +150,7 @@ impl OwnWrites {
 /// The recorded scheduler and the sandbox, run in lockstep.
 struct Lockstep {
     recorded: Replayer,
-    own_writes: OwnWrites,
+    writes: SchedulerWrites,
     sandbox: Sandbox,
     recorder: Recorder,
     buffer: SharedBuffer,
@@ -176,12 +176,12 @@ impl Lockstep {
         let sandbox = Sandbox::recorded(profiles, options, api, header.start, Some(input_log));
         let sandbox =
             sandbox.map_err(ReconfigureError::Scheduler)?.with_controllers(Controllers::new(header.seed));
-        let (own_writes, mut omitted) = (OwnWrites::default(), BTreeMap::new());
+        let (writes, mut omitted) = (SchedulerWrites::default(), BTreeMap::new());
         if !config.extenders.is_empty() {
             let n = config.extenders.len() as u64;
             omitted.insert("extenders of the other configuration, whose calls all fail", n);
         }
-        Ok(Self { recorded, own_writes, sandbox, recorder, buffer, has_started: false, omitted })
+        Ok(Self { recorded, writes, sandbox, recorder, buffer, has_started: false, omitted })
     }
 
     fn input(&mut self, at: Time, input: Input) {
@@ -189,7 +189,7 @@ impl Lockstep {
         let is_step = matches!(input, Input::Command(Command::ScheduleOne | Command::NextPhase));
         self.recorded.input(at, input.clone());
         let effects = self.recorded.effects();
-        self.own_writes.record(effects);
+        self.writes.record(effects);
         // A step advances the clock by one tick itself.
         let tick = if is_step { u64::try_from(TICK.as_nanos()).unwrap_or_default() } else { 0 };
         self.sandbox.advance_clock_to(Time::from_nanos(at.as_nanos().saturating_sub(tick)));
@@ -256,7 +256,7 @@ impl Lockstep {
         if self.has_started && object.kind() == Kind::PersistentVolume {
             return self.record_omitted("changes to claims and volumes");
         }
-        if self.own_writes.written.contains(&(object.kind(), object.key())) {
+        if self.writes.written.contains(&(object.kind(), object.key())) {
             return self.record_omitted("objects that the recorded scheduler wrote");
         }
         self.apply(object);
@@ -277,7 +277,7 @@ impl Lockstep {
         if is_storage && self.has_started {
             return self.record_omitted("changes to claims and volumes");
         }
-        if !self.own_writes.written.contains(&(new.kind(), new.key())) {
+        if !self.writes.written.contains(&(new.kind(), new.key())) {
             self.apply(new);
         }
     }
@@ -288,26 +288,25 @@ impl Lockstep {
             return self.record_omitted("changes to pods that no longer exist in the simulation");
         };
         if new.is_terminating() && !old.is_terminating() {
-            if !self.own_writes.evicted.contains(uid) {
+            if !self.writes.evicted.contains(uid) {
                 // The pod's existence was checked above.
                 let _ = self.sandbox.apply_external_change(|api, now| api.delete_pod(&key, now));
             }
             return;
         }
-        let (before, mut pod) =
-            (self.own_writes.without_own_writes(old), self.own_writes.without_own_writes(new));
+        let (before, mut pod) = (self.writes.strip(old), self.writes.strip(new));
         if before == pod {
             return;
         }
-        let own =
-            current.status.conditions.iter().filter(|condition| self.own_writes.is_condition(uid, condition));
-        pod.status.conditions.extend(own.cloned());
+        let scheduler_conditions =
+            current.status.conditions.iter().filter(|condition| self.writes.owns_condition(uid, condition));
+        pod.status.conditions.extend(scheduler_conditions.cloned());
         self.apply(pod.into());
     }
 
     fn deleted(&mut self, object: &Object) {
         let is_eviction =
-            matches!(object, Object::Pod(pod) if self.own_writes.evicted.contains(&pod.metadata.uid));
+            matches!(object, Object::Pod(pod) if self.writes.evicted.contains(&pod.metadata.uid));
         if is_eviction {
             return;
         }

@@ -13,7 +13,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 use schedscope_scheduler::view::View;
 
 use super::codes::code_of;
-use super::comparison::{against, choice};
+use super::comparison::{choice, compare_with_node};
 use super::model::{
     AttemptReport, CandidateReport, Explanation, NodeReport, OneChangeReport, PodStatus, PreFilterReport,
     PreemptionObstacle, PreemptionReport, QueueReport, ReasonCount, RejectionReport, RejectorReport, SCHEMA,
@@ -89,7 +89,7 @@ pub fn explain(
             .collect(),
         one_change_away: changes(&evaluation),
         choice: choice(&evaluation.trace),
-        against: on_node.as_ref().and_then(|on_node| against(&evaluation, on_node)),
+        against: on_node.as_ref().and_then(|on_node| compare_with_node(&evaluation, on_node)),
         preemption: preemption_report(&evaluation.trace, scheduler),
         gang: gang(&view, object).map(|gang| gang_headline(&gang)),
         nodes: nodes(&evaluation),
@@ -115,23 +115,8 @@ fn empty_report(pod: &Arc<Pod>) -> Explanation {
         profile: pod.spec.scheduler_name.to_string(),
         priority: pod.priority(),
         requests: requests(&PodInfo::new(Arc::clone(pod))),
-        status: PodStatus::Ignored,
-        headline: String::new(),
-        next: String::new(),
-        is_hypothetical: false,
         assigned_to: pod.is_assigned().then(|| pod.spec.node_name.to_string()),
-        queue: None,
-        attempt: None,
-        reasons: Vec::new(),
-        pre_filter: Vec::new(),
-        refusers: Vec::new(),
-        one_change_away: Vec::new(),
-        choice: None,
-        against: None,
-        preemption: None,
-        gang: None,
-        nodes: Vec::new(),
-        notes: Vec::new(),
+        ..Explanation::default()
     }
 }
 
@@ -151,34 +136,32 @@ fn status(location: Option<&PodLocation<'_>>, evaluation: &PodEvaluation) -> Pod
 
 fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String {
     let key = pod.key();
-    let found = match &evaluation.trace.outcome {
+    let outcome = match &evaluation.trace.outcome {
         CycleOutcome::Tried { node } => match &evaluation.assigned_to {
-            Some(on) if on == node => format!("it would be placed on {node} again now"),
+            Some(current) if current == node => format!("it would be placed on {node} again now"),
             _ => format!("it would be placed on {node} now"),
         },
         CycleOutcome::Error { message } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
         _ => cycle_status_line(&evaluation.trace, Decision::Applied),
     };
+    let outcome = format!("{outcome}{}", final_period(&outcome));
     match status {
-        PodStatus::Placed => {
-            let on = evaluation.assigned_to.as_deref().unwrap_or_default();
-            let on = if on.is_empty() { String::from("is scheduled") } else { format!("is on {on}") };
-            format!("Pod {key} {on}; {found}{}", final_period(&found))
-        }
+        PodStatus::Placed => match evaluation.assigned_to.as_deref().unwrap_or_default() {
+            "" => format!("Pod {key} is scheduled; {outcome}"),
+            node => format!("Pod {key} is on {node}; {outcome}"),
+        },
         PodStatus::WaitingAtPermit => format!("Pod {key} has a reserved node and is waiting at Permit."),
         PodStatus::Gated => {
             let gates: Vec<&str> = pod.spec.scheduling_gates.iter().map(|gate| gate.name.as_str()).collect();
             let by = if gates.is_empty() { String::new() } else { format!(" by {}", listed(&gates, 4)) };
-            format!("Pod {key} is gated{by}. If it were not, {found}{}", final_period(&found))
+            format!("Pod {key} is gated{by}. If it were not, {outcome}")
         }
         PodStatus::WouldBePlaced => match &evaluation.trace.outcome {
             CycleOutcome::Tried { node } => format!("Pod {key} would be placed on {node}."),
             _ => format!("Pod {key} would be placed."),
         },
-        PodStatus::Pending => format!("Pod {key} is pending: {found}{}", final_period(&found)),
-        PodStatus::Error => {
-            format!("Scheduling pod {key} fails with an error: {found}{}", final_period(&found))
-        }
+        PodStatus::Pending => format!("Pod {key} is pending: {outcome}"),
+        PodStatus::Error => format!("Scheduling pod {key} fails with an error: {outcome}"),
         PodStatus::Ignored => format!("Pod {key} is for another scheduler."),
     }
 }
@@ -263,10 +246,9 @@ pub fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
                     add(node, status.plugin(), status.code(), "")
                 }
                 NodeVerdict::Rejected(status) => {
-                    status
-                        .reasons()
-                        .iter()
-                        .for_each(|reason| add(node, status.plugin(), status.code(), reason));
+                    for reason in status.reasons() {
+                        add(node, status.plugin(), status.code(), reason);
+                    }
                 }
                 NodeVerdict::Excluded => add(node, &excluder, Code::UnschedulableAndUnresolvable, &exclusion),
                 NodeVerdict::Feasible | NodeVerdict::NotEvaluated => {}

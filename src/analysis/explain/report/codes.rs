@@ -169,8 +169,8 @@ reason_codes! {
 /// Returns the code for a plugin's reason.
 pub fn code_of(plugin: &str, reason: &str) -> &'static str {
     let excluded = CODES.iter().find(|code| code.code == EXCLUDED && code.pattern.matches(reason));
-    let of_plugin = || CODES.iter().find(|code| code.plugin == plugin && code.pattern.matches(reason));
-    excluded.or_else(of_plugin).map_or(CUSTOM, |code| code.code)
+    let by_plugin = || CODES.iter().find(|code| code.plugin == plugin && code.pattern.matches(reason));
+    excluded.or_else(by_plugin).map_or(CUSTOM, |code| code.code)
 }
 
 #[cfg(test)]

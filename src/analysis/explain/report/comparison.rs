@@ -18,10 +18,8 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     let runner_up = chosen.runner_up.as_ref().map(|(node, _)| node);
     // The runner-up has a lower total than the tied nodes. If there is none, compare with another tied node.
     let other = runner_up.or_else(|| chosen.ties.iter().find(|node| **node != chosen.host));
-    let points = match (score, other) {
-        (Some(score), Some(other)) => score_pairs_by_name(score, &chosen.host, other),
-        _ => Vec::new(),
-    };
+    let points = score.zip(other).map(|(score, other)| score_pairs_by_name(score, &chosen.host, other));
+    let points = points.unwrap_or_default();
     let mut ranking: Vec<Ranked> = score
         .iter()
         .flat_map(|score| score.nodes.iter().zip(&score.scores.totals))
@@ -55,8 +53,8 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
 
 /// Returns the plugin that contributes most to the first node's lead.
 fn decisive(scores: Option<&ScoreOutcome>, points: &[PluginScorePair]) -> Option<&'static str> {
-    let most = points.iter().filter(|pair| pair.difference > 0).max_by_key(|pair| pair.difference)?;
-    scores?.plugins.iter().map(|scores| scores.plugin).find(|plugin| *plugin == most.plugin)
+    let largest = points.iter().filter(|pair| pair.difference > 0).max_by_key(|pair| pair.difference)?;
+    scores?.plugins.iter().map(|scores| scores.plugin).find(|plugin| *plugin == largest.plugin)
 }
 
 fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<PluginScorePair> {
@@ -68,7 +66,7 @@ fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<Plu
             let weighted = added.get(at).copied().unwrap_or_default();
             Points { raw: weighted, normalized: weighted, weighted }
         };
-        points.push(pair_of(extender.to_string(), 1, extender_score(a), extender_score(b)));
+        points.push(score_pair(extender.to_string(), 1, extender_score(a), extender_score(b)));
     }
     points
 }
@@ -86,26 +84,30 @@ fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> V
                     weighted: normalized.saturating_mul(plugin.weight),
                 }
             };
-            pair_of(plugin.plugin.to_owned(), plugin.weight, plugin_score(first), plugin_score(second))
+            score_pair(plugin.plugin.to_owned(), plugin.weight, plugin_score(first), plugin_score(second))
         })
         .collect();
     points.sort_by_key(|pair| std::cmp::Reverse(pair.difference.saturating_abs()));
     points
 }
 
-const fn pair_of(plugin: String, weight: i64, first: Points, second: Points) -> PluginScorePair {
+const fn score_pair(plugin: String, weight: i64, first: Points, second: Points) -> PluginScorePair {
     let difference = first.weighted.saturating_sub(second.weighted);
     PluginScorePair { plugin, weight, first, second, difference }
 }
 
 /// Explains the result for the single node evaluated in `on_node`.
-pub(super) fn against(evaluation: &PodEvaluation, on_node: &PodEvaluation) -> Option<NodeComparisonReport> {
+pub(super) fn compare_with_node(
+    evaluation: &PodEvaluation,
+    on_node: &PodEvaluation,
+) -> Option<NodeComparisonReport> {
     let trace = &evaluation.trace;
     let node = on_node.nodes.first()?;
     let info = on_node.trace.snapshot.get(&node.node)?;
-    let rejections = node.rejections.iter().map(|by| {
-        let explanation = explain_filter_result(&on_node.trace, info, by.plugin, Some(&by.status));
-        let report = RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
+    let rejections = node.rejections.iter().map(|rejection| {
+        let explanation =
+            explain_filter_result(&on_node.trace, info, rejection.plugin, Some(&rejection.status));
+        let report = RejectionReport::new(rejection.plugin, &rejection.status, rejection.is_for_nominated);
         RejectionReport { why: explanation.text(), arithmetic: explanation.arithmetic, ..report }
     });
     let outcome = node_outcome(trace, &node.node);
@@ -118,15 +120,10 @@ pub(super) fn against(evaluation: &PodEvaluation, on_node: &PodEvaluation) -> Op
         Some(NodeOutcome::Rejected { .. }) => "refused",
         Some(NodeOutcome::NotConsidered(_)) | None => "notScored",
     };
-    let mut lines = outcome.as_ref().map(NodeOutcome::lines).unwrap_or_default();
-    let headline = match is_feasible && !lines.is_empty() {
-        true => lines.remove(0),
-        false => node_headline(on_node),
-    };
-    if !is_feasible {
-        // The rejections and their reasons are listed separately.
-        lines.clear();
-    }
+    // For an infeasible node, the rejections and their reasons are listed separately.
+    let mut lines = outcome.filter(|_| is_feasible).as_ref().map(NodeOutcome::lines).unwrap_or_default();
+    let headline = if lines.is_empty() { node_headline(on_node) } else { lines.remove(0) };
+
     let host = trace.selection.as_ref().map(|selection| &selection.host).filter(|host| **host != node.node);
     let mut report = NodeComparisonReport {
         node: node.node.to_string(),

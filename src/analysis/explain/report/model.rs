@@ -9,7 +9,7 @@ use super::codes::{EXTENDER, code_of};
 pub const SCHEMA: &str = "schedscope.dev/explain/v1";
 
 /// The scheduling status of a pod.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum PodStatus {
     /// The pod is on a node or is being bound to one.
@@ -23,6 +23,7 @@ pub enum PodStatus {
     /// The pod is reserved on a node and waiting at Permit.
     WaitingAtPermit,
     /// The pod's `schedulerName` matches no profile.
+    #[default]
     Ignored,
     /// A scheduling cycle for the pod fails with an error.
     Error,
@@ -49,7 +50,7 @@ impl PodStatus {
 }
 
 /// The complete report for a pod.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Explanation {
     /// The schema version.

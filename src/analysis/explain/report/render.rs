@@ -4,6 +4,7 @@ use schedscope_api::hidden::one_line;
 
 use super::model::{
     ChoiceReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport, QueueReport,
+    RejectorReport,
 };
 use crate::explain::{counted, listed};
 
@@ -112,13 +113,13 @@ impl Page {
     }
 
     /// Appends a table. Columns whose name ends in `>` are right-aligned.
-    fn table(&mut self, header: &[&str], rows: &[Vec<String>]) {
+    fn table<const N: usize>(&mut self, header: [&str; N], rows: impl Iterator<Item = [String; N]>) {
         self.end_list();
+        let rows: Vec<[String; N]> = rows.collect();
+        let names = header.map(|name| name.trim_end_matches('>').to_owned());
         if self.is_markdown() {
-            let names: Vec<&str> = header.iter().map(|name| name.trim_end_matches('>')).collect();
             self.text.push_str(&format!("| {} |\n", names.join(" | ")));
-            let rules: Vec<&str> =
-                header.iter().map(|name| if name.ends_with('>') { "---:" } else { "---" }).collect();
+            let rules = header.map(|name| if name.ends_with('>') { "---:" } else { "---" });
             self.text.push_str(&format!("| {} |\n", rules.join(" | ")));
             for row in rows {
                 let cells: Vec<String> = row.iter().map(|cell| escape_markdown(cell)).collect();
@@ -131,8 +132,7 @@ impl Page {
             let name = header.get(column).map_or(0, |name| name.trim_end_matches('>').len());
             cells.chain([name]).max().unwrap_or(0)
         };
-        let names: Vec<String> = header.iter().map(|name| name.trim_end_matches('>').to_owned()).collect();
-        for row in std::iter::once(&names).chain(rows) {
+        for row in std::iter::once(&names).chain(&rows) {
             let mut line = String::from(" ");
             for (column, cell) in row.iter().enumerate() {
                 let pad = " ".repeat(width(column).saturating_sub(cell.chars().count()));
@@ -183,25 +183,15 @@ fn render_rejections(page: &mut Page, explanation: &Explanation) {
         let n_nodes = explanation.attempt.as_ref().map_or(0, |attempt| attempt.nodes);
         let n_fit = explanation.attempt.as_ref().map_or(0, |attempt| attempt.feasible);
         page.heading(&format!("Filter results: {n_fit} of {} fit", counted(n_nodes, "node")));
-        let rows: Vec<Vec<String>> = explanation
-            .reasons
-            .iter()
-            .map(|count| {
-                let more = count.nodes.saturating_sub(count.examples.len().min(3));
-                let mut examples = count.examples.iter().take(3).cloned().collect::<Vec<_>>().join(", ");
-                if more > 0 {
-                    examples.push_str(&format!(" and {more} more"));
-                }
-                vec![
-                    count.nodes.to_string(),
-                    count.plugin.clone(),
-                    count.reason.clone(),
-                    count.code.into(),
-                    examples,
-                ]
-            })
-            .collect();
-        page.table(&["NODES>", "PLUGIN", "REASON", "CODE", "WHERE"], &rows);
+        let rows = explanation.reasons.iter().map(|count| {
+            let more = count.nodes.saturating_sub(count.examples.len().min(3));
+            let mut examples = count.examples.iter().take(3).cloned().collect::<Vec<_>>().join(", ");
+            if more > 0 {
+                examples.push_str(&format!(" and {more} more"));
+            }
+            [count.nodes.to_string(), count.plugin.clone(), count.reason.clone(), count.code.into(), examples]
+        });
+        page.table(["NODES>", "PLUGIN", "REASON", "CODE", "WHERE"], rows);
     }
     for result in explanation.pre_filter.iter().filter(|result| !result.message.is_empty()) {
         page.line(&format!(
@@ -211,19 +201,10 @@ fn render_rejections(page: &mut Page, explanation: &Explanation) {
     }
     if explanation.refusers.iter().any(|rejector| rejector.alone < rejector.nodes) {
         page.heading("Each plugin evaluated independently");
-        let rows: Vec<Vec<String>> = explanation
-            .refusers
-            .iter()
-            .map(|rejector| {
-                vec![
-                    rejector.nodes.to_string(),
-                    rejector.alone.to_string(),
-                    rejector.plugin.to_owned(),
-                    rejector.reason.clone(),
-                ]
-            })
-            .collect();
-        page.table(&["REJECTS>", "ALONE>", "PLUGIN", "REASON"], &rows);
+        let rows = explanation.refusers.iter().map(|RejectorReport { plugin, nodes, alone, reason }| {
+            [nodes.to_string(), alone.to_string(), (*plugin).to_owned(), reason.clone()]
+        });
+        page.table(["REJECTS>", "ALONE>", "PLUGIN", "REASON"], rows);
     }
     if !explanation.one_change_away.is_empty() {
         page.heading(&format!("One change away: {}", counted(explanation.one_change_away.len(), "node")));
@@ -296,21 +277,18 @@ fn score_table(page: &mut Page, first: &str, second: &str, points: &[PluginScore
         page.line(&format!("All {} plugins give {first} and {second} the same score.", points.len()));
         return;
     }
-    let show = |points: Points| format!("{} ({} raw)", points.normalized, points.raw);
-    let rows: Vec<Vec<String>> = different
-        .iter()
-        .map(|pair| {
-            vec![
-                pair.plugin.clone(),
-                pair.weight.to_string(),
-                show(pair.first),
-                show(pair.second),
-                format!("{:+}", pair.difference),
-            ]
-        })
-        .collect();
-    let (first, second) = (format!("{first}>"), format!("{second}>"));
-    page.table(&["PLUGIN", "WEIGHT>", &first, &second, "POINTS>"], &rows);
+    let format_points = |points: Points| format!("{} ({} raw)", points.normalized, points.raw);
+    let rows = different.iter().map(|pair| {
+        let difference = format!("{:+}", pair.difference);
+        [
+            pair.plugin.clone(),
+            pair.weight.to_string(),
+            format_points(pair.first),
+            format_points(pair.second),
+            difference,
+        ]
+    });
+    page.table(["PLUGIN", "WEIGHT>", &format!("{first}>"), &format!("{second}>"), "POINTS>"], rows);
     if !equal.is_empty() {
         let names: Vec<&str> = equal.iter().map(|pair| pair.plugin.as_str()).collect();
         page.line(&format!("Equal scores from {}.", listed(&names, 9)));

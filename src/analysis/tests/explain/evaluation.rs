@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
+use schedscope_api::Str;
 use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 use schedscope_scheduler::framework::PodInfo;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::NodeVerdict;
+
+use crate::support::{assert_starts_with, drained, key};
 
 /// Returns a node in `zone`, with a taint unless `taint` is empty.
 fn zoned(name: &str, cpu: &str, zone: &str, taint: &str) -> String {
@@ -24,14 +26,13 @@ fn zoned(name: &str, cpu: &str, zone: &str, taint: &str) -> String {
     )
 }
 
-fn object(simulator: &Sandbox, name: &str) -> Arc<Pod> {
-    let key = NamespacedName::new("default", name);
-    Arc::clone(&simulator.scheduler().objects().pods[&key])
+fn object(sandbox: &Sandbox, name: &str) -> Arc<Pod> {
+    Arc::clone(&sandbox.scheduler().objects().pods[&key(name)])
 }
 
-fn read(simulator: &Sandbox, name: &str, node: Option<&str>) -> PodEvaluation {
+fn evaluate(sandbox: &Sandbox, name: &str, node: Option<&str>) -> PodEvaluation {
     let node = node.map(Str::from);
-    simulator.scheduler().evaluate_fully(&object(simulator, name), node.as_ref()).unwrap()
+    sandbox.scheduler().evaluate_fully(&object(sandbox, name), node.as_ref()).unwrap()
 }
 
 /// Returns a sandbox with a pending pod and three nodes: one too small, one tainted, and one both.
@@ -45,8 +46,8 @@ fn three_nodes() -> Sandbox {
 
 #[test]
 fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
-    let simulator = three_nodes();
-    let evaluation = read(&simulator, "web", None);
+    let sandbox = three_nodes();
+    let evaluation = evaluate(&sandbox, "web", None);
     let rejections: Vec<(String, Vec<&str>)> = evaluation
         .nodes
         .iter()
@@ -84,13 +85,13 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
 
 #[test]
 fn first_rejection_of_a_full_evaluation_matches_the_cycle_verdict() {
-    let mut simulator = three_nodes();
-    let evaluation = read(&simulator, "web", None);
-    let digest = simulator.scheduler().digest();
-    assert_eq!(read(&simulator, "web", None).nodes, evaluation.nodes, "an evaluation is deterministic");
-    assert_eq!(simulator.scheduler().digest(), digest, "an evaluation changes nothing");
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
+    let mut sandbox = three_nodes();
+    let evaluation = evaluate(&sandbox, "web", None);
+    let digest = sandbox.scheduler().digest();
+    assert_eq!(evaluate(&sandbox, "web", None).nodes, evaluation.nodes, "an evaluation is deterministic");
+    assert_eq!(sandbox.scheduler().digest(), digest, "an evaluation changes nothing");
+    sandbox.step_cycle();
+    let view = sandbox.scheduler().view();
     let trace = view.cycle.as_ref().unwrap();
     let verdicts = &trace.filter.as_ref().unwrap().verdicts;
     for ((info, verdict), node) in trace.nodes().iter().zip(verdicts).zip(&evaluation.nodes) {
@@ -111,8 +112,8 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
         + &zoned("b", "8", "x", "")
         + &zoned("c", "64", "y", "gpu")
         + &pod("web", "1", "", "");
-    let mut simulator = sandbox(&manifest);
-    let pairs = ["a", "b", "c"].map(|name| read(&simulator, "web", Some(name)));
+    let mut sandbox = sandbox(&manifest);
+    let pairs = ["a", "b", "c"].map(|name| evaluate(&sandbox, "web", Some(name)));
     let totals = pairs.each_ref().map(|evaluation| {
         let scores = evaluation.scores.as_ref().unwrap().as_ref().unwrap();
         scores.outcome.totals[scores.at]
@@ -126,25 +127,20 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
         "Taint gpu:NoSchedule is not tolerated: the pod has no toleration."
     );
     let fit = verdicts.iter().find(|verdict| verdict.plugin == "NodeResourcesFit").unwrap();
-    assert!(
-        fit.explanation.sentence.starts_with("The node has enough resources"),
-        "{}",
-        fit.explanation.sentence
-    );
+    assert_starts_with(&fit.explanation.sentence, "The node has enough resources");
     let scores = pairs[2].scores.as_ref().unwrap().as_ref().unwrap();
     assert_eq!(scores.nodes.len(), 3, "the rejected node and the two feasible ones");
     assert!(explain::score_comparison(scores, false).starts_with("If it passed all filters, it would have"));
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
+    sandbox.step_cycle();
+    let view = sandbox.scheduler().view();
     let score = view.cycle.as_ref().unwrap().score.as_ref().unwrap();
     assert_eq!(score.scores.totals, totals[..2]);
 }
 
 #[test]
 fn bound_pod_is_evaluated_as_if_unassigned() {
-    let mut simulator = sandbox(&(node("a", "2") + &pod("web", "1500m", "", "")));
-    drain(&mut simulator);
-    let evaluation = read(&simulator, "web", Some("a"));
+    let sandbox = drained(&(node("a", "2") + &pod("web", "1500m", "", "")));
+    let evaluation = evaluate(&sandbox, "web", Some("a"));
     assert_eq!(evaluation.assigned_to.as_deref(), Some("a"));
     assert_eq!(evaluation.n_feasible, 1, "its own requests are not counted");
 }
@@ -163,14 +159,14 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
     for i in 0..7 {
         manifest += &pod(&format!("web-{i}"), "100m", labels, SPREAD);
     }
-    let mut simulator = sandbox(&manifest);
+    let mut sandbox = sandbox(&manifest);
     for i in 0..7 {
         let name = format!("web-{i}");
-        let view = simulator.scheduler().view();
-        let spreads = explain::spreads(&view.nodes, &object(&simulator, &name));
+        let view = sandbox.scheduler().view();
+        let spreads = explain::spreads(&view.nodes, &object(&sandbox, &name));
         let [spread] = spreads.as_slice() else { unreachable!("one constraint") };
         assert_eq!(spread.n_left_out, 1, "the node without the label");
-        let evaluation = read(&simulator, &name, None);
+        let evaluation = evaluate(&sandbox, &name, None);
         for row in &spread.domains {
             for info in &view.nodes {
                 let zone = info.node().and_then(|node| node.metadata.labels.get("zone"));
@@ -183,10 +179,10 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
                 assert_eq!(row.is_allowed, !is_rejected, "{name}, {}: {spread:?}", info.name());
             }
         }
-        simulator.step_cycle();
+        sandbox.step_cycle();
     }
-    let view = simulator.scheduler().view();
-    let spread = &explain::spreads(&view.nodes, &object(&simulator, "web-0"))[0];
+    let view = sandbox.scheduler().view();
+    let spread = &explain::spreads(&view.nodes, &object(&sandbox, "web-0"))[0];
     assert_eq!(spread.domains.iter().map(|row| row.n_pods).sum::<i64>(), 7);
 }
 
@@ -197,11 +193,10 @@ fn anti_affinity_of_running_pods_is_reported_by_domain() {
                 labelSelector: {matchLabels: {app: web}}}]}}";
     let labels = ", labels: {app: web}";
     let manifest = zoned("a", "4", "x", "") + &zoned("b", "4", "y", "") + &pod("web-0", "1", labels, anti);
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    schedscope_sandbox::testkit::sandboxes::apply(&mut simulator, &pod("web-1", "1", labels, anti));
-    let view = simulator.scheduler().view();
-    let info = PodInfo::new(object(&simulator, "web-1"));
+    let mut sandbox = drained(&manifest);
+    schedscope_sandbox::testkit::sandboxes::apply(&mut sandbox, &pod("web-1", "1", labels, anti));
+    let view = sandbox.scheduler().view();
+    let info = PodInfo::new(object(&sandbox, "web-1"));
     let reported: Vec<Summary> = explain::affinities(&view.nodes, &info)
         .into_iter()
         .map(|view| (view.kind.as_str(), view.pods, view.domains))
@@ -216,8 +211,8 @@ fn packing_counts_per_node_and_reports_cpu_stranded_by_full_memory() {
     let full = "apiVersion: v1\nkind: Node\nmetadata: {name: f}\nstatus: {allocatable: {cpu: '8', memory: 1Gi, pods: '110'}}\n---\n";
     let hog = "apiVersion: v1\nkind: Pod\nmetadata: {name: hog}\nspec: {nodeName: f, containers: [{name: c, image: i, \
                resources: {requests: {cpu: '1', memory: 1Gi}}}]}\n---\n";
-    let simulator = sandbox(&(node("a", "3") + &node("b", "3") + full + hog));
-    let view = simulator.scheduler().view();
+    let sandbox = sandbox(&(node("a", "3") + &node("b", "3") + full + hog));
+    let view = sandbox.scheduler().view();
     let packing = explain::packing(&view, None);
     assert_eq!(packing.stranded, (7_000, 0));
     let two = packing.capacity.iter().find(|capacity| capacity.size == "2 cpu, 4Gi").unwrap();
@@ -237,9 +232,8 @@ fn evictable_pods_are_marked_if_protected_by_a_budget() {
         + budget
         + &pod("web", "1", ", labels: {app: web}", ", priority: 5")
         + &pod("job", "1", "", ", priority: 1");
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    let view = simulator.scheduler().view();
+    let sandbox = drained(&manifest);
+    let view = sandbox.scheduler().view();
     let reported: Vec<(String, i32, bool)> = explain::evictable(&view, &view.nodes[0], 10)
         .iter()
         .map(|pod| (pod.pod.name.to_string(), pod.priority, pod.is_protected()))
@@ -250,28 +244,25 @@ fn evictable_pods_are_marked_if_protected_by_a_budget() {
 
 #[test]
 fn node_and_plugin_views_list_recently_rejected_pods() {
-    let mut simulator = three_nodes();
-    drain(&mut simulator);
-    let view = simulator.scheduler().view();
+    let mut sandbox = three_nodes();
+    drain(&mut sandbox);
+    let view = sandbox.scheduler().view();
     let rejections = explain::node_rejections(&view, "b");
     assert_eq!(
         rejections.by_reason,
-        [(
-            (Str::from("TaintToleration"), Str::from("node(s) had untolerated taint(s)")),
-            vec![NamespacedName::new("default", "web")]
-        )]
+        [((Str::from("TaintToleration"), Str::from("node(s) had untolerated taint(s)")), vec![key("web")])]
     );
     let activity = explain::plugin_activity(&view, "TaintToleration");
-    assert_eq!(activity.pods, [(NamespacedName::new("default", "web"), false)]);
+    assert_eq!(activity.pods, [(key("web"), false)]);
     assert_eq!(activity.nodes, [(Str::from("node(s) had untolerated taint(s)"), 2)]);
     assert!(!activity.events.is_empty());
 }
 
 #[test]
 fn snapshot_lags_the_cache_until_the_next_cycle() {
-    let mut simulator = sandbox(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
-    simulator.step_cycle();
-    let internals = simulator.scheduler().internals();
+    let mut sandbox = sandbox(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
+    sandbox.step_cycle();
+    let internals = sandbox.scheduler().internals();
     assert_eq!((internals.cache, internals.snapshot, internals.reported), ((1, 1), (1, 0), (1, 1)));
     assert_eq!(internals.snapshot_diff.first, [(Str::from("a"), "pods: cache 1, snapshot 0".to_owned())]);
     assert_eq!(internals.watch_diff.n, 0);

@@ -27,15 +27,18 @@ fn score_result(node: &str, plugin: &str) -> ResultExplanation {
     explain::plugin_result(&trace(Stage::Scored), ResultPhase::Score, node, plugin)
 }
 
-/// Returns the trace of a cycle in which `plugin` rejects the only node for `pod`.
-fn rejected(pod: Arc<PodInfo>, node: NodeInfo, plugin: &str, code: Code, reason: &str) -> CycleTrace {
+fn empty_node() -> NodeInfo {
+    with_pods(node("a-1", 4, 16), [])
+}
+
+/// Explains the result of a cycle in which `plugin` rejects the only node for `pod`.
+fn rejection(pod: Arc<PodInfo>, node: NodeInfo, plugin: &'static str, status: Status) -> ResultExplanation {
     let mut trace = filtered(popped(pod, vec![Arc::new(node)]));
-    if let Some(filter) = &mut trace.filter {
-        filter.skipped.clear();
-        filter.verdicts =
-            vec![NodeVerdict::Rejected(Status::new(code, reason).with_plugin(plugin.to_owned()))];
-    }
-    trace
+    let filter = trace.filter.as_mut().unwrap();
+    filter.skipped.clear();
+    filter.plugins.extend((!FILTERS.contains(&plugin)).then_some(plugin));
+    filter.verdicts = vec![NodeVerdict::Rejected(status.with_plugin(plugin))];
+    explained(&trace, plugin)
 }
 
 fn explained(trace: &CycleTrace, plugin: &str) -> ResultExplanation {
@@ -78,7 +81,7 @@ fn request_above_allocatable_cannot_be_resolved_by_preemption() {
 #[test]
 fn a_resource_that_the_node_lacks_is_named() {
     let large = pod("ml/gpu-9").requests(500, GI).extended("example.com/gpu", 1).info();
-    let trace = filtered(popped(large, vec![Arc::new(with_pods(node("a-1", 4, 16), []))]));
+    let trace = filtered(popped(large, vec![Arc::new(empty_node())]));
     assert_eq!(
         explained(&trace, FIT).text(),
         "example.com/gpu 1 requested, and the node has none. Insufficient example.com/gpu. Preemption cannot help: \
@@ -89,19 +92,21 @@ fn a_resource_that_the_node_lacks_is_named() {
 #[test]
 fn a_full_node_counts_its_pods() {
     let full = with_pods(node("a-1", 4, 16), (0..30).map(|i| pod(&format!("x/y-{i}")).on("a-1").info()));
-    let trace = rejected(pod("x/z-1").info(), full, FIT, Code::Unschedulable, "Too many pods");
+    let status = Status::unschedulable("Too many pods");
+    let result = rejection(pod("x/z-1").info(), full, FIT, status);
     assert_eq!(
-        explained(&trace, FIT).text(),
+        result.text(),
         "30 pods are here, and the node allows 30. Too many pods. Preemption may help."
     );
 }
 
 #[test]
 fn nominated_pods_are_mentioned_when_the_node_otherwise_fits() {
-    let empty = with_pods(node("a-1", 4, 16), []);
-    let trace = rejected(scheduled_pod(), empty, FIT, Code::Unschedulable, "Insufficient cpu");
+    let empty = empty_node();
+    let status = Status::unschedulable("Insufficient cpu");
+    let result = rejection(scheduled_pod(), empty, FIT, status);
     assert_eq!(
-        explained(&trace, FIT).sentence,
+        result.sentence,
         "Insufficient cpu. The node has enough free capacity (30 pod slots of 30 left, cpu 1500m of 4000m free, memory 2Gi of \
          16Gi free), but the check also counts pods of equal or higher priority that are nominated to this node."
     );
@@ -135,14 +140,8 @@ fn untolerated_taint_is_shown_with_the_tolerations_compared() {
             ..Toleration::default()
         }];
     });
-    let trace = rejected(
-        tolerant.info(),
-        with_pods(tainted, []),
-        TAINTS,
-        Code::UnschedulableAndUnresolvable,
-        "node(s) had untolerated taint(s)",
-    );
-    let result = explained(&trace, TAINTS);
+    let status = Status::unresolvable("node(s) had untolerated taint(s)");
+    let result = rejection(tolerant.info(), with_pods(tainted, []), TAINTS, status);
     assert_eq!(
         result.sentence,
         "Taint team=ml:NoExecute is not tolerated: the pod's only toleration does not match it."
@@ -159,59 +158,30 @@ fn untolerated_taint_is_shown_with_the_tolerations_compared() {
 #[test]
 fn node_affinity_mismatch_shows_required_and_actual_label() {
     let reason = "node(s) didn't match Pod's node affinity/selector";
-    let constrained = pod("x/y-1").spec(|pod| {
-        node_affinity(pod).required = Some(NodeSelector {
-            node_selector_terms: vec![NodeSelectorTerm {
-                match_expressions: vec![requirement(
-                    "topology.kubernetes.io/zone",
-                    "In",
-                    &["zone-b", "zone-c"],
-                )],
-                match_fields: Vec::new(),
-            }],
-        });
-    });
-    let trace = rejected(
-        constrained.info(),
-        with_pods(node("a-1", 4, 16), []),
-        AFFINITY,
-        Code::UnschedulableAndUnresolvable,
-        reason,
-    );
+    let zones = requirement("topology.kubernetes.io/zone", "In", &["zone-b", "zone-c"]);
+    let term = NodeSelectorTerm { match_expressions: vec![zones], match_fields: Vec::new() };
+    let required = Some(NodeSelector { node_selector_terms: vec![term] });
+    let constrained = pod("x/y-1").spec(|pod| node_affinity(pod).required = required);
+    let status = Status::unresolvable(reason);
+    let result = rejection(constrained.info(), empty_node(), AFFINITY, status);
     assert_eq!(
-        explained(&trace, AFFINITY).sentence,
+        result.sentence,
         "The required term is topology.kubernetes.io/zone In [zone-b, zone-c]; the node has \
          topology.kubernetes.io/zone=zone-a."
     );
     let selecting =
         pod("x/y-1").spec(|pod| _ = pod.spec.node_selector.insert(Str::from("disk"), Str::from("ssd")));
-    let trace = rejected(
-        selecting.info(),
-        with_pods(node("a-1", 4, 16), []),
-        AFFINITY,
-        Code::UnschedulableAndUnresolvable,
-        reason,
-    );
-    assert_eq!(
-        explained(&trace, AFFINITY).sentence,
-        "The node selector requires disk=ssd; the node has no label disk."
-    );
+    let status = Status::unresolvable(reason);
+    let result = rejection(selecting.info(), empty_node(), AFFINITY, status);
+    assert_eq!(result.sentence, "The node selector requires disk=ssd; the node has no label disk.");
 }
 
 #[test]
 fn host_port_conflict_names_the_pod_using_the_port() {
     let busy = with_pods(node("a-1", 4, 16), [pod("shop/web-1").host_port(8080).on("a-1").info()]);
-    let trace = rejected(
-        pod("shop/web-2").host_port(8080).info(),
-        busy,
-        PORTS,
-        Code::Unschedulable,
-        "node(s) didn't have free ports for the requested pod ports",
-    );
-    assert_eq!(
-        explained(&trace, PORTS).text(),
-        "Host port 8080/TCP is in use by shop/web-1. Preemption may help."
-    );
+    let status = Status::unschedulable("node(s) didn't have free ports for the requested pod ports");
+    let result = rejection(pod("shop/web-2").host_port(8080).info(), busy, PORTS, status);
+    assert_eq!(result.text(), "Host port 8080/TCP is in use by shop/web-1. Preemption may help.");
 }
 
 #[test]
@@ -222,33 +192,16 @@ fn cordoned_node_and_node_name_mismatch_are_explained() {
          node, or choose another."
     );
     let named = pod("x/y-1").spec(|pod| pod.spec.node_name = Str::from("b-7"));
-    let trace = rejected(
-        named.info(),
-        with_pods(node("a-1", 4, 16), []),
-        NAME,
-        Code::UnschedulableAndUnresolvable,
-        "node(s) didn't match the requested node name",
-    );
-    assert_eq!(explained(&trace, NAME).sentence, "The pod's nodeName is b-7; this is a-1.");
+    let status = Status::unresolvable("node(s) didn't match the requested node name");
+    let result = rejection(named.info(), empty_node(), NAME, status);
+    assert_eq!(result.sentence, "The pod's nodeName is b-7; this is a-1.");
 }
 
 #[test]
 fn custom_plugin_is_explained_by_its_own_status() {
-    let trace = rejected(
-        scheduled_pod(),
-        with_pods(node("a-1", 4, 16), []),
-        "EvenNames",
-        Code::Unschedulable,
-        "node name is odd",
-    );
-    let mut trace = trace;
-    if let Some(filter) = &mut trace.filter {
-        filter.plugins.push("EvenNames");
-    }
-    assert_eq!(
-        explained(&trace, "EvenNames").text(),
-        "EvenNames returned Unschedulable: node name is odd. Preemption may help."
-    );
+    let status = Status::unschedulable("node name is odd");
+    let result = rejection(scheduled_pod(), empty_node(), "EvenNames", status);
+    assert_eq!(result.text(), "EvenNames returned Unschedulable: node name is odd. Preemption may help.");
 }
 
 #[test]
@@ -267,9 +220,7 @@ fn unevaluated_filter_results_explain_why() {
         filter.verdicts[10] = NodeVerdict::Excluded;
         filter.n_to_find = 3;
     }
-    if let Some(verdicts) = &mut trace.pre_filter {
-        verdicts[0].node_names = Some([Str::from("a-1"), Str::from("b-1")].into());
-    }
+    trace.pre_filter.as_mut().unwrap()[0].node_names = Some([Str::from("a-1"), Str::from("b-1")].into());
     let sentence = |node| explain::plugin_result(&trace, ResultPhase::Filter, node, FIT).sentence;
     assert_eq!(
         sentence("c-4"),
@@ -389,13 +340,9 @@ fn node_selection_is_explained() {
     assert_eq!(explain::selection(&trace(Stage::Scored)), None);
     assert_eq!(sentence(&trace(Stage::Tied)), "2 nodes tie at 419; b-1 was chosen at random (seeded)");
     let mut trace = trace(Stage::Selected);
-    if let Some(selection) = &mut trace.selection {
-        selection.reason = SelectionReason::OnlyFeasible;
-    }
+    trace.selection.as_mut().unwrap().reason = SelectionReason::OnlyFeasible;
     assert_eq!(sentence(&trace), "only b-1 fits, so nothing is scored");
-    if let Some(selection) = &mut trace.selection {
-        selection.reason = SelectionReason::Nominated;
-    }
+    trace.selection.as_mut().unwrap().reason = SelectionReason::Nominated;
     assert_eq!(sentence(&trace), "b-1 passes and the pod is nominated to it, so nothing is scored");
 }
 

@@ -1,18 +1,17 @@
 //! Verifies the changes that would make a node win, by recomputing the scores or by rescheduling.
 
-use std::sync::Arc;
-
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::{Behind, NodeOutcome};
 use schedscope_api::Rng;
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{build, node, pod, sandbox};
+use schedscope_sandbox::testkit::sandboxes::{build, node, pod};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace};
 
 use crate::fixture;
 use crate::fixture::Stage;
+use crate::support::first_cycle;
 
 /// Recomputes all totals and returns the node with the highest one, or `None` on a tie.
 fn winner(plugins: &[PluginScores], n_nodes: usize) -> Option<usize> {
@@ -51,9 +50,9 @@ fn suggested_change_makes_the_node_win_and_a_smaller_one_does_not() {
         let (names, plugins) = (score.nodes.clone(), score.scores.plugins.clone());
         for (at, name) in names.iter().enumerate() {
             let Some(behind) = behind(&trace, name) else { continue };
-            let (best, own) = behind.totals;
+            let (best, total) = behind.totals;
             let gaps: i64 = behind.gaps.iter().map(|gap| gap.points).sum();
-            assert_eq!(gaps + behind.by_extenders, best - own);
+            assert_eq!(gaps + behind.by_extenders, best - total);
             let wins_with = |change: &dyn Fn(&mut PluginScores), plugin: &str| {
                 let mut changed = plugins.clone();
                 change(changed.iter_mut().find(|scores| scores.plugin == plugin).unwrap());
@@ -96,9 +95,9 @@ fn scheduler_selects_the_node_with_the_suggested_weight() {
                    preference: {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [b-1]}]}}]}}";
     let manifest = [node("a-1", "64"), node("b-1", "4"), pod("web", "2", "", prefers)].concat();
     let decide = |config: Option<&str>| {
-        let mut simulator = build(&manifest, config, &Calls::default(), SchedulerOptions::default());
-        simulator.step_cycle();
-        simulator.scheduler().view().cycle.unwrap()
+        let mut sandbox = build(&manifest, config, &Calls::default(), SchedulerOptions::default());
+        sandbox.step_cycle();
+        sandbox.scheduler().view().cycle.unwrap()
     };
     let trace = decide(None);
     let host = trace.selection.as_ref().unwrap().host.clone();
@@ -116,9 +115,7 @@ fn scheduler_selects_the_node_with_the_suggested_weight() {
 fn rejection_lists_all_reasons_and_the_plugins_not_run() {
     let big = "apiVersion: v1\nkind: Pod\nmetadata: {name: big}\nspec: {containers: [{name: c, image: i, resources: \
                {requests: {cpu: '8', memory: 100Gi}}}]}\n---\n";
-    let mut simulator = sandbox(&[node("a-1", "4"), big.to_owned()].concat());
-    simulator.step_cycle();
-    let trace: Arc<CycleTrace> = simulator.scheduler().view().cycle.unwrap();
+    let trace = first_cycle(&[node("a-1", "4"), big.to_owned()]);
     let Some(NodeOutcome::Rejected { plugin, reasons, sentence, not_called }) =
         explain::node_outcome(&trace, "a-1")
     else {

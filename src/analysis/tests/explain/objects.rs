@@ -5,6 +5,8 @@ use schedscope_api::{Kind, NamespacedName};
 use schedscope_debugger::related::related;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 
+use crate::support::{assert_starts_with, key};
+
 const OBJECTS: &str = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: local}\n\
     provisioner: kubernetes.io/no-provisioner\nvolumeBindingMode: WaitForFirstConsumer\n---\n\
     apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}\nspec: {storageClassName: local, \
@@ -15,8 +17,8 @@ const OBJECTS: &str = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetada
 fn describe(kind: Kind, key: &NamespacedName) -> Option<ObjectDescription> {
     let claims = ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]";
     let manifest = [node("a-1", "4"), OBJECTS.to_owned(), pod("web", "1", "", claims)].concat();
-    let simulator = sandbox(&manifest);
-    let store = related(simulator.scheduler().objects(), kind, key)?;
+    let sandbox = sandbox(&manifest);
+    let store = related(sandbox.scheduler().objects(), kind, key)?;
     describe_object(&store, kind, key)
 }
 
@@ -30,13 +32,8 @@ fn links(description: &ObjectDescription) -> Vec<(&'static str, Kind, String, bo
 
 #[test]
 fn pending_claim_is_explained_and_links_to_its_class_and_pods() {
-    let description =
-        describe(Kind::PersistentVolumeClaim, &NamespacedName::new("default", "data")).expect("a claim");
-    assert!(
-        description.headline.starts_with("It is unbound until its first pod is scheduled"),
-        "{}",
-        description.headline
-    );
+    let description = describe(Kind::PersistentVolumeClaim, &key("data")).expect("a claim");
+    assert_starts_with(&description.headline, "It is unbound until its first pod is scheduled");
     assert_eq!(
         links(&description),
         [
@@ -61,8 +58,7 @@ fn storage_class_links_to_its_claims_and_reports_a_missing_driver() {
 
 #[test]
 fn disruption_budget_shows_allowed_evictions() {
-    let description =
-        describe(Kind::PodDisruptionBudget, &NamespacedName::new("default", "web")).expect("a budget");
+    let description = describe(Kind::PodDisruptionBudget, &key("web")).expect("a budget");
     assert!(description.headline.contains("may be evicted now"), "{}", description.headline);
     assert!(description.fields.contains(&("selects", "app=web".to_owned())), "{:?}", description.fields);
     assert!(description.fields.contains(&("available", "at least 1".to_owned())), "{:?}", description.fields);

@@ -2,12 +2,10 @@
 
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::explain::report::{PodStatus, TextFormat, explain, render};
-use schedscope_api::{NamespacedName, Str};
-use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
+use schedscope_api::Str;
+use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 
-fn key(name: &str) -> NamespacedName {
-    NamespacedName::new("default", name)
-}
+use crate::support::{drained, key};
 
 const TAINTED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: gpu}\n\
     spec: {taints: [{key: gpu, value: 'yes', effect: NoSchedule}]}\n\
@@ -15,9 +13,8 @@ const TAINTED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: gpu}\n\
 
 #[test]
 fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
-    let mut simulator = sandbox(&(node("a", "1") + &node("b", "2") + TAINTED + &pod("web", "3", "", "")));
-    drain(&mut simulator);
-    let explanation = explain(simulator.scheduler(), &key("web"), None).unwrap();
+    let sandbox = drained(&(node("a", "1") + &node("b", "2") + TAINTED + &pod("web", "3", "", "")));
+    let explanation = explain(sandbox.scheduler(), &key("web"), None).unwrap();
     assert_eq!(explanation.status, PodStatus::Pending);
     let message = "0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu. no new claims to \
                    deallocate, preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling.";
@@ -50,9 +47,8 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
 fn bound_pod_is_explained_as_if_unassigned() {
     let manifest =
         node("a", "4") + &node("b", "2") + &pod("web", "1500m", "", "") + &pod("other", "100m", "", "");
-    let mut simulator = sandbox(&manifest);
-    drain(&mut simulator);
-    let explanation = explain(simulator.scheduler(), &key("web"), Some(&Str::from("b"))).unwrap();
+    let sandbox = drained(&manifest);
+    let explanation = explain(sandbox.scheduler(), &key("web"), Some(&Str::from("b"))).unwrap();
     assert_eq!(explanation.status, PodStatus::Placed);
     assert_eq!(explanation.assigned_to.as_deref(), Some("a"));
     assert!(explanation.notes[0].contains("as if it were pending now"), "{:?}", explanation.notes);
@@ -60,16 +56,16 @@ fn bound_pod_is_explained_as_if_unassigned() {
     assert_eq!(against.verdict, "behind");
     assert_eq!(against.compared_with.as_deref(), Some("a"));
     let sum: i64 = against.points.iter().map(|pair| pair.difference).sum();
-    let [best, own] = against.totals.unwrap();
-    assert_eq!(sum, best - own);
+    let [best, total] = against.totals.unwrap();
+    assert_eq!(sum, best - total);
     assert!(against.decisive.is_some());
 }
 
 #[test]
 fn gated_pod_report_predicts_the_result_without_the_gate() {
     let manifest = node("a", "4") + &pod("web", "1", "", ", schedulingGates: [{name: wait}]");
-    let simulator = sandbox(&manifest);
-    let explanation = explain(simulator.scheduler(), &key("web"), None).unwrap();
+    let sandbox = sandbox(&manifest);
+    let explanation = explain(sandbox.scheduler(), &key("web"), None).unwrap();
     assert_eq!(explanation.status, PodStatus::Gated);
     assert_eq!(
         explanation.headline,
@@ -83,20 +79,20 @@ fn preemption_report_lists_victims() {
     let manifest = node("a", "2")
         + &pod("low", "1500m", "", ", priority: 1, nodeName: a")
         + &pod("high", "1", "", ", priority: 10");
-    let simulator = sandbox(&manifest);
-    let explanation = explain(simulator.scheduler(), &key("high"), None).unwrap();
+    let sandbox = sandbox(&manifest);
+    let explanation = explain(sandbox.scheduler(), &key("high"), None).unwrap();
     let preemption = explanation.preemption.unwrap();
     assert_eq!(preemption.outcome, "wouldPreempt");
     assert_eq!(preemption.node.as_deref(), Some("a"));
     assert_eq!(preemption.victims[0].pod, "default/low");
     // Explaining does not evict the victim.
-    assert!(simulator.api().objects().pods[&key("low")].is_assigned());
+    assert!(sandbox.api().objects().pods[&key("low")].is_assigned());
 }
 
 #[test]
 fn unknown_pod_or_node_is_an_error() {
-    let simulator = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
-    let scheduler = simulator.scheduler();
+    let sandbox = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
+    let scheduler = sandbox.scheduler();
     let result = explain(scheduler, &key("wep"), None);
     assert!(matches!(result, Err(AnalysisError::PodNotFound(pod)) if pod == key("wep")));
     let result = explain(scheduler, &key("web"), Some(&Str::from("z")));

@@ -1,12 +1,12 @@
-//! Tests the pod counts shown in topology spread and inter-pod affinity cells against the manifest.
+//! Tests the pod counts shown in topology spread and inter-pod affinity results against the manifest.
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{ResultExplanation, ResultPhase};
-use schedscope_sandbox::testkit::sandboxes::sandbox;
+use schedscope_analysis::explain::{ResultPhase, plugin_result};
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::trace::CycleTrace;
+
+use crate::support::first_cycle;
 
 fn node(name: &str, zone: &str) -> String {
     format!(
@@ -25,7 +25,7 @@ fn running(name: &str, node: &str) -> String {
 /// Runs one cycle for a pod with the label `app: web` and `spec`. Three matching pods run in zone a and one
 /// in zone b.
 fn attempt(spec: &str) -> Arc<CycleTrace> {
-    let waiting = format!(
+    let pending = format!(
         "apiVersion: v1\nkind: Pod\nmetadata: {{name: new, labels: {{app: web}}}}\nspec: {{containers: [{{name: c, \
          image: i}}], {spec}}}\n---\n"
     );
@@ -37,15 +37,9 @@ fn attempt(spec: &str) -> Arc<CycleTrace> {
         running("w-2", "a-1"),
         running("w-3", "a-2"),
         running("w-4", "b-1"),
-        waiting,
+        pending,
     ];
-    let mut simulator = sandbox(&cluster.concat());
-    simulator.step_cycle();
-    simulator.scheduler().view().cycle.unwrap()
-}
-
-fn result(trace: &CycleTrace, point: ResultPhase, node: &str, plugin: &str) -> ResultExplanation {
-    explain::plugin_result(trace, point, node, plugin)
+    first_cycle(&cluster)
 }
 
 fn spread(when: &str) -> String {
@@ -58,7 +52,7 @@ fn spread(when: &str) -> String {
 #[test]
 fn a_spread_result_shows_domain_counts_and_skew() {
     let trace = attempt(&spread("DoNotSchedule"));
-    let rejected = result(&trace, ResultPhase::Filter, "a-2", "PodTopologySpread");
+    let rejected = plugin_result(&trace, ResultPhase::Filter, "a-2", "PodTopologySpread");
     assert_eq!(rejected.code, Some(Code::Unschedulable));
     assert_eq!(
         rejected.arithmetic,
@@ -67,7 +61,7 @@ fn a_spread_result_shows_domain_counts_and_skew() {
             "matching pods in 2 domains: a 3, b 1",
         ]
     );
-    let passed = result(&trace, ResultPhase::Filter, "b-1", "PodTopologySpread");
+    let passed = plugin_result(&trace, ResultPhase::Filter, "b-1", "PodTopologySpread");
     assert_eq!(
         passed.arithmetic[0],
         "zone=b: 1 matching + 1 (the pod itself) - 1 (minimum, in b) = 1 <= maxSkew 2"
@@ -79,14 +73,14 @@ fn spread_score_shows_pod_weights_and_normalization() {
     let trace = attempt(&spread("ScheduleAnyway"));
     // ln(2 zones + 2) = 1.386; 3 x 1.386 + 1 = 5.16 and 1 x 1.386 + 1 = 2.39.
     assert_eq!(
-        result(&trace, ResultPhase::Score, "a-1", "PodTopologySpread").arithmetic,
+        plugin_result(&trace, ResultPhase::Score, "a-1", "PodTopologySpread").arithmetic,
         [
             "zone=a: 3 matching x 1.386 + (maxSkew 2 - 1) = 5.16",
             "raw: 5; lower is better",
             "normalized: 100 x (5 (the highest) + 2 (the lowest) - 5) / 5 = 40",
         ]
     );
-    let best = result(&trace, ResultPhase::Score, "b-1", "PodTopologySpread").arithmetic;
+    let best = plugin_result(&trace, ResultPhase::Score, "b-1", "PodTopologySpread").arithmetic;
     assert_eq!(best[2], "normalized: 100 x (5 (the highest) + 2 (the lowest) - 2) / 5 = 100");
 }
 
@@ -95,7 +89,7 @@ fn an_affinity_result_counts_the_pods_of_each_rule_in_the_nodes_domain() {
     let term = "[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]";
     let required = "requiredDuringSchedulingIgnoredDuringExecution";
     let trace = attempt(&format!("affinity: {{podAntiAffinity: {{{required}: {term}}}}}"));
-    let rejected = result(&trace, ResultPhase::Filter, "a-1", "InterPodAffinity");
+    let rejected = plugin_result(&trace, ResultPhase::Filter, "a-1", "InterPodAffinity");
     assert_eq!(rejected.code, Some(Code::Unschedulable));
     assert_eq!(
         rejected.arithmetic,
@@ -104,7 +98,7 @@ fn an_affinity_result_counts_the_pods_of_each_rule_in_the_nodes_domain() {
     let zone = "[{topologyKey: zone, labelSelector: {matchLabels: {app: web}}}]";
     let trace = attempt(&format!("affinity: {{podAffinity: {{{required}: {zone}}}}}"));
     assert_eq!(
-        result(&trace, ResultPhase::Filter, "b-1", "InterPodAffinity").arithmetic,
+        plugin_result(&trace, ResultPhase::Filter, "b-1", "InterPodAffinity").arithmetic,
         ["affinity: 1 pod in zone=b match all its terms; 1 is required"]
     );
 }
@@ -115,7 +109,7 @@ fn an_affinity_score_shows_the_sum_of_the_weights() {
                      podAffinityTerm: {topologyKey: zone, labelSelector: {matchLabels: {app: web}}}}]}}";
     let trace = attempt(preferred);
     assert_eq!(
-        result(&trace, ResultPhase::Score, "a-2", "InterPodAffinity").arithmetic,
+        plugin_result(&trace, ResultPhase::Score, "a-2", "InterPodAffinity").arithmetic,
         [
             "zone=a: weights of matching terms add up to +30",
             "raw: 30",

@@ -2,8 +2,10 @@
 
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::ResultPhase;
-use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use schedscope_scheduler::framework::Code;
+
+use crate::support::first_cycle;
 
 fn volume(name: &str, size: &str, host: &str) -> String {
     format!(
@@ -22,22 +24,16 @@ const CLAIM: &str = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata
 #[test]
 fn volume_binding_result_lists_candidates_and_why_each_was_not_chosen() {
     let claims = ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]";
-    let mut simulator = sandbox(
-        &[
-            node("a-1", "4"),
-            node("b-1", "4"),
-            volume("disk-1", "4Gi", "a-1"),
-            volume("disk-2", "8Gi", "a-1"),
-            volume("disk-3", "6Gi", "a-1"),
-            volume("disk-4", "1Gi", "b-1"),
-            CLAIM.to_owned(),
-            pod("web", "1", "", claims),
-        ]
-        .concat(),
-    );
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
-    let trace = view.cycle.as_deref().expect("a trace");
+    let trace = &first_cycle(&[
+        node("a-1", "4"),
+        node("b-1", "4"),
+        volume("disk-1", "4Gi", "a-1"),
+        volume("disk-2", "8Gi", "a-1"),
+        volume("disk-3", "6Gi", "a-1"),
+        volume("disk-4", "1Gi", "b-1"),
+        CLAIM.to_owned(),
+        pod("web", "1", "", claims),
+    ]);
     let result = |node: &str| explain::plugin_result(trace, ResultPhase::Filter, node, "VolumeBinding");
     assert_eq!(
         result("a-1").arithmetic,
@@ -66,13 +62,9 @@ fn volume_binding_result_lists_candidates_and_why_each_was_not_chosen() {
 }
 
 fn zoned(name: &str, zone: &str) -> String {
-    node(name, "4").replace(
-        "labels: {",
-        &format!(
-            "labels: {{{}",
-            if zone.is_empty() { String::new() } else { format!("topology.kubernetes.io/zone: {zone}, ") }
-        ),
-    )
+    let label =
+        if zone.is_empty() { String::new() } else { format!("topology.kubernetes.io/zone: {zone}, ") };
+    node(name, "4").replace("labels: {", &format!("labels: {{{label}"))
 }
 
 /// Returns a CSI PersistentVolume with `labels` and a claim bound to it.
@@ -95,12 +87,9 @@ fn claiming(claims: &[&str]) -> String {
     format!(", volumes: [{}]", volumes.join(", "))
 }
 
-/// Runs one cycle and returns the status code and detail lines of the plugin's Filter cell for each node.
+/// Runs one cycle and returns the status code and detail lines of the plugin's Filter result for each node.
 fn results(objects: &[String], plugin: &str, nodes: &[&str]) -> Vec<(Option<Code>, Vec<String>)> {
-    let mut simulator = sandbox(&objects.concat());
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
-    let trace = view.cycle.as_deref().expect("a trace");
+    let trace = &first_cycle(objects);
     let result = |node: &&str| {
         let result = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
         (result.code, result.arithmetic)
@@ -245,21 +234,15 @@ fn unbound_immediate_claims_are_listed() {
     };
     let class = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: fast}\nprovisioner: \
                  kubernetes.io/no-provisioner\nvolumeBindingMode: Immediate\n---\n";
-    let mut simulator = sandbox(
-        &[
-            node("a-1", "4"),
-            class.to_owned(),
-            claim("data", ", storageClassName: fast"),
-            claim("logs", ", storageClassName: gone"),
-            claim("none", ", storageClassName: ''"),
-            claim("named", ", storageClassName: fast, volumeName: pv-9"),
-            pod("web", "1", "", &claiming(&["data", "logs", "none", "named"])),
-        ]
-        .concat(),
-    );
-    simulator.step_cycle();
-    let view = simulator.scheduler().view();
-    let trace = view.cycle.as_deref().expect("a trace");
+    let trace = &first_cycle(&[
+        node("a-1", "4"),
+        class.to_owned(),
+        claim("data", ", storageClassName: fast"),
+        claim("logs", ", storageClassName: gone"),
+        claim("none", ", storageClassName: ''"),
+        claim("named", ", storageClassName: fast, volumeName: pv-9"),
+        pod("web", "1", "", &claiming(&["data", "logs", "none", "named"])),
+    ]);
     assert_eq!(
         explain::no_filter(trace),
         "Filter did not run: VolumeBinding ended the attempt at PreFilter: pod has unbound immediate \
