@@ -222,7 +222,7 @@ fn no_device_is_allocated_twice_under_random_operations() {
                 }
                 3 if !names.is_empty() => {
                     let deleted = names.swap_remove(rng.below(names.len()));
-                    let _ = sandbox.edit(&Edit::DeletePod(key(deleted)));
+                    let _ = sandbox.edit(&Edit::DeletePod(key(&deleted)));
                 }
                 4 => {
                     let name = NODES[rng.below(3)];
