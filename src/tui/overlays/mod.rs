@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_session::{SessionCommand, SessionView};
+use schedscope_session::{Command, SessionView};
 
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
@@ -19,9 +19,9 @@ use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 
 pub mod arm;
-pub mod ask_bind;
+pub mod bind_prompt;
 pub mod branches;
-pub mod breaks;
+pub mod breakpoints;
 pub mod compare;
 pub mod confirm;
 pub mod filter;
@@ -65,8 +65,8 @@ pub struct OverlayCx<'a> {
 
 impl OverlayCx<'_> {
     /// Requests a result that is not recomputed for newer views, so it stays stable while the user navigates.
-    fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { need, basis: ViewStamp::default(), jobs: self.jobs }
+    fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
+        JobRequest { freshness, stamp: ViewStamp::default(), jobs: self.jobs }
     }
 }
 
@@ -82,13 +82,13 @@ pub enum OverlayOutcome {
     /// Close the overlay and run a command line.
     Command(String),
     /// Close the overlay and send a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Close the overlay and prefill a command line.
     Type(String),
     /// Close the overlay and navigate to a subject.
     GoTo(Subject),
     /// Send a command to the session and keep the overlay open.
-    SendCommand(SessionCommand),
+    SendCommand(Command),
     /// Set or clear the focused pane's filter and keep the overlay open.
     Filter(Option<String>),
     /// Forward an action to the focused pane and keep the overlay open.

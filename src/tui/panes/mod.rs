@@ -14,7 +14,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{NoticeLevel, SessionCommand, SessionView};
+use schedscope_session::{Command, NoticeLevel, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -193,7 +193,7 @@ pub enum Subject {
     /// A Kubernetes Event.
     Event(Box<ObjectEvent>),
     /// The full evaluation of a pod by every plugin, on all nodes or on one.
-    Reading(NamespacedName, Option<Str>),
+    Evaluation(NamespacedName, Option<Str>),
     /// The scheduler's internal state.
     Internals,
     /// An object of another kind, such as a claim.
@@ -219,10 +219,10 @@ impl Subject {
             Self::Phase(phase) => phase.to_string(),
             Self::Attempt(number) => format!("attempt {number}"),
             Self::Event(event) => format!("event {}", event.reason),
-            Self::Reading(pod, None) => format!("why {pod}"),
-            Self::Reading(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
+            Self::Evaluation(pod, None) => format!("why {pod}"),
+            Self::Evaluation(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),
             Self::Internals => String::from("internals"),
-            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_word(*kind)),
+            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Profile(name) => format!("profile {name}"),
         }
     }
@@ -230,7 +230,7 @@ impl Subject {
     /// Returns the pod that commands on this subject apply to.
     pub fn pod(&self) -> Option<&NamespacedName> {
         match self {
-            Self::Pod(pod) | Self::Reading(pod, _) => Some(pod),
+            Self::Pod(pod) | Self::Evaluation(pod, _) => Some(pod),
             Self::Event(event) => Some(&event.regarding),
             Self::Node(_)
             | Self::Cell { .. }
@@ -246,9 +246,9 @@ impl Subject {
     /// Returns the node that commands on this subject apply to.
     pub fn node(&self) -> Option<&Str> {
         match self {
-            Self::Node(node) | Self::Cell { node, .. } | Self::Reading(_, Some(node)) => Some(node),
+            Self::Node(node) | Self::Cell { node, .. } | Self::Evaluation(_, Some(node)) => Some(node),
             Self::Pod(_)
-            | Self::Reading(_, None)
+            | Self::Evaluation(_, None)
             | Self::Plugin { .. }
             | Self::Phase(_)
             | Self::Attempt(_)
@@ -262,8 +262,8 @@ impl Subject {
     /// Returns the session query that must run before the subject can be shown, if any.
     pub fn inspect(&self) -> Option<Inspect> {
         match self {
-            Self::Reading(pod, None) => Some(Inspect::Pod(pod.clone())),
-            Self::Reading(pod, Some(node)) => Some(Inspect::Pair(pod.clone(), node.clone())),
+            Self::Evaluation(pod, None) => Some(Inspect::Pod(pod.clone())),
+            Self::Evaluation(pod, Some(node)) => Some(Inspect::Pair(pod.clone(), node.clone())),
             Self::Internals | Self::Profile(_) => Some(Inspect::Internals),
             Self::Object(kind, key) => Some(Inspect::Object(*kind, key.clone())),
             _ => None,
@@ -275,7 +275,7 @@ impl Subject {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// Send a command to the session.
-    Session(SessionCommand),
+    Session(Command),
     /// Focus another pane.
     Focus(PaneId),
     /// Make the subject the console's selection. Other panes may follow it.
@@ -332,8 +332,8 @@ pub struct Cx<'a> {
 
 impl Cx<'_> {
     /// Requests a result based on the latest view.
-    pub fn wanted(&self, need: Freshness) -> JobRequest<'_> {
-        JobRequest { need, basis: ViewStamp::of(self.view), jobs: self.jobs }
+    pub fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
+        JobRequest { freshness, stamp: ViewStamp::of(self.view), jobs: self.jobs }
     }
 
     /// Wraps `work` to run on another thread with a snapshot of the view, theme and keymap. Its context has

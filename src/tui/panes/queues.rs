@@ -89,12 +89,12 @@ struct Rows {
 
 impl Rows {
     fn new(view: Arc<View>, find: &Find, has_pane: bool, before: Option<&Self>) -> Self {
-        let known = before.and_then(|before| before.haystacks.clone());
+        let candidate = before.and_then(|before| before.haystacks.clone());
         let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
-        let haystacks = if is_newer || known.is_none() && find.is_on() {
-            Some(Arc::new(Self::haystacks(&view, &known.unwrap_or_default())))
+        let haystacks = if is_newer || candidate.is_none() && find.is_on() {
+            Some(Arc::new(Self::haystacks(&view, &candidate.unwrap_or_default())))
         } else {
-            known
+            candidate
         };
         let mut shown = match &haystacks {
             Some(haystacks) if find.is_on() => haystacks.each_ref().map(|haystack| Shown::of(find, haystack)),
@@ -202,7 +202,7 @@ impl Rows {
             return *at;
         }
         let view = &self.view;
-        let (section, place) = match explain::place_of(view, key)? {
+        let (section, place) = match explain::locate_pod(view, key)? {
             PodLocation::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
             PodLocation::Backoff(row) => (Section::Backoff, view.backoff_q.element_offset(row)?),
             PodLocation::Unschedulable(row) => {
@@ -248,7 +248,7 @@ impl QueuesPane {
     fn sync(&mut self, need: Freshness, cx: &Cx<'_>) -> Option<Arc<Rows>> {
         let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
         // While the user types, filter the cached view first; the latest view follows.
-        let rows = self.rows.update_quickly(&question, cx.wanted(need), |before, is_of_before| {
+        let rows = self.rows.update_quickly(&question, cx.job_request(need), |before, is_of_before| {
             let ((find, has_pane), selected) = (question.clone(), self.cursor.key().cloned());
             let view = Arc::clone(
                 before.as_ref().filter(|_| is_of_before).map_or(&cx.view.scheduler, |rows| &rows.view),
@@ -311,7 +311,7 @@ impl Pane for QueuesPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let Some(rows) = self.sync(Freshness::Answer, cx) else { return Outcome::Ignored };
+        let Some(rows) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
         match action {
             Action::NextSection => self.go_to_section(&rows, true),
             Action::PreviousSection => self.go_to_section(&rows, false),
@@ -392,11 +392,11 @@ impl Pane for QueuesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
-        if matches!(explain::place_of(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
+        if matches!(explain::locate_pod(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
             return false;
         }
         // The selection follows its pod, so the cached rows suffice if they contain it.
-        [Freshness::Answer, Freshness::Newest].into_iter().any(|need| {
+        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|need| {
             let Some(rows) = self.sync(need, cx) else { return false };
             let Some(index) = rows.find(pod) else { return false };
             self.cursor.select(index, |index| rows.key_at(index));
@@ -462,9 +462,9 @@ impl Layout {
     /// needs more takes spare lines from the others and keeps them until another section needs them.
     fn adapted(self, area: Rect, n_sections: usize, needs: [u16; N_SECTIONS]) -> Self {
         let n_dividers = u16::try_from(n_sections - 1).unwrap_or(0);
-        let room = area.height.saturating_sub(n_dividers);
+        let available = area.height.saturating_sub(n_dividers);
         let is_same = self.area.height == area.height && self.n_sections == n_sections;
-        let heights = if is_same { self.heights } else { Self::shares(room, n_sections) };
+        let heights = if is_same { self.heights } else { Self::shares(available, n_sections) };
         let mut layout = Self { area, n_sections, heights };
         for section in 0..n_sections {
             while layout.heights[section] < needs[section] {
@@ -482,14 +482,14 @@ impl Layout {
     }
 
     /// Divides the lines among the sections by share, with at least one each while lines remain.
-    fn shares(room: u16, n_sections: usize) -> [u16; N_SECTIONS] {
+    fn shares(available: u16, n_sections: usize) -> [u16; N_SECTIONS] {
         let mut heights = [0; N_SECTIONS];
         let sections = &Section::ALL[..n_sections];
         let whole: u16 = sections.iter().map(|section| section.share()).sum();
-        let mut left = room;
+        let mut left = available;
         for section in sections {
-            let wanted = u32::from(room) * u32::from(section.share()) / u32::from(whole);
-            let height = u16::try_from(wanted).unwrap_or(room).max(1).min(left);
+            let wanted = u32::from(available) * u32::from(section.share()) / u32::from(whole);
+            let height = u16::try_from(wanted).unwrap_or(available).max(1).min(left);
             heights[*section as usize] = height;
             left -= height;
         }

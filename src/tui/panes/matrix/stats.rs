@@ -1,0 +1,168 @@
+//! Aggregates of a scheduling cycle, computed once per cycle rather than per frame.
+
+use std::sync::{Arc, OnceLock};
+
+use rustc_hash::FxHashMap;
+
+use schedscope_analysis::explain;
+use schedscope_api::Str;
+use schedscope_scheduler::framework::NodeInfo;
+use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
+
+use super::classes::Classes;
+use super::query::points;
+use crate::panes::CellKind;
+use crate::widgets::text;
+
+/// Aggregates over all nodes of a cycle.
+#[derive(Clone, Debug, Default)]
+pub(super) struct CycleStats {
+    pub(super) n_feasible: usize,
+    /// The number of nodes that were not evaluated.
+    pub(super) n_unevaluated: usize,
+    /// The selected node and the reason, or the leading node.
+    pub(super) choice: String,
+    /// Plugins that rejected nodes, with node counts in descending order.
+    pub(super) rejections: Vec<(&'static str, usize)>,
+    /// The highest total.
+    pub(super) best: Option<i64>,
+    /// The per-plugin score margins of the winner over the runner-up.
+    pub(super) margins: Vec<(&'static str, i64)>,
+    /// Lazily computed data for the Filter and Score views.
+    of_kind: [KindStats; 2],
+    scored: OnceLock<FxHashMap<Str, usize>>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct KindStats {
+    /// The width of the longest node name.
+    width: OnceLock<usize>,
+    /// The column order with the deciding plugins first.
+    deciding: OnceLock<Vec<usize>>,
+    /// The node equivalence classes.
+    classes: OnceLock<Classes>,
+}
+
+impl CycleStats {
+    /// Computes the aggregates, reusing unchanged values from the previous cycle.
+    pub(super) fn new(trace: &CycleTrace, before: Option<(&CycleTrace, &Self)>) -> Self {
+        let mut rejections: Vec<(&'static str, usize)> = trace
+            .filter
+            .iter()
+            .flat_map(|filter| filter.rejections())
+            .map(|(plugin, n, _)| (plugin, n))
+            .collect();
+        rejections.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
+        Self {
+            n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
+            best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
+            rejections,
+            n_unevaluated: trace
+                .filter
+                .iter()
+                .flat_map(|filter| &filter.verdicts)
+                .filter(|verdict| **verdict == NodeVerdict::NotEvaluated)
+                .count(),
+            choice: explain::selection(trace).unwrap_or_else(|| explain::leader(trace)),
+            margins: explain::margins(trace),
+            of_kind: [CellKind::Filter, CellKind::Score].map(|kind| KindStats {
+                width: before
+                    .and_then(|before| known_width(trace, before, kind))
+                    .map_or_else(OnceLock::new, OnceLock::from),
+                ..KindStats::default()
+            }),
+            ..Self::default()
+        }
+    }
+
+    /// Precomputes the lazy values that rendering needs.
+    pub(super) fn count_for_drawing(&self, trace: &CycleTrace, kind: CellKind) {
+        self.name_width(trace, kind);
+        self.deciding(trace, kind);
+    }
+
+    pub(super) fn name_width(&self, trace: &CycleTrace, kind: CellKind) -> usize {
+        *self.of_kind[kind as usize].width.get_or_init(|| match kind {
+            CellKind::Filter => widest(trace.nodes().iter().map(|node| node.name())),
+            CellKind::Score => widest(trace.score.iter().flat_map(|score| &score.nodes)),
+        })
+    }
+
+    pub(super) fn classes(&self, trace: &CycleTrace, kind: CellKind) -> &Classes {
+        self.of_kind[kind as usize].classes.get_or_init(|| match kind {
+            CellKind::Filter => Classes::of_verdicts(trace),
+            CellKind::Score => Classes::of_scores(trace),
+        })
+    }
+
+    pub(super) fn deciding(&self, trace: &CycleTrace, kind: CellKind) -> &[usize] {
+        self.of_kind[kind as usize].deciding.get_or_init(|| match (kind, &trace.score) {
+            (CellKind::Filter, _) => deciding_filters(trace, &self.rejections),
+            (CellKind::Score, Some(score)) => deciding_scores(score, &self.margins),
+            (CellKind::Score, None) => Vec::new(),
+        })
+    }
+
+    /// Returns the index of each scored node by name.
+    pub(super) fn scored(&self, trace: &CycleTrace) -> &FxHashMap<Str, usize> {
+        self.scored.get_or_init(|| {
+            let nodes = trace.score.iter().flat_map(|score| score.nodes.iter().enumerate());
+            nodes.map(|(index, name)| (name.clone(), index)).collect()
+        })
+    }
+}
+
+/// Returns the previous cycle's name width if the node names are unchanged.
+fn known_width(
+    trace: &CycleTrace,
+    (before, stats): (&CycleTrace, &CycleStats),
+    kind: CellKind,
+) -> Option<usize> {
+    let width = stats.of_kind[kind as usize].width.get().copied()?;
+    let is_same = match kind {
+        CellKind::Filter => {
+            let (new, old) = (trace.nodes(), before.nodes());
+            let same = |(a, b): (&Arc<NodeInfo>, &Arc<NodeInfo>)| Arc::ptr_eq(a, b) || a.name() == b.name();
+            new.len() == old.len() && new.iter().zip(old).all(same)
+        }
+        CellKind::Score => {
+            let (new, old) = (&trace.score.as_ref()?.nodes, &before.score.as_ref()?.nodes);
+            new.len() == old.len() && new.iter().zip(old).all(|(a, b)| Str::ptr_eq(a, b) || a == b)
+        }
+    };
+    is_same.then_some(width)
+}
+
+fn widest<'n>(names: impl Iterator<Item = &'n Str>) -> usize {
+    names.map(|name| text::width(&text::clean(name))).max().unwrap_or_default()
+}
+
+/// Orders Filter columns by rejected nodes, descending, with skipped plugins last. Ties keep the profile's
+/// order.
+fn deciding_filters(trace: &CycleTrace, rejections: &[(&'static str, usize)]) -> Vec<usize> {
+    let Some(filter) = &trace.filter else { return Vec::new() };
+    let mut columns: Vec<usize> = (0..filter.plugins.len()).collect();
+    columns.sort_by_key(|column| {
+        let plugin = filter.plugins[*column];
+        let n = rejections.iter().find(|(other, _)| *other == plugin).map_or(0, |(_, n)| *n);
+        (filter.skipped.contains(plugin), std::cmp::Reverse(n))
+    });
+    columns
+}
+
+/// Orders Score columns by the winner's margin, then by the score range across nodes, both descending.
+fn deciding_scores(score: &ScoreTrace, margins: &[(&'static str, i64)]) -> Vec<usize> {
+    let plugins = &score.scores.plugins;
+    let spread = |column: usize| {
+        let all = || (0..score.nodes.len()).filter_map(|at| points(score, column, at));
+        all().max().unwrap_or_default().saturating_sub(all().min().unwrap_or_default())
+    };
+    let spreads: Vec<i64> = (0..plugins.len()).map(spread).collect();
+    let mut columns: Vec<usize> = (0..plugins.len()).collect();
+    columns.sort_by_key(|column| {
+        let plugin = plugins[*column].plugin;
+        let margin = margins.iter().find(|(other, _)| *other == plugin).map_or(0, |(_, margin)| margin.abs());
+        std::cmp::Reverse((margin, spreads[*column]))
+    });
+    columns
+}
