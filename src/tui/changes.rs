@@ -19,7 +19,7 @@ pub const HIGHLIGHT_DURATION: Duration = Duration::from_millis(600);
 
 /// The part of a pod's state whose change is highlighted.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum PodState {
     Active(u32),
     Backoff(u32),
     Unschedulable(u32),
@@ -78,8 +78,8 @@ impl Changes {
 /// step, so only these are indexed by name.
 #[derive(Default)]
 struct Moved {
-    before: BTreeMap<NamespacedName, Place>,
-    after: BTreeMap<NamespacedName, Place>,
+    before: BTreeMap<NamespacedName, PodState>,
+    after: BTreeMap<NamespacedName, PodState>,
 }
 
 impl Moved {
@@ -87,39 +87,40 @@ impl Moved {
         &mut self,
         (before, after): (&[R], &[R]),
         pod: impl Fn(&R) -> &Arc<Pod>,
-        place: impl Fn(&R) -> Place,
+        state: impl Fn(&R) -> PodState,
     ) {
-        let is_same = |(a, b): &(&R, &R)| Arc::ptr_eq(pod(a), pod(b)) && place(a) == place(b);
+        let is_same = |(a, b): &(&R, &R)| Arc::ptr_eq(pod(a), pod(b)) && state(a) == state(b);
         let n_first = before.iter().zip(after).take_while(is_same).count();
         let (before, after) = (&before[n_first..], &after[n_first..]);
         let n_last = before.iter().rev().zip(after.iter().rev()).take_while(is_same).count();
-        let placed = |row: &R| (pod(row).key(), place(row));
-        self.before.extend(before[..before.len() - n_last].iter().map(placed));
-        self.after.extend(after[..after.len() - n_last].iter().map(placed));
+        let keyed = |row: &R| (pod(row).key(), state(row));
+        self.before.extend(before[..before.len() - n_last].iter().map(keyed));
+        self.after.extend(after[..after.len() - n_last].iter().map(keyed));
     }
 }
 
 fn changed_pods(before: &View, after: &View) -> BTreeSet<NamespacedName> {
     let mut moved = Moved::default();
     let queued = |row: &QueueRow| row.attempts;
-    moved.add((&before.active_q, &after.active_q), |row| &row.pod, |row| Place::Active(queued(row)));
-    moved.add((&before.backoff_q, &after.backoff_q), |row| &row.pod, |row| Place::Backoff(queued(row)));
+    moved.add((&before.active_q, &after.active_q), |row| &row.pod, |row| PodState::Active(queued(row)));
+    moved.add((&before.backoff_q, &after.backoff_q), |row| &row.pod, |row| PodState::Backoff(queued(row)));
     let unschedulable = (&before.unschedulable_pods[..], &after.unschedulable_pods[..]);
-    moved.add(unschedulable, |row| &row.pod, |row| Place::Unschedulable(queued(row)));
-    moved.add((&before.waiting, &after.waiting), |row| &row.pod, |_| Place::Waiting);
-    moved.add((&before.binding, &after.binding), |row| &row.pod, |row| Place::Binding(row.phase));
+    moved.add(unschedulable, |row| &row.pod, |row| PodState::Unschedulable(queued(row)));
+    moved.add((&before.waiting, &after.waiting), |row| &row.pod, |_| PodState::Waiting);
+    moved.add((&before.binding, &after.binding), |row| &row.pod, |row| PodState::Binding(row.phase));
     let Moved { before, after } = moved;
-    after.into_iter().filter(|(pod, place)| before.get(pod) != Some(place)).map(|(pod, _)| pod).collect()
+    after.into_iter().filter(|(pod, state)| before.get(pod) != Some(state)).map(|(pod, _)| pod).collect()
 }
 
 fn changed_nodes(before: &View, after: &View) -> BTreeSet<Str> {
-    let is_changed = |was: &Arc<NodeInfo>, node: &Arc<NodeInfo>| !Arc::ptr_eq(was, node) && **was != **node;
+    let is_changed =
+        |previous: &Arc<NodeInfo>, node: &Arc<NodeInfo>| !Arc::ptr_eq(previous, node) && **previous != **node;
     let pairs = || before.nodes.iter().zip(&after.nodes);
     let are_the_same = before.nodes.len() == after.nodes.len()
-        && pairs().all(|(was, node)| Arc::ptr_eq(was, node) || was.name() == node.name());
+        && pairs().all(|(previous, node)| Arc::ptr_eq(previous, node) || previous.name() == node.name());
     if are_the_same {
         return pairs()
-            .filter(|(was, node)| is_changed(was, node))
+            .filter(|(previous, node)| is_changed(previous, node))
             .map(|(_, node)| node.name().clone())
             .collect();
     }
@@ -127,7 +128,7 @@ fn changed_nodes(before: &View, after: &View) -> BTreeSet<Str> {
     after
         .nodes
         .iter()
-        .filter(|node| old.get(node.name()).is_none_or(|was| is_changed(was, node)))
+        .filter(|node| old.get(node.name()).is_none_or(|previous| is_changed(previous, node)))
         .map(|node| node.name().clone())
         .collect()
 }

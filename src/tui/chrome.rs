@@ -40,6 +40,13 @@ pub struct ChromeCx<'a> {
     pub requested_state: Option<RunState>,
 }
 
+impl ChromeCx<'_> {
+    /// Writes text in the style of a role, and returns the column after it. See [`text::put`].
+    pub(crate) fn put(&self, buf: &mut Buffer, x: u16, y: u16, width: u16, text: &str, role: Role) -> u16 {
+        text::put(buf, x, y, width, text, self.theme.style(role), self.glyphs)
+    }
+}
+
 /// A user's role in a shared session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SessionRole {
@@ -107,7 +114,12 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let times = cx.glyphs.times;
     let mut segments = vec![
         Segment { rank: 7, line: Line::styled("schedscope", style(Role::StatusBarName)) },
-        labeled(if view.fork_view.is_some() { 0 } else { 5 }, what(view), &text::clean(&view.source), cx),
+        labeled(
+            if view.fork_view.is_some() { 0 } else { 5 },
+            session_label(view),
+            &text::clean(&view.source),
+            cx,
+        ),
         Segment { rank: 0, line: Line::styled(format!("{glyph} {word}"), style(role)) },
         labeled(1, clock_label(view), &clock(view.elapsed), cx),
         Segment {
@@ -151,24 +163,20 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     }
     if let Some(stopped) = &view.debug.stopped {
         // Show only the number. The breakpoint list has the details.
-        let what = stopped.split(" at ").next().unwrap_or_default();
-        segments.push(Segment { rank: 2, line: Line::styled(what.to_owned(), style(Role::Warning)) });
+        let label = stopped.split(" at ").next().unwrap_or_default();
+        segments.push(Segment { rank: 2, line: Line::styled(label.to_owned(), style(Role::Warning)) });
     }
-    if let Some(line) = position(cx) {
-        segments.push(Segment { rank: 1, line });
-    }
-    if let Some(segment) = recorder(cx) {
-        segments.push(segment);
-    }
+    segments.extend(position(cx).map(|line| Segment { rank: 1, line }));
+    segments.extend(recorder(cx));
     if cx.is_redraw_pending {
         segments.push(Segment { rank: 1, line: Line::styled("updating", style(Role::Warning)) });
     }
-    if let Some((ahead, what)) = &view.next_timeout {
-        let what = text::truncate(&text::clean(what), 36, cx.glyphs).into_owned();
+    if let Some((ahead, label)) = &view.next_timeout {
+        let label = text::truncate(&text::clean(label), 36, cx.glyphs).into_owned();
         let line = Line::from(vec![
             Span::styled("next ", style(Role::StatusBarLabel)),
             Span::styled(human_duration(*ahead), style(Role::StatusBarValue)),
-            Span::styled(format!(" {what}"), style(Role::StatusBarLabel)),
+            Span::styled(format!(" {label}"), style(Role::StatusBarLabel)),
         ]);
         segments.push(Segment { rank: 10, line });
     }
@@ -176,7 +184,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
 }
 
 /// Returns the label for the kind of session on the screen.
-fn what(view: &SessionView) -> &'static str {
+fn session_label(view: &SessionView) -> &'static str {
     match (&view.replay, view.position.is_recorded) {
         (Some(_), true) => "replay",
         _ if matches!(view.fork_view, Some(ForkView::Past { .. })) => "PAST of",
@@ -324,7 +332,7 @@ pub fn tabs(
         .chain([(labels(&[], Names::Short), 1)])
         .find(|(labels, gap)| width(labels, *gap) <= available)
         .unwrap_or_else(|| (labels(&[], Names::None), 2));
-    let mut places = Vec::new();
+    let mut areas = Vec::new();
     let mut x = area.x + 1;
     for (id, label) in all.iter().copied().zip(&labels) {
         let role = if id == focus {
@@ -334,12 +342,11 @@ pub fn tabs(
         } else {
             Role::Tab
         };
-        let end =
-            text::put(buf, x, area.y, area.right().saturating_sub(x), label, cx.theme.style(role), cx.glyphs);
-        places.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
+        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), label, role);
+        areas.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
         x = end.saturating_add(gap as u16);
     }
-    places
+    areas
 }
 
 /// The content of the footer.
@@ -379,20 +386,12 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
     let mut x = area.x + 1;
     if !footer.pending.is_empty() {
         let pending = format!("{}{}", chord_to_string(footer.pending), cx.glyphs.ellipsis);
-        x = text::put(buf, x, area.y, area.width, &pending, style(Role::Accent), cx.glyphs) + 2;
+        x = cx.put(buf, x, area.y, area.width, &pending, Role::Accent) + 2;
         hint_room = hint_room.saturating_sub(text::width(&pending) + 2);
     }
     for (key, label) in hints(footer.keymap, footer.contexts, hint_room) {
-        x = text::put(buf, x, area.y, area.right().saturating_sub(x), &key, style(Role::Key), cx.glyphs) + 1;
-        x = text::put(
-            buf,
-            x,
-            area.y,
-            area.right().saturating_sub(x),
-            label,
-            style(Role::KeyLabel),
-            cx.glyphs,
-        ) + 2;
+        x = cx.put(buf, x, area.y, area.right().saturating_sub(x), &key, Role::Key) + 1;
+        x = cx.put(buf, x, area.y, area.right().saturating_sub(x), label, Role::KeyLabel) + 2;
     }
     if let Some((line, role)) = notice {
         let width = u16::try_from(notice_width).unwrap_or(0);
@@ -406,7 +405,7 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
                 Clear.render(Rect { y, ..area }, buf);
                 buf.set_style(Rect { y, ..area }, style(Role::Screen).patch(style(Role::Footer)));
             }
-            text::put(buf, x, y, width, line, style(role), cx.glyphs);
+            cx.put(buf, x, y, width, line, role);
         }
     }
 }
@@ -415,7 +414,7 @@ pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'
 fn job_line(job: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String {
     /// Width of the progress bar in cells.
     const CELLS: u8 = 10;
-    let far = match job.percent() {
+    let progress = match job.percent() {
         Some(percent) => {
             let full = usize::from(percent / (100 / CELLS));
             let bar = cx.glyphs.bar_used.repeat(full) + &cx.glyphs.bar_free.repeat(usize::from(CELLS) - full);
@@ -427,31 +426,31 @@ fn job_line(job: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String
     let mut leaving = [Action::Back, Action::Close, Action::Cancel].into_iter();
     let key = leaving.find_map(|action| footer.keymap.key_for(action, footer.contexts));
     let stop = key.map(|key| format!("  {key} to cancel")).unwrap_or_default();
-    format!("{}  {far}{stop}", text::clean(&job.label))
+    format!("{}  {progress}{stop}", text::clean(&job.label))
 }
 
 /// Returns the most important hints that fit in `available` columns, in table order.
 fn hints(keymap: &Keymap, contexts: &[Context], available: usize) -> Vec<(String, &'static str)> {
     let mut all: Vec<(usize, u8, String, &'static str)> = Vec::new();
-    for (place, info) in Action::TABLE.iter().enumerate() {
+    for (index, info) in Action::TABLE.iter().enumerate() {
         let Some(hint) = info.hint else { continue };
         if let Some(key) = keymap.key_for(info.action, contexts) {
-            all.push((place, hint.rank, key, hint.label));
+            all.push((index, hint.rank, key, hint.label));
         }
     }
     all.sort_by_key(|(_, rank, _, _)| *rank);
     let mut used = 0;
-    let mut shown = Vec::new();
+    let mut fitting = Vec::new();
     for hint in all {
         let needed = text::width(&hint.2) + 1 + text::width(hint.3);
-        let gap = if shown.is_empty() { 0 } else { 2 };
+        let gap = if fitting.is_empty() { 0 } else { 2 };
         // Stop at the first hint that does not fit, so that a less important one never replaces it.
         if used + gap + needed > available {
             break;
         }
         used += gap + needed;
-        shown.push(hint);
+        fitting.push(hint);
     }
-    shown.sort_by_key(|(place, ..)| *place);
-    shown.into_iter().map(|(_, _, key, label)| (key, label)).collect()
+    fitting.sort_by_key(|(index, ..)| *index);
+    fitting.into_iter().map(|(_, _, key, label)| (key, label)).collect()
 }

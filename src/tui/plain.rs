@@ -400,14 +400,14 @@ impl Printed {
             view.scheduler.history.iter().filter(|past| past.number > last && past.number < cycle.number)
         {
             lines.push(format!(
-                "Attempt {}, {}: {}.",
+                "Cycle {}, {}: {}.",
                 past.number,
                 past.pod,
                 outcome_text(&past.outcome, Decision::Applied)
             ));
         }
         let current = format!(
-            "Attempt {}, {}: {}.",
+            "Cycle {}, {}: {}.",
             cycle.number,
             cycle.pod_info.pod.key(),
             cycle_status_line(cycle, Decision::Applied)

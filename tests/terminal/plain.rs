@@ -31,11 +31,11 @@ fn commands_print_lines_without_escape_sequences() {
     assert_eq!(code, Some(0));
     assert!(!printed.contains('\x1b'), "{printed:?}");
     assert!(printed.starts_with("sample, paused, time 0ms: cycle 0, 0 bound"), "{printed}");
-    let attempts: Vec<&str> = printed.lines().filter(|line| line.starts_with("Attempt ")).collect();
+    let attempts: Vec<&str> = printed.lines().filter(|line| line.starts_with("Cycle ")).collect();
     assert_eq!(attempts.len(), 4, "{printed}");
-    assert!(attempts[0].starts_with("Attempt 1, kube-system/log-agent-b-4: bound to b-4"), "{printed}");
-    assert!(attempts[1].starts_with("Attempt 2, monitoring/node-exporter-2: "), "{printed}");
-    assert!(attempts[2].starts_with("Attempt 1, "), "one step back: {printed}");
+    assert!(attempts[0].starts_with("Cycle 1, kube-system/log-agent-b-4: bound to b-4"), "{printed}");
+    assert!(attempts[1].starts_with("Cycle 2, monitoring/node-exporter-2: "), "{printed}");
+    assert!(attempts[2].starts_with("Cycle 1, "), "one step back: {printed}");
     assert_eq!(attempts[3], attempts[1], "the same again: {printed}");
     assert!(printed.contains("cycle 2, 1 bound, "), "{printed}");
 }
@@ -91,14 +91,14 @@ fn control_characters_in_arguments_are_not_printed() {
 fn plain_mode_works_with_a_replay() {
     let (printed, code) = plain(&["replay", "preemption-pdb"], &["cycle", "next preemption", "end", "quit"]);
     assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("Attempt 1, "), "{printed}");
+    assert!(printed.contains("Cycle 1, "), "{printed}");
 }
 
 #[test]
 fn interactive_plain_mode_prompts_and_exits_on_a_signal() {
     let mut terminal = PtyCommand::new(&["sandbox", "--plain"]).env("TERM", "dumb").start();
     terminal.wait_text("Type help for the commands");
-    terminal.send("cycle\r").wait_text("Attempt 1, kube-system/log-agent-b-4");
+    terminal.send("cycle\r").wait_text("Cycle 1, kube-system/log-agent-b-4");
     terminal.signal("TERM");
     assert_eq!(terminal.wait_exit(), 143);
 }

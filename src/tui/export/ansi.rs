@@ -8,6 +8,8 @@ use std::fmt::Write as _;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 
+use crate::theme::color::ANSI16;
+
 /// Switches to a cleared alternate screen and hides the cursor.
 pub const BEGIN: &str = "\x1b[?1049h\x1b[?25l\x1b[0m\x1b[2J";
 /// Restores the cursor and the main screen.
@@ -46,10 +48,10 @@ pub fn difference(before: &Buffer, after: &Buffer) -> String {
                 // Writing to a String cannot fail.
                 let _ = write!(out, "\x1b[{};{}H", y + 1, x + 1);
             }
-            let wanted = (cell.fg, cell.bg, cell.modifier);
-            if cell_style != Some(wanted) {
-                select(&mut out, wanted);
-                cell_style = Some(wanted);
+            let style = (cell.fg, cell.bg, cell.modifier);
+            if cell_style != Some(style) {
+                select(&mut out, style);
+                cell_style = Some(style);
             }
             out.push_str(cell.symbol());
             cursor = Some((covered_to, y));
@@ -99,23 +101,6 @@ fn color(out: &mut String, color: Color, wide: u8, narrow: u8) {
 }
 
 /// Returns the index of one of the sixteen named colors.
-pub(super) const fn named_index(color: Color) -> u8 {
-    match color {
-        Color::Red => 1,
-        Color::Green => 2,
-        Color::Yellow => 3,
-        Color::Blue => 4,
-        Color::Magenta => 5,
-        Color::Cyan => 6,
-        Color::Gray => 7,
-        Color::DarkGray => 8,
-        Color::LightRed => 9,
-        Color::LightGreen => 10,
-        Color::LightYellow => 11,
-        Color::LightBlue => 12,
-        Color::LightMagenta => 13,
-        Color::LightCyan => 14,
-        Color::White => 15,
-        Color::Black | Color::Reset | Color::Rgb(..) | Color::Indexed(_) => 0,
-    }
+pub(super) fn named_index(color: Color) -> u8 {
+    (0..).zip(ANSI16).find(|(_, (_, named, _))| *named == color).map_or(0, |(index, _)| index)
 }

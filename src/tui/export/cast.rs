@@ -18,8 +18,10 @@ use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_session::{RunState, Speed};
 
 use super::picture::{OffscreenConsole, RenderOptions};
+use super::svg::hex;
 use super::{ExportError, Range, ansi, attempts_since, millis, outcome_text, play_range, session_view};
 use crate::export::playback::{Mark, Outline, PlaybackPoint};
+use crate::theme::color::ANSI16;
 use crate::widgets::text::clean;
 
 /// The version of the format.
@@ -65,14 +67,17 @@ pub fn cast(
         at: 0,
         written: 0,
         picture: None,
-        shown: Buffer::empty(ratatui::layout::Rect::new(0, 0, options.picture.columns, options.picture.rows)),
+        screen: Buffer::empty(ratatui::layout::Rect::new(
+            0,
+            0,
+            options.picture.columns,
+            options.picture.rows,
+        )),
         n_notices: 0,
         last_cycle: None,
     };
     asciicast.header(outline)?;
-    play_range(outline, reader, registry, &options.range, &mut |playback_point| {
-        asciicast.playback_point(playback_point)
-    })?;
+    play_range(outline, reader, registry, &options.range, &mut |point| asciicast.playback_point(point))?;
     asciicast.event("o", ansi::END)?;
     if options.version == CastVersion::V3 {
         asciicast.event("x", "0")?;
@@ -89,7 +94,7 @@ struct Asciicast<'a> {
     written: u64,
     picture: Option<OffscreenConsole>,
     /// The current screen contents.
-    shown: Buffer,
+    screen: Buffer,
     n_notices: u64,
     /// The last cycle for which a marker was written.
     last_cycle: Option<u64>,
@@ -98,12 +103,9 @@ struct Asciicast<'a> {
 impl Asciicast<'_> {
     fn header(&mut self, outline: &Outline) -> Result<(), ExportError> {
         let picture = &self.options.picture;
-        let ((fr, fg, fb), (br, bg, bb)) = picture.colors();
-        let theme = json!({
-            "fg": format!("#{fr:02x}{fg:02x}{fb:02x}"),
-            "bg": format!("#{br:02x}{bg:02x}{bb:02x}"),
-            "palette": super::svg::PALETTE.map(|(r, g, b)| format!("#{r:02x}{g:02x}{b:02x}")).join(":"),
-        });
+        let (fg, bg) = picture.colors();
+        let palette = ANSI16.map(|(_, _, rgb)| hex(rgb)).join(":");
+        let theme = json!({"fg": hex(fg), "bg": hex(bg), "palette": palette});
         let timestamp = outline.header.start.as_nanos() / 1_000_000_000;
         let title = format!("schedscope: {}", clean(&outline.header.source));
         let header = match self.options.version {
@@ -123,12 +125,7 @@ impl Asciicast<'_> {
                 "theme": theme,
             }),
         };
-        self.line(&header)
-    }
-
-    fn line(&mut self, value: &Value) -> Result<(), ExportError> {
-        writeln!(self.out, "{value}")?;
-        Ok(())
+        Ok(writeln!(self.out, "{header}")?)
     }
 
     fn event(&mut self, code: &str, data: &str) -> Result<(), ExportError> {
@@ -142,14 +139,14 @@ impl Asciicast<'_> {
         Ok(())
     }
 
-    fn playback_point(&mut self, playback_point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
+    fn playback_point(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
         let view = session_view(
-            playback_point,
+            point,
             RunState::Running,
             Speed::Times(self.options.speed.max(1)),
             &mut self.n_notices,
         );
-        let marks: Vec<String> = playback_point
+        let marks: Vec<String> = point
             .marks
             .iter()
             .map(|mark| match mark {
@@ -182,24 +179,24 @@ impl Asciicast<'_> {
             self.event("m", &label)?;
         }
         self.draw()?;
-        self.stand(playback_point)
+        self.hold(point)
     }
 
     /// Draws a frame and writes its difference from the previous one.
     fn draw(&mut self) -> Result<(), ExportError> {
         let Some(picture) = &mut self.picture else { return Ok(()) };
         let buffer = picture.draw();
-        let news = ansi::difference(&self.shown, buffer);
-        self.shown.clone_from(buffer);
-        if news.is_empty() { Ok(()) } else { self.event("o", &news) }
+        let output = ansi::difference(&self.screen, buffer);
+        self.screen.clone_from(buffer);
+        if output.is_empty() { Ok(()) } else { self.event("o", &output) }
     }
 
     /// Holds the frame for its duration, redrawing when highlights or notices expire.
-    fn stand(&mut self, playback_point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
-        let lasts = playback_point.next_at.map_or(0, |next| millis(next - playback_point.now()));
+    fn hold(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
+        let duration_ms = point.next_at.map_or(0, |next| millis(next - point.now()));
         let least = millis(self.options.frame_min);
         let most = millis(self.options.frame_max).max(least);
-        let until = self.at + (lasts / u64::from(self.options.speed.max(1))).clamp(least, most);
+        let until = self.at + (duration_ms / u64::from(self.options.speed.max(1))).clamp(least, most);
         loop {
             let deadline = self.picture.as_ref().and_then(OffscreenConsole::deadline).map(|at| {
                 // Round the deadline up to a whole millisecond.

@@ -4,14 +4,14 @@
 //! The report is streamed cycle by cycle, so a long recording needs no more memory than a short one.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, Write};
+use std::io::{self, BufRead, Write};
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Str, Time};
+use schedscope_scheduler::framework::Status;
 use schedscope_scheduler::framework::runtime::{PluginVerdict, Registry};
-use schedscope_scheduler::framework::{Code, Status};
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, PostFilterTrace, ScoreTrace,
 };
@@ -47,18 +47,18 @@ pub fn markdown(
         Report { options, out, start: outline.header.start, in_progress: None, seen: 0, summary: Vec::new() };
     report.header(outline)?;
     let mut cycles = None;
-    play_range(outline, reader, registry, &options.range, &mut |playback_point| {
-        let now = playback_point.scheduler().counts().cycles;
+    play_range(outline, reader, registry, &options.range, &mut |point| {
+        let now = point.scheduler().counts().cycles;
         // Building a view is expensive, so do it only if there is something new.
-        let is_new = cycles != Some(now) || !playback_point.marks.is_empty() || report.in_progress.is_some();
+        let is_new = cycles != Some(now) || !point.marks.is_empty() || report.in_progress.is_some();
         if is_new {
             let is_first = cycles.is_none();
-            report.playback_point(playback_point, is_first)?;
+            report.playback_point(point, is_first)?;
         }
         cycles = Some(now);
         Ok(())
     })?;
-    report.finish()
+    Ok(report.finish()?)
 }
 
 /// A cycle that may not have finished.
@@ -79,7 +79,7 @@ struct Report<'a> {
 }
 
 impl Report<'_> {
-    fn header(&mut self, outline: &Outline) -> Result<(), ExportError> {
+    fn header(&mut self, outline: &Outline) -> io::Result<()> {
         let header = &outline.header;
         let range = &self.options.range;
         writeln!(self.out, "# {}\n", escape(&header.source))?;
@@ -103,12 +103,8 @@ impl Report<'_> {
         Ok(())
     }
 
-    fn playback_point(
-        &mut self,
-        playback_point: &PlaybackPoint<'_>,
-        is_first: bool,
-    ) -> Result<(), ExportError> {
-        let view = playback_point.view(RunState::Paused, Speed::Times(1), None);
+    fn playback_point(&mut self, point: &PlaybackPoint<'_>, is_first: bool) -> io::Result<()> {
+        let view = point.view(RunState::Paused, Speed::Times(1), None);
         let view = &*view.scheduler;
         if let Some(trace) = &view.cycle {
             let number = trace.number;
@@ -125,8 +121,8 @@ impl Report<'_> {
                 self.end_attempt()?;
             }
         }
-        for mark in &playback_point.marks {
-            let at = human_duration(playback_point.elapsed());
+        for mark in &point.marks {
+            let at = human_duration(point.elapsed());
             match mark {
                 Mark::Marker(name) => writeln!(self.out, "> **Marker {}** at {at}\n", escape(name))?,
                 Mark::Note(text) => writeln!(self.out, "> {}\n", escape(text))?,
@@ -135,7 +131,7 @@ impl Report<'_> {
         Ok(())
     }
 
-    fn end_attempt(&mut self) -> Result<(), ExportError> {
+    fn end_attempt(&mut self) -> io::Result<()> {
         let Some(InProgressCycle { trace, outcome, events }) = self.in_progress.take() else { return Ok(()) };
         self.seen = trace.number;
         let pod = trace.pod_key().to_string();
@@ -174,15 +170,14 @@ impl Report<'_> {
                 escape(&event.note)
             )?;
         }
-        writeln!(self.out)?;
-        Ok(())
+        writeln!(self.out)
     }
 
     /// Writes the summary and the outcome of a cycle.
-    fn attempt(&mut self, trace: &CycleTrace, outcome: &CycleOutcome) -> Result<(), ExportError> {
+    fn attempt(&mut self, trace: &CycleTrace, outcome: &CycleOutcome) -> io::Result<()> {
         writeln!(
             self.out,
-            "At {} ({}), try {}, priority {}, profile {}; popped from {} after {}.\n",
+            "At {} ({}), attempt {}, priority {}, profile {}; popped from {} after {}.\n",
             human_duration(trace.started - self.start),
             trace.started.to_rfc3339_nanos(),
             trace.attempt,
@@ -196,11 +191,7 @@ impl Report<'_> {
                 writeln!(self.out, "{}\n", escape(message))?;
             }
             CycleOutcome::Skipped { reason } => writeln!(self.out, "{}\n", escape(reason))?,
-            CycleOutcome::InProgress
-            | CycleOutcome::Tried { .. }
-            | CycleOutcome::Waiting { .. }
-            | CycleOutcome::Binding { .. }
-            | CycleOutcome::Bound { .. } => {
+            _ => {
                 if let Some(text) = explain::selection(trace) {
                     writeln!(self.out, "{}.\n", escape(&capitalized(&text)))?;
                 }
@@ -210,7 +201,7 @@ impl Report<'_> {
     }
 
     /// Writes the table of Filter results by node and plugin.
-    fn filter(&mut self, trace: &CycleTrace, filter: &FilterTrace) -> Result<(), ExportError> {
+    fn filter(&mut self, trace: &CycleTrace, filter: &FilterTrace) -> io::Result<()> {
         writeln!(
             self.out,
             "### Filter: {} of {}\n",
@@ -229,11 +220,8 @@ impl Report<'_> {
         header.push("Verdict".to_owned());
         self.table_header(&header)?;
         for (names, verdict, by_extender) in rows(trace, filter, self.options.nodes_max) {
-            let rejecting = match verdict {
-                NodeVerdict::Rejected(status) => Some(status.plugin()),
-                NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
-            };
-            let at = rejecting.and_then(|plugin| plugins.iter().position(|other| *other == plugin));
+            let at = rejecting_plugin(verdict)
+                .and_then(|plugin| plugins.iter().position(|other| *other == plugin));
             let mut cells = vec![names];
             cells.extend((0..plugins.len()).map(|position| {
                 let cell = match (verdict, at) {
@@ -251,18 +239,14 @@ impl Report<'_> {
             cells.push(escape(&text));
             self.row(&cells)?;
         }
-        writeln!(self.out)?;
-        Ok(())
+        writeln!(self.out)
     }
 
     /// Writes the PostFilter results with the preemption candidates and victims.
-    fn post_filter(&mut self, trace: &PostFilterTrace) -> Result<(), ExportError> {
+    fn post_filter(&mut self, trace: &PostFilterTrace) -> io::Result<()> {
         writeln!(self.out, "### PostFilter\n")?;
         self.verdicts("PostFilter", &trace.verdicts)?;
-        let Some(evidence) = &trace.evidence else {
-            writeln!(self.out)?;
-            return Ok(());
-        };
+        let Some(evidence) = &trace.evidence else { return writeln!(self.out) };
         writeln!(self.out, "\n{}.\n", escape(&capitalized(&explain::preemption(evidence))))?;
         if evidence.candidates.is_empty() {
             return Ok(());
@@ -276,12 +260,11 @@ impl Report<'_> {
         if let Some(rest) = evidence.candidates.len().checked_sub(max).filter(|rest| *rest > 0) {
             self.row(&[format!("{rest} more"), String::new()])?;
         }
-        writeln!(self.out)?;
-        Ok(())
+        writeln!(self.out)
     }
 
     /// Writes the table of scores by node and plugin.
-    fn score(&mut self, score: &ScoreTrace, host: Option<&Str>) -> Result<(), ExportError> {
+    fn score(&mut self, score: &ScoreTrace, host: Option<&Str>) -> io::Result<()> {
         writeln!(self.out, "### Score: {}\n", explain::counted(score.nodes.len(), "node"))?;
         let mut header = vec!["Node".to_owned()];
         header.extend(
@@ -326,20 +309,21 @@ impl Report<'_> {
     }
 
     /// Writes the results at an extension point that are neither Success nor Skip.
-    fn verdicts(&mut self, point: &str, verdicts: &[PluginVerdict]) -> Result<(), ExportError> {
-        let odd = verdicts.iter().filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-        for PluginVerdict { plugin, status, .. } in odd {
+    fn verdicts(&mut self, point: &str, verdicts: &[PluginVerdict]) -> io::Result<()> {
+        let failures =
+            verdicts.iter().filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
+        for PluginVerdict { plugin, status, .. } in failures {
             writeln!(
                 self.out,
                 "- {point}: {plugin} returned {}: {}",
-                code_text(status.code()),
+                status.code().as_str(),
                 escape(&status.message())
             )?;
         }
         Ok(())
     }
 
-    fn finish(mut self) -> Result<(), ExportError> {
+    fn finish(mut self) -> io::Result<()> {
         self.end_attempt()?;
         writeln!(self.out, "## Summary: {}\n", explain::counted(self.summary.len(), "cycle"))?;
         if self.summary.is_empty() {
@@ -353,14 +337,13 @@ impl Report<'_> {
         Ok(())
     }
 
-    fn table_header(&mut self, cells: &[String]) -> Result<(), ExportError> {
+    fn table_header(&mut self, cells: &[String]) -> io::Result<()> {
         self.row(cells)?;
         self.row(&vec!["---".to_owned(); cells.len()])
     }
 
-    fn row(&mut self, cells: &[String]) -> Result<(), ExportError> {
-        writeln!(self.out, "| {} |", cells.join(" | "))?;
-        Ok(())
+    fn row(&mut self, cells: &[String]) -> io::Result<()> {
+        writeln!(self.out, "| {} |", cells.join(" | "))
     }
 }
 
@@ -388,15 +371,12 @@ fn rows<'a>(
             .collect();
     }
     let mut groups: Vec<(Vec<&Str>, &NodeVerdict, Option<&Status>)> = Vec::new();
-    let mut places: BTreeMap<(String, Option<String>), usize> = BTreeMap::new();
+    let mut indexes: BTreeMap<(String, Option<String>), usize> = BTreeMap::new();
     for (node, verdict, status) in all {
-        let plugin = match verdict {
-            NodeVerdict::Rejected(status) => status.plugin(),
-            NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => "",
-        };
+        let plugin = rejecting_plugin(verdict).unwrap_or_default();
         let key = (format!("{plugin} {}", verdict_text(verdict)), status.map(Status::message));
-        let place = *places.entry(key).or_insert(groups.len());
-        match groups.get_mut(place) {
+        let index = *indexes.entry(key).or_insert(groups.len());
+        match groups.get_mut(index) {
             Some((nodes, _, _)) => nodes.push(node),
             None => groups.push((vec![node], verdict, status)),
         }
@@ -431,18 +411,6 @@ fn verdict_text(verdict: &NodeVerdict) -> String {
     }
 }
 
-const fn code_text(code: Code) -> &'static str {
-    match code {
-        Code::Success => "Success",
-        Code::Error => "Error",
-        Code::Unschedulable => "Unschedulable",
-        Code::UnschedulableAndUnresolvable => "UnschedulableAndUnresolvable",
-        Code::Wait => "Wait",
-        Code::Skip => "Skip",
-        Code::Pending => "Pending",
-    }
-}
-
 /// Capitalizes a sentence, unless it starts with a name.
 fn capitalized(text: &str) -> String {
     let is_word = ["only ", "preemption "].iter().any(|word| text.starts_with(word));
@@ -463,4 +431,8 @@ fn escape(text: &str) -> String {
         out.push(c);
     }
     out
+}
+
+fn rejecting_plugin(verdict: &NodeVerdict) -> Option<&str> {
+    if let NodeVerdict::Rejected(status) = verdict { Some(status.plugin()) } else { None }
 }

@@ -79,16 +79,16 @@ fn play_range(
     let mut is_whole = false;
     let mut cycles = 0;
     let mut failure = None;
-    outline.play(reader, registry, &mut |playback_point| {
-        cycles = playback_point.scheduler().counts().cycles;
-        let is_last = range.to.is_reached(playback_point);
-        begun |= range.from.is_reached(playback_point);
-        if begun && let Err(error) = observer(playback_point) {
+    outline.play(reader, registry, &mut |point| {
+        cycles = point.scheduler().counts().cycles;
+        let is_last = range.to.is_reached(point);
+        begun |= range.from.is_reached(point);
+        if begun && let Err(error) = observer(point) {
             failure = Some(error);
             return ControlFlow::Break(());
         }
         ended |= is_last;
-        is_whole |= playback_point.next_at.is_none();
+        is_whole |= point.next_at.is_none();
         if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     if let Some(error) = failure {
@@ -127,13 +127,8 @@ fn available_positions(outline: &Outline, position: &Position, cycles: u64) -> S
 }
 
 /// Builds the console's view of a position. Markers and notes become notices, which `number` counts.
-fn session_view(
-    playback_point: &PlaybackPoint<'_>,
-    state: RunState,
-    speed: Speed,
-    number: &mut u64,
-) -> SessionView {
-    let message: Vec<String> = playback_point
+fn session_view(point: &PlaybackPoint<'_>, state: RunState, speed: Speed, number: &mut u64) -> SessionView {
+    let message: Vec<String> = point
         .marks
         .iter()
         .map(|mark| match mark {
@@ -143,7 +138,7 @@ fn session_view(
         .collect();
     *number += u64::from(!message.is_empty());
     let notice = (!message.is_empty()).then(|| (*number, message.join("; ")));
-    playback_point.view(state, speed, notice)
+    point.view(state, speed, notice)
 }
 
 /// Returns the summaries of the finished cycles after cycle `number`, in order.

@@ -1,4 +1,4 @@
-//! Plays a recording from start to end and calls an observer along the final_branch.
+//! Plays a recording from start to end and calls an observer at each position.
 //!
 //! Unlike a session, playback is forward-only and non-interactive. The recording is read twice: once to find
 //! its rewinds and its end, and once to play it. If it contains rewinds, only the final branch is played.
@@ -168,11 +168,7 @@ impl Outline {
                     apply(&mut replay, number, Record::Input { at, input, decided })?;
                 }
                 digest @ Record::Digest { .. } if self.is_linear() => replay.apply(digest)?,
-                Record::Digest { .. }
-                | Record::Marker { .. }
-                | Record::Note { .. }
-                | Record::Rewind { .. }
-                | Record::End { .. } => {}
+                _ => {}
             }
         }
         let _ = player.observe(&replay, None, observer);
@@ -213,7 +209,7 @@ impl Player<'_> {
         let marks: Vec<&Mark> =
             self.outline.marks.range(from..=self.at).flat_map(|(_, marks)| marks).collect();
         let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
-        let playback_point = PlaybackPoint {
+        let point = PlaybackPoint {
             outline: self.outline,
             replay,
             input: self.at,
@@ -224,7 +220,7 @@ impl Player<'_> {
         };
         self.last_observed = Some(self.at);
         self.has_started |= is_first_step;
-        observer(&playback_point)
+        observer(&point)
     }
 }
 
@@ -269,7 +265,7 @@ impl PlaybackPoint<'_> {
             run_state,
             speed,
             elapsed: self.elapsed(),
-            next_timeout: scheduler.next_timeout_reason().map(|(at, what)| (at - now, what)),
+            next_timeout: scheduler.next_timeout_reason().map(|(at, reason)| (at - now, reason)),
             notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
             ..SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()))
         }
@@ -294,22 +290,21 @@ pub enum Position {
 }
 
 impl Position {
-    /// Whether `playback_point` is at or after this position.
-    pub fn is_reached(&self, playback_point: &PlaybackPoint<'_>) -> bool {
+    /// Whether `point` is at or after this position.
+    pub fn is_reached(&self, point: &PlaybackPoint<'_>) -> bool {
         match self {
-            Self::Start => !playback_point.is_setup,
-            Self::End => playback_point.next_at.is_none(),
+            Self::Start => !point.is_setup,
+            Self::End => point.next_at.is_none(),
             Self::Cycle(number) => {
-                playback_point.scheduler().counts().cycles >= *number
-                    && !playback_point.scheduler().is_in_cycle()
+                point.scheduler().counts().cycles >= *number && !point.scheduler().is_in_cycle()
             }
-            Self::Input(number) => playback_point.input >= *number,
+            Self::Input(number) => point.input >= *number,
             Self::Marker(name) => {
-                playback_point.marks.iter().any(|mark| matches!(mark, Mark::Marker(marker) if marker == name))
+                point.marks.iter().any(|mark| matches!(mark, Mark::Marker(marker) if marker == name))
             }
-            Self::Elapsed(elapsed) => playback_point
-                .next_at
-                .is_none_or(|next| next > playback_point.outline.header.start + *elapsed),
+            Self::Elapsed(elapsed) => {
+                point.next_at.is_none_or(|next| next > point.outline.header.start + *elapsed)
+            }
         }
     }
 }

@@ -16,27 +16,8 @@ use schedscope_session::{RunState, Speed};
 use super::picture::{OffscreenConsole, RenderOptions};
 use super::{ExportError, Range, ansi, play_range, session_view};
 use crate::export::playback::{Outline, Position};
+use crate::theme::color::{ANSI16, ansi256_rgb};
 use crate::widgets::text::clean;
-
-/// The sixteen named colors, with xterm's values.
-pub(super) const PALETTE: [(u8, u8, u8); 16] = [
-    (0, 0, 0),
-    (205, 0, 0),
-    (0, 205, 0),
-    (205, 205, 0),
-    (0, 0, 238),
-    (205, 0, 205),
-    (0, 205, 205),
-    (229, 229, 229),
-    (127, 127, 127),
-    (255, 0, 0),
-    (0, 255, 0),
-    (255, 255, 0),
-    (92, 92, 255),
-    (255, 0, 255),
-    (0, 255, 255),
-    (255, 255, 255),
-];
 
 /// The size of a cell, in pixels.
 const CELL: (u32, u32) = (9, 18);
@@ -62,8 +43,8 @@ pub fn svg(
 ) -> Result<String, ExportError> {
     let range = Range { from: at.clone(), to: at.clone() };
     let mut view = None;
-    play_range(outline, reader, registry, &range, &mut |playback_point| {
-        view = Some(session_view(playback_point, RunState::Paused, Speed::Times(1), &mut 0));
+    play_range(outline, reader, registry, &range, &mut |point| {
+        view = Some(session_view(point, RunState::Paused, Speed::Times(1), &mut 0));
         Ok(())
     })?;
     let Some(view) = view else {
@@ -92,7 +73,7 @@ pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
         escape(title),
         hex(bg)
     );
-    let (mut grounds, mut texts) = (String::new(), String::new());
+    let (mut backgrounds, mut texts) = (String::new(), String::new());
     for y in 0..buffer.area.height {
         let runs = runs(buffer, y);
         for run in runs {
@@ -101,7 +82,7 @@ pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
             let length = run.columns * CELL.0;
             if run_bg != bg {
                 let _ = writeln!(
-                    grounds,
+                    backgrounds,
                     "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>",
                     CELL.1,
                     hex(run_bg)
@@ -121,7 +102,7 @@ pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
             );
         }
     }
-    out.push_str(&grounds);
+    out.push_str(&backgrounds);
     out.push_str(&texts);
     out.push_str("</svg>\n");
     out
@@ -139,8 +120,8 @@ struct Run {
 
 impl Run {
     fn colors(&self, fg: Rgb, bg: Rgb) -> (Rgb, Rgb) {
-        let own = (rgb(self.fg, fg), rgb(self.bg, bg));
-        if self.modifier.contains(Modifier::REVERSED) { (own.1, own.0) } else { own }
+        let colors = (rgb(self.fg, fg), rgb(self.bg, bg));
+        if self.modifier.contains(Modifier::REVERSED) { (colors.1, colors.0) } else { colors }
     }
 
     fn attributes(&self) -> String {
@@ -216,21 +197,13 @@ fn rgb(color: Color, default: Rgb) -> Rgb {
     match color {
         Color::Reset => default,
         Color::Rgb(r, g, b) => (r, g, b),
-        Color::Indexed(index @ 16..=231) => {
-            let level = |n: u8| if n == 0 { 0 } else { 55 + 40 * n };
-            let n = index - 16;
-            (level(n / 36), level(n / 6 % 6), level(n % 6))
-        }
-        Color::Indexed(index @ 232..) => {
-            let grey = 8 + 10 * (index - 232);
-            (grey, grey, grey)
-        }
-        Color::Indexed(index) => PALETTE.get(usize::from(index)).copied().unwrap_or(default),
-        named => PALETTE.get(usize::from(ansi::named_index(named))).copied().unwrap_or(default),
+        Color::Indexed(index @ 16..) => ansi256_rgb(index),
+        Color::Indexed(index) => ANSI16[usize::from(index)].2,
+        named => ANSI16[usize::from(ansi::named_index(named))].2,
     }
 }
 
-fn hex((r, g, b): Rgb) -> String {
+pub(super) fn hex((r, g, b): Rgb) -> String {
     format!("#{r:02x}{g:02x}{b:02x}")
 }
 

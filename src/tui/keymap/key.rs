@@ -153,16 +153,7 @@ impl Key {
             KeyCode::End => Code::End,
             KeyCode::PageUp => Code::PageUp,
             KeyCode::PageDown => Code::PageDown,
-            KeyCode::Null
-            | KeyCode::CapsLock
-            | KeyCode::ScrollLock
-            | KeyCode::NumLock
-            | KeyCode::PrintScreen
-            | KeyCode::Pause
-            | KeyCode::Menu
-            | KeyCode::KeypadBegin
-            | KeyCode::Media(_)
-            | KeyCode::Modifier(_) => return None,
+            _ => return None,
         };
         // Windows reports AltGr, with which many keyboards type `[`, `|` and `@`, as control and alt.
         let is_sign = matches!(code, Code::Char(c) if !c.is_ascii_alphanumeric());

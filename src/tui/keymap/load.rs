@@ -173,31 +173,26 @@ impl Reader<'_> {
         entry: &Spanned<DeValue<'_>>,
     ) -> Option<(Binding, Range<usize>)> {
         let Some(table) = entry.get_ref().as_table() else {
-            self.error(entry.span(), "expected a table with \"on\" and \"run\"".to_owned());
-            return None;
+            return self.fail(entry.span(), "expected a table with \"on\" and \"run\"".to_owned());
         };
         let mut keys = None;
         let mut action = None;
         let mut description = None;
         for (key, value) in table {
             let Some(text) = value.get_ref().as_str() else {
-                self.error(value.span(), format!("expected a string, found {}", value.get_ref().type_str()));
-                return None;
+                return self
+                    .fail(value.span(), format!("expected a string, found {}", value.get_ref().type_str()));
             };
             match key.get_ref().as_ref() {
                 "on" => match parse_chord(text) {
                     Ok(chord) => keys = Some((chord, value.span())),
-                    Err(error) => {
-                        self.error(value.span(), error.to_string());
-                        return None;
-                    }
+                    Err(error) => return self.fail(value.span(), error.to_string()),
                 },
                 "run" => action = Some(self.read_action(context, text, value.span())?),
                 "desc" => description = Some(text.to_owned()),
                 other => {
                     let hint = nearest(other, ["on", "run", "desc"]);
-                    self.error(key.span(), format!("unknown key {other:?}{hint}"));
-                    return None;
+                    return self.fail(key.span(), format!("unknown key {other:?}{hint}"));
                 }
             }
         }
@@ -205,14 +200,8 @@ impl Reader<'_> {
             (Some((keys, span)), Some(action)) => {
                 Some((Binding { context, keys, action, description }, span))
             }
-            (None, _) => {
-                self.error(entry.span(), "missing field \"on\" (the key to bind)".to_owned());
-                None
-            }
-            (_, None) => {
-                self.error(entry.span(), "missing field \"run\" (the action to run)".to_owned());
-                None
-            }
+            (None, _) => self.fail(entry.span(), "missing field \"on\" (the key to bind)".to_owned()),
+            (_, None) => self.fail(entry.span(), "missing field \"run\" (the action to run)".to_owned()),
         }
     }
 
@@ -223,16 +212,18 @@ impl Reader<'_> {
         }
         let Some(action) = Action::parse(name) else {
             let hint = nearest(name, Action::TABLE.iter().map(|info| info.name));
-            self.error(span, format!("unknown action {name:?}{hint}"));
-            return None;
+            return self.fail(span, format!("unknown action {name:?}{hint}"));
         };
         if !can_be_bound(action, context) {
-            let places: Vec<_> = action.info().contexts.iter().map(|context| context.as_str()).collect();
-            self.error(
+            let valid_contexts: Vec<_> =
+                action.info().contexts.iter().map(|context| context.as_str()).collect();
+            return self.fail(
                 span,
-                format!("{name:?} has no effect in {context}; it can be bound in {}", places.join(", ")),
+                format!(
+                    "{name:?} has no effect in {context}; it can be bound in {}",
+                    valid_contexts.join(", ")
+                ),
             );
-            return None;
         }
         Some(Some(action))
     }
@@ -253,6 +244,12 @@ impl Reader<'_> {
                 self.error(span.clone(), message);
             }
         }
+    }
+
+    /// Records an error and returns `None`.
+    fn fail<T>(&mut self, span: Range<usize>, message: String) -> Option<T> {
+        self.error(span, message);
+        None
     }
 
     fn error(&mut self, span: Range<usize>, message: String) {

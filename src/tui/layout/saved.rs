@@ -54,22 +54,22 @@ impl SavedLayout {
             let span = error.span().unwrap_or_default();
             FileError::at(file, text, &span, error.message().to_owned())
         })?;
-        let wrong = |word: &str, why: String| {
+        let error_at = |word: &str, why: String| {
             let at = text.find(word).unwrap_or_default();
             FileError::at(file, text, &(at..at + word.len()), why)
         };
         let preset = Preset::parse(&read.preset).ok_or_else(|| {
             let hint = nearest(&read.preset, Preset::ALL.map(Preset::as_str));
-            wrong(&read.preset, format!("preset: unknown layout {:?}{hint}", read.preset))
+            error_at(&read.preset, format!("preset: unknown layout {:?}{hint}", read.preset))
         })?;
         let mut splits = Splits::NONE;
         for name in read.width.keys().chain(read.height.keys()) {
             let Some(pane) = PaneId::ALL.into_iter().find(|pane| pane.as_str() == name) else {
                 let hint = nearest(name, PaneId::ALL.map(PaneId::as_str));
-                return Err(wrong(name, format!("unknown pane {name:?}{hint}")));
+                return Err(error_at(name, format!("unknown pane {name:?}{hint}")));
             };
-            let of = |map: &BTreeMap<String, i8>| map.get(name).copied().unwrap_or(0);
-            splits.set(pane, of(&read.width), of(&read.height));
+            let offset = |map: &BTreeMap<String, i8>| map.get(name).copied().unwrap_or(0);
+            splits.set(pane, offset(&read.width), offset(&read.height));
         }
         Ok(Self { preset, splits })
     }

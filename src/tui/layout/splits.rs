@@ -62,8 +62,8 @@ impl Splits {
     /// Returns false if the pane has no neighbor along `axis`.
     pub fn grow(&mut self, places: &[Place], pane: PaneId, axis: Axis, by: i8) -> bool {
         let Some(place) = places.iter().find(|place| place.pane == pane) else { return false };
-        let behind = places.iter().find(|other| follows(place, other, axis));
-        let Some(other) = behind.or_else(|| places.iter().find(|other| follows(other, place, axis))) else {
+        let next = places.iter().find(|other| follows(place, other, axis));
+        let Some(other) = next.or_else(|| places.iter().find(|other| follows(other, place, axis))) else {
             return false;
         };
         self.move_border(place.slot, other.slot, axis, by);
@@ -72,21 +72,21 @@ impl Splits {
 
     /// Moves the border between two adjacent panes.
     pub fn move_border(&mut self, first: PaneId, second: PaneId, axis: Axis, by: i8) {
-        let kept = match axis {
+        let offsets = match axis {
             Axis::Width => &mut self.widths,
             Axis::Height => &mut self.heights,
         };
         for (pane, by) in [(first, by), (second, by.saturating_neg())] {
-            let value = &mut kept[pane.index()];
+            let value = &mut offsets[pane.index()];
             *value = value.saturating_add(by).clamp(-MAX_OFFSET, MAX_OFFSET);
         }
     }
 
     /// Returns the height of the timeline strip for a body of `body` rows.
     pub(super) fn strip(&self, body: u16) -> u16 {
-        let wanted = i32::from(STRIP) + i32::from(self.heights[PaneId::Timeline.index()]);
+        let height = i32::from(STRIP) + i32::from(self.heights[PaneId::Timeline.index()]);
         let most = i32::from(body.saturating_sub(4 * HEIGHT_MIN).max(STRIP));
-        u16::try_from(wanted.clamp(i32::from(HEIGHT_MIN), most)).unwrap_or(STRIP)
+        u16::try_from(height.clamp(i32::from(HEIGHT_MIN), most)).unwrap_or(STRIP)
     }
 }
 

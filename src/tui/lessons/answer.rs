@@ -43,7 +43,7 @@ impl Answer {
     pub fn is(&self, typed: &str) -> Option<bool> {
         let typed = typed.trim();
         match self {
-            Self::Name(name) => (!typed.is_empty()).then(|| folded(typed) == folded(name)),
+            Self::Name(name) => (!typed.is_empty()).then(|| normalize(typed) == normalize(name)),
             Self::Number(number) => typed.parse::<i64>().ok().map(|typed| typed == *number),
             Self::Time(time) => {
                 let typed = parse_duration(typed).ok()?;
@@ -53,10 +53,10 @@ impl Answer {
                 let typed: BTreeSet<String> = typed
                     .split([',', ' '])
                     .filter(|word| !word.is_empty() && *word != "and")
-                    .map(folded)
+                    .map(normalize)
                     .filter(|word| word != "none")
                     .collect();
-                Some(typed == names.iter().map(|name| folded(name)).collect())
+                Some(typed == names.iter().map(|name| normalize(name)).collect())
             }
             Self::YesNo(yes) => match typed.to_ascii_lowercase().as_str() {
                 "yes" | "y" | "true" => Some(*yes),
@@ -122,7 +122,7 @@ pub(super) fn short(name: &str) -> &str {
 }
 
 /// Normalizes a name for comparison.
-pub(super) fn folded(name: &str) -> String {
+pub(super) fn normalize(name: &str) -> String {
     let name = short(name.trim()).to_lowercase();
     match name.as_str() {
         "-" | "nowhere" | "nothing" | "no node" => "none".to_owned(),

@@ -2,7 +2,7 @@
 
 use schedscope_scheduler::framework::runtime::Registry;
 
-use super::answer::{Answer, folded};
+use super::answer::{Answer, normalize};
 use super::file::{Lesson, LessonError, Question};
 use super::play::{PlayError, play};
 
@@ -41,22 +41,11 @@ pub fn check(lesson: &Lesson, registry: &Registry) -> Result<Vec<Answer>, Vec<Le
 fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
     let call = question.answer.text();
-    match answer.is(&question.expect) {
+    let (expected, computed) = (&question.expect, format!("the scheduler computed {call} = {answer}"));
+    match answer.is(expected) {
         Some(true) => {}
-        Some(false) => {
-            found.push((
-                "expect",
-                format!("expected {:?}, but the scheduler computed {call} = {answer}", question.expect),
-            ));
-        }
-        None => found.push((
-            "expect",
-            format!(
-                "{:?} is not {}; the scheduler computed {call} = {answer}",
-                question.expect,
-                answer.kind()
-            ),
-        )),
+        Some(false) => found.push(("expect", format!("expected {expected:?}, but {computed}"))),
+        None => found.push(("expect", format!("{expected:?} is not {}; {computed}", answer.kind()))),
     }
     if !question.choices.is_empty() {
         let right: Vec<&String> =
@@ -78,10 +67,10 @@ fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> 
 
 /// Returns the choice that the input selects, by text or by letter.
 pub(super) fn choice<'a>(question: &'a Question, typed: &str) -> Option<&'a String> {
-    let wanted = folded(typed);
-    if let Some(choice) = question.choices.iter().find(|choice| folded(choice) == wanted) {
+    let normalized = normalize(typed);
+    if let Some(choice) = question.choices.iter().find(|choice| normalize(choice) == normalized) {
         return Some(choice);
     }
     let mut letters = ('a'..='i').zip(&question.choices);
-    letters.find(|(letter, _)| wanted == letter.to_string()).map(|(_, choice)| choice)
+    letters.find(|(letter, _)| normalized == letter.to_string()).map(|(_, choice)| choice)
 }

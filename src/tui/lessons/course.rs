@@ -343,10 +343,7 @@ impl Course {
     /// # Errors
     /// Returns an error if there is no previous lesson or it fails to run.
     pub fn previous_lesson(&mut self) -> Result<CourseStep, CourseError> {
-        match self.at.checked_sub(1) {
-            Some(at) => self.go_to(at),
-            None => Err(CourseError::NoPreviousLesson),
-        }
+        self.go_to(self.at.checked_sub(1).ok_or(CourseError::NoPreviousLesson)?)
     }
 
     /// Restarts the current lesson.
@@ -396,7 +393,7 @@ impl Course {
         if question.choices.is_empty() && !self.is_revealed() {
             blocks.push(Block::Kind(played.answer.kind().to_owned()));
         }
-        let explain_correct = self
+        let explanation = self
             .state
             .revealed
             .map(|is_found| (is_found, feedback::explain_correct(&question.answer, &played.lesson_state)));
@@ -405,12 +402,12 @@ impl Course {
         if let Some(wrong) = self.state.wrong.last() {
             blocks.extend(hints.by_ref().take(wrong.n_hints));
             let is_revealed_again =
-                |line: &&String| explain_correct.as_ref().is_some_and(|(_, lines)| lines.contains(line));
+                |line: &&String| explanation.as_ref().is_some_and(|(_, lines)| lines.contains(line));
             let against = wrong.against.iter().filter(|line| !is_revealed_again(line)).cloned().collect();
             blocks.push(Block::Wrong(wrong.typed.clone(), against));
         }
         blocks.extend(hints);
-        if let Some((is_found, lines)) = explain_correct {
+        if let Some((is_found, lines)) = explanation {
             blocks.push(Block::Right(played.answer.to_string(), is_found, lines));
             if !question.because.is_empty() {
                 blocks.push(Block::Because(question.because.clone()));

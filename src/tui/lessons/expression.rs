@@ -145,11 +145,11 @@ impl Expression {
     /// # Errors
     /// Returns an error if evaluation fails, for example because a name is unknown or a cycle
     /// did not run.
-    pub fn evaluate(&self, lesson_state: &LessonState) -> Result<Answer, EvalError> {
-        let left = self.left.evaluate(lesson_state)?;
+    pub fn evaluate(&self, state: &LessonState) -> Result<Answer, EvalError> {
+        let left = self.left.evaluate(state)?;
         let Some((comparison, right)) = &self.compared else { return Ok(left) };
         let right = match right {
-            Operand::Call(call) => call.evaluate(lesson_state)?.to_string(),
+            Operand::Call(call) => call.evaluate(state)?.to_string(),
             Operand::Literal(literal) => literal.clone(),
         };
         let is_equal = || left.is(&right).ok_or_else(|| EvalError::TypeMismatch(right.clone(), left.kind()));
@@ -194,8 +194,8 @@ fn call(text: &str) -> Result<Call, ExpressionError> {
 }
 
 impl Call {
-    fn evaluate(&self, lesson_state: &LessonState) -> Result<Answer, EvalError> {
-        (self.function.evaluate)(lesson_state, &self.arguments)
+    fn evaluate(&self, state: &LessonState) -> Result<Answer, EvalError> {
+        (self.function.evaluate)(state, &self.arguments)
     }
 
     /// Returns the argument for the named parameter.

@@ -5,7 +5,7 @@ use schedscope_analysis::explain::{NodeOutcome, ResultPhase};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
-use super::answer::folded;
+use super::answer::normalize;
 use super::expression::{Call, Expression, LessonState};
 use super::script::object_name;
 
@@ -13,12 +13,12 @@ use super::script::object_name;
 const NODES_MAX: usize = 5;
 
 /// Returns the evidence against a wrong answer. Empty if any evidence would give away the correct answer.
-pub fn against(expression: &Expression, lesson_state: &LessonState, typed: &str) -> Vec<String> {
+pub fn against(expression: &Expression, state: &LessonState, typed: &str) -> Vec<String> {
     if expression.is_comparison() {
         return Vec::new();
     }
     let call = expression.call();
-    match (call.function.name, attempt(call, lesson_state)) {
+    match (call.function.name, attempt(call, state)) {
         ("chosen" | "node", Some(trace)) => not_chosen(trace, typed),
         ("plugin", Some(trace)) => cell_of(call, trace, typed),
         ("plugins", Some(trace)) => non_rejecting_plugins(trace, typed),
@@ -33,21 +33,21 @@ pub fn against(expression: &Expression, lesson_state: &LessonState, typed: &str)
 fn one_node(trace: &CycleTrace, typed: &str) -> Option<String> {
     let filter = trace.filter.as_ref()?;
     let typed: usize = typed.trim().parse().ok()?;
-    let is_wanted = |verdict: &NodeVerdict| match typed > filter.n_feasible() {
+    let is_counterexample = |verdict: &NodeVerdict| match typed > filter.n_feasible() {
         true => matches!(verdict, NodeVerdict::Rejected(_)),
         false => *verdict == NodeVerdict::Feasible,
     };
-    let position = filter.verdicts.iter().position(is_wanted)?;
+    let position = filter.verdicts.iter().position(is_counterexample)?;
     rejection(trace, trace.nodes().get(position)?.name())
 }
 
 /// Returns the explanation of the correct answer.
-pub fn explain_correct(expression: &Expression, lesson_state: &LessonState) -> Vec<String> {
+pub fn explain_correct(expression: &Expression, state: &LessonState) -> Vec<String> {
     let call = expression.call();
     if matches!(call.function.name, "queue" | "gate" | "attempts" | "backoff" | "tried-at" | "woken-by") {
-        return describe_pod_state(call, lesson_state);
+        return describe_pod_state(call, state);
     }
-    let Some(trace) = attempt(call, lesson_state) else { return Vec::new() };
+    let Some(trace) = attempt(call, state) else { return Vec::new() };
     match call.function.name {
         "chosen" | "node" | "domain" => chosen(trace),
         "plugin" | "code" => {
@@ -81,8 +81,8 @@ fn verdict_line(verdict: &PluginVerdict) -> String {
     format!("{}: {code}: {reasons}", verdict.plugin)
 }
 
-fn attempt<'a>(call: &Call, lesson_state: &'a LessonState) -> Option<&'a CycleTrace> {
-    lesson_state.last_attempt(&object_name(call.argument("POD")?)).map(|trace| &**trace)
+fn attempt<'a>(call: &Call, state: &'a LessonState) -> Option<&'a CycleTrace> {
+    state.last_attempt(&object_name(call.argument("POD")?)).map(|trace| &**trace)
 }
 
 fn sentence(text: &str) -> String {
@@ -94,12 +94,12 @@ fn sentence(text: &str) -> String {
 
 /// Explains why the node in the answer was not selected.
 fn not_chosen(trace: &CycleTrace, typed: &str) -> Vec<String> {
-    let wanted = folded(typed);
-    if wanted == "none" {
+    let normalized = normalize(typed);
+    if normalized == "none" {
         let n = trace.filter.as_ref().map_or(0, |filter| filter.n_feasible());
         return vec![format!("A feasible node exists: {n} passed all filters.")];
     }
-    let node = trace.nodes().iter().find(|node| folded(node.name()) == wanted);
+    let node = trace.nodes().iter().find(|node| normalize(node.name()) == normalized);
     let Some(node) = node.map(|node| node.name().to_string()) else {
         return vec![format!("Node {typed} does not exist.")];
     };
@@ -109,9 +109,9 @@ fn not_chosen(trace: &CycleTrace, typed: &str) -> Vec<String> {
             vec![format!("{plugin} rejects {node}. {why}")]
         }
         Some(NodeOutcome::Behind(behind)) => {
-            let (_, own) = behind.totals;
+            let (_, total) = behind.totals;
             let mut lines = vec![format!(
-                "{node} is feasible, with a total score of {own}: another node scores {} higher.",
+                "{node} is feasible, with a total score of {total}: another node scores {} higher.",
                 behind.distance()
             )];
             lines.extend(behind.gaps.iter().filter(|gap| gap.points != 0).take(4).map(|gap| {
@@ -134,14 +134,14 @@ fn not_chosen(trace: &CycleTrace, typed: &str) -> Vec<String> {
 fn cell_of(call: &Call, trace: &CycleTrace, typed: &str) -> Vec<String> {
     let Some(node) = call.argument("NODE") else { return Vec::new() };
     let Some(filter) = &trace.filter else { return Vec::new() };
-    let plugin = filter.plugins.iter().find(|plugin| folded(plugin) == folded(typed));
+    let plugin = filter.plugins.iter().find(|plugin| normalize(plugin) == normalize(typed));
     match plugin {
         Some(plugin) => {
             let cell = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
             let head = format!("{plugin} on {node}: {}", cell.sentence);
             std::iter::once(head).chain(cell.arithmetic.into_iter().take(3)).collect()
         }
-        None if folded(typed) == "none" => vec![format!("The node {node} did not pass.")],
+        None if normalize(typed) == "none" => vec![format!("The node {node} did not pass.")],
         None => vec![format!("{typed} is not a Filter plugin in this profile.")],
     }
 }
@@ -149,11 +149,11 @@ fn cell_of(call: &Call, trace: &CycleTrace, typed: &str) -> Vec<String> {
 /// Lists the plugins in the answer that rejected no node.
 fn non_rejecting_plugins(trace: &CycleTrace, typed: &str) -> Vec<String> {
     let Some(filter) = &trace.filter else { return Vec::new() };
-    let refusing: Vec<&str> = filter.rejections().iter().map(|(plugin, ..)| *plugin).collect();
+    let rejecting: Vec<&str> = filter.rejections().iter().map(|(plugin, ..)| *plugin).collect();
     let named = typed.split([',', ' ']).filter(|word| !word.is_empty() && *word != "and");
     named
-        .filter(|word| refusing.iter().all(|plugin| folded(plugin) != folded(word)))
-        .filter(|word| folded(word) != "none")
+        .filter(|word| rejecting.iter().all(|plugin| normalize(plugin) != normalize(word)))
+        .filter(|word| normalize(word) != "none")
         .map(|word| format!("{word} rejected no nodes."))
         .collect()
 }
@@ -167,10 +167,7 @@ fn chosen(trace: &CycleTrace) -> Vec<String> {
             .take(4)
             .map(|(plugin, points)| format!("{plugin}: {points:+} compared with the runner-up")),
     );
-    if lines.is_empty() {
-        lines = rejection_summary(trace);
-    }
-    lines
+    if lines.is_empty() { rejection_summary(trace) } else { lines }
 }
 
 fn rejection(trace: &CycleTrace, node: &str) -> Option<String> {
@@ -216,16 +213,16 @@ fn costs(trace: &CycleTrace) -> Vec<String> {
 }
 
 /// Describes the pod's current state and the event that triggered its latest attempt.
-fn describe_pod_state(call: &Call, lesson_state: &LessonState) -> Vec<String> {
+fn describe_pod_state(call: &Call, state: &LessonState) -> Vec<String> {
     let Some(pod) = call.argument("POD") else { return Vec::new() };
     let key = object_name(pod);
-    let description = explain::describe_pod(&lesson_state.view, &key, explain::Decision::Applied);
+    let description = explain::describe_pod(&state.view, &key, explain::Decision::Applied);
     let mut lines: Vec<String> =
         description.iter().map(|description| sentence(&description.headline)).collect();
-    let log = lesson_state.view.pod_logs.get(&key);
-    let wake = log.and_then(|log| log.attempts.back()).and_then(|attempt| attempt.triggered_by.as_ref());
-    if let Some(wake) = wake {
-        lines.push(format!("Its last attempt was triggered by {}.", explain::triggered_by(wake)));
+    let log = state.view.pod_logs.get(&key);
+    let trigger = log.and_then(|log| log.attempts.back()).and_then(|attempt| attempt.triggered_by.as_ref());
+    if let Some(trigger) = trigger {
+        lines.push(format!("Its last attempt was triggered by {}.", explain::triggered_by(trigger)));
     }
     lines
 }

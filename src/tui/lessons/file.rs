@@ -179,11 +179,11 @@ impl Reader<'_> {
         self.errors.push(LessonError { file: self.file.to_owned(), line, column, field, reason });
     }
 
-    fn filled(&mut self, text: &Text, field: &str) -> String {
+    fn non_empty(&mut self, text: &Text, field: &str) -> String {
         if text.get_ref().trim().is_empty() {
             self.error(text.span().start, field, "must not be empty");
         }
-        unfolded(text.get_ref())
+        reflow(text.get_ref())
     }
 
     fn pane(&mut self, look: Option<Text>, field: &str) -> Option<String> {
@@ -197,15 +197,10 @@ impl Reader<'_> {
 
     fn question(&mut self, number: usize, document: RawQuestion) -> Option<Question> {
         let field = |name: &str| format!("question {number}, {name}");
-        let ask = self.filled(&document.ask, &field("ask"));
+        let ask = self.non_empty(&document.ask, &field("ask"));
         let answer_at = document.answer.span().start;
-        let answer = match Expression::parse(document.answer.get_ref()) {
-            Ok(answer) => Some(answer),
-            Err(reason) => {
-                self.error(answer_at, field("answer"), reason);
-                None
-            }
-        };
+        let answer = Expression::parse(document.answer.get_ref());
+        let answer = answer.map_err(|reason| self.error(answer_at, field("answer"), reason)).ok();
         let until = match &document.until {
             None => Until::default(),
             Some(text) => Until::parse(text.get_ref()).unwrap_or_else(|reason| {
@@ -250,8 +245,8 @@ impl Reader<'_> {
             choices,
             script_steps,
             until,
-            hints: document.hints.iter().map(|hint| unfolded(hint)).collect(),
-            because: unfolded(&document.because),
+            hints: document.hints.iter().map(|hint| reflow(hint)).collect(),
+            because: reflow(&document.because),
             look,
             place,
             answer_place: self.place(answer_at),
@@ -260,7 +255,7 @@ impl Reader<'_> {
 }
 
 /// Joins consecutive lines into one paragraph, keeping blank lines as paragraph breaks.
-fn unfolded(text: &str) -> String {
+fn reflow(text: &str) -> String {
     let paragraphs = text.trim().split("\n\n");
     let joined = paragraphs.map(|paragraph| paragraph.split_whitespace().collect::<Vec<_>>().join(" "));
     joined.collect::<Vec<_>>().join("\n\n")
@@ -281,9 +276,9 @@ impl Lesson {
                 return Err(reader.errors);
             }
         };
-        let title = reader.filled(&document.title, "title");
-        let topic = reader.filled(&document.topic, "topic");
-        let situation = reader.filled(&document.text, "text");
+        let title = reader.non_empty(&document.title, "title");
+        let topic = reader.non_empty(&document.topic, "topic");
+        let description = reader.non_empty(&document.text, "text");
         let look = reader.pane(document.look, "look");
         let mut source = |name: &Text, field: &str| match read(name.get_ref()) {
             Ok(text) => Some(Source { name: name.get_ref().clone(), text }),
@@ -322,7 +317,7 @@ impl Lesson {
             file: file.to_owned(),
             title,
             topic,
-            text: situation,
+            text: description,
             look,
             setup: Setup {
                 seed: document.seed,

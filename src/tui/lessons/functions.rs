@@ -115,27 +115,27 @@ macro_rules! functions {
 }
 
 functions! {
-    "chosen" ("POD") "the node selected in the pod's last attempt, or none" => |lesson_state, args| {
-        let trace = last_attempt(lesson_state, args)?;
+    "chosen" ("POD") "the node selected in the pod's last attempt, or none" => |state, args| {
+        let trace = last_attempt(state, args)?;
         Ok(Answer::name_or_none(trace.selection.as_ref().map(|selection| &selection.host)))
     };
-    "node" ("POD") "the node that the pod is on, or none" => |lesson_state, args| {
-        Ok(Answer::name_or_none(node_of(lesson_state, argument(args, 0)?)))
+    "node" ("POD") "the node that the pod is on, or none" => |state, args| {
+        Ok(Answer::name_or_none(node_of(state, argument(args, 0)?)))
     };
-    "domain" ("POD", "LABEL") "the value of that label on the node that the pod is on, or none" => |lesson_state, args| {
-        let node = node_of(lesson_state, argument(args, 0)?).and_then(|node| info(lesson_state, &node));
+    "domain" ("POD", "LABEL") "the value of that label on the node that the pod is on, or none" => |state, args| {
+        let node = node_of(state, argument(args, 0)?).and_then(|node| info(state, &node));
         let value = node.and_then(|info| info.node()).and_then(|node| node.metadata.labels.get(argument(args, 1).ok()?));
         Ok(Answer::name_or_none(value))
     };
-    "plugin" ("POD", "NODE") "the plugin that rejected the node in the pod's last attempt, or none" => |lesson_state, args| {
-        Ok(Answer::name_or_none(rejection(lesson_state, args)?.map(|status| status.plugin().to_owned())))
+    "plugin" ("POD", "NODE") "the plugin that rejected the node in the pod's last attempt, or none" => |state, args| {
+        Ok(Answer::name_or_none(rejection(state, args)?.map(|status| status.plugin().to_owned())))
     };
-    "code" ("POD", "NODE") "the status code of that plugin, or Success" => |lesson_state, args| {
-        let rejected = rejection(lesson_state, args)?;
+    "code" ("POD", "NODE") "the status code of that plugin, or Success" => |state, args| {
+        let rejected = rejection(state, args)?;
         Ok(Answer::Name(rejected.map_or("Success", |status| status.code().as_str()).to_owned()))
     };
-    "plugins" ("POD") "the plugins that rejected the pod in its last attempt" => |lesson_state, args| {
-        let trace = last_attempt(lesson_state, args)?;
+    "plugins" ("POD") "the plugins that rejected the pod in its last attempt" => |state, args| {
+        let trace = last_attempt(state, args)?;
         let in_filter = trace.filter.iter().flat_map(|filter| &filter.verdicts).filter_map(|verdict| match verdict {
             NodeVerdict::Rejected(status) => Some(status.plugin().to_owned()),
             _ => None,
@@ -145,126 +145,126 @@ functions! {
         let in_steps = in_steps.filter(|verdict| verdict.status.is_rejected()).map(|verdict| verdict.plugin.to_owned());
         Ok(Answer::Names(in_filter.chain(in_steps).collect()))
     };
-    "permit" ("POD") "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |lesson_state, args| {
-        let verdict = last_attempt(lesson_state, args)?.permit.as_ref().map(|verdicts| permit_code(verdicts));
+    "permit" ("POD") "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |state, args| {
+        let verdict = last_attempt(state, args)?.permit.as_ref().map(|verdicts| permit_code(verdicts));
         Ok(Answer::name_or_none(verdict))
     };
-    "gate" ("POD") "the plugin that keeps the pod out of activeQ, or none" => |lesson_state, args| {
+    "gate" ("POD") "the plugin that keeps the pod out of activeQ, or none" => |state, args| {
         let key = object_name(argument(args, 0)?);
-        let row = locate_pod(&lesson_state.view, &key).and_then(|place| place.queue_row());
+        let row = locate_pod(&state.view, &key).and_then(|location| location.queue_row());
         Ok(Answer::name_or_none(row.and_then(|row| row.gated_by.clone())))
     };
-    "feasible" ("POD") "the number of feasible nodes in the pod's last attempt" => |lesson_state, args| {
-        count(filter(last_attempt(lesson_state, args)?)?.n_feasible())
+    "feasible" ("POD") "the number of feasible nodes in the pod's last attempt" => |state, args| {
+        count(filter(last_attempt(state, args)?)?.n_feasible())
     };
-    "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |lesson_state, args| {
-        let verdicts = &filter(last_attempt(lesson_state, args)?)?.verdicts;
+    "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |state, args| {
+        let verdicts = &filter(last_attempt(state, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Feasible | NodeVerdict::Rejected(_))).count())
     };
-    "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |lesson_state, args| {
+    "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |state, args| {
         let plugin = argument(args, 1)?;
-        let verdicts = &filter(last_attempt(lesson_state, args)?)?.verdicts;
+        let verdicts = &filter(last_attempt(state, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Rejected(status) if status.plugin() == plugin)).count())
     };
-    "raw" ("POD", "PLUGIN", "NODE") "the plugin's score for the node before normalization" => |lesson_state, args| {
-        points(lesson_state, args, |raw, _, _| raw)
+    "raw" ("POD", "PLUGIN", "NODE") "the plugin's score for the node before normalization" => |state, args| {
+        points(state, args, |raw, _, _| raw)
     };
-    "score" ("POD", "PLUGIN", "NODE") "the normalized score, from 0 to 100" => |lesson_state, args| {
-        points(lesson_state, args, |_, normalized, _| normalized)
+    "score" ("POD", "PLUGIN", "NODE") "the normalized score, from 0 to 100" => |state, args| {
+        points(state, args, |_, normalized, _| normalized)
     };
-    "weighted" ("POD", "PLUGIN", "NODE") "the normalized score multiplied by the plugin's weight" => |lesson_state, args| {
-        points(lesson_state, args, |_, normalized, weight| normalized.saturating_mul(weight))
+    "weighted" ("POD", "PLUGIN", "NODE") "the normalized score multiplied by the plugin's weight" => |state, args| {
+        points(state, args, |_, normalized, weight| normalized.saturating_mul(weight))
     };
-    "total" ("POD", "NODE") "the node's total score in the pod's last attempt" => |lesson_state, args| {
-        let trace = last_attempt(lesson_state, args)?;
+    "total" ("POD", "NODE") "the node's total score in the pod's last attempt" => |state, args| {
+        let trace = last_attempt(state, args)?;
         let node = argument(args, 1)?;
         let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
         let at = score.nodes.iter().position(|name| name.as_ref() == node);
         let total = at.and_then(|at| score.scores.totals.get(at).copied());
         total.map(Answer::Number).ok_or_else(|| EvalError::NodeNotScored(node.to_owned()))
     };
-    "ties" ("POD") "the number of nodes tied for the highest total score in the pod's last attempt" => |lesson_state, args| {
-        let selection = last_attempt(lesson_state, args)?.selection.as_ref();
+    "ties" ("POD") "the number of nodes tied for the highest total score in the pod's last attempt" => |state, args| {
+        let selection = last_attempt(state, args)?.selection.as_ref();
         count(selection.ok_or(EvalError::NoSelection)?.ties.len())
     };
-    "queue" ("POD") "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |lesson_state, args| {
-        Ok(Answer::Name(queue(lesson_state, &object_name(argument(args, 0)?)).to_owned()))
+    "queue" ("POD") "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |state, args| {
+        Ok(Answer::Name(queue(state, &object_name(argument(args, 0)?)).to_owned()))
     };
-    "place" ("POD") "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |lesson_state, args| {
-        match locate_pod(&lesson_state.view, &object_name(argument(args, 0)?)) {
-            Some(PodLocation::Active(place, _)) => count(place),
+    "place" ("POD") "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |state, args| {
+        match locate_pod(&state.view, &object_name(argument(args, 0)?)) {
+            Some(PodLocation::Active(location, _)) => count(location),
             _ => count(0),
         }
     };
-    "attempts" ("POD") "the number of scheduling attempts for the pod" => |lesson_state, args| {
+    "attempts" ("POD") "the number of scheduling attempts for the pod" => |state, args| {
         let key = object_name(argument(args, 0)?);
-        count(lesson_state.attempts.iter().filter(|trace| trace.pod_key() == key).count())
+        count(state.attempts.iter().filter(|trace| trace.pod_key() == key).count())
     };
-    "tried" ("N") "the pod of the attempt with that number" => |lesson_state, args| {
+    "tried" ("N") "the pod of the attempt with that number" => |state, args| {
         let number = number(argument(args, 0)?)?;
-        let trace = lesson_state.attempts.iter().find(|trace| trace.number == number);
+        let trace = state.attempts.iter().find(|trace| trace.number == number);
         trace.map(|trace| Answer::pod(trace.pod_key())).ok_or(EvalError::UnknownAttempt(number))
     };
-    "tried-at" ("POD") "the start time of the pod's last attempt, relative to the start of the lesson" => |lesson_state, args| {
-        Ok(Answer::Time(last_attempt(lesson_state, args)?.started.saturating_since(lesson_state.start)))
+    "tried-at" ("POD") "the start time of the pod's last attempt, relative to the start of the lesson" => |state, args| {
+        Ok(Answer::Time(last_attempt(state, args)?.started.saturating_since(state.start)))
     };
-    "backoff" ("POD") "the total duration of the pod's current backoff; 0 if it is not in backoff" => |lesson_state, args| {
-        match locate_pod(&lesson_state.view, &object_name(argument(args, 0)?)) {
+    "backoff" ("POD") "the total duration of the pod's current backoff; 0 if it is not in backoff" => |state, args| {
+        match locate_pod(&state.view, &object_name(argument(args, 0)?)) {
             Some(PodLocation::Backoff(row)) => Ok(Answer::Time(row.backoff_duration.unwrap_or_default())),
             _ => Ok(Answer::Time(schedscope_api::Duration::ZERO)),
         }
     };
-    "woken-by" ("POD") "the kube-scheduler name of the event that triggered the pod's last attempt" => |lesson_state, args| {
-        let trace = last_attempt(lesson_state, args)?;
-        let log = lesson_state.view.pod_logs.get(&trace.pod_key());
+    "woken-by" ("POD") "the kube-scheduler name of the event that triggered the pod's last attempt" => |state, args| {
+        let trace = last_attempt(state, args)?;
+        let log = state.view.pod_logs.get(&trace.pod_key());
         let attempt: Option<&Attempt> =
             log.and_then(|log| log.attempts.iter().find(|attempt| attempt.number == trace.number)).map(|a| &**a);
-        Ok(Answer::name_or_none(attempt.and_then(|attempt| attempt.triggered_by.as_ref()).map(|wake| wake.event.label())))
+        Ok(Answer::name_or_none(attempt.and_then(|attempt| attempt.triggered_by.as_ref()).map(|trigger| trigger.event.label())))
     };
-    "message" ("POD") "the text of the pod's last FailedScheduling event, or none" => |lesson_state, args| {
+    "message" ("POD") "the text of the pod's last FailedScheduling event, or none" => |state, args| {
         let key = object_name(argument(args, 0)?);
         let failed = |event: &&schedscope_scheduler::view::ObjectEvent| event.reason == "FailedScheduling" && event.regarding == key;
-        Ok(Answer::name_or_none(lesson_state.view.events.iter().rev().find(failed).map(|event| &event.note)))
+        Ok(Answer::name_or_none(state.view.events.iter().rev().find(failed).map(|event| &event.note)))
     };
-    "victims" ("POD") "the pods that the pod preempted" => |lesson_state, args| {
+    "victims" ("POD") "the pods that the pod preempted" => |state, args| {
         let key = object_name(argument(args, 0)?);
-        let evicted = lesson_state.view.events.iter().filter(|event| event.reason == "Preempted");
+        let evicted = state.view.events.iter().filter(|event| event.reason == "Preempted");
         let victims = evicted.filter(|event| event.related.as_ref() == Some(&key));
         Ok(names(victims.map(|event| event.regarding.to_string())))
     };
-    "nominated" ("POD") "the node that the pod is nominated to, or none" => |lesson_state, args| {
-        let pod = lesson_state.objects.pods.get(&object_name(argument(args, 0)?));
+    "nominated" ("POD") "the node that the pod is nominated to, or none" => |state, args| {
+        let pod = state.objects.pods.get(&object_name(argument(args, 0)?));
         let node = pod.map(|pod| &pod.status.nominated_node_name).filter(|node| !node.is_empty());
         Ok(Answer::name_or_none(node))
     };
-    "candidates" ("POD") "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |lesson_state, args| {
+    "candidates" ("POD") "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |state, args| {
         let key = object_name(argument(args, 0)?);
-        let tries = lesson_state.attempts.iter().rev().filter(|trace| trace.pod_key() == key);
-        let evidence = tries.filter_map(|trace| trace.post_filter.as_ref()?.evidence.as_ref()).next();
+        let traces = state.attempts.iter().rev().filter(|trace| trace.pod_key() == key);
+        let evidence = traces.filter_map(|trace| trace.post_filter.as_ref()?.evidence.as_ref()).next();
         let evidence = evidence.ok_or(EvalError::NoPreemption)?;
         Ok(names(evidence.candidates.iter().map(|candidate| candidate.node_name.to_string())))
     };
-    "pods" ("NODE") "the number of pods on the node" => |lesson_state, args| {
+    "pods" ("NODE") "the number of pods on the node" => |state, args| {
         let node = argument(args, 0)?;
-        count(info(lesson_state, node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?.pods().len())
+        count(info(state, node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?.pods().len())
     };
-    "claim" ("NAME") "the volume that the claim is bound to, or none" => |lesson_state, args| {
+    "claim" ("NAME") "the volume that the claim is bound to, or none" => |state, args| {
         let name = argument(args, 0)?;
-        let claim = lesson_state.objects.persistent_volume_claims.get(&object_name(name));
+        let claim = state.objects.persistent_volume_claims.get(&object_name(name));
         let claim = claim.ok_or_else(|| EvalError::ClaimNotFound(name.to_owned()))?;
         Ok(Answer::name_or_none(Some(&claim.spec.volume_name).filter(|volume| !volume.is_empty())))
     };
-    "devices" ("CLAIM") "the devices that are allocated to the resource claim" => |lesson_state, args| {
+    "devices" ("CLAIM") "the devices that are allocated to the resource claim" => |state, args| {
         let name = argument(args, 0)?;
-        let claim = lesson_state.objects.resource_claims.get(&object_name(name));
+        let claim = state.objects.resource_claims.get(&object_name(name));
         let claim = claim.ok_or_else(|| EvalError::ResourceClaimNotFound(name.to_owned()))?;
         let results = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results);
         Ok(names(results.map(|result| result.device.to_string())))
     };
-    "objects" ("KIND") "the number of objects of that kind" => |lesson_state, args| {
+    "objects" ("KIND") "the number of objects of that kind" => |state, args| {
         let kind = argument(args, 0)?;
         let existing = Kind::ALL.iter().find(|existing| existing.as_str().eq_ignore_ascii_case(kind));
-        count(lesson_state.objects.count(*existing.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))
+        count(state.objects.count(*existing.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))
     };
 }
 
@@ -284,9 +284,9 @@ fn names(all: impl Iterator<Item = String>) -> Answer {
     Answer::Names(all.map(|name| short(&name).to_owned()).collect::<BTreeSet<_>>())
 }
 
-fn last_attempt<'a>(lesson_state: &'a LessonState, args: &[String]) -> Result<&'a CycleTrace, EvalError> {
+fn last_attempt<'a>(state: &'a LessonState, args: &[String]) -> Result<&'a CycleTrace, EvalError> {
     let pod = argument(args, 0)?;
-    let trace = lesson_state.last_attempt(&object_name(pod));
+    let trace = state.last_attempt(&object_name(pod));
     trace.map(|trace| &**trace).ok_or_else(|| EvalError::NoAttempt(pod.to_owned()))
 }
 
@@ -294,18 +294,18 @@ fn filter(trace: &CycleTrace) -> Result<&FilterTrace, EvalError> {
     trace.filter.as_ref().ok_or_else(|| EvalError::FilterDidNotRun(trace.pod_key()))
 }
 
-fn info<'a>(lesson_state: &'a LessonState, node: &str) -> Option<&'a NodeInfo> {
-    lesson_state.view.nodes.iter().find(|info| info.name().as_ref() == node).map(|info| &**info)
+fn info<'a>(state: &'a LessonState, node: &str) -> Option<&'a NodeInfo> {
+    state.view.nodes.iter().find(|info| info.name().as_ref() == node).map(|info| &**info)
 }
 
-fn node_of(lesson_state: &LessonState, pod: &str) -> Option<Str> {
-    let pod = lesson_state.objects.pods.get(&object_name(pod))?;
+fn node_of(state: &LessonState, pod: &str) -> Option<Str> {
+    let pod = state.objects.pods.get(&object_name(pod))?;
     Some(pod.spec.node_name.clone()).filter(|node| !node.is_empty())
 }
 
 /// Returns the status that rejected the node, or `None` if the node is feasible.
-fn rejection<'a>(lesson_state: &'a LessonState, args: &[String]) -> Result<Option<&'a Status>, EvalError> {
-    let trace = last_attempt(lesson_state, args)?;
+fn rejection<'a>(state: &'a LessonState, args: &[String]) -> Result<Option<&'a Status>, EvalError> {
+    let trace = last_attempt(state, args)?;
     let node = argument(args, 1)?;
     let position = trace.snapshot.position(node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?;
     match filter(trace)?.verdicts.get(position) {
@@ -319,13 +319,13 @@ fn rejection<'a>(lesson_state: &'a LessonState, args: &[String]) -> Result<Optio
 /// Returns the combined code of the Permit plugins: a rejection takes precedence over Wait, and Wait over
 /// Success.
 fn permit_code(verdicts: &[PluginVerdict]) -> &'static str {
-    let find = |is_it: fn(&Status) -> bool| verdicts.iter().find(|verdict| is_it(&verdict.status));
+    let find = |predicate: fn(&Status) -> bool| verdicts.iter().find(|verdict| predicate(&verdict.status));
     let verdict = find(|status| !status.is_success() && !status.is_wait()).or_else(|| find(Status::is_wait));
     verdict.map_or("Success", |verdict| verdict.status.code().as_str())
 }
 
-fn points(lesson_state: &LessonState, args: &[String], take: fn(i64, i64, i64) -> i64) -> Evaluated {
-    let trace = last_attempt(lesson_state, args)?;
+fn points(state: &LessonState, args: &[String], take: fn(i64, i64, i64) -> i64) -> Evaluated {
+    let trace = last_attempt(state, args)?;
     let (plugin, node) = (argument(args, 1)?, argument(args, 2)?);
     let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
     let of_plugin = score.scores.plugins.iter().find(|scores| scores.plugin == plugin);
@@ -336,8 +336,8 @@ fn points(lesson_state: &LessonState, args: &[String], take: fn(i64, i64, i64) -
     Ok(Answer::Number(take(*raw, *normalized, of_plugin.weight)))
 }
 
-fn queue(lesson_state: &LessonState, key: &NamespacedName) -> &'static str {
-    match locate_pod(&lesson_state.view, key) {
+fn queue(state: &LessonState, key: &NamespacedName) -> &'static str {
+    match locate_pod(&state.view, key) {
         Some(PodLocation::Active(..)) => "active",
         Some(PodLocation::Backoff(_)) => "backoff",
         Some(PodLocation::Unschedulable(row)) if row.gated_by.is_some() => "gated",

@@ -130,9 +130,9 @@ fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox) {
     let group = sandbox.scheduler().group_trace();
     let run = group.as_ref().and_then(|group| group.schedule_run());
     let placements = run.iter().flat_map(|run| {
-        let is_it =
+        let is_match =
             |placement: &&PlacementTrace| run.chosen.as_ref().is_none_or(|name| *name == placement.name);
-        run.placements.iter().filter(is_it)
+        run.placements.iter().filter(is_match)
     });
     let members =
         placements.flat_map(|placement| &placement.members).filter_map(|member| member.trace.as_ref());
@@ -224,8 +224,8 @@ impl Run {
             Until::Tried(pod) => loop {
                 let before = self.sandbox.scheduler().counts().cycles;
                 self.attempt_or_wait(RunError::PodNotAttempted(pod.clone()))?;
-                let is_it = |trace: &Arc<CycleTrace>| trace.number > before && trace.pod_key() == *pod;
-                if self.attempts.iter().any(is_it) {
+                let is_match = |trace: &Arc<CycleTrace>| trace.number > before && trace.pod_key() == *pod;
+                if self.attempts.iter().any(is_match) {
                     break;
                 }
             },

@@ -10,7 +10,7 @@ use ratatui::text::Line;
 use schedscope_cluster::view::LiveView;
 use schedscope_session::{Command, LiveCommand, RunState, SessionView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -22,16 +22,16 @@ const LABEL: u16 = 9;
 
 /// The arming dialog.
 pub struct Arm {
-    anyway: bool,
+    is_forced: bool,
     editor: LineEditor,
     /// Whether the submitted text did not match.
     is_mismatch: bool,
 }
 
 impl Arm {
-    /// Creates the dialog. `anyway` arms even if another scheduler serves the same scheduler names.
-    pub fn new(anyway: bool) -> Self {
-        Self { anyway, editor: LineEditor::new(""), is_mismatch: false }
+    /// Creates the dialog. `is_forced` arms even if another scheduler serves the same scheduler names.
+    pub fn new(is_forced: bool) -> Self {
+        Self { is_forced, editor: LineEditor::new(""), is_mismatch: false }
     }
 
     /// Returns the text that the user must type.
@@ -72,7 +72,7 @@ impl Arm {
                 for holder in &preflight.holders {
                     lines.push(("others", holder.to_string(), Role::Danger));
                 }
-                let text = if self.anyway {
+                let text = if self.is_forced {
                     "Both would bind the same pods. Overridden by :arm anyway."
                 } else {
                     "Arming will be refused; override with :arm anyway."
@@ -103,7 +103,7 @@ impl Overlay for Arm {
         let Some(live) = &cx.view.live else { return OverlayOutcome::Close };
         match action {
             Action::Accept if self.editor.text().trim() == Self::expected_text(live) => {
-                let command = if self.anyway { LiveCommand::ForceArm } else { LiveCommand::Arm };
+                let command = if self.is_forced { LiveCommand::ForceArm } else { LiveCommand::Arm };
                 OverlayOutcome::Session(Command::Live(command))
             }
             Action::Accept => {
@@ -134,8 +134,7 @@ impl Overlay for Arm {
         let question = "Once armed, schedscope binds pods in this cluster, evicts pods by preemption, and updates volumes and claims.";
         let n_question = text::wrap(question, usize::from(width)).len();
         let height = u16::try_from(n_lines + n_question + 6).unwrap_or(u16::MAX);
-        let inner = boxed(screen, (width + 2, height), 30, &Line::from("arm?"), buf, cx);
-        let mut area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let mut area = dialog(screen, (width + 2, height), 30, &Line::from("arm?"), buf, cx);
         let n = put_wrapped(area, buf, question, 0, Role::Danger, cx);
         area = below(area, n + 1);
         for (label, value, role) in lines {
@@ -154,22 +153,19 @@ impl Overlay for Arm {
             return;
         }
         let expected_text = Self::expected_text(live);
-        let ask = match self.is_mismatch {
+        let instruction = match self.is_mismatch {
             false => (
                 format!("Type {expected_text} to arm. Once armed, {} disarms immediately.", disarm_key(cx)),
                 Role::Text,
             ),
             true => (format!("Input does not match {expected_text}: not armed."), Role::Warning),
         };
-        let n = put_wrapped(area, buf, &ask.0, 0, ask.1, cx);
+        let n = put_wrapped(area, buf, &instruction.0, 0, instruction.1, cx);
         area = below(area, n);
         if area.is_empty() {
             return;
         }
-        let prompt = format!("{} ", cx.glyphs.prompt);
-        let x = text::put(buf, area.x, area.y, area.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
-        let field = Rect { x, width: area.right().saturating_sub(x), height: 1, ..area };
-        self.editor.render(field, buf, cx.theme, cx.glyphs);
+        put_prompt(Rect { height: 1, ..area }, buf, &self.editor, cx);
         area = below(area, 1);
         if !area.is_empty() {
             put_hints(area, buf, &[(Action::Accept, "arm"), (Action::Cancel, "cancel")], CONTEXTS, cx);
@@ -179,9 +175,4 @@ impl Overlay for Arm {
 
 fn disarm_key(cx: &OverlayCx<'_>) -> String {
     super::key(Action::Arm, &[Context::Global], cx)
-}
-
-fn below(area: Rect, n: usize) -> Rect {
-    let n = u16::try_from(n).unwrap_or(u16::MAX).min(area.height);
-    Rect { y: area.y + n, height: area.height - n, ..area }
 }

@@ -16,19 +16,19 @@ use schedscope_session::{Command, LiveCommand, SessionView};
 use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};
 use crate::theme::Role;
-use crate::widgets::{frame, text};
+use crate::widgets::frame;
 
 const CONTEXTS: &[Context] = &[Context::BindPrompt, Context::Matrix, Context::List];
 /// Height in rows, including the frame.
 const HEIGHT: u16 = 6;
 /// Maximum number of other pending binds that are listed.
-const NAMED: usize = 4;
+const MAX_LISTED: usize = 4;
 
 /// The bind confirmation prompt.
 #[derive(Default)]
 pub struct BindPrompt {
     /// The displayed bind.
-    shown: Option<EffectId>,
+    displayed: Option<EffectId>,
 }
 
 fn waiting(view: &SessionView) -> &[ConfirmRow] {
@@ -55,7 +55,7 @@ impl Overlay for BindPrompt {
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         let send = |command| OverlayOutcome::SendCommand(Command::Live(command));
-        match (action, self.shown) {
+        match (action, self.displayed) {
             (Action::ConfirmBind, Some(id)) => send(LiveCommand::Confirm { id, is_approved: true }),
             (Action::DeclineBind, Some(id)) => send(LiveCommand::Confirm { id, is_approved: false }),
             (Action::ConfirmAllBinds, _) => send(LiveCommand::ConfirmAll { is_approved: true }),
@@ -68,7 +68,7 @@ impl Overlay for BindPrompt {
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let rows = waiting(cx.view);
         let Some((first, others)) = rows.split_first() else { return };
-        self.shown = Some(first.id);
+        self.displayed = Some(first.id);
         let screen = screen.intersection(buf.area);
         let height = HEIGHT.min(screen.height);
         let area = Rect { y: screen.bottom() - height, height, ..screen };
@@ -82,7 +82,7 @@ impl Overlay for BindPrompt {
         let put = |y: u16, line: &str, role: Role, buf: &mut Buffer| {
             if y < inner.height {
                 let width = inner.width.saturating_sub(2);
-                text::put(buf, inner.x + 1, inner.y + y, width, line, cx.theme.style(role), cx.glyphs);
+                cx.put(buf, inner.x + 1, inner.y + y, width, line, role);
             }
         };
         put(0, &question(first, cx.view), Role::Danger, buf);
@@ -93,7 +93,7 @@ impl Overlay for BindPrompt {
             Role::Text,
             buf,
         );
-        put(2, &behind(others, cx), Role::Muted, buf);
+        put(2, &describe_queued(others, cx), Role::Muted, buf);
         let hints = [
             (Action::ConfirmBind, "bind"),
             (Action::DeclineBind, "decline"),
@@ -110,16 +110,16 @@ impl Overlay for BindPrompt {
 }
 
 /// Summarizes the pending binds after the first.
-fn behind(others: &[ConfirmRow], cx: &OverlayCx<'_>) -> String {
+fn describe_queued(others: &[ConfirmRow], cx: &OverlayCx<'_>) -> String {
     if others.is_empty() {
         return "No other binds are waiting.".to_owned();
     }
     let named: Vec<String> = others
         .iter()
-        .take(NAMED)
+        .take(MAX_LISTED)
         .map(|row| format!("{} {} {}", row.pod, cx.glyphs.arrow, row.node))
         .collect();
-    let rest = others.len().saturating_sub(NAMED);
+    let rest = others.len().saturating_sub(MAX_LISTED);
     let more = if rest > 0 { format!(" and {rest} more") } else { String::new() };
     format!("next: {}{more}", named.join(", "))
 }

@@ -9,7 +9,7 @@ use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
 use schedscope_session::{AnalysisCommand, Command, NavigateCommand};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -47,11 +47,11 @@ fn rows(branches: &[BranchView]) -> Vec<(usize, &BranchView)> {
 }
 
 impl BranchesOverlay {
-    fn sync(&mut self, rows: &[(usize, &BranchView)], here: usize) {
+    fn sync(&mut self, rows: &[(usize, &BranchView)], current: usize) {
         let key_at = |index: usize| rows.get(index).map_or(0, |(_, branch)| branch.number);
         self.cursor.sync(rows.len(), key_at);
         if !self.is_placed {
-            self.is_placed = self.cursor.select_key(&here, key_at);
+            self.is_placed = self.cursor.select_key(&current, key_at);
         }
     }
 }
@@ -63,16 +63,16 @@ impl Overlay for BranchesOverlay {
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.position.branch;
-        self.sync(&rows, here);
+        let current = cx.view.position.branch;
+        self.sync(&rows, current);
         let key_at = |index: usize| rows.get(index).map_or(0, |(_, branch)| branch.number);
         match (action, self.cursor.key().copied()) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::Accept, Some(branch)) => {
                 OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch)))
             }
-            (Action::CompareBranch, Some(branch)) if branch != here => OverlayOutcome::SendCommand(
-                Command::Analyze(AnalysisCommand::Compare(here.min(branch), here.max(branch))),
+            (Action::CompareBranch, Some(branch)) if branch != current => OverlayOutcome::SendCommand(
+                Command::Analyze(AnalysisCommand::Compare(current.min(branch), current.max(branch))),
             ),
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
@@ -81,27 +81,20 @@ impl Overlay for BranchesOverlay {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let rows = rows(&cx.view.branches);
-        let here = cx.view.position.branch;
-        self.sync(&rows, here);
+        let current = cx.view.position.branch;
+        self.sync(&rows, current);
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(3);
         let title = Line::from(format!("branches {} {}", cx.glyphs.dot, rows.len().max(1)));
-        let inner = boxed(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(height) = inner.height.checked_sub(2) else { return };
         let body = Rect { height, ..inner };
         if rows.is_empty() {
             let why = "There is only one branch. To create another, go back and make a change (a node, a pod, :weight, :config); the first is preserved.";
             put_wrapped(body, buf, why, 0, Role::Muted, cx);
         }
-        self.cursor.set_height(usize::from(body.height));
-        let shown = rows.iter().enumerate().skip(self.cursor.offset());
-        for ((index, (depth, branch)), y) in shown.zip(body.y..body.bottom()) {
-            let area = Rect { y, height: 1, ..body };
-            if self.cursor.index() == Some(index) {
-                buf.set_style(area, cx.theme.style(Role::Selection));
-            }
-            put_branch(area, buf, *depth, branch, branch.number == here, cx);
+        for (area, (depth, branch)) in visible_rows(body, buf, &mut self.cursor, &rows, cx) {
+            put_branch(area, buf, *depth, branch, branch.number == current, cx);
         }
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
         let hint = [(Action::Accept, "switch"), (Action::CompareBranch, "compare"), (Action::Close, "close")];
@@ -114,32 +107,31 @@ fn put_branch(
     buf: &mut Buffer,
     depth: usize,
     branch: &BranchView,
-    is_here: bool,
+    is_current: bool,
     cx: &OverlayCx<'_>,
 ) {
-    let style = |role| cx.theme.style(role);
     let (bound, failed, _) = branch.totals;
     let ops = if branch.n_ops == 1 { "1 step".to_owned() } else { format!("{} steps", branch.n_ops) };
     let end = format!("{ops}, {bound} bound, {failed} failed");
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);
     let available = |x: u16| area.right().saturating_sub(x + end_width + 2);
-    let lead = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
-    let arm = if depth == 0 {
+    let indent = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
+    let connector = if depth == 0 {
         String::new()
     } else {
-        format!("{lead}{} ", if cx.glyphs.is_ascii { "`-" } else { "└─" })
+        format!("{indent}{} ", if cx.glyphs.is_ascii { "`-" } else { "└─" })
     };
-    let x = text::put(buf, area.x, area.y, available(area.x), &arm, style(Role::Muted), cx.glyphs);
-    let role = if is_here { Role::Accent } else { Role::Number };
+    let x = cx.put(buf, area.x, area.y, available(area.x), &connector, Role::Muted);
+    let role = if is_current { Role::Accent } else { Role::Number };
     let number = format!("{} ", branch.number);
-    let x = text::put(buf, x, area.y, available(x), &number, style(role), cx.glyphs);
-    let what = if is_here { format!("{} (here)", branch.change) } else { branch.change.clone() };
-    let role = if is_here { Role::Strong } else { Role::Text };
-    let mut x = text::put(buf, x, area.y, available(x), &what, style(role), cx.glyphs);
+    let x = cx.put(buf, x, area.y, available(x), &number, role);
+    let label = if is_current { format!("{} (here)", branch.change) } else { branch.change.clone() };
+    let role = if is_current { Role::Strong } else { Role::Text };
+    let mut x = cx.put(buf, x, area.y, available(x), &label, role);
     if branch.parent.is_some() {
         let left = format!("  at step {}, {}", branch.from, human_duration(branch.from_elapsed));
-        x = text::put(buf, x, area.y, available(x), &left, style(Role::Muted), cx.glyphs);
+        x = cx.put(buf, x, area.y, available(x), &left, Role::Muted);
     }
     let start = area.right().saturating_sub(end_width).max(x);
-    text::put(buf, start, area.y, area.right().saturating_sub(start), &end, style(Role::Muted), cx.glyphs);
+    cx.put(buf, start, area.y, area.right().saturating_sub(start), &end, Role::Muted);
 }

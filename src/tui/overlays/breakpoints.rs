@@ -7,7 +7,7 @@ use ratatui::text::Line;
 use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
 use schedscope_session::Command;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -30,46 +30,45 @@ struct Entry<'v> {
     state: &'static str,
     is_on: bool,
     hits: String,
-    what: &'v str,
-    below: String,
+    expression: &'v str,
+    detail: String,
 }
 
 fn entries(view: &DebugView) -> Vec<Entry<'_>> {
-    let breaks = view.breakpoints.iter().map(|breakpoint| {
-        let hits =
-            if breakpoint.n_hits == 1 { "1 hit".to_owned() } else { format!("{} hits", breakpoint.n_hits) };
-        let mut below = String::new();
+    let breakpoints = view.breakpoints.iter().map(|breakpoint| {
+        let hits = format!("{} hit{}", breakpoint.n_hits, if breakpoint.n_hits == 1 { "" } else { "s" });
+        let mut detail = String::new();
         if breakpoint.is_once {
-            below.push_str("once; ");
+            detail.push_str("once; ");
         }
         if breakpoint.n_ignored > 0 {
-            below.push_str(&format!("ignores {} hits; ", breakpoint.n_ignored));
+            detail.push_str(&format!("ignores {} hits; ", breakpoint.n_ignored));
         }
-        below.push_str(breakpoint.last_hit.as_deref().unwrap_or("not hit yet"));
+        detail.push_str(breakpoint.last_hit.as_deref().unwrap_or("not hit yet"));
         let state = if breakpoint.is_enabled { "on" } else { "off" };
         Entry {
             number: breakpoint.number,
             state,
             is_on: breakpoint.is_enabled,
             hits,
-            what: &breakpoint.condition,
-            below,
+            expression: &breakpoint.condition,
+            detail,
         }
     });
     let watches = view.watches.iter().map(|watch| {
         let before = watch.previous.as_deref();
         let before = before.map(|old| format!("; before cycle {}: {old}", watch.changed_in));
-        let below = format!("is {}{}", watch.value, before.unwrap_or_default());
+        let detail = format!("is {}{}", watch.value, before.unwrap_or_default());
         Entry {
             number: watch.number,
             state: "watch",
             is_on: true,
             hits: String::new(),
-            what: &watch.expression,
-            below,
+            expression: &watch.expression,
+            detail,
         }
     });
-    breaks.chain(watches).collect()
+    breakpoints.chain(watches).collect()
 }
 
 impl Overlay for BreakpointsOverlay {
@@ -98,8 +97,7 @@ impl Overlay for BreakpointsOverlay {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = u16::try_from(entries.len()).unwrap_or(u16::MAX).saturating_mul(LINES).max(3);
         let title = Line::from(format!("breakpoints and watches {} {}", cx.glyphs.dot, entries.len()));
-        let inner = boxed(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(body_height) = inner.height.checked_sub(2) else { return };
         let body = Rect { height: body_height, ..inner };
         if entries.is_empty() {
@@ -107,8 +105,8 @@ impl Overlay for BreakpointsOverlay {
             put_wrapped(body, buf, why, 0, Role::Muted, cx);
         }
         self.cursor.set_height(usize::from(body.height / LINES));
-        let shown = entries.iter().enumerate().skip(self.cursor.offset());
-        for ((index, entry), slot) in shown.zip(0..body.height / LINES) {
+        let visible = entries.iter().enumerate().skip(self.cursor.offset());
+        for ((index, entry), slot) in visible.zip(0..body.height / LINES) {
             let area = Rect { y: body.y + slot * LINES, height: LINES, ..body };
             if self.cursor.index() == Some(index) {
                 buf.set_style(Rect { height: 1, ..area }, cx.theme.style(Role::Selection));
@@ -123,25 +121,16 @@ impl Overlay for BreakpointsOverlay {
 }
 
 fn put_entry(area: Rect, buf: &mut Buffer, entry: &Entry<'_>, cx: &OverlayCx<'_>) {
-    let style = |role| cx.theme.style(role);
     let number = format!("{:>3} ", entry.number);
     let available = |x: u16| area.right().saturating_sub(x);
-    let x = text::put(buf, area.x, area.y, area.width, &number, style(Role::Number), cx.glyphs);
+    let x = cx.put(buf, area.x, area.y, area.width, &number, Role::Number);
     let state = if entry.is_on { Role::StatusSuccess } else { Role::Muted };
-    text::put(buf, x, area.y, available(x).min(5), entry.state, style(state), cx.glyphs);
+    cx.put(buf, x, area.y, available(x).min(5), entry.state, state);
     let hits = u16::try_from(text::width(&entry.hits)).unwrap_or(0);
-    let what = area.x + 11;
+    let indent = area.x + 11;
     let role = if entry.is_on { Role::Strong } else { Role::Muted };
-    text::put(
-        buf,
-        what,
-        area.y,
-        available(what).saturating_sub(hits + 2),
-        entry.what,
-        style(role),
-        cx.glyphs,
-    );
+    cx.put(buf, indent, area.y, available(indent).saturating_sub(hits + 2), entry.expression, role);
     let x = area.right().saturating_sub(hits);
-    text::put(buf, x, area.y, hits, &entry.hits, style(Role::Number), cx.glyphs);
-    text::put(buf, what, area.y + 1, available(what), &entry.below, style(Role::Muted), cx.glyphs);
+    cx.put(buf, x, area.y, hits, &entry.hits, Role::Number);
+    cx.put(buf, indent, area.y + 1, available(indent), &entry.detail, Role::Muted);
 }

@@ -7,11 +7,10 @@ use ratatui::text::Line;
 use schedscope_api::NamespacedName;
 use schedscope_debugger::branches::{BranchComparison, Difference, PodFinalState};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 120;
@@ -28,6 +27,48 @@ impl CompareOverlay {
     fn sync(&mut self, comparison: &BranchComparison) {
         let pods = &comparison.differences;
         self.cursor.sync(pods.len(), |index| key_at(pods, index));
+    }
+
+    fn put_table(&mut self, area: Rect, buf: &mut Buffer, comparison: &BranchComparison, cx: &OverlayCx<'_>) {
+        let names = names(comparison);
+        // Column widths: pod 30%, each node 15%, attempt 10%, reason the rest.
+        let at = [0, area.width * 3 / 10, area.width * 9 / 20, area.width * 3 / 5, area.width * 7 / 10];
+        let put = |buf: &mut Buffer, y: u16, column: usize, cell: &str, role: Role| {
+            let x = area.x + at.get(column).copied().unwrap_or(0);
+            let end = at.get(column + 1).map_or(area.right(), |next| area.x + next - 1);
+            cx.put(buf, x, y, end.saturating_sub(x), cell, role);
+        };
+        if area.height == 0 {
+            return;
+        }
+        for (column, header) in ["pod", &names[0], &names[1], "try", "by"].into_iter().enumerate() {
+            put(buf, area.y, column, header, Role::Heading);
+        }
+        let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
+        if comparison.differences.is_empty() && body.height > 0 {
+            cx.put(buf, body.x, body.y, body.width, "All pods are placed identically.", Role::Muted);
+        }
+        for (Rect { y, .. }, difference) in
+            visible_rows(body, buf, &mut self.cursor, &comparison.differences, cx)
+        {
+            put(buf, y, 0, &difference.pod.to_string(), Role::Name);
+            for (column, end) in (1..).zip(&difference.ends) {
+                let role = if matches!(end, PodFinalState::Bound(_)) {
+                    Role::Text
+                } else {
+                    Role::StatusUnschedulable
+                };
+                put(buf, y, column, &end_text(end), role);
+            }
+            put(buf, y, 3, &difference.attempt.to_string(), Role::Number);
+            let by = difference.deciding_plugins();
+            if by.is_empty() {
+                let cause = if difference.is_random() { "tie-break" } else { "earlier cycles" };
+                put(buf, y, 4, cause, Role::Muted);
+            } else {
+                put(buf, y, 4, &by.join(", "), Role::Text);
+            }
+        }
     }
 }
 
@@ -72,8 +113,7 @@ impl Overlay for CompareOverlay {
         let n_rows = u16::try_from(comparison.differences.len()).unwrap_or(u16::MAX).max(1);
         let title = Line::from(format!("{} and {}", names[0], names[1]));
         let size = (width + 2, n_rows.saturating_add(REASONS + 6));
-        let inner = boxed(screen, size, 30, &title, buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let inner = dialog(screen, size, 30, &title, buf, cx);
         if inner.height < 3 {
             return;
         }
@@ -99,62 +139,6 @@ impl Overlay for CompareOverlay {
                 format!("{attempt}\n{}", lines.join("\n"))
             };
             put_wrapped(area, buf, &body, 0, Role::Text, cx);
-        }
-    }
-}
-
-impl CompareOverlay {
-    fn put_table(&mut self, area: Rect, buf: &mut Buffer, comparison: &BranchComparison, cx: &OverlayCx<'_>) {
-        let style = |role| cx.theme.style(role);
-        let names = names(comparison);
-        // Column widths: pod 30%, each node 15%, attempt 10%, reason the rest.
-        let at = [0, area.width * 3 / 10, area.width * 9 / 20, area.width * 3 / 5, area.width * 7 / 10];
-        let put = |buf: &mut Buffer, y: u16, column: usize, cell: &str, role: Role| {
-            let x = area.x + at.get(column).copied().unwrap_or(0);
-            let end = at.get(column + 1).map_or(area.right(), |next| area.x + next - 1);
-            text::put(buf, x, y, end.saturating_sub(x), cell, style(role), cx.glyphs);
-        };
-        if area.height == 0 {
-            return;
-        }
-        for (column, header) in ["pod", &names[0], &names[1], "try", "by"].into_iter().enumerate() {
-            put(buf, area.y, column, header, Role::Heading);
-        }
-        let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
-        if comparison.differences.is_empty() && body.height > 0 {
-            text::put(
-                buf,
-                body.x,
-                body.y,
-                body.width,
-                "All pods are placed identically.",
-                style(Role::Muted),
-                cx.glyphs,
-            );
-        }
-        self.cursor.set_height(usize::from(body.height));
-        let shown = comparison.differences.iter().enumerate().skip(self.cursor.offset());
-        for ((index, difference), y) in shown.zip(body.y..body.bottom()) {
-            if self.cursor.index() == Some(index) {
-                buf.set_style(Rect { y, height: 1, ..body }, style(Role::Selection));
-            }
-            put(buf, y, 0, &difference.pod.to_string(), Role::Name);
-            for (column, end) in (1..).zip(&difference.ends) {
-                let role = if matches!(end, PodFinalState::Bound(_)) {
-                    Role::Text
-                } else {
-                    Role::StatusUnschedulable
-                };
-                put(buf, y, column, &end_text(end), role);
-            }
-            put(buf, y, 3, &difference.attempt.to_string(), Role::Number);
-            let by = difference.deciding_plugins();
-            if by.is_empty() {
-                let what = if difference.is_random() { "tie-break" } else { "earlier cycles" };
-                put(buf, y, 4, what, Role::Muted);
-            } else {
-                put(buf, y, 4, &by.join(", "), Role::Text);
-            }
         }
     }
 }

@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use schedscope_session::Command;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::text;
@@ -46,17 +46,11 @@ impl Overlay for Confirm {
         let n_question = text::wrap(&self.question, usize::from(width)).len();
         let n_detail = text::wrap(&self.detail, usize::from(width)).len();
         let height = u16::try_from(n_question + n_detail + 3).unwrap_or(u16::MAX);
-        let inner = boxed(screen, (width + 2, height), 38, &Line::from("sure?"), buf, cx);
-        let mut area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let mut area = dialog(screen, (width + 2, height), 38, &Line::from("sure?"), buf, cx);
         let n = put_wrapped(area, buf, &self.question, 0, Role::Danger, cx);
         area = below(area, n + 1);
         let n = put_wrapped(area, buf, &self.detail, 0, Role::Text, cx);
         area = below(area, n + 1);
         put_hints(area, buf, &[(Action::Accept, "yes"), (Action::Decline, "no")], CONTEXTS, cx);
     }
-}
-
-fn below(area: Rect, n: usize) -> Rect {
-    let n = u16::try_from(n).unwrap_or(u16::MAX).min(area.height);
-    Rect { y: area.y + n, height: area.height - n, ..area }
 }

@@ -10,7 +10,6 @@ use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
-use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::TextInput];
 
@@ -61,8 +60,8 @@ impl Overlay for Filter {
         let line = Rect { y, height: 1, ..screen };
         clear(line, buf, cx);
         let label = format!(" find in {} ", cx.pane.as_str());
-        let x = text::put(buf, line.x, y, line.width, &label, cx.theme.style(Role::KeyLabel), cx.glyphs);
-        let x = text::put(buf, x, y, line.right() - x, "/", cx.theme.style(Role::Accent), cx.glyphs);
+        let x = cx.put(buf, line.x, y, line.width, &label, Role::KeyLabel);
+        let x = cx.put(buf, x, y, line.right() - x, "/", Role::Accent);
         let rest = line.right().saturating_sub(x);
         let hints_width = if rest > 60 { 26 } else { 0 };
         let field = Rect { x, width: rest - hints_width, ..line };

@@ -323,16 +323,16 @@ impl Finder {
         let keys = item.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
         let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
         let kind_width = KIND_WIDTH.min(row.width / 4);
-        text::put(buf, row.x + 1, row.y, kind_width, item.kind, style(Role::Label), cx.glyphs);
+        cx.put(buf, row.x + 1, row.y, kind_width, item.kind, Role::Label);
         let x = row.x + 1 + kind_width + 1;
         let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
         let name_width = if item.description.is_empty() || available < 50 { available } else { 36 };
-        let end = text::put(buf, x, row.y, name_width, &item.name, style(Role::Name), cx.glyphs);
+        let end = cx.put(buf, x, row.y, name_width, &item.name, Role::Name);
         let at = end.max(x + name_width.min(36)) + 1;
         let rest = row.right().saturating_sub(at).saturating_sub(keys_width + 2);
-        text::put(buf, at, row.y, rest, item.description, style(Role::Muted), cx.glyphs);
+        cx.put(buf, at, row.y, rest, item.description, Role::Muted);
         let at = row.right().saturating_sub(keys_width + 1);
-        text::put(buf, at, row.y, keys_width, &keys, style(Role::Key), cx.glyphs);
+        cx.put(buf, at, row.y, keys_width, &keys, Role::Key);
         if is_selected {
             buf.set_style(row, style(Role::Selection));
         }
@@ -425,7 +425,7 @@ impl Overlay for Finder {
         }
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
         let prompt = format!("{} ", cx.glyphs.prompt);
-        let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
+        let x = cx.put(buf, line.x, line.y, line.width, &prompt, Role::Accent);
         let search = self.search(Freshness::Any, cx);
         let count = search.as_ref().map_or_else(
             || String::from("searching"),
@@ -439,7 +439,7 @@ impl Overlay for Finder {
         let end = if has_room { line.right() - count_width - 1 } else { line.right() };
         self.editor.render(Rect { x, width: end.saturating_sub(x), ..line }, buf, cx.theme, cx.glyphs);
         if has_room {
-            text::put(buf, end + 1, line.y, count_width, &count, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, end + 1, line.y, count_width, &count, Role::Muted);
         }
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height);
@@ -451,7 +451,7 @@ impl Overlay for Finder {
         }
         if search.best.is_empty() {
             let message = "No matches. Try a shorter query.";
-            text::put(buf, line.x, list.y, line.width, message, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, line.x, list.y, line.width, message, Role::Muted);
         }
     }
 }

@@ -10,7 +10,7 @@ use schedscope_analysis::fix::{Fix, FixReport};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -64,8 +64,7 @@ impl Overlay for FixesOverlay {
         let n_rows = u16::try_from(report.fixes.len()).unwrap_or(u16::MAX).max(1);
         let title = Line::from(format!("fixes for {}", text::clean(&report.query.pod.to_string())));
         let size = (width + 2, n_rows.saturating_add(DETAILS + 6));
-        let inner = boxed(screen, size, 30, &title, buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let inner = dialog(screen, size, 30, &title, buf, cx);
         if inner.height < 3 {
             return;
         }
@@ -89,22 +88,15 @@ impl Overlay for FixesOverlay {
 
 impl FixesOverlay {
     fn put_list(&mut self, area: Rect, buf: &mut Buffer, report: &FixReport, cx: &OverlayCx<'_>) {
-        self.cursor.set_height(usize::from(area.height));
-        let style = |role| cx.theme.style(role);
-        let shown = report.fixes.iter().enumerate().skip(self.cursor.offset());
-        for ((index, fix), y) in shown.zip(area.y..area.bottom()) {
-            let row = Rect { y, height: 1, ..area };
-            if self.cursor.index() == Some(index) {
-                buf.set_style(row, style(Role::Selection));
-            }
+        for (row @ Rect { y, .. }, fix) in visible_rows(area, buf, &mut self.cursor, &report.fixes, cx) {
             let cost = format!("{:>4}  ", fix.cost);
-            let x = text::put(buf, row.x, y, row.width, &cost, style(Role::Number), cx.glyphs);
+            let x = cx.put(buf, row.x, y, row.width, &cost, Role::Number);
             let node = format!("  {} {}", cx.glyphs.arrow, fix.node);
             let node_width = u16::try_from(text::width(&node)).unwrap_or(0).min(row.width / 3);
             let available = row.right().saturating_sub(x + node_width);
             let title = fix.title();
-            let x = text::put(buf, x, y, available, &title, style(Role::Text), cx.glyphs);
-            text::put(buf, x, y, row.right().saturating_sub(x), &node, style(Role::Name), cx.glyphs);
+            let x = cx.put(buf, x, y, available, &title, Role::Text);
+            cx.put(buf, x, y, row.right().saturating_sub(x), &node, Role::Name);
         }
     }
 }
@@ -152,6 +144,6 @@ fn copied(report: &FixReport, index: usize, cx: &OverlayCx<'_>) -> OverlayOutcom
 
 /// Returns the report's pod from the current view.
 fn pod_of(report: &FixReport, cx: &OverlayCx<'_>) -> Option<schedscope_api::objects::Pod> {
-    let place = schedscope_analysis::explain::locate_pod(&cx.view.scheduler, &report.query.pod)?;
-    Some(place.pod().as_ref().clone())
+    let location = schedscope_analysis::explain::locate_pod(&cx.view.scheduler, &report.query.pod)?;
+    Some(location.pod().as_ref().clone())
 }

@@ -10,7 +10,7 @@ use schedscope_analysis::explain::glossary;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::view::View;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog};
 use crate::action::{Action, Context};
 use crate::commands::COMMANDS;
 use crate::keymap::Binding;
@@ -95,7 +95,7 @@ impl Help {
                 active.iter().copied().filter(|binding| binding.context == *context).collect();
             section(context_title(*context, cx.pane), entries(&here));
         }
-        section("symbols".to_owned(), signs(cx.glyphs));
+        section("symbols".to_owned(), symbols(cx.glyphs));
         let commands = COMMANDS
             .iter()
             .map(|info| {
@@ -138,7 +138,7 @@ fn glossary_lines(query: &str, width: usize, view: &View, selected: Option<&Subj
 }
 
 /// Returns the legend of symbols and abbreviations.
-fn signs(glyphs: &Glyphs) -> Vec<(String, String)> {
+fn symbols(glyphs: &Glyphs) -> Vec<(String, String)> {
     [
         (glyphs.success, "Success: the plugin accepts the pod"),
         (glyphs.failure, "Unschedulable: rejected; preemption may help"),
@@ -249,17 +249,15 @@ impl Overlay for Help {
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let style = |role| cx.theme.style(role);
         let title = Line::from(format!("help {} {}", cx.glyphs.dot, cx.pane.as_str()));
         let size = (WIDTH.min(screen.width.saturating_sub(4)), screen.height.saturating_sub(4));
-        let inner = boxed(screen, size, 50, &title, buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let inner = dialog(screen, size, 50, &title, buf, cx);
         if inner.height < 4 || inner.width == 0 {
             return;
         }
-        text::put(buf, inner.x, inner.y, inner.width, cx.pane.description(), style(Role::Text), cx.glyphs);
+        cx.put(buf, inner.x, inner.y, inner.width, cx.pane.description(), Role::Text);
         let find = Rect { y: inner.y + 1, height: 1, ..inner };
-        let x = text::put(buf, find.x, find.y, find.width, "find: ", style(Role::Label), cx.glyphs);
+        let x = cx.put(buf, find.x, find.y, find.width, "find: ", Role::Label);
         let field = Rect { x, width: find.right().saturating_sub(x), ..find };
         self.filter.render(field, buf, cx.theme, cx.glyphs);
 
@@ -271,25 +269,17 @@ impl Overlay for Help {
         let keys_width = if body.width < 60 { KEYS_WIDTH.min(body.width / 2) } else { KEYS_WIDTH };
         for (line, y) in lines.iter().skip(self.offset).zip(body.y..body.bottom()) {
             if line.is_heading {
-                text::put(buf, body.x, y, body.width, &line.keys, style(Role::Heading), cx.glyphs);
+                cx.put(buf, body.x, y, body.width, &line.keys, Role::Heading);
                 continue;
             }
             if line.is_prose {
                 let available = body.width.saturating_sub(1);
-                text::put(buf, body.x + 1, y, available, &line.text, style(Role::Text), cx.glyphs);
+                cx.put(buf, body.x + 1, y, available, &line.text, Role::Text);
                 continue;
             }
-            let end = text::put(
-                buf,
-                body.x + 1,
-                y,
-                body.width.saturating_sub(1),
-                &line.keys,
-                style(Role::Key),
-                cx.glyphs,
-            );
+            let end = cx.put(buf, body.x + 1, y, body.width.saturating_sub(1), &line.keys, Role::Key);
             let x = end.saturating_add(2).max(body.x + keys_width);
-            text::put(buf, x, y, body.right().saturating_sub(x), &line.text, style(Role::Text), cx.glyphs);
+            cx.put(buf, x, y, body.right().saturating_sub(x), &line.text, Role::Text);
         }
         let n_below = self.n_lines.saturating_sub(self.offset + self.height);
         let mark = match (self.offset, n_below) {
@@ -298,6 +288,6 @@ impl Overlay for Help {
         };
         let width = u16::try_from(text::width(&mark)).unwrap_or(0);
         let x = inner.right().saturating_sub(width);
-        text::put(buf, x, find.y, width, &mark, style(Role::Muted), cx.glyphs);
+        cx.put(buf, x, find.y, width, &mark, Role::Muted);
     }
 }

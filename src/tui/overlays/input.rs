@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_prompt, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -53,13 +53,9 @@ impl Overlay for Input {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_help = text::wrap(self.help, usize::from(width)).len();
         let height = u16::try_from(n_help + 4).unwrap_or(u16::MAX);
-        let inner = boxed(screen, (width + 2, height), 38, &Line::from(self.title), buf, cx);
-        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let area = dialog(screen, (width + 2, height), 38, &Line::from(self.title), buf, cx);
         let line = Rect { height: area.height.min(1), ..area };
-        let prompt = format!("{} ", cx.glyphs.prompt);
-        let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
-        let field = Rect { x, width: area.right().saturating_sub(x), ..line };
-        self.editor.render(field, buf, cx.theme, cx.glyphs);
+        put_prompt(line, buf, &self.editor, cx);
         let rest = Rect { y: area.y + 2.min(area.height), height: area.height.saturating_sub(2), ..area };
         let n_help = put_wrapped(rest, buf, self.help, 0, Role::Muted, cx);
         let n_help = u16::try_from(n_help + 1).unwrap_or(u16::MAX).min(rest.height);

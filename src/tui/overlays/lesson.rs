@@ -4,19 +4,18 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_hints};
+use super::{Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_hints, put_prompt};
 use crate::action::{Action, Context};
 use crate::lesson_text::{LessonLine, put_lines};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
-use crate::widgets::text;
 
 const WIDTH: u16 = 84;
-const READING: &[Context] = &[Context::Overlay, Context::List];
+const LIST_CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 /// Contexts of the lesson text. Keys that it does not handle pass through to the console.
 const PASS_THROUGH_CONTEXTS: &[Context] =
     &[Context::Overlay, Context::List, Context::Stepper, Context::Global];
-const TYPING: &[Context] = &[Context::TextInput];
+const INPUT_CONTEXTS: &[Context] = &[Context::TextInput];
 
 /// Renders a lesson's lines for a given width.
 pub type LessonText = Box<dyn Fn(usize) -> Vec<LessonLine>>;
@@ -76,7 +75,7 @@ impl Overlay for Card {
             (Action::SelectNext, "more below"),
             (Action::SelectPrevious, "above"),
         ];
-        put_hints(hints, buf, if more { &scroll } else { &scroll[..1] }, READING, cx);
+        put_hints(hints, buf, if more { &scroll } else { &scroll[..1] }, LIST_CONTEXTS, cx);
     }
 }
 
@@ -104,7 +103,7 @@ impl AnswerPrompt {
 
 impl Overlay for AnswerPrompt {
     fn contexts(&self) -> &'static [Context] {
-        TYPING
+        INPUT_CONTEXTS
     }
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
@@ -144,12 +143,9 @@ impl Overlay for AnswerPrompt {
         let offset = lines.len().saturating_sub(usize::from(available));
         put_lines(area, buf, &lines, offset, cx.theme, cx.glyphs);
         let line = Rect { y: inner.bottom().saturating_sub(3), height: 1, ..area };
-        let prompt = format!("{} ", cx.glyphs.prompt);
-        let x = text::put(buf, line.x, line.y, line.width, &prompt, cx.theme.style(Role::Accent), cx.glyphs);
-        let field = Rect { x, width: area.right().saturating_sub(x), ..line };
-        self.editor.render(field, buf, cx.theme, cx.glyphs);
+        put_prompt(line, buf, &self.editor, cx);
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..area };
-        put_hints(hints, buf, &[(Action::Accept, "answer"), (Action::Cancel, "back")], TYPING, cx);
+        put_hints(hints, buf, &[(Action::Accept, "answer"), (Action::Cancel, "back")], INPUT_CONTEXTS, cx);
     }
 }
 
@@ -178,7 +174,7 @@ impl LessonList {
 
 impl Overlay for LessonList {
     fn contexts(&self) -> &'static [Context] {
-        READING
+        LIST_CONTEXTS
     }
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
@@ -214,16 +210,16 @@ impl Overlay for LessonList {
                 Some(_) => (cx.glyphs.success, Role::StatusSuccess),
                 None => (" ", Role::Muted),
             };
-            let x = text::put(buf, area.x, y, 2, sign, cx.theme.style(role), cx.glyphs);
+            let x = cx.put(buf, area.x, y, 2, sign, role);
             let number = format!(" {:>2}  ", i + 1);
-            let x = text::put(buf, x.max(area.x + 1), y, 5, &number, cx.theme.style(Role::Number), cx.glyphs);
-            let score = lesson.done.map(|(right, of)| format!("{right}/{of}")).unwrap_or_default();
+            let x = cx.put(buf, x.max(area.x + 1), y, 5, &number, Role::Number);
+            let score = lesson.done.map(|(right, total)| format!("{right}/{total}")).unwrap_or_default();
             let available = area.right().saturating_sub(x + 6);
-            text::put(buf, x, y, available, &lesson.title, cx.theme.style(Role::Text), cx.glyphs);
+            cx.put(buf, x, y, available, &lesson.title, Role::Text);
             let at = area.right().saturating_sub(u16::try_from(score.len()).unwrap_or(0));
-            text::put(buf, at, y, 6, &score, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, at, y, 6, &score, Role::Muted);
         }
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..area };
-        put_hints(hints, buf, &[(Action::Accept, "open"), (Action::Close, "close")], READING, cx);
+        put_hints(hints, buf, &[(Action::Accept, "open"), (Action::Close, "close")], LIST_CONTEXTS, cx);
     }
 }

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, moved, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::text;
@@ -53,8 +53,7 @@ impl Overlay for Message {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::wrap(&self.body, usize::from(width)).len();
         let size = (width + 2, u16::try_from(n_lines).unwrap_or(u16::MAX));
-        let inner = boxed(screen, size, 38, &Line::from(self.title.clone()), buf, cx);
-        let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+        let area = dialog(screen, size, 38, &Line::from(self.title.clone()), buf, cx);
         self.height = usize::from(area.height).max(1);
         self.n_lines = put_wrapped(area, buf, &self.body, self.offset, Role::Text, cx);
     }

@@ -15,7 +15,9 @@ use crate::panes::{PaneId, Subject};
 use crate::prepared::{Freshness, JobRequest, Jobs, ViewStamp};
 use crate::theme::library::Themes;
 use crate::theme::{Role, Theme};
+use crate::widgets::cursor::Cursor;
 use crate::widgets::glyphs::Glyphs;
+use crate::widgets::line_editor::LineEditor;
 use crate::widgets::{frame, text};
 
 pub mod arm;
@@ -64,6 +66,11 @@ pub struct OverlayCx<'a> {
 }
 
 impl OverlayCx<'_> {
+    /// Writes text in the style of a role, and returns the column after it. See [`text::put`].
+    pub(crate) fn put(&self, buf: &mut Buffer, x: u16, y: u16, width: u16, text: &str, role: Role) -> u16 {
+        text::put(buf, x, y, width, text, self.theme.style(role), self.glyphs)
+    }
+
     /// Requests a result that is not recomputed for newer views, so it stays stable while the user navigates.
     fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
         JobRequest { freshness, stamp: ViewStamp::default(), jobs: self.jobs }
@@ -109,20 +116,17 @@ pub trait Overlay {
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome;
 
     /// Inserts typed or pasted text.
-    fn insert(&mut self, text: &str, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let _ = (text, cx);
+    fn insert(&mut self, _text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         OverlayOutcome::Ignored
     }
 
     /// Returns whether the overlay is obsolete and should close automatically.
-    fn is_obsolete(&self, view: &SessionView) -> bool {
-        let _ = view;
+    fn is_obsolete(&self, _view: &SessionView) -> bool {
         false
     }
 
     /// Returns whether the overlay is a message with this title.
-    fn is_message(&self, title: &str) -> bool {
-        let _ = title;
+    fn is_message(&self, _title: &str) -> bool {
         false
     }
 
@@ -149,6 +153,19 @@ fn boxed(
     clear(area, buf, cx);
     let title = title.clone().style(cx.theme.style(Role::TitleFocused));
     frame::frame(area, buf, &title, cx.theme.style(Role::OverlayBorder), cx.glyphs)
+}
+
+/// Like `boxed`, with a column of padding on each side of the returned area.
+fn dialog(
+    screen: Rect,
+    size: (u16, u16),
+    top: u16,
+    title: &Line<'_>,
+    buf: &mut Buffer,
+    cx: &OverlayCx<'_>,
+) -> Rect {
+    let inner = boxed(screen, size, top, title, buf, cx);
+    Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
 }
 
 /// Returns the position after a navigation action, given the position `at`, the `page` size and the `last`
@@ -188,10 +205,10 @@ fn put_wrapped(
     cx: &OverlayCx<'_>,
 ) -> usize {
     let lines = text::wrap(body, usize::from(area.width));
-    let goes_on = lines.len().saturating_sub(offset) > usize::from(area.height);
+    let has_more = lines.len().saturating_sub(offset) > usize::from(area.height);
     for (line, y) in lines.iter().skip(offset).zip(area.y..area.bottom()) {
-        let mark = if goes_on && y + 1 == area.bottom() { cx.glyphs.ellipsis } else { "" };
-        text::put(buf, area.x, y, area.width, &format!("{line}{mark}"), cx.theme.style(role), cx.glyphs);
+        let mark = if has_more && y + 1 == area.bottom() { cx.glyphs.ellipsis } else { "" };
+        cx.put(buf, area.x, y, area.width, &format!("{line}{mark}"), role);
     }
     lines.len()
 }
@@ -216,8 +233,37 @@ fn put_hints(
         if key.is_empty() || needed > usize::from(area.right().saturating_sub(x)) {
             continue;
         }
-        x = text::put(buf, x, area.y, area.right() - x, &key, cx.theme.style(Role::Key), cx.glyphs);
-        x = text::put(buf, x + 1, area.y, area.right() - x, label, cx.theme.style(Role::KeyLabel), cx.glyphs)
-            + 2;
+        x = cx.put(buf, x, area.y, area.right() - x, &key, Role::Key);
+        x = cx.put(buf, x + 1, area.y, area.right() - x, label, Role::KeyLabel) + 2;
     }
+}
+
+/// Returns the area without its first `n` rows.
+fn below(area: Rect, n: usize) -> Rect {
+    let n = u16::try_from(n).unwrap_or(u16::MAX).min(area.height);
+    Rect { y: area.y + n, height: area.height - n, ..area }
+}
+
+/// Scrolls a list to fit `area` and highlights the selected row. Returns the visible rows with their areas.
+fn visible_rows<'r, K: Clone + PartialEq, R>(
+    area: Rect,
+    buf: &mut Buffer,
+    cursor: &mut Cursor<K>,
+    rows: &'r [R],
+    cx: &OverlayCx<'_>,
+) -> Vec<(Rect, &'r R)> {
+    cursor.set_height(usize::from(area.height));
+    let lines = (area.y..area.bottom()).map(|y| Rect { y, height: 1, ..area });
+    let visible: Vec<_> = lines.zip(rows.iter().skip(cursor.offset())).collect();
+    if let Some((line, _)) = cursor.index().and_then(|index| visible.get(index.checked_sub(cursor.offset())?))
+    {
+        buf.set_style(*line, cx.theme.style(Role::Selection));
+    }
+    visible
+}
+
+/// Draws the prompt glyph and an input field in `line`.
+fn put_prompt(line: Rect, buf: &mut Buffer, editor: &LineEditor, cx: &OverlayCx<'_>) {
+    let x = cx.put(buf, line.x, line.y, line.width, &format!("{} ", cx.glyphs.prompt), Role::Accent);
+    editor.render(Rect { x, width: line.right().saturating_sub(x), ..line }, buf, cx.theme, cx.glyphs);
 }

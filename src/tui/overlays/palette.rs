@@ -119,7 +119,7 @@ impl Palette {
         let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
         let x = field.x.saturating_add(u16::try_from(text::width(typed) + 1).unwrap_or(u16::MAX));
         let available = field.right().saturating_sub(x);
-        text::put(buf, x, field.y, available, info.arguments, cx.theme.style(Role::Muted), cx.glyphs);
+        cx.put(buf, x, field.y, available, info.arguments, Role::Muted);
     }
 
     fn render_row(
@@ -148,9 +148,9 @@ impl Palette {
             text::put_line(buf, x, row.y, name_width.min(row.width.saturating_sub(1)), &name, cx.glyphs);
         let x = end.max(x + name_width) + 1;
         let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
-        text::put(buf, x, row.y, available, candidate.description, style(Role::Muted), cx.glyphs);
+        cx.put(buf, x, row.y, available, candidate.description, Role::Muted);
         let at = row.right().saturating_sub(keys_width + 1);
-        text::put(buf, at, row.y, keys_width, &keys, style(Role::Key), cx.glyphs);
+        cx.put(buf, at, row.y, keys_width, &keys, Role::Key);
         if is_selected {
             buf.set_style(row, style(Role::Selection));
         }
@@ -215,7 +215,7 @@ impl Overlay for Palette {
             return;
         }
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
-        let x = text::put(buf, line.x, line.y, line.width, ":", cx.theme.style(Role::Accent), cx.glyphs);
+        let x = cx.put(buf, line.x, line.y, line.width, ":", Role::Accent);
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
         self.render_synopsis(field, buf, cx);
@@ -228,7 +228,7 @@ impl Overlay for Palette {
         }
         if self.candidates.get().is_some_and(|candidates| candidates.is_empty()) {
             let message = self.empty_message();
-            text::put(buf, line.x, list.y, line.width, &message, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, line.x, list.y, line.width, &message, Role::Muted);
         }
     }
 }

@@ -8,7 +8,7 @@ use schedscope_analysis::whatif::{BlockedEviction, PodChange, RemovedPod, Totals
 use schedscope_api::NamespacedName;
 use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -25,7 +25,7 @@ const MESSAGE_ROWS: u16 = 3;
 
 /// A pod and its outcome.
 struct Row<'a> {
-    what: &'static str,
+    outcome: &'static str,
     pod: &'a NamespacedName,
     from: &'a str,
     to: &'a str,
@@ -33,36 +33,42 @@ struct Row<'a> {
     role: Role,
 }
 
-fn changes<'a>(rows: &mut Vec<Row<'a>>, list: &'a [PodChange], what: &'static str, role: Role) {
+fn changes<'a>(rows: &mut Vec<Row<'a>>, list: &'a [PodChange], outcome: &'static str, role: Role) {
     rows.extend(list.iter().map(|change| {
-        let for_whom = change.replaces.as_ref().map(|old| format!("Replaces {old}. ")).unwrap_or_default();
+        let replaces = change.replaces.as_ref().map(|old| format!("Replaces {old}. ")).unwrap_or_default();
         Row {
-            what,
+            outcome,
             pod: &change.pod,
             from: change.before.as_deref().unwrap_or("-"),
             to: change.after.as_deref().unwrap_or("pending"),
-            detail: format!("{for_whom}{}", change.message),
+            detail: format!("{replaces}{}", change.message),
             role,
         }
     }));
 }
 
-fn held<'a>(rows: &mut Vec<Row<'a>>, list: &'a [BlockedEviction]) {
-    rows.extend(list.iter().map(|held| Row {
-        what: "blocked",
-        pod: &held.pod,
-        from: &held.node,
-        to: &held.node,
-        detail: format!("{}.", held.cause.trim_end_matches('.')),
+fn blocked<'a>(rows: &mut Vec<Row<'a>>, list: &'a [BlockedEviction]) {
+    rows.extend(list.iter().map(|blocked| Row {
+        outcome: "blocked",
+        pod: &blocked.pod,
+        from: &blocked.node,
+        to: &blocked.node,
+        detail: format!("{}.", blocked.cause.trim_end_matches('.')),
         role: Role::StatusError,
     }));
 }
 
-fn lost<'a>(rows: &mut Vec<Row<'a>>, list: &'a [RemovedPod], what: &'static str, detail: &str, role: Role) {
-    rows.extend(list.iter().map(|lost| Row {
-        what,
-        pod: &lost.pod,
-        from: lost.node.as_deref().unwrap_or("-"),
+fn removed<'a>(
+    rows: &mut Vec<Row<'a>>,
+    list: &'a [RemovedPod],
+    outcome: &'static str,
+    detail: &str,
+    role: Role,
+) {
+    rows.extend(list.iter().map(|removed| Row {
+        outcome,
+        pod: &removed.pod,
+        from: removed.node.as_deref().unwrap_or("-"),
         to: "gone",
         detail: detail.to_owned(),
         role,
@@ -73,9 +79,9 @@ fn lost<'a>(rows: &mut Vec<Row<'a>>, list: &'a [RemovedPod], what: &'static str,
 fn rows(report: &WhatIfReport) -> Vec<Row<'_>> {
     let mut rows = Vec::new();
     changes(&mut rows, &report.stuck, "does not fit", Role::StatusUnschedulable);
-    held(&mut rows, &report.blocked);
-    lost(&mut rows, &report.lost, "lost", "It has no controller to recreate it.", Role::StatusError);
-    lost(
+    blocked(&mut rows, &report.blocked);
+    removed(&mut rows, &report.lost, "lost", "It has no controller to recreate it.", Role::StatusError);
+    removed(
         &mut rows,
         &report.evicted,
         "evicted",
@@ -85,7 +91,7 @@ fn rows(report: &WhatIfReport) -> Vec<Row<'_>> {
     changes(&mut rows, &report.moved, "moves", Role::Text);
     changes(&mut rows, &report.newly_scheduled, "scheduled", Role::StatusSuccess);
     changes(&mut rows, &report.added, "new", Role::StatusSuccess);
-    lost(&mut rows, &report.removed_with_node, "with its node", "It belongs to its node.", Role::Muted);
+    removed(&mut rows, &report.removed_with_node, "with its node", "It belongs to its node.", Role::Muted);
     rows
 }
 
@@ -96,7 +102,7 @@ fn percent(thousandths: u64) -> String {
 /// Returns the totals as labeled values.
 fn numbers(totals: &Totals) -> Vec<(&'static str, String)> {
     let measures = &totals.measures;
-    let of = |resource: &str, number: fn(&schedscope_analysis::whatif::ResourceMeasure) -> u64| {
+    let measure_of = |resource: &str, number: fn(&schedscope_analysis::whatif::ResourceMeasure) -> u64| {
         measures.resource(resource).map_or_else(|| "-".to_owned(), |measure| percent(number(measure)))
     };
     vec![
@@ -104,10 +110,10 @@ fn numbers(totals: &Totals) -> Vec<(&'static str, String)> {
         ("pending pods", totals.pending.to_string()),
         ("evicted", totals.preempted.to_string()),
         ("nodes, empty", format!("{}, {}", measures.nodes, measures.empty_nodes)),
-        ("cpu in use, mean", of("cpu", |measure| measure.mean)),
-        ("  deviation", of("cpu", |measure| measure.deviation)),
-        ("memory in use, mean", of("memory", |measure| measure.mean)),
-        ("  deviation", of("memory", |measure| measure.deviation)),
+        ("cpu in use, mean", measure_of("cpu", |measure| measure.mean)),
+        ("  deviation", measure_of("cpu", |measure| measure.deviation)),
+        ("memory in use, mean", measure_of("memory", |measure| measure.mean)),
+        ("  deviation", measure_of("memory", |measure| measure.deviation)),
         ("cpu fragmentation", percent(measures.fragmentation())),
     ]
 }
@@ -124,12 +130,11 @@ impl WhatIfOverlay {
     }
 
     fn put_pods(&mut self, area: Rect, buf: &mut Buffer, rows: &[Row<'_>], cx: &OverlayCx<'_>) {
-        let style = |role| cx.theme.style(role);
         let at = [0, 14, 14 + area.width.saturating_sub(14) / 2, 14 + area.width.saturating_sub(14) * 3 / 4];
         let put = |buf: &mut Buffer, y: u16, column: usize, cell: &str, role: Role| {
             let x = area.x + at.get(column).copied().unwrap_or(0);
             let end = at.get(column + 1).map_or(area.right(), |next| area.x + next - 1);
-            text::put(buf, x, y, end.saturating_sub(x), cell, style(role), cx.glyphs);
+            cx.put(buf, x, y, end.saturating_sub(x), cell, role);
         };
         if area.height == 0 {
             return;
@@ -141,16 +146,77 @@ impl WhatIfOverlay {
         if rows.is_empty() && body.height > 0 {
             put_wrapped(body, buf, "No pods are affected.", 0, Role::Muted, cx);
         }
-        self.cursor.set_height(usize::from(body.height));
-        for ((index, row), y) in rows.iter().enumerate().skip(self.cursor.offset()).zip(body.y..body.bottom())
-        {
-            if self.cursor.index() == Some(index) {
-                buf.set_style(Rect { y, height: 1, ..body }, style(Role::Selection));
-            }
-            put(buf, y, 0, row.what, row.role);
+        for (Rect { y, .. }, row) in visible_rows(body, buf, &mut self.cursor, rows, cx) {
+            put(buf, y, 0, row.outcome, row.role);
             put(buf, y, 1, &row.pod.to_string(), Role::Name);
             put(buf, y, 2, row.from, Role::Text);
             put(buf, y, 3, row.to, row.role);
+        }
+    }
+
+    fn render_report(
+        &mut self,
+        screen: Rect,
+        buf: &mut Buffer,
+        view: &WhatIfView,
+        report: &WhatIfReport,
+        cx: &OverlayCx<'_>,
+    ) {
+        let rows = rows(report);
+        self.sync(&rows);
+        let budgets = budgets(report);
+        let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
+        let n_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(1).saturating_add(1);
+        let width = WIDTH.min(screen.width.saturating_sub(4));
+        // Stack the two tables on a screen that is taller than wide, as in plain mode.
+        let is_wide = width >= WIDE && screen.width > screen.height;
+        let height = if is_wide { n_rows.max(n_numbers) } else { n_rows.saturating_add(n_numbers + 1) };
+        let size = (width, height.saturating_add(MESSAGE_ROWS + 4));
+        let inner = dialog(screen, size, 20, &title(view), buf, cx);
+        if inner.height < 4 {
+            return;
+        }
+        let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
+        put_hints(
+            hints,
+            buf,
+            &[(Action::Accept, "go to that branch"), (Action::Close, "close")],
+            CONTEXTS,
+            cx,
+        );
+        let n_budgets = u16::from(!budgets.is_empty());
+        if n_budgets > 0 {
+            let area = Rect { height: 1, ..inner };
+            put_wrapped(area, buf, &budgets, 0, Role::StatusError, cx);
+        }
+        let n_message_rows = MESSAGE_ROWS.min(inner.height / 4);
+        let available = inner.height.saturating_sub(n_budgets + n_message_rows + 2);
+        let body = Rect { y: inner.y + n_budgets, height: available, ..inner };
+        let (pods, numbers_area) = if is_wide {
+            let left = body.width.saturating_sub(NUMBERS + 2);
+            (
+                Rect { width: left, ..body },
+                Rect { x: body.x + left + 2, width: NUMBERS.min(body.width), ..body },
+            )
+        } else {
+            let below = n_numbers.min(body.height / 2);
+            (
+                Rect { height: body.height.saturating_sub(below + 1), ..body },
+                Rect { y: body.bottom() - below, height: below, ..body },
+            )
+        };
+        self.put_pods(pods, buf, &rows, cx);
+        put_numbers(numbers_area, buf, report, cx);
+        if let Some(row) = self.cursor.index().and_then(|index| rows.get(index)) {
+            let area = Rect { y: hints.y.saturating_sub(n_message_rows), height: n_message_rows, ..inner };
+            put_wrapped(
+                area,
+                buf,
+                &format!("{}: {}. {}", row.pod, row.outcome, row.detail),
+                0,
+                Role::Text,
+                cx,
+            );
         }
     }
 }
@@ -163,28 +229,20 @@ fn put_numbers(area: Rect, buf: &mut Buffer, report: &WhatIfReport, cx: &Overlay
     let [before, after] = &report.totals;
     let (first, second) = (area.width.saturating_sub(24), area.width.saturating_sub(11));
     let mut put = |y: u16, x: u16, width: u16, cell: &str, role: Role| {
-        text::put(
-            buf,
-            area.x + x,
-            y,
-            width.min(area.width.saturating_sub(x)),
-            cell,
-            cx.theme.style(role),
-            cx.glyphs,
-        );
+        cx.put(buf, area.x + x, y, width.min(area.width.saturating_sub(x)), cell, role);
     };
     if area.height == 0 {
         return;
     }
     put(area.y, first, 12, "before", Role::Heading);
     put(area.y, second, 11, "after", Role::Heading);
-    for (((name, today), (_, then)), y) in
+    for (((name, old), (_, new)), y) in
         numbers(before).iter().zip(numbers(after)).zip(area.y + 1..area.bottom())
     {
         put(y, 0, first, name, Role::KeyLabel);
-        put(y, first, 12, today, Role::Number);
-        let role = if *today == then { Role::Number } else { Role::StatusPending };
-        put(y, second, 11, &then, role);
+        put(y, first, 12, old, Role::Number);
+        let role = if *old == new { Role::Number } else { Role::StatusPending };
+        put(y, second, 11, &new, role);
     }
 }
 
@@ -255,71 +313,8 @@ fn put_message(
     close: &str,
     cx: &OverlayCx<'_>,
 ) {
-    let inner = boxed(screen, (62, 5), 30, &title(view), buf, cx);
-    let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+    let inner = dialog(screen, (62, 5), 30, &title(view), buf, cx);
     put_wrapped(Rect { height: inner.height.saturating_sub(1), ..inner }, buf, body, 0, Role::Text, cx);
     let hints = Rect { y: inner.bottom().saturating_sub(1), height: inner.height.min(1), ..inner };
     put_hints(hints, buf, &[(Action::Close, close)], CONTEXTS, cx);
-}
-
-impl WhatIfOverlay {
-    fn render_report(
-        &mut self,
-        screen: Rect,
-        buf: &mut Buffer,
-        view: &WhatIfView,
-        report: &WhatIfReport,
-        cx: &OverlayCx<'_>,
-    ) {
-        let rows = rows(report);
-        self.sync(&rows);
-        let budgets = budgets(report);
-        let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
-        let n_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(1).saturating_add(1);
-        let width = WIDTH.min(screen.width.saturating_sub(4));
-        // Stack the two tables on a screen that is taller than wide, as in plain mode.
-        let is_wide = width >= WIDE && screen.width > screen.height;
-        let height = if is_wide { n_rows.max(n_numbers) } else { n_rows.saturating_add(n_numbers + 1) };
-        let size = (width, height.saturating_add(MESSAGE_ROWS + 4));
-        let inner = boxed(screen, size, 20, &title(view), buf, cx);
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
-        if inner.height < 4 {
-            return;
-        }
-        let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
-        put_hints(
-            hints,
-            buf,
-            &[(Action::Accept, "go to that branch"), (Action::Close, "close")],
-            CONTEXTS,
-            cx,
-        );
-        let n_budgets = u16::from(!budgets.is_empty());
-        if n_budgets > 0 {
-            let area = Rect { height: 1, ..inner };
-            put_wrapped(area, buf, &budgets, 0, Role::StatusError, cx);
-        }
-        let n_said = MESSAGE_ROWS.min(inner.height / 4);
-        let available = inner.height.saturating_sub(n_budgets + n_said + 2);
-        let body = Rect { y: inner.y + n_budgets, height: available, ..inner };
-        let (pods, numbers_area) = if is_wide {
-            let left = body.width.saturating_sub(NUMBERS + 2);
-            (
-                Rect { width: left, ..body },
-                Rect { x: body.x + left + 2, width: NUMBERS.min(body.width), ..body },
-            )
-        } else {
-            let below = n_numbers.min(body.height / 2);
-            (
-                Rect { height: body.height.saturating_sub(below + 1), ..body },
-                Rect { y: body.bottom() - below, height: below, ..body },
-            )
-        };
-        self.put_pods(pods, buf, &rows, cx);
-        put_numbers(numbers_area, buf, report, cx);
-        if let Some(row) = self.cursor.index().and_then(|index| rows.get(index)) {
-            let area = Rect { y: hints.y.saturating_sub(n_said), height: n_said, ..inner };
-            put_wrapped(area, buf, &format!("{}: {}. {}", row.pod, row.what, row.detail), 0, Role::Text, cx);
-        }
-    }
 }

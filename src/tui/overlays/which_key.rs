@@ -12,7 +12,7 @@ use crate::action::Action;
 use crate::keymap::Key;
 use crate::keymap::key::chord_to_string;
 use crate::theme::Role;
-use crate::widgets::{frame, text};
+use crate::widgets::frame;
 
 /// The delay before the popup appears for a pending chord.
 pub const POPUP_DELAY: Duration = Duration::from_millis(300);
@@ -42,16 +42,8 @@ pub fn render(screen: Rect, buf: &mut Buffer, pending: &[Key], cx: &OverlayCx<'_
     let title = ratatui::text::Line::styled(chord_to_string(pending), cx.theme.style(Role::TitleFocused));
     let inner = frame::frame(area, buf, &title, cx.theme.style(Role::OverlayBorder), cx.glyphs);
     for ((keys, description), y) in rows.iter().zip(inner.y..inner.bottom()) {
-        text::put(buf, inner.x + 1, y, 6, keys, cx.theme.style(Role::Key), cx.glyphs);
+        cx.put(buf, inner.x + 1, y, 6, keys, Role::Key);
         let x = inner.x + 8;
-        text::put(
-            buf,
-            x,
-            y,
-            inner.right().saturating_sub(x),
-            description,
-            cx.theme.style(Role::KeyLabel),
-            cx.glyphs,
-        );
+        cx.put(buf, x, y, inner.right().saturating_sub(x), description, Role::KeyLabel);
     }
 }

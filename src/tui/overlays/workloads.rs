@@ -11,7 +11,7 @@ use schedscope_sandbox::controllers::ControllerEvent;
 use schedscope_sandbox::controllers::manager::{ControllersView, WorkloadRow};
 use schedscope_session::SessionView;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, put_hints, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::panes::Subject;
 use crate::theme::Role;
@@ -114,13 +114,7 @@ impl Overlay for WorkloadsOverlay {
             if row.pods.is_empty() {
                 put_wrapped(body, buf, "It has no pods.", 0, Role::Muted, cx);
             }
-            self.pods.set_height(usize::from(body.height));
-            let shown = row.pods.iter().enumerate().skip(self.pods.offset());
-            for ((index, pod), y) in shown.zip(body.y..body.bottom()) {
-                let area = Rect { y, height: 1, ..body };
-                if self.pods.index() == Some(index) {
-                    buf.set_style(area, cx.theme.style(Role::Selection));
-                }
+            for (area, pod) in visible_rows(body, buf, &mut self.pods, &row.pods, cx) {
                 put_pod(area, buf, pod, cx);
             }
             return;
@@ -143,17 +137,11 @@ impl Overlay for WorkloadsOverlay {
                        Job, CronJob.";
             put_wrapped(list, buf, why, 0, Role::Muted, cx);
         }
-        self.cursor.set_height(usize::from(list.height));
-        let shown = rows.iter().enumerate().skip(self.cursor.offset());
-        for ((index, (depth, row)), y) in shown.zip(list.y..list.bottom()) {
-            let area = Rect { y, height: 1, ..list };
-            if self.cursor.index() == Some(index) {
-                buf.set_style(area, cx.theme.style(Role::Selection));
-            }
+        for (area, (depth, row)) in visible_rows(list, buf, &mut self.cursor, &rows, cx) {
             put_row(area, buf, *depth, row, cx);
         }
         for (line, y) in footer.iter().zip(list.bottom()..body.bottom()) {
-            text::put(buf, body.x, y, body.width, line, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, body.x, y, body.width, line, Role::Muted);
         }
     }
 }
@@ -185,9 +173,9 @@ fn put_events(
         let ago = start.saturating_since(event.at);
         let at = elapsed.saturating_sub(ago).as_secs();
         let time = format!("{:02}:{:02}:{:02}  ", at / 3_600, at / 60 % 60, at % 60);
-        let x = text::put(buf, body.x, y, body.width, &time, cx.theme.style(Role::Muted), cx.glyphs);
+        let x = cx.put(buf, body.x, y, body.width, &time, Role::Muted);
         let role = if event.is_warning { Role::Warning } else { Role::Text };
-        text::put(buf, x, y, body.right().saturating_sub(x), &event.note, cx.theme.style(role), cx.glyphs);
+        cx.put(buf, x, y, body.right().saturating_sub(x), &event.note, role);
     }
     Rect { height, ..body }
 }
@@ -224,8 +212,7 @@ fn frame(
 ) -> Rect {
     let n_lines = u16::try_from(n_lines).unwrap_or(u16::MAX);
     let title = Line::from(text::clean(title).into_owned());
-    let inner = boxed(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
-    let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
+    let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
     let hints = Rect { y: inner.bottom().saturating_sub(1), height: inner.height.min(1), ..inner };
     put_hints(hints, buf, &[(Action::Accept, accept), (Action::Close, "close")], CONTEXTS, cx);
     Rect { height: inner.height.saturating_sub(2), ..inner }
@@ -251,17 +238,16 @@ fn put_header(area: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
 }
 
 fn put_row(area: Rect, buf: &mut Buffer, depth: usize, row: &WorkloadRow, cx: &OverlayCx<'_>) {
-    let style = |role| cx.theme.style(role);
     let start = numbers_at(area);
     let kind = if depth > 0 {
         format!("{} {}", if cx.glyphs.is_ascii { "`-" } else { "└─" }, short(row.kind))
     } else {
         row.kind.as_str().to_owned()
     };
-    text::put(buf, area.x, area.y, KIND_WIDTH - 1, &kind, style(Role::Muted), cx.glyphs);
+    cx.put(buf, area.x, area.y, KIND_WIDTH - 1, &kind, Role::Muted);
     let x = area.x + KIND_WIDTH.min(area.width);
     let name = row.key.to_string();
-    text::put(buf, x, area.y, start.saturating_sub(x + 1), &name, style(Role::Text), cx.glyphs);
+    cx.put(buf, x, area.y, start.saturating_sub(x + 1), &name, Role::Text);
     let mut x = start;
     let is_short = row.ready < row.desired;
     for (number, role) in [
@@ -271,17 +257,9 @@ fn put_row(area: Rect, buf: &mut Buffer, depth: usize, row: &WorkloadRow, cx: &O
         (row.pending, if row.pending > 0 { Role::Warning } else { Role::Muted }),
     ] {
         let number = format!("{number:>7} ");
-        x = text::put(buf, x, area.y, area.right().saturating_sub(x), &number, style(role), cx.glyphs);
+        x = cx.put(buf, x, area.y, area.right().saturating_sub(x), &number, role);
     }
-    text::put(
-        buf,
-        x + 1,
-        area.y,
-        area.right().saturating_sub(x + 1),
-        &row.note,
-        style(Role::Muted),
-        cx.glyphs,
-    );
+    cx.put(buf, x + 1, area.y, area.right().saturating_sub(x + 1), &row.note, Role::Muted);
 }
 
 const fn short(kind: WorkloadKind) -> &'static str {
@@ -295,12 +273,11 @@ const fn short(kind: WorkloadKind) -> &'static str {
 /// Draws a pod's name and its node, if it has one.
 fn put_pod(area: Rect, buf: &mut Buffer, pod: &NamespacedName, cx: &OverlayCx<'_>) {
     let view = &cx.view.scheduler;
-    let x =
-        text::put(buf, area.x, area.y, area.width, &pod.to_string(), cx.theme.style(Role::Text), cx.glyphs);
-    let on = view.nodes.iter().find(|node| node.pods().iter().any(|candidate| candidate.pod.key() == *pod));
-    let place = match on {
+    let x = cx.put(buf, area.x, area.y, area.width, &pod.to_string(), Role::Text);
+    let node = view.nodes.iter().find(|node| node.pods().iter().any(|candidate| candidate.pod.key() == *pod));
+    let location = match node {
         Some(node) => format!("  on {}", node.name()),
         None => "  not scheduled".to_owned(),
     };
-    text::put(buf, x, area.y, area.right().saturating_sub(x), &place, cx.theme.style(Role::Muted), cx.glyphs);
+    cx.put(buf, x, area.y, area.right().saturating_sub(x), &location, Role::Muted);
 }

@@ -18,12 +18,12 @@ use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::LiveView;
 
 use super::find::Find;
-use super::informers::{details_height, n_wrapped, put_details};
+use super::informers::{put_details, put_details_below};
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Column, Row, Table, Width, cell, spans};
+use crate::widgets::table::{Column, Row, Table, Width, cell, flexible_width, spans};
 use crate::widgets::{frame, text};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ enum Mode {
 impl Mode {
     const ALL: [Self; 4] = [Self::Compared, Self::Differing, Self::Open, Self::Mutations];
 
-    fn by(self, steps: usize) -> Self {
+    fn advanced(self, steps: usize) -> Self {
         let at = Self::ALL.iter().position(|mode| *mode == self).unwrap_or(0);
         Self::ALL[(at + steps) % Self::ALL.len()]
     }
@@ -94,11 +94,6 @@ impl Entry<'_> {
 }
 
 impl AgreementPane {
-    /// Creates the pane with no selection.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
     fn mode(&self, live: &LiveView) -> Mode {
         self.mode.unwrap_or(match live.mode {
             LiveMode::Observe => Mode::Compared,
@@ -107,18 +102,20 @@ impl AgreementPane {
     }
 
     fn entries<'v>(&self, live: &'v LiveView) -> Vec<Entry<'v>> {
-        let of_pod = |pod: &NamespacedName, word: &str| {
+        let matches_pod = |pod: &NamespacedName, word: &str| {
             self.find.matches([pod.name.as_ref(), pod.namespace.as_ref(), word])
         };
         let compared = |differing: bool| {
             let rows =
                 live.comparisons.iter().filter(move |row| !differing || row.agreement != Agreement::Same);
-            rows.filter(|row| of_pod(&row.pod, row.agreement.as_str())).map(Entry::Comparison).collect()
+            rows.filter(|row| matches_pod(&row.pod, row.agreement.as_str())).map(Entry::Comparison).collect()
         };
         match self.mode(live) {
             Mode::Compared => compared(false),
             Mode::Differing => compared(true),
-            Mode::Open => live.open.iter().filter(|(pod, ..)| of_pod(pod, "open")).map(Entry::Open).collect(),
+            Mode::Open => {
+                live.open.iter().filter(|(pod, ..)| matches_pod(pod, "open")).map(Entry::Open).collect()
+            }
             Mode::Mutations => live
                 .operator
                 .mutations
@@ -160,14 +157,14 @@ const fn meaning(agreement: Agreement) -> &'static str {
     }
 }
 
-fn would(decision: &Decision) -> String {
+fn describe_prediction(decision: &Decision) -> String {
     match decision {
         Decision::Node(node) => format!("would bind to {node}"),
         Decision::Unschedulable(_) => "would find no node".to_owned(),
     }
 }
 
-fn did(decision: &Decision) -> String {
+fn describe_actual(decision: &Decision) -> String {
     match decision {
         Decision::Node(node) => format!("the cluster's scheduler bound it to {node}"),
         Decision::Unschedulable(_) => "the cluster's scheduler found no node".to_owned(),
@@ -182,8 +179,12 @@ fn details(entry: &Entry<'_>) -> Vec<(String, Role)> {
     };
     match entry {
         Entry::Comparison(row) => {
-            let ours = row.ours.as_ref().map_or_else(|| "had not attempted it".to_owned(), would);
-            lines.push((format!("{}: this scheduler {ours}; {}.", row.pod, did(&row.theirs)), Role::Strong));
+            let ours =
+                row.ours.as_ref().map_or_else(|| "had not attempted it".to_owned(), describe_prediction);
+            lines.push((
+                format!("{}: this scheduler {ours}; {}.", row.pod, describe_actual(&row.theirs)),
+                Role::Strong,
+            ));
             lines.push((meaning(row.agreement).to_owned(), role_of(row.agreement)));
             if !row.explanation.is_empty() {
                 lines.push((row.explanation.to_string(), Role::Text));
@@ -196,14 +197,14 @@ fn details(entry: &Entry<'_>) -> Vec<(String, Role)> {
         Entry::Open((pod, decision, age)) => {
             let age = human_duration(*age);
             lines.push((
-                format!("{pod}: this scheduler {}; predicted {age} ago.", would(decision)),
+                format!("{pod}: this scheduler {}; predicted {age} ago.", describe_prediction(decision)),
                 Role::Strong,
             ));
             lines.push(("The cluster has not decided. Nothing is written.".to_owned(), Role::Text));
             lines.extend(reason(decision).map(|text| (text, Role::Muted)));
         }
         Entry::Mutation(row) => {
-            let (word, role) = outcome_words(&row.outcome);
+            let (word, role) = describe_outcome(&row.outcome);
             lines.push((format!("{}: {word}", row.mutation.summary), role));
             if let (Some(undo), MutationOutcome::Done | MutationOutcome::Unknown) =
                 (&row.mutation.undo, &row.outcome)
@@ -219,7 +220,7 @@ fn details(entry: &Entry<'_>) -> Vec<(String, Role)> {
     lines
 }
 
-fn outcome_words(outcome: &MutationOutcome) -> (String, Role) {
+fn describe_outcome(outcome: &MutationOutcome) -> (String, Role) {
     match outcome {
         MutationOutcome::Done => ("done".to_owned(), Role::StatusSuccess),
         MutationOutcome::Sent => ("sent".to_owned(), Role::Text),
@@ -289,8 +290,8 @@ impl Pane for AgreementPane {
         let Some(live) = &cx.view.live else { return Outcome::Ignored };
         let mode = self.mode(live);
         match action {
-            Action::NextMode => self.mode = Some(mode.by(1)),
-            Action::PreviousMode => self.mode = Some(mode.by(Mode::ALL.len() - 1)),
+            Action::NextMode => self.mode = Some(mode.advanced(1)),
+            Action::PreviousMode => self.mode = Some(mode.advanced(Mode::ALL.len() - 1)),
             Action::Open => self.is_open = !self.is_open,
             Action::Back if self.is_open => self.is_open = false,
             action => {
@@ -302,10 +303,7 @@ impl Pane for AgreementPane {
                 {
                     return Outcome::Request(Request::Copy(command));
                 }
-                return match self.cursor.handle(action, |index| key_at(&entries, index)) {
-                    true => Outcome::Changed,
-                    false => Outcome::Ignored,
-                };
+                return Outcome::changed_if(self.cursor.handle(action, |index| key_at(&entries, index)));
             }
         }
         Outcome::Changed
@@ -340,14 +338,8 @@ impl Pane for AgreementPane {
             frame::empty(area, buf, why, cx);
             return;
         }
-        let height = details_height(area.height, entries.len(), n_wrapped(&lines, area.width));
-        if height > 0 {
-            let y = area.bottom() - height;
-            let name = self.cursor.key().map(|(_, name)| name.to_string()).unwrap_or_default();
-            frame::divider(area, y, buf, &Line::from(text::span(name, cx.theme.style(Role::Title))), cx);
-            put_details(Rect { y: y + 1, height: height - 1, ..area }, buf, &lines, cx);
-        }
-        self.area = Rect { height: area.height - height, ..area };
+        let name = self.cursor.key().map(|(_, name)| name.to_string()).unwrap_or_default();
+        self.area = put_details_below(area, buf, entries.len(), &name, &lines, cx);
         let columns = columns(mode, area.width);
         let find = &self.find;
         let table = Table::new(&columns).without_header();
@@ -405,17 +397,10 @@ fn columns(mode: Mode, width: u16) -> Vec<Column> {
 
 fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_>) -> Row {
     let now = cx.view.scheduler.now;
-    let fixed: usize = columns
-        .iter()
-        .map(|column| match column.width {
-            Width::Fixed(width) => usize::from(width) + 1,
-            Width::AtLeast(_) => 0,
-        })
-        .sum();
-    let available = usize::from(width).saturating_sub(fixed);
+    let available = flexible_width(columns, usize::from(width));
     let text_style = cx.theme.style(Role::Text);
     let mut cells = vec![Line::default()];
-    let (how, role, age) = match entry {
+    let (status, role, age) = match entry {
         Entry::Comparison(row) => {
             cells.push(spans(names::pod(&row.pod, available, find, cx)));
             let ours = row.ours.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
@@ -428,16 +413,16 @@ fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'
         }
         Entry::Open((pod, decision, age)) => {
             cells.push(spans(names::pod(pod, available, find, cx)));
-            cells.push(cell(would(decision), text_style));
+            cells.push(cell(describe_prediction(decision), text_style));
             ("open", Role::StatusWait, *age)
         }
         Entry::Mutation(row) => {
             cells.push(spans(find.spans(&row.mutation.summary, cx.theme.style(Role::Name), cx)));
-            let (_, role) = outcome_words(&row.outcome);
+            let (_, role) = describe_outcome(&row.outcome);
             (row.outcome.as_str(), role, now.saturating_since(row.at))
         }
     };
-    cells.push(cell(how, cx.theme.style(role)));
+    cells.push(cell(status, cx.theme.style(role)));
     if columns.iter().any(|column| column.header == "age") {
         cells.push(cell(human_duration(age), cx.theme.style(Role::Number)));
     }

@@ -10,7 +10,7 @@ mod tally;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Position, Rect, Size};
+use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::StatefulWidget;
@@ -78,7 +78,7 @@ pub struct CyclePane {
     /// Where the tree was last drawn.
     area: Rect,
     /// The cycle number and phase that were last drawn.
-    shown: Option<(u64, Phase)>,
+    last_drawn: Option<(u64, Phase)>,
     /// The group cycle number and placement index that were last unfolded.
     unfolded: Option<(u64, usize)>,
 }
@@ -95,7 +95,7 @@ impl Default for CyclePane {
             tally: Prepared::default(),
             tree,
             area: Rect::default(),
-            shown: None,
+            last_drawn: None,
             unfolded: None,
         }
     }
@@ -188,10 +188,6 @@ impl Pane for CyclePane {
 
     fn contexts(&self) -> &'static [Context] {
         &[Context::Cycle, Context::List]
-    }
-
-    fn min_size(&self) -> Size {
-        Size::new(20, 4)
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
@@ -293,11 +289,11 @@ impl Pane for CyclePane {
             .node_closed_symbol(&closed)
             .node_no_children_symbol("  ")
             .highlight_style(selection(cx));
-        if self.shown != Some((trace.number, trace.phase)) {
-            self.shown = Some((trace.number, trace.phase));
+        if self.last_drawn != Some((trace.number, trace.phase)) {
+            self.last_drawn = Some((trace.number, trace.phase));
             // The widget only scrolls to rows that it has rendered, so render them off-screen first.
-            let sliver = Rect { width: 1, ..self.area };
-            StatefulWidget::render(tree.clone(), sliver, &mut Buffer::empty(sliver), &mut self.tree);
+            let offscreen = Rect { width: 1, ..self.area };
+            StatefulWidget::render(tree.clone(), offscreen, &mut Buffer::empty(offscreen), &mut self.tree);
             show_phase(&mut self.tree, &items, trace.phase, usize::from(height));
         }
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
@@ -366,23 +362,22 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
             "No scheduling attempts yet, and activeQ is empty. Press {add} to add a pod, {advance} to advance the clock."
         )
     } else {
-        let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
-        format!("No scheduling attempts yet. Press {phase} for one phase, {cycle} for a whole cycle.")
+        step_hint(cx)
     }
+}
+
+/// Returns the message that says how to run the first cycle.
+pub(super) fn step_hint(cx: &Cx<'_>) -> String {
+    let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
+    format!("No scheduling attempts yet. Press {phase} for one phase, {cycle} for a whole cycle.")
 }
 
 /// Draws the header: the verdict so far on the left and the next phase on the right.
 fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
     let trace = &tally.trace;
-    let role = match &trace.outcome {
-        CycleOutcome::Bound { .. } => Role::StatusSuccess,
-        CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
-        CycleOutcome::Error { .. } => Role::StatusError,
-        CycleOutcome::Waiting { .. } => Role::StatusWait,
-        CycleOutcome::InProgress
-        | CycleOutcome::Tried { .. }
-        | CycleOutcome::Binding { .. }
-        | CycleOutcome::Skipped { .. } => Role::Strong,
+    let role = match log::outcome_role(&trace.outcome) {
+        Role::Text => Role::Strong,
+        role => role,
     };
     let next = match explain::next_phase(trace) {
         Some(phase) => format!("{} next: {phase}", cx.glyphs.next),
@@ -392,10 +387,10 @@ fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
     let next_width = u16::try_from(text::width(&next)).unwrap_or(u16::MAX);
     if !next.is_empty() && next_width + 20 <= available {
         let x = area.right() - 1 - next_width;
-        text::put(buf, x, area.y, next_width, &next, cx.theme.style(Role::Accent), cx.glyphs);
+        cx.put(buf, x, area.y, next_width, &next, Role::Accent);
         available -= next_width + 1;
     }
-    text::put(buf, area.x + 1, area.y, available, &tally.verdict, cx.theme.style(role), cx.glyphs);
+    cx.put(buf, area.x + 1, area.y, available, &tally.verdict, role);
 }
 
 /// Scrolls as little as possible to show the rows of a phase and the row after them.
@@ -407,10 +402,10 @@ fn show_phase(tree: &mut TreeState<RowId>, items: &[Item], phase: Phase, height:
     let last = rows.iter().rposition(is_of_phase).unwrap_or(first);
     let end = (last + 2).min(rows.len());
     let offset = tree.get_offset().min(rows.len().saturating_sub(height));
-    let wanted = offset.max(end.saturating_sub(height)).min(first);
-    tree.scroll_up(tree.get_offset().saturating_sub(wanted));
-    if wanted > tree.get_offset() {
-        tree.scroll_down(wanted - tree.get_offset());
+    let target = offset.max(end.saturating_sub(height)).min(first);
+    tree.scroll_up(tree.get_offset().saturating_sub(target));
+    if target > tree.get_offset() {
+        tree.scroll_down(target - tree.get_offset());
     }
 }
 
@@ -428,7 +423,7 @@ fn candidates(trace: &CycleTrace) -> &[Candidate] {
 
 /// Returns the phases that this cycle goes through, as far as known.
 fn phases(trace: &CycleTrace) -> Vec<Phase> {
-    let fails = trace.post_filter.is_some()
+    let has_failed = trace.post_filter.is_some()
         || trace.next == Some(Phase::PostFilter)
         || trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() == 0);
     let is_cut_short = trace.next.is_none() && !matches!(trace.outcome, CycleOutcome::Bound { .. });
@@ -436,13 +431,13 @@ fn phases(trace: &CycleTrace) -> Vec<Phase> {
         .into_iter()
         .filter(|phase| match phase {
             Phase::Pop | Phase::PreFilter | Phase::Filter => true,
-            Phase::PostFilter => fails,
+            Phase::PostFilter => has_failed,
             Phase::WaitOnPermit => {
                 trace.phase == Phase::WaitOnPermit
                     || trace.next == Some(Phase::WaitOnPermit)
                     || trace.permit.iter().flatten().any(|verdict| verdict.status.is_wait())
             }
-            _ => !fails,
+            _ => !has_failed,
         })
         .filter(|phase| !is_cut_short || *phase <= trace.phase)
         .collect()
@@ -479,26 +474,17 @@ impl TreeDrawer<'_> {
         }
         let is_done = phase <= self.trace.phase;
         let is_next = explain::next_phase(self.trace) == Some(phase);
-        let name_style = if is_next {
-            self.style(Role::Accent)
-        } else if is_done {
-            self.style(Role::Strong)
-        } else {
-            self.style(Role::Muted)
-        };
+        let name_style = self.style(match (is_next, is_done) {
+            (true, _) => Role::Accent,
+            (false, true) => Role::Strong,
+            (false, false) => Role::Muted,
+        });
         let mut spans = self.find.spans(phase.as_str(), name_style, self.cx);
         let summary = if is_done { self.summary(phase) } else { None };
-        let mut used = text::width(phase.as_str());
-        let mut pad = |spans: &mut Vec<Span<'static>>, to: usize| {
-            spans.push(Span::raw(" ".repeat(to.saturating_sub(used))));
-            used = used.max(to);
-        };
-        if let Some((text, role)) = summary {
-            pad(&mut spans, PHASE_WIDTH);
+        let next = || is_next.then(|| (format!("{} next", self.cx.glyphs.next), Role::Accent));
+        if let Some((text, role)) = summary.or_else(next) {
+            spans.push(Span::raw(" ".repeat(PHASE_WIDTH.saturating_sub(text::width(phase.as_str())))));
             spans.push(text::span(text, self.style(role)));
-        } else if is_next {
-            pad(&mut spans, PHASE_WIDTH);
-            spans.push(Span::styled(format!("{} next", self.cx.glyphs.next), self.style(Role::Accent)));
         }
         let line = self.line(spans, 0, self.cx.is_phase_highlighted(phase));
         TreeItem::new(RowId::Phase(phase), line, children).ok()
@@ -517,8 +503,8 @@ impl TreeDrawer<'_> {
                 let cut = text::truncate(&span.content, left, self.cx.glyphs);
                 let mut cut = cut.into_owned();
                 if !cut.ends_with(self.cx.glyphs.ellipsis) && left > 0 {
-                    let kept = text::prefix(&cut, left.saturating_sub(1)).to_owned();
-                    cut = kept + self.cx.glyphs.ellipsis;
+                    let prefix = text::prefix(&cut, left.saturating_sub(1)).to_owned();
+                    cut = prefix + self.cx.glyphs.ellipsis;
                 }
                 left -= text::width(&cut).min(left);
                 out.push(Span::styled(cut, span.style));
@@ -547,8 +533,10 @@ impl TreeDrawer<'_> {
                 let narrowed =
                     trace.pre_filter.iter().flatten().filter_map(|verdict| verdict.node_names.as_ref());
                 Some(match narrowed.map(std::collections::BTreeSet::len).min() {
-                    Some(few) => (format!("{few} of {} to check", n_nodes(n)), Role::Text),
-                    None => (n_nodes(n), Role::Muted),
+                    Some(n_remaining) => {
+                        (format!("{n_remaining} of {} to check", explain::counted(n, "node")), Role::Text)
+                    }
+                    None => (explain::counted(n, "node"), Role::Muted),
                 })
             }
             Phase::Filter => {
@@ -571,29 +559,28 @@ impl TreeDrawer<'_> {
             Phase::PreScore => None,
             Phase::Score => {
                 let score = trace.score.as_ref()?;
-                let n_plugins = score.scores.plugins.len();
-                let plugins = if n_plugins == 1 { "plugin" } else { "plugins" };
-                Some((format!("{}, {n_plugins} {plugins}", n_nodes(score.nodes.len())), Role::Text))
+                let plugins = explain::counted(score.scores.plugins.len(), "plugin");
+                Some((format!("{}, {plugins}", explain::counted(score.nodes.len(), "node")), Role::Text))
             }
             Phase::Select => Some((explain::selection(trace)?, Role::Winner)),
             Phase::Assume => {
                 let node = &trace.selection.as_ref()?.host;
                 Some((format!("on {node}"), Role::Text))
             }
-            Phase::Reserve => summed(trace.reserve.as_deref()?),
-            Phase::Permit => summed(trace.permit.as_deref()?),
+            Phase::Reserve => summarize_verdicts(trace.reserve.as_deref()?),
+            Phase::Permit => summarize_verdicts(trace.permit.as_deref()?),
             Phase::WaitOnPermit => match &trace.outcome {
                 CycleOutcome::Waiting { .. } => Some((String::from("held"), Role::StatusWait)),
                 _ => Some((String::from("allowed"), Role::StatusSuccess)),
             },
-            Phase::PreBind => summed(trace.pre_bind.as_deref()?),
+            Phase::PreBind => summarize_verdicts(trace.pre_bind.as_deref()?),
             Phase::Bind => match &trace.outcome {
                 CycleOutcome::Bound { .. } => {
                     let text =
                         log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
                     Some((text, Role::StatusSuccess))
                 }
-                _ => summed(trace.bind.as_deref()?),
+                _ => summarize_verdicts(trace.bind.as_deref()?),
             },
             Phase::PostBind => match trace.post_bind.as_deref()? {
                 [] => Some((String::from("no plugins"), Role::Muted)),
@@ -653,8 +640,8 @@ impl TreeDrawer<'_> {
         if !self.find.matches([plugin, phase.as_str(), note]) {
             return None;
         }
-        let quiet = matches!(code, Code::Skip);
-        let name_style = self.style(if quiet { Role::Muted } else { Role::Text });
+        let is_skipped = matches!(code, Code::Skip);
+        let name_style = self.style(if is_skipped { Role::Muted } else { Role::Text });
         let name = names::plugin(plugin, name_width);
         let mut spans = Vec::with_capacity(5);
         spans.push(Span::styled([self.cx.glyphs.code(code), " "].concat(), self.cx.theme.code(code)));
@@ -663,15 +650,15 @@ impl TreeDrawer<'_> {
             name_style,
             self.cx,
         ));
-        let shown = text::width(name).min(name_width);
+        let used = text::width(name).min(name_width);
         if !count.is_empty() || !note.is_empty() {
-            spans.push(Span::raw(" ".repeat(name_width - shown + 1)));
+            spans.push(Span::raw(" ".repeat(name_width - used + 1)));
         }
         if !count.is_empty() {
             spans.push(Span::styled(format!("{count} "), self.style(Role::Number)));
         }
         if !note.is_empty() {
-            let role = if quiet || code == Code::Success {
+            let role = if is_skipped || code == Code::Success {
                 self.style(Role::Muted)
             } else {
                 self.cx.theme.code(code)
@@ -688,7 +675,7 @@ impl TreeDrawer<'_> {
             .filter_map(|verdict| {
                 let code = verdict.status.code();
                 let note = match (&verdict.node_names, code) {
-                    (Some(names), _) => format!("only {}", n_nodes(names.len())),
+                    (Some(names), _) => format!("only {}", explain::counted(names.len(), "node")),
                     (None, Code::Skip) => String::from("skip"),
                     (None, _) => verdict.status.message(),
                 };
@@ -730,14 +717,10 @@ impl TreeDrawer<'_> {
     }
 }
 
-fn n_nodes(n: usize) -> String {
-    if n == 1 { String::from("1 node") } else { format!("{n} nodes") }
-}
-
 /// Summarizes a phase by its first verdict that is neither Success nor Skip, if any.
-fn summed(verdicts: &[PluginVerdict]) -> Option<(String, Role)> {
-    let bad = verdicts.iter().find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-    Some(match bad {
+fn summarize_verdicts(verdicts: &[PluginVerdict]) -> Option<(String, Role)> {
+    let failure = verdicts.iter().find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
+    Some(match failure {
         None if verdicts.is_empty() => (String::from("no plugins"), Role::Muted),
         None => (String::from("done"), Role::Text),
         Some(verdict) if verdict.status.is_wait() => {

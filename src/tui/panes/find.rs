@@ -23,9 +23,14 @@ pub struct Find {
 }
 
 impl Find {
+    /// Creates a filter for `text`.
+    pub fn new(text: &str) -> Self {
+        Self { needle: text.to_lowercase() }
+    }
+
     /// Sets the filter text, or clears it with `None`.
     pub fn set(&mut self, text: Option<&str>) {
-        self.needle = text.unwrap_or_default().to_lowercase();
+        *self = Self::new(text.unwrap_or_default());
     }
 
     /// Returns whether a filter is set.
@@ -65,23 +70,23 @@ impl Find {
             let (text, needle) = (text.as_bytes(), self.needle.as_bytes());
             let first = *needle.first()?;
             let last_start = text.len().checked_sub(needle.len())?;
-            let is_here = |start: &usize| {
+            let is_match = |start: &usize| {
                 text.get(*start..start + needle.len()).is_some_and(|part| part.eq_ignore_ascii_case(needle))
             };
             let mut starts = memchr2_iter(first, first.to_ascii_uppercase(), text.get(..=last_start)?);
-            return starts.find(is_here).map(|start| (start, start + needle.len()));
+            return starts.find(is_match).map(|start| (start, start + needle.len()));
         }
         // Lowercasing can change the length, so try each start position.
         text.char_indices().find_map(|(start, _)| {
-            let mut wanted = self.needle.chars();
-            let mut next = wanted.next();
+            let mut needle = self.needle.chars();
+            let mut next = needle.next();
             for (offset, c) in text[start..].char_indices() {
                 let mut lower = c.to_lowercase();
-                while let (Some(want), Some(have)) = (next, lower.next()) {
-                    if want != have {
+                while let (Some(expected), Some(actual)) = (next, lower.next()) {
+                    if expected != actual {
                         return None;
                     }
-                    next = wanted.next();
+                    next = needle.next();
                 }
                 if next.is_none() {
                     return Some((start, start + offset + c.len_utf8()));
@@ -94,7 +99,7 @@ impl Find {
 
 /// The visible rows of a list, as indexes into the full list.
 #[derive(Clone, Debug)]
-pub enum Shown {
+pub enum VisibleRows {
     /// All rows of a list of this length.
     All(usize),
     /// Only the rows with these indexes.
@@ -107,13 +112,13 @@ pub enum Shown {
 pub struct Haystack {
     /// The lowercase text, one line per row.
     text: String,
-    /// Each row's mark and the byte range of its line.
-    rows: Vec<(Mark, Range<usize>)>,
+    /// Each row's version and the byte range of its line.
+    rows: Vec<(RowVersion, Range<usize>)>,
 }
 
-/// A cache key for a row. Rows with equal marks have the same text.
+/// A cache key for a row. Rows with equal keys have the same text.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Mark {
+pub struct RowVersion {
     /// The row's identity within its list.
     pub row: usize,
     /// A version that changes with the row's text.
@@ -124,7 +129,7 @@ impl Haystack {
     /// Builds a haystack from `rows`. `texts` returns the pieces of a row's text and is not called for rows
     /// found in `before`.
     pub fn new<'r, R: 'r, T: IntoIterator<Item = &'r str>>(
-        rows: impl IntoIterator<Item = (Mark, &'r R)>,
+        rows: impl IntoIterator<Item = (RowVersion, &'r R)>,
         texts: impl Fn(&'r R) -> T,
         before: &Self,
     ) -> Self {
@@ -133,24 +138,29 @@ impl Haystack {
             text: String::with_capacity(before.text.len()),
             rows: Vec::with_capacity(rows.size_hint().0),
         };
-        let places = LazyCell::new(|| {
-            before.rows.iter().map(|(mark, _)| mark.row).zip(0..).collect::<FxHashMap<_, usize>>()
+        let positions = LazyCell::new(|| {
+            before
+                .rows
+                .iter()
+                .map(|(row_version, _)| row_version.row)
+                .zip(0..)
+                .collect::<FxHashMap<_, usize>>()
         });
         let mut next = 0;
         let mut batch = Vec::new();
-        for (mark, row) in rows {
-            let candidate = |at: usize| {
-                before.rows.get(at).filter(|(candidate, _)| *candidate == mark).map(|(_, line)| (at, line))
+        for (row_version, row) in rows {
+            let cached = |at: usize| {
+                before.rows.get(at).filter(|(cached, _)| *cached == row_version).map(|(_, line)| (at, line))
             };
             // Most rows have the same predecessor as before.
-            if let Some((at, line)) = candidate(next).or_else(|| candidate(*places.get(&mark.row)?)) {
+            if let Some((at, line)) = cached(next).or_else(|| cached(*positions.get(&row_version.row)?)) {
                 haystack.read(&mut batch, &texts);
                 let start = haystack.text.len();
                 haystack.text.push_str(&before.text[line.clone()]);
-                haystack.rows.push((mark, start..haystack.text.len()));
+                haystack.rows.push((row_version, start..haystack.text.len()));
                 next = at + 1;
             } else {
-                batch.push((mark, row));
+                batch.push((row_version, row));
                 if batch.len() == READ_BATCH_SIZE {
                     haystack.read(&mut batch, &texts);
                 }
@@ -164,7 +174,7 @@ impl Haystack {
     /// first loop prefetches the objects, the second their texts, and the last copies from the cache.
     fn read<'r, R, T: IntoIterator<Item = &'r str>>(
         &mut self,
-        rows: &mut Vec<(Mark, &'r R)>,
+        rows: &mut Vec<(RowVersion, &'r R)>,
         texts: impl Fn(&'r R) -> T,
     ) {
         if rows.is_empty() {
@@ -173,7 +183,7 @@ impl Haystack {
         let pieces = || rows.iter().flat_map(|(_, row)| texts(row));
         black_box(pieces().map(str::len).sum::<usize>());
         black_box(pieces().filter_map(|piece| piece.bytes().next_back()).max());
-        for (mark, row) in rows.drain(..) {
+        for (row_version, row) in rows.drain(..) {
             let start = self.text.len();
             self.text.extend(texts(row));
             if self.text[start..].is_ascii() {
@@ -183,31 +193,31 @@ impl Haystack {
                 self.text.push_str(&line.to_lowercase());
             }
             self.text.push('\n');
-            self.rows.push((mark, start..self.text.len()));
+            self.rows.push((row_version, start..self.text.len()));
         }
     }
 }
 
-impl Shown {
+impl VisibleRows {
     /// Returns the rows that match `find`.
-    pub fn of(find: &Find, haystack: &Haystack) -> Self {
+    pub fn matching(find: &Find, haystack: &Haystack) -> Self {
         let finder = memmem::Finder::new(&find.needle);
         let find_from = |start: usize| Some(start + finder.find(haystack.text.as_bytes().get(start..)?)?);
-        let (mut shown, mut found) = (Vec::new(), find_from(0));
+        let (mut visible, mut found) = (Vec::new(), find_from(0));
         for (row, (_, line)) in haystack.rows.iter().enumerate() {
             if found.is_some_and(|at| at < line.end) {
-                shown.push(row);
+                visible.push(row);
                 found = find_from(line.end);
             }
         }
-        Self::Some(shown)
+        Self::Some(visible)
     }
 
     /// Maps an index in the full list to its visible index.
-    pub fn index_of(&self, place: usize) -> Option<usize> {
+    pub fn index_of(&self, position: usize) -> Option<usize> {
         match self {
-            Self::All(n) => (place < *n).then_some(place),
-            Self::Some(places) => places.binary_search(&place).ok(),
+            Self::All(n) => (position < *n).then_some(position),
+            Self::Some(positions) => positions.binary_search(&position).ok(),
         }
     }
 
@@ -237,43 +247,46 @@ impl Shown {
 mod tests {
     use super::*;
 
-    fn find(needle: &str) -> Find {
-        let mut find = Find::default();
-        find.set(Some(needle));
-        find
-    }
-
     #[test]
     fn search_is_case_insensitive() {
-        assert_eq!(find("CART").find("shop/cart-5"), Some((5, 9)));
-        assert_eq!(find("straSSE").find("Große Strasse"), Some((7, 14)));
-        assert_eq!(find("x").find("abc"), None);
+        assert_eq!(Find::new("CART").find("shop/cart-5"), Some((5, 9)));
+        assert_eq!(Find::new("straSSE").find("Große Strasse"), Some((7, 14)));
+        assert_eq!(Find::new("x").find("abc"), None);
         assert!(Find::default().matches(["anything"]));
-        assert!(!find("x").matches(["a", "b"]));
+        assert!(!Find::new("x").matches(["a", "b"]));
     }
 
     #[test]
     fn match_range_is_valid_when_lowercasing_changes_length() {
-        assert_eq!(find("i\u{307}x").find("aİx"), Some((1, 4)));
+        assert_eq!(Find::new("i\u{307}x").find("aİx"), Some((1, 4)));
     }
 
-    fn shown(find: &Find, rows: &[&str]) -> Vec<usize> {
-        let shown = Shown::of(
+    fn visible(find: &Find, rows: &[&str]) -> Vec<usize> {
+        let visible = VisibleRows::matching(
             find,
-            &Haystack::new(rows.iter().map(|row| (Mark::default(), row)), |row| [*row], &Haystack::default()),
+            &Haystack::new(
+                rows.iter().map(|row| (RowVersion::default(), row)),
+                |row| [*row],
+                &Haystack::default(),
+            ),
         );
-        (0..shown.len()).filter_map(|index| shown.get(index)).collect()
+        (0..visible.len()).filter_map(|index| visible.get(index)).collect()
     }
 
     #[test]
     fn haystack_rereads_only_new_or_changed_rows() {
-        let mark = |row, version| Mark { row, version };
+        let row_version = |row, version| RowVersion { row, version };
         let before = Haystack::new(
-            [(mark(1, 0), &"a"), (mark(2, 0), &"b"), (mark(3, 0), &"c")],
+            [(row_version(1, 0), &"a"), (row_version(2, 0), &"b"), (row_version(3, 0), &"c")],
             |row| [*row],
             &Haystack::default(),
         );
-        let rows = [(mark(3, 0), &"?"), (mark(4, 0), &"Ä"), (mark(1, 0), &"?"), (mark(2, 1), &"e")];
+        let rows = [
+            (row_version(3, 0), &"?"),
+            (row_version(4, 0), &"Ä"),
+            (row_version(1, 0), &"?"),
+            (row_version(2, 1), &"e"),
+        ];
         assert_eq!(Haystack::new(rows, |row| [*row], &before).text, "c\nä\na\ne\n");
     }
 
@@ -281,24 +294,28 @@ mod tests {
     fn row_indexes_are_stable_across_batches() {
         let names: Vec<String> = (0..300).map(|i| format!("Pod-{i:03}.")).collect();
         let rows: Vec<&str> = names.iter().map(String::as_str).collect();
-        assert_eq!(shown(&find("28."), &rows), [28, 128, 228]);
-        assert_eq!(shown(&find("pod-299"), &rows), [299]);
+        assert_eq!(visible(&Find::new("28."), &rows), [28, 128, 228]);
+        assert_eq!(visible(&Find::new("pod-299"), &rows), [299]);
     }
 
     #[test]
     fn only_matching_rows_are_shown() {
         let rows = ["a-1", "b-1", "a-2"];
-        assert_eq!(shown(&find("a-"), &rows), [0, 2]);
-        assert_eq!(shown(&Find::default(), &rows), [0, 1, 2]);
-        let all = Shown::All(3);
+        assert_eq!(visible(&Find::new("a-"), &rows), [0, 2]);
+        assert_eq!(visible(&Find::default(), &rows), [0, 1, 2]);
+        let all = VisibleRows::All(3);
         assert_eq!((all.len(), all.get(2), all.get(3)), (3, Some(2), None));
     }
 
     #[test]
     fn match_spans_pieces_of_a_row_but_not_rows() {
-        let rows = [&["Shop/", "cart"], &["sh/", "opcart"]].map(|row| (Mark::default(), row));
+        let rows = [&["Shop/", "cart"], &["sh/", "opcart"]].map(|row| (RowVersion::default(), row));
         let haystack = Haystack::new(rows, |texts| *texts, &Haystack::default());
-        assert!(matches!(Shown::of(&find("shop/c"), &haystack), Shown::Some(rows) if rows == [0]));
-        assert!(matches!(Shown::of(&find("tsh"), &haystack), Shown::Some(rows) if rows.is_empty()));
+        assert!(
+            matches!(VisibleRows::matching(&Find::new("shop/c"), &haystack), VisibleRows::Some(rows) if rows == [0])
+        );
+        assert!(
+            matches!(VisibleRows::matching(&Find::new("tsh"), &haystack), VisibleRows::Some(rows) if rows.is_empty())
+        );
     }
 }

@@ -11,7 +11,7 @@ use schedscope_cluster::rbac;
 use schedscope_cluster::view::{InformerRow, LiveView};
 
 use super::find::Find;
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
+use super::{Cx, Outcome, Pane, PaneId, Request};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -32,11 +32,6 @@ pub struct InformersPane {
 }
 
 impl InformersPane {
-    /// Creates the pane with no selection.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
     /// Returns the kinds that match the filter, those that need attention first.
     fn rows<'v>(&self, live: &'v LiveView) -> Vec<&'v InformerRow> {
         let found = |row: &&InformerRow| self.find.matches([row.kind.resource(), row.state.as_str()]);
@@ -135,27 +130,11 @@ pub(super) fn put_details(area: Rect, buf: &mut Buffer, lines: &[(String, Role)]
     for (index, (y, (line, role))) in (area.y..area.bottom()).zip(&wrapped).enumerate() {
         if index + 1 == n_lines && wrapped.len() > n_lines {
             let rest = format!("{} {} more lines", cx.glyphs.ellipsis, wrapped.len() - index);
-            text::put(buf, area.x + 1, y, width, &rest, cx.theme.style(Role::Muted), cx.glyphs);
+            cx.put(buf, area.x + 1, y, width, &rest, Role::Muted);
         } else {
-            text::put(buf, area.x + 1, y, width, line, cx.theme.style(*role), cx.glyphs);
+            cx.put(buf, area.x + 1, y, width, line, *role);
         }
     }
-}
-
-/// Returns the number of lines after wrapping.
-pub(super) fn n_wrapped(lines: &[(String, Role)], width: u16) -> usize {
-    let width = usize::from(width.saturating_sub(2)).max(1);
-    lines.iter().map(|(line, _)| text::wrap(line, width).len()).sum()
-}
-
-/// Returns how many of `height` rows go to the details below a list of `n_rows`.
-pub(super) fn details_height(height: u16, n_rows: usize, n_lines: usize) -> u16 {
-    if height < 7 {
-        return 0;
-    }
-    let wanted = u16::try_from(n_lines + 1).unwrap_or(u16::MAX).min(height * 3 / 5);
-    let spare = height.saturating_sub(u16::try_from(n_rows + 1).unwrap_or(u16::MAX));
-    wanted.max(spare.min(u16::try_from(n_lines + 1).unwrap_or(u16::MAX)))
 }
 
 impl Pane for InformersPane {
@@ -201,12 +180,7 @@ impl Pane for InformersPane {
                     None => Outcome::Ignored,
                 };
             }
-            action => {
-                return match self.cursor.handle(action, |index| key_at(&rows, index)) {
-                    true => Outcome::Changed,
-                    false => Outcome::Ignored,
-                };
-            }
+            action => return Outcome::changed_if(self.cursor.handle(action, |index| key_at(&rows, index))),
         }
         Outcome::Changed
     }
@@ -233,14 +207,8 @@ impl Pane for InformersPane {
             put_details(area, buf, &lines, cx);
             return;
         }
-        let height = details_height(area.height, rows.len() + 1, n_wrapped(&lines, area.width));
-        if height > 0 {
-            let y = area.bottom() - height;
-            let name = self.cursor.key().map(|kind| kind.resource().to_owned()).unwrap_or_default();
-            frame::divider(area, y, buf, &Line::from(text::span(name, cx.theme.style(Role::Title))), cx);
-            put_details(Rect { y: y + 1, height: height - 1, ..area }, buf, &lines, cx);
-        }
-        self.area = Rect { height: area.height - height, ..area };
+        let name = self.cursor.key().map(|kind| kind.resource().to_owned()).unwrap_or_default();
+        self.area = put_details_below(area, buf, rows.len() + 1, &name, &lines, cx);
         let columns = columns(area.width);
         let (find, now) = (&self.find, cx.view.scheduler.now);
         Table::new(&columns).render(self.area, buf, &mut self.cursor, cx, |index| {
@@ -281,10 +249,6 @@ impl Pane for InformersPane {
     fn set_filter(&mut self, filter: Option<&str>) {
         self.find.set(filter);
     }
-
-    fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
-        None
-    }
 }
 
 fn columns(width: u16) -> Vec<Column> {
@@ -300,4 +264,26 @@ fn columns(width: u16) -> Vec<Column> {
     }
     columns.push(Column::left("", Width::Fixed(0)));
     columns
+}
+
+/// Draws titled details below a list of `n_rows` if there is space, and returns the area left for the list.
+pub(super) fn put_details_below(
+    area: Rect,
+    buf: &mut Buffer,
+    n_rows: usize,
+    title: &str,
+    lines: &[(String, Role)],
+    cx: &Cx<'_>,
+) -> Rect {
+    if area.height < 7 {
+        return area;
+    }
+    let width = usize::from(area.width.saturating_sub(2));
+    let n_lines: usize = lines.iter().map(|(line, _)| text::wrap(line, width).len()).sum();
+    let spare = area.height.saturating_sub(u16::try_from(n_rows + 1).unwrap_or(u16::MAX));
+    let height = u16::try_from(n_lines + 1).unwrap_or(u16::MAX).min(spare.max(area.height * 3 / 5));
+    let y = area.bottom() - height;
+    frame::divider(area, y, buf, &Line::from(text::span(title, cx.theme.style(Role::Title))), cx);
+    put_details(Rect { y: y + 1, height: height - 1, ..area }, buf, lines, cx);
+    Rect { height: area.height - height, ..area }
 }

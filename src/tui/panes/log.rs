@@ -10,7 +10,7 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use schedscope_analysis::explain::Decision;
-use schedscope_api::Time;
+use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent, QueueMoveRecord};
 
@@ -24,7 +24,7 @@ use crate::widgets::table::selection;
 use crate::widgets::{frame, text};
 
 /// Columns per horizontal scroll step.
-const SIDE_STEP: usize = 8;
+const SCROLL_STEP: usize = 8;
 /// Width of a timestamp such as `00:02:14`.
 const TIME_WIDTH: u16 = 8;
 /// Width of the kind column.
@@ -75,7 +75,7 @@ impl Mode {
         }
     }
 
-    fn by(self, steps: usize) -> Self {
+    fn advanced(self, steps: usize) -> Self {
         let at = Self::ALL.iter().position(|mode| *mode == self).unwrap_or_default();
         Self::ALL[(at + steps) % Self::ALL.len()]
     }
@@ -105,9 +105,9 @@ pub struct LogPane {
     find: Find,
     mode: Mode,
     /// Whether the newest line stays selected.
-    follows: bool,
+    is_following: bool,
     /// The horizontal scroll offset in columns.
-    side: usize,
+    scroll_x: usize,
     cursor: Cursor<Key>,
     area: Rect,
 }
@@ -117,8 +117,8 @@ impl Default for LogPane {
         Self {
             find: Find::default(),
             mode: Mode::All,
-            follows: true,
-            side: 0,
+            is_following: true,
+            scroll_x: 0,
             cursor: Cursor::default(),
             area: Rect::default(),
         }
@@ -149,44 +149,22 @@ impl LogPane {
             }
         };
         let find = &self.find;
-        let attempts = view.history.iter();
-        add(
-            Kind::Attempt,
-            &mut attempts.map(|line| {
-                let text = || outcome_text(&line.outcome, Decision::Applied);
-                let found = find.matches([line.pod.name.as_ref(), line.pod.namespace.as_ref()])
-                    || find.matches([text().as_str()]);
-                (line.started, found)
-            }),
-        );
-        let moves = view.moves.iter();
-        add(
-            Kind::Move,
-            &mut moves.map(|line| {
-                (
-                    line.at,
-                    find.matches([line.pod.name.as_ref(), line.pod.namespace.as_ref(), line.text.as_str()]),
-                )
-            }),
-        );
-        let events = view.events.iter();
-        add(
-            Kind::Event,
-            &mut events.map(|event| {
-                let texts = [
-                    event.regarding.name.as_ref(),
-                    event.regarding.namespace.as_ref(),
-                    event.reason,
-                    &event.note,
-                ];
-                (event.at, find.matches(texts))
-            }),
-        );
-        let lines = cx.log.lines.iter();
-        add(
-            Kind::Program,
-            &mut lines.map(|line| (line.seen, find.matches([line.text.as_str(), line.target.as_str()]))),
-        );
+        let matches_pod = |pod: &NamespacedName| find.matches([pod.name.as_ref(), pod.namespace.as_ref()]);
+        let mut attempts = view.history.iter().map(|line| {
+            let text = || outcome_text(&line.outcome, Decision::Applied);
+            (line.started, matches_pod(&line.pod) || find.matches([text().as_str()]))
+        });
+        add(Kind::Attempt, &mut attempts);
+        let mut moves =
+            view.moves.iter().map(|line| (line.at, matches_pod(&line.pod) || find.matches([&*line.text])));
+        add(Kind::Move, &mut moves);
+        let mut events = view.events.iter().map(|event| {
+            (event.at, matches_pod(&event.regarding) || find.matches([event.reason, &event.note]))
+        });
+        add(Kind::Event, &mut events);
+        let mut lines =
+            cx.log.lines.iter().map(|line| (line.seen, find.matches([&*line.text, &*line.target])));
+        add(Kind::Program, &mut lines);
         // Each list is already sorted, so this is a merge. At equal times, causes sort before their effects.
         entries.sort_by_key(|entry| (entry.at, entry.kind));
         entries
@@ -195,7 +173,7 @@ impl LogPane {
     fn sync(&mut self, entries: &[Entry]) {
         let key_at = |index: usize| key_at(entries, index);
         self.cursor.sync(entries.len(), key_at);
-        if self.follows {
+        if self.is_following {
             self.cursor.handle(Action::SelectLast, key_at);
         }
     }
@@ -225,7 +203,7 @@ impl Pane for LogPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut parts = format!(" {dot} {}", self.mode.as_str());
-        if self.follows {
+        if self.is_following {
             parts.push_str(&format!(" {dot} following"));
         }
         let mut spans = vec![Span::raw("log"), Span::styled(parts, muted)];
@@ -245,11 +223,11 @@ impl Pane for LogPane {
         let entries = self.entries(cx);
         self.sync(&entries);
         match action {
-            Action::ToggleFollow => self.follows = !self.follows,
-            Action::NextMode => self.mode = self.mode.by(1),
-            Action::PreviousMode => self.mode = self.mode.by(Mode::ALL.len() - 1),
-            Action::ScrollLeft => self.side = self.side.saturating_sub(SIDE_STEP),
-            Action::ScrollRight => self.side = self.side.saturating_add(SIDE_STEP),
+            Action::ToggleFollow => self.is_following = !self.is_following,
+            Action::NextMode => self.mode = self.mode.advanced(1),
+            Action::PreviousMode => self.mode = self.mode.advanced(Mode::ALL.len() - 1),
+            Action::ScrollLeft => self.scroll_x = self.scroll_x.saturating_sub(SCROLL_STEP),
+            Action::ScrollRight => self.scroll_x = self.scroll_x.saturating_add(SCROLL_STEP),
             Action::Open => {
                 return match self.subject(&entries, cx) {
                     Some(subject) => Outcome::Request(Request::OpenDetails(subject)),
@@ -260,7 +238,7 @@ impl Pane for LogPane {
                 if !self.cursor.handle(action, |index| key_at(&entries, index)) {
                     return Outcome::Ignored;
                 }
-                self.follows = self.cursor.index().is_some_and(|index| index + 1 == entries.len())
+                self.is_following = self.cursor.index().is_some_and(|index| index + 1 == entries.len())
                     && matches!(action, Action::SelectNext | Action::SelectLast | Action::PageDown);
             }
         }
@@ -285,9 +263,9 @@ impl Pane for LogPane {
         let first = self.cursor.offset();
         let visible = || entries.iter().skip(first).take(usize::from(self.area.height));
         let longest = visible().map(|entry| drawer.length(entry)).max().unwrap_or_default();
-        self.side = self.side.min(longest.saturating_sub(usize::from(drawer.text_width()) / 2));
+        self.scroll_x = self.scroll_x.min(longest.saturating_sub(usize::from(drawer.text_width()) / 2));
         for (entry, y) in visible().zip(self.area.y..) {
-            drawer.draw(entry, y, self.side, buf);
+            drawer.draw(entry, y, self.scroll_x, buf);
         }
         if let Some(row) = self.cursor.index().and_then(|index| index.checked_sub(first)) {
             let y = self.area.y.saturating_add(u16::try_from(row).unwrap_or(u16::MAX));
@@ -303,7 +281,7 @@ impl Pane for LogPane {
         if !self.area.contains(position) || row >= entries.len() {
             return Outcome::Ignored;
         }
-        self.follows = row + 1 == entries.len();
+        self.is_following = row + 1 == entries.len();
         self.cursor.select(row, |index| key_at(&entries, index));
         Outcome::Changed
     }
@@ -369,24 +347,18 @@ impl LineDrawer<'_> {
         self.area.width.saturating_sub(self.text_start() + 1)
     }
 
-    fn draw(&self, entry: &Entry, y: u16, side: usize, buf: &mut Buffer) {
+    fn draw(&self, entry: &Entry, y: u16, scroll_x: usize, buf: &mut Buffer) {
         let glyphs = self.cx.glyphs;
         let x = self.area.x + 1;
         let muted = self.cx.theme.style(Role::Muted);
-        text::put(
-            buf,
-            x,
-            y,
-            TIME_WIDTH.min(self.area.width.saturating_sub(1)),
-            &self.time(entry.at),
-            muted,
-            glyphs,
-        );
+        let time_width = TIME_WIDTH.min(self.area.width.saturating_sub(1));
+        text::put(buf, x, y, time_width, &self.time(entry.at), muted, glyphs);
         let (kind, style, line) = self.parts(entry);
         if self.has_kind() {
             text::put(buf, x + TIME_WIDTH + 1, y, KIND_WIDTH, kind, style, glyphs);
         }
-        let (line, has_more_left) = if side == 0 { (line, false) } else { (scrolled(line, side), true) };
+        let (line, has_more_left) =
+            if scroll_x == 0 { (line, false) } else { (scrolled(line, scroll_x), true) };
         let start = self.area.x.saturating_add(self.text_start());
         if self.text_width() > 0 {
             text::put_line(buf, start, y, self.text_width(), &Line::from(line), glyphs);
@@ -416,23 +388,14 @@ impl LineDrawer<'_> {
             Kind::Move => view
                 .moves
                 .get(entry.index)
-                .map_or_else(nothing, |line| ("move", get(Role::QueueBackoff), self.about(line))),
+                .map_or_else(nothing, |line| ("move", get(Role::QueueBackoff), self.queue_move(line))),
             Kind::Event => view.events.get(entry.index).map_or_else(nothing, |event| self.event(event)),
             Kind::Program => self.line(&self.cx.log.lines, entry.index).unwrap_or_else(nothing),
         }
     }
 
     fn attempt(&self, line: &CycleSummary) -> (&'static str, Style, Vec<Span<'static>>) {
-        let role = match &line.outcome {
-            CycleOutcome::Bound { .. } => Role::StatusSuccess,
-            CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
-            CycleOutcome::Error { .. } => Role::StatusError,
-            CycleOutcome::Waiting { .. } => Role::StatusWait,
-            CycleOutcome::InProgress
-            | CycleOutcome::Tried { .. }
-            | CycleOutcome::Binding { .. }
-            | CycleOutcome::Skipped { .. } => Role::Text,
-        };
+        let role = outcome_role(&line.outcome);
         let style = self.cx.theme.style(role);
         let muted = self.cx.theme.style(Role::Muted);
         let mut spans = vec![Span::styled(format!("#{} ", line.number), muted)];
@@ -443,7 +406,7 @@ impl LineDrawer<'_> {
         ("attempt", self.cx.theme.style(Role::QueueActive), spans)
     }
 
-    fn about(&self, line: &QueueMoveRecord) -> Vec<Span<'static>> {
+    fn queue_move(&self, line: &QueueMoveRecord) -> Vec<Span<'static>> {
         let mut spans = self.find.spans(&line.pod.to_string(), self.cx.theme.style(Role::Name), self.cx);
         spans.push(Span::raw(" "));
         spans.extend(self.find.spans(&line.text, self.cx.theme.style(Role::Text), self.cx));
@@ -498,6 +461,16 @@ fn scrolled(spans: Vec<Span<'static>>, columns: usize) -> Vec<Span<'static>> {
             Some(Span::styled(span.content[skipped..].to_owned(), span.style))
         })
         .collect()
+}
+
+pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
+    match outcome {
+        CycleOutcome::Bound { .. } => Role::StatusSuccess,
+        CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
+        CycleOutcome::Error { .. } => Role::StatusError,
+        CycleOutcome::Waiting { .. } => Role::StatusWait,
+        _ => Role::Text,
+    }
 }
 
 #[cfg(test)]

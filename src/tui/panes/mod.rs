@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Position, Rect, Size};
+use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName, Str};
@@ -21,8 +21,9 @@ use crate::changes::Changes;
 use crate::keymap::Keymap;
 use crate::log_lines::LogLines;
 use crate::prepared::{Freshness, JobRequest, Jobs, ViewStamp};
-use crate::theme::Theme;
+use crate::theme::{Role, Theme};
 use crate::widgets::glyphs::Glyphs;
+use crate::widgets::text;
 
 pub mod agreement;
 pub mod cycle;
@@ -33,7 +34,7 @@ pub mod log;
 pub mod matrix;
 pub mod names;
 pub mod nodes;
-pub mod placeholder;
+
 pub mod predicted;
 pub mod queues;
 pub mod set;
@@ -85,8 +86,8 @@ impl PaneId {
 
     /// Returns the panes available in a session. The last two require a live cluster.
     pub fn of(is_live: bool) -> &'static [Self] {
-        let (both, _) = Self::ALL.split_at(Self::COUNT - 2);
-        if is_live { &Self::ALL } else { both }
+        let (common, _) = Self::ALL.split_at(Self::COUNT - 2);
+        if is_live { &Self::ALL } else { common }
     }
 
     /// Returns the pane's name.
@@ -209,11 +210,11 @@ impl Subject {
             Self::Pod(pod) => format!("pod {pod}"),
             Self::Node(node) => format!("node {node}"),
             Self::Cell { node, plugin, kind } => {
-                let what = match kind {
+                let suffix = match kind {
                     CellKind::Filter => "",
                     CellKind::Score => " score",
                 };
-                format!("{node} {} {plugin}{what}", glyphs.times)
+                format!("{node} {} {plugin}{suffix}", glyphs.times)
             }
             Self::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
             Self::Phase(phase) => phase.to_string(),
@@ -232,14 +233,7 @@ impl Subject {
         match self {
             Self::Pod(pod) | Self::Evaluation(pod, _) => Some(pod),
             Self::Event(event) => Some(&event.regarding),
-            Self::Node(_)
-            | Self::Cell { .. }
-            | Self::Plugin { .. }
-            | Self::Phase(_)
-            | Self::Attempt(_)
-            | Self::Object(..)
-            | Self::Profile(_)
-            | Self::Internals => None,
+            _ => None,
         }
     }
 
@@ -247,15 +241,7 @@ impl Subject {
     pub fn node(&self) -> Option<&Str> {
         match self {
             Self::Node(node) | Self::Cell { node, .. } | Self::Evaluation(_, Some(node)) => Some(node),
-            Self::Pod(_)
-            | Self::Evaluation(_, None)
-            | Self::Plugin { .. }
-            | Self::Phase(_)
-            | Self::Attempt(_)
-            | Self::Internals
-            | Self::Object(..)
-            | Self::Profile(_)
-            | Self::Event(_) => None,
+            _ => None,
         }
     }
 
@@ -303,6 +289,18 @@ pub enum Outcome {
     Request(Request),
 }
 
+impl Outcome {
+    /// Returns `Changed` if the input was handled, and `Ignored` otherwise.
+    const fn changed_if(is_handled: bool) -> Self {
+        if is_handled { Self::Changed } else { Self::Ignored }
+    }
+
+    /// Opens the details of the subject, or ignores the input if there is none.
+    fn open(subject: Option<Subject>) -> Self {
+        subject.map_or(Self::Ignored, |subject| Self::Request(Request::OpenDetails(subject)))
+    }
+}
+
 /// The context passed to a pane's methods.
 #[derive(Clone, Copy)]
 pub struct Cx<'a> {
@@ -331,18 +329,23 @@ pub struct Cx<'a> {
 }
 
 impl Cx<'_> {
+    /// Writes text in the style of a role, and returns the column after it. See [`text::put`].
+    pub(crate) fn put(&self, buf: &mut Buffer, x: u16, y: u16, width: u16, text: &str, role: Role) -> u16 {
+        text::put(buf, x, y, width, text, self.theme.style(role), self.glyphs)
+    }
+
     /// Requests a result based on the latest view.
     pub fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
         JobRequest { freshness, stamp: ViewStamp::of(self.view), jobs: self.jobs }
     }
 
-    /// Wraps `work` to run on another thread with a snapshot of the view, theme and keymap. Its context has
+    /// Wraps `job` to run on another thread with a snapshot of the view, theme and keymap. Its context has
     /// no highlights, selection or log lines.
-    pub fn job<T, F: FnOnce(&Cx<'_>) -> T + Send>(&self, work: F) -> impl FnOnce() -> T + Send + use<T, F> {
+    pub fn job<T, F: FnOnce(&Cx<'_>) -> T + Send>(&self, job: F) -> impl FnOnce() -> T + Send + use<T, F> {
         let (view, theme, keymap) = (self.view.clone(), self.theme.clone(), self.keymap.clone());
         let (glyphs, focused, now) = (*self.glyphs, self.focused, self.now);
         move || {
-            work(&Cx {
+            job(&Cx {
                 view: &view,
                 theme: &theme,
                 glyphs: &glyphs,
@@ -360,8 +363,12 @@ impl Cx<'_> {
 
     /// Returns the key bound to a global or stepper action, or its command name if it is unbound.
     pub fn key(&self, action: Action) -> String {
-        let key = self.keymap.key_for(action, &[Context::Stepper, Context::Global]);
-        key.unwrap_or_else(|| format!(":{action}"))
+        self.key_in(action, &[Context::Stepper, Context::Global])
+    }
+
+    /// Like `key`, for an action in other contexts.
+    fn key_in(&self, action: Action, contexts: &[Context]) -> String {
+        self.keymap.key_for(action, contexts).unwrap_or_else(|| format!(":{action}"))
     }
 
     /// Returns whether the pod is highlighted because the last step just changed it.
@@ -391,18 +398,12 @@ pub trait Pane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static>;
 
     /// Returns the counts for the pane's tab, such as `4·2·5`, or an empty string.
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let _ = cx;
+    fn tab_counts(&self, _cx: &Cx<'_>) -> String {
         String::new()
     }
 
     /// Returns the pane's key contexts, most specific first. The shell adds the global ones.
     fn contexts(&self) -> &'static [Context];
-
-    /// Returns the smallest useful inner size.
-    fn min_size(&self) -> Size {
-        Size::new(20, 3)
-    }
 
     /// Handles an action, or leaves it to the shell.
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome;
@@ -426,11 +427,12 @@ pub trait Pane {
     fn set_filter(&mut self, filter: Option<&str>);
 
     /// Selects the subject's row. Returns false if there is no such row or the rows are still being built.
-    fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
-        let _ = (subject, cx);
+    fn reveal(&mut self, _subject: &Subject, _cx: &Cx<'_>) -> bool {
         false
     }
 
     /// Returns the pane's selection, or `None` if the pane follows the selection of other panes.
-    fn selected(&self, cx: &Cx<'_>) -> Option<Subject>;
+    fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
+        None
+    }
 }

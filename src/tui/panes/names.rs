@@ -12,6 +12,9 @@ use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
 
+/// The node label that holds the zone.
+pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
+
 /// Returns a plugin's name without common prefixes: `NodeResourcesFit` becomes `Fit`.
 pub fn medium(plugin: &str) -> &str {
     match plugin {

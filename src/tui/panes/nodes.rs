@@ -27,8 +27,6 @@ use crate::widgets::table::{Cell, Column, Row, Table, Width, cell, spans};
 use crate::widgets::{bar, frame, text};
 use packing::{Block, BlockMap};
 
-/// The node label that holds the zone.
-const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The key of the taint on a cordoned node.
 const CORDON_TAINT: &str = "node.kubernetes.io/unschedulable";
 
@@ -92,17 +90,17 @@ impl NodeSummaries {
     /// Updates the data for `nodes`. Returns the number of nodes that were recomputed.
     fn update(&mut self, nodes: &[Arc<NodeInfo>]) -> usize {
         let before = std::mem::take(&mut self.nodes);
-        let mut candidate = before.into_iter().peekable();
+        let mut previous = before.into_iter().peekable();
         let mut n_new = 0;
         self.nodes.reserve(nodes.len());
         for (at, node) in nodes.iter().enumerate() {
             // Added or removed nodes shift the positions of the others.
-            if candidate.len() > nodes.len() - at {
-                candidate.next_if(|summary| !Arc::ptr_eq(&summary.node, node));
+            if previous.len() > nodes.len() - at {
+                previous.next_if(|summary| !Arc::ptr_eq(&summary.node, node));
             }
-            let is_here = candidate.peek().is_some_and(|summary| Arc::ptr_eq(&summary.node, node));
-            let is_known = is_here || candidate.len() >= nodes.len() - at;
-            let summary = if is_known { candidate.next().filter(|_| is_here) } else { None };
+            let is_unchanged = previous.peek().is_some_and(|summary| Arc::ptr_eq(&summary.node, node));
+            let has_previous = is_unchanged || previous.len() >= nodes.len() - at;
+            let summary = if has_previous { previous.next().filter(|_| is_unchanged) } else { None };
             let summary = summary.unwrap_or_else(|| {
                 n_new += 1;
                 self.summary(node)
@@ -113,20 +111,20 @@ impl NodeSummaries {
     }
 
     fn summary(&mut self, node: &Arc<NodeInfo>) -> NodeSummary {
-        let zone = node.node().and_then(|node| node.metadata.labels.get(ZONE_LABEL)).cloned();
+        let zone = node.node().and_then(|node| node.metadata.labels.get(names::ZONE_LABEL)).cloned();
         let zone = zone.unwrap_or_else(|| Str::from(""));
         let n_zones = self.zones.len();
         let zone = *self.zones.entry(zone).or_insert(n_zones);
-        let (used, there) = (node.requested(), node.allocatable());
+        let (used, allocatable) = (node.requested(), node.allocatable());
         let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
         NodeSummary {
             node: Arc::clone(node),
             zone,
             name_width: text::width(&text::clean(node.name())),
             uses: [
-                (used.milli_cpu, there.milli_cpu),
-                (used.memory, there.memory),
-                (n_pods, there.allowed_pod_number),
+                (used.milli_cpu, allocatable.milli_cpu),
+                (used.memory, allocatable.memory),
+                (n_pods, allocatable.allowed_pod_number),
             ],
             block: Block::of(node),
             texts: texts(node),
@@ -145,7 +143,7 @@ struct Model {
     rows: Vec<NodeRow>,
     name_width: usize,
     /// The number of nodes that pass the filter, including folded ones.
-    n_shown: usize,
+    n_matching: usize,
 }
 
 /// The nodes pane.
@@ -157,7 +155,7 @@ pub struct NodesPane {
     model: Prepared<ViewOptions, Model>,
     summaries: Arc<Mutex<NodeSummaries>>,
     /// The block positions in the packing view.
-    picture: BlockMap,
+    block_map: BlockMap,
 }
 
 impl NodesPane {
@@ -166,8 +164,8 @@ impl NodesPane {
         Self::default()
     }
 
-    fn sync(&mut self, need: Freshness, cx: &Cx<'_>) {
-        let model = self.model.update(&self.options, cx.job_request(need), |_| {
+    fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) {
+        let model = self.model.update(&self.options, cx.job_request(freshness), |_| {
             let (view, summaries, options) =
                 (Arc::clone(&cx.view.scheduler), Arc::clone(&self.summaries), self.options.clone());
             move || {
@@ -225,8 +223,8 @@ impl Model {
     fn new(view: &View, summaries: &NodeSummaries, options: ViewOptions) -> Self {
         let mut zones: Vec<Vec<usize>> = vec![Vec::new(); summaries.zones.len()];
         for (index, summary) in summaries.nodes.iter().enumerate() {
-            let is_shown = options.find.matches([&*summary.texts]);
-            if let Some(zone) = zones.get_mut(summary.zone).filter(|_| is_shown) {
+            let is_match = options.find.matches([&*summary.texts]);
+            if let Some(zone) = zones.get_mut(summary.zone).filter(|_| is_match) {
                 zone.push(index);
             }
         }
@@ -236,8 +234,8 @@ impl Model {
             .filter(|(_, nodes)| !nodes.is_empty())
             .collect();
         let has_zones = zones.iter().any(|(zone, _)| !zone.is_empty());
-        let n_shown = zones.iter().map(|(_, nodes)| nodes.len()).sum();
-        let mut rows = Vec::with_capacity(n_shown + zones.len());
+        let n_matching = zones.iter().map(|(_, nodes)| nodes.len()).sum();
+        let mut rows = Vec::with_capacity(n_matching + zones.len());
         let summary = |index: &usize| summaries.nodes.get(*index);
         let sorted = |mut indexes: Vec<usize>| {
             if options.by_scarcity {
@@ -263,11 +261,11 @@ impl Model {
         }
         debug_assert_eq!(view.nodes.len(), summaries.nodes.len());
         let name_width = summaries.nodes.iter().map(|summary| summary.name_width).max().unwrap_or_default();
-        let wanted = view.cycle.as_ref().map(|cycle| &cycle.pod_info.resources.requests);
-        let packing = options.is_block_map.then(|| explain::packing(view, wanted));
+        let requests = view.cycle.as_ref().map(|cycle| &cycle.pod_info.resources.requests);
+        let packing = options.is_block_map.then(|| explain::packing(view, requests));
         let nodes =
             summaries.nodes.iter().map(|summary| (Arc::clone(&summary.node), summary.block)).collect();
-        Self { options, nodes, packing, rows, name_width, n_shown }
+        Self { options, nodes, packing, rows, name_width, n_matching }
     }
 
     fn row_of(&self, key: &RowKey) -> Option<usize> {
@@ -296,19 +294,19 @@ impl Model {
 
 /// Returns a node's searchable text as one string, because reading 5,000 nodes directly takes a whole frame.
 fn texts(node: &NodeInfo) -> Box<str> {
-    let zone = node.node().and_then(|node| node.metadata.labels.get(ZONE_LABEL));
+    let zone = node.node().and_then(|node| node.metadata.labels.get(names::ZONE_LABEL));
     let taints = node.node().map_or(&[][..], |node| &node.spec.taints);
     let texts = [node.name().as_ref(), zone.map(AsRef::as_ref).unwrap_or_default()];
     let taints = taints.iter().map(|taint| taint.key.as_ref());
     texts.into_iter().chain(taints).collect::<Vec<&str>>().join("\n").into_boxed_str()
 }
 
-fn nothing(resource: &'static str) -> ResourceUse {
+fn zero_use(resource: &'static str) -> ResourceUse {
     ResourceUse { resource: resource.into(), requested: 0, allocatable: 0 }
 }
 
 fn sums<'n>(nodes: impl Iterator<Item = &'n NodeSummary>) -> [ResourceUse; 3] {
-    let mut sums = [resources::CPU, resources::MEMORY, resources::PODS].map(nothing);
+    let mut sums = [resources::CPU, resources::MEMORY, resources::PODS].map(zero_use);
     for summary in nodes {
         for (sum, (requested, allocatable)) in sums.iter_mut().zip(summary.uses) {
             sum.requested = sum.requested.saturating_add(requested);
@@ -326,9 +324,9 @@ impl Pane for NodesPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let muted = cx.theme.style(Role::Muted);
         let Some(model) = self.model.get() else { return Line::from("nodes") };
-        let (nodes, n_shown) = (&model.nodes, model.n_shown);
-        let count = if n_shown < nodes.len() {
-            format!(" {n_shown} of {}", nodes.len())
+        let (nodes, n_matching) = (&model.nodes, model.n_matching);
+        let count = if n_matching < nodes.len() {
+            format!(" {n_matching} of {}", nodes.len())
         } else {
             format!(" {}", nodes.len())
         };
@@ -362,7 +360,7 @@ impl Pane for NodesPane {
             Action::ScrollLeft if self.options.is_block_map => self.step_by(Action::SelectPrevious, 1),
             Action::ScrollRight if self.options.is_block_map => self.step_by(Action::SelectNext, 1),
             Action::SelectNext | Action::SelectPrevious if self.options.is_block_map => {
-                self.step_by(action, self.picture.per_line());
+                self.step_by(action, self.block_map.per_line());
             }
             Action::NextSort => self.options.by_scarcity = !self.options.by_scarcity,
             Action::Fold | Action::ScrollLeft => self.fold(|_| true),
@@ -412,7 +410,7 @@ impl Pane for NodesPane {
             return;
         }
         if let Some(sums) = &model.packing {
-            self.picture = packing::render(self.area, buf, (model, sums), self.cursor.index(), cx);
+            self.block_map = packing::render(self.area, buf, (model, sums), self.cursor.index(), cx);
             return;
         }
         let shape = Shape::of(self.area.width, model, options);
@@ -421,7 +419,7 @@ impl Pane for NodesPane {
         table(&columns).render(self.area, buf, &mut self.cursor, cx, |index| match model.rows.get(index) {
             Some(NodeRow::Zone(zone)) => drawer.zone(zone),
             Some(NodeRow::Node(index)) => match model.nodes.get(*index) {
-                Some((node, _)) => drawer.node(node).lit(cx.is_node_highlighted(node.name())),
+                Some((node, _)) => drawer.node(node).highlighted(cx.is_node_highlighted(node.name())),
                 None => Row::default(),
             },
             None => Row::default(),
@@ -433,7 +431,7 @@ impl Pane for NodesPane {
         let options = &model.options;
         let columns = Shape::of(self.area.width, model, options).columns();
         let index = if options.is_block_map {
-            self.picture.row_at(position)
+            self.block_map.row_at(position)
         } else {
             table(&columns).row_at(self.area, position, &self.cursor)
         };
@@ -456,8 +454,8 @@ impl Pane for NodesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
-        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|need| {
-            self.sync(need, cx);
+        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|freshness| {
+            self.sync(freshness, cx);
             let Some(model) = self.model.get() else { return false };
             let row = model.row_of(&RowKey::Node(node.clone()));
             row.map(|row| self.cursor.select(row, |index| model.key(index))).is_some()
@@ -504,7 +502,7 @@ struct Shape {
     gauge: Gauge,
     has_pods: bool,
     has_pods_bar: bool,
-    has_rest: bool,
+    has_taints: bool,
 }
 
 const CPU_AMOUNTS: u16 = 11;
@@ -514,7 +512,7 @@ impl Shape {
     fn of(width: u16, model: &Model, options: &ViewOptions) -> Self {
         let indent = if options.is_flat { 0 } else { 2 };
         let longest = u16::try_from(model.name_width).unwrap_or(u16::MAX).saturating_add(indent);
-        let (gauge, has_pods, has_rest) = match width {
+        let (gauge, has_pods, has_taints) = match width {
             0..36 => (Gauge::Percent, false, false),
             36..52 => (Gauge::Bar(5), true, false),
             // Long names displace the amounts, not the taints and cordons.
@@ -527,13 +525,13 @@ impl Shape {
             gauge,
             has_pods,
             has_pods_bar: width >= 110,
-            has_rest,
+            has_taints,
         }
     }
 
     fn columns(self) -> Vec<Column> {
         let fixed = |width| Width::Fixed(width);
-        let name = if self.has_rest { fixed(self.name_width) } else { Width::AtLeast(self.name_width) };
+        let name = if self.has_taints { fixed(self.name_width) } else { Width::AtLeast(self.name_width) };
         let mut columns = vec![
             Column::left("", fixed(0)),
             Column::left("node", name),
@@ -547,11 +545,9 @@ impl Shape {
                 ..Column::left("pods", fixed(pods))
             });
         }
-        if self.has_rest {
-            columns.push(Column::left("", fixed(0)));
+        columns.push(Column::left("", fixed(0)));
+        if self.has_taints {
             columns.push(Column::left("taints", Width::AtLeast(8)));
-        } else {
-            columns.push(Column::left("", fixed(0)));
         }
         columns
     }
@@ -591,9 +587,8 @@ impl NodeDrawer<'_> {
         title.extend(self.options.find.spans(&names::middle(&clean, available, glyphs), heading, self.cx));
         let mut cells = vec![Line::default(), spans(title)];
         cells.extend(self.gauges(&zone.sums));
-        if self.shape.has_rest {
-            let n = zone.n_nodes;
-            let count = format!("{n} {}", if n == 1 { "node" } else { "nodes" });
+        if self.shape.has_taints {
+            let count = explain::counted(zone.n_nodes, "node");
             cells.push(Line::default());
             cells.push(cell(count, self.style(Role::Muted)));
         }
@@ -614,9 +609,9 @@ impl NodeDrawer<'_> {
         ));
         let mut cells = vec![Line::default(), spans(name)];
         cells.extend(self.gauges(&explain::main_uses(info)));
-        if self.shape.has_rest {
+        if self.shape.has_taints {
             cells.push(Line::default());
-            cells.push(self.rest(info, is_cordoned));
+            cells.push(self.restrictions(info, is_cordoned));
         }
         Row::new(cells)
     }
@@ -634,8 +629,8 @@ impl NodeDrawer<'_> {
                 Role::BarFull => Role::StatusUnschedulable,
                 _ => Role::Number,
             };
-            let shown = format!("{}/{}", thousands(pods.requested), thousands(pods.allocatable));
-            cells.push(cell(shown, self.style(role)));
+            let label = format!("{}/{}", thousands(pods.requested), thousands(pods.allocatable));
+            cells.push(cell(label, self.style(role)));
         }
         cells
     }
@@ -657,17 +652,17 @@ impl NodeDrawer<'_> {
             }
             Gauge::Amounts(width) => {
                 let short = |value| amount::short(&used.resource, value);
-                let shown = format!("{}/{}", short(used.requested), short(used.allocatable));
+                let label = format!("{}/{}", short(used.requested), short(used.allocatable));
                 let mut parts = bar_of(width);
-                let shown = text::right(&shown, usize::from(amounts), self.cx.glyphs);
-                parts.push(Span::styled(format!(" {shown}"), number));
+                let label = text::right(&label, usize::from(amounts), self.cx.glyphs);
+                parts.push(Span::styled(format!(" {label}"), number));
                 spans(parts)
             }
         }
     }
 
     /// Returns the cell with the cordon, taints and extended resources.
-    fn rest(&self, info: &NodeInfo, is_cordoned: bool) -> Cell {
+    fn restrictions(&self, info: &NodeInfo, is_cordoned: bool) -> Cell {
         let muted = self.style(Role::Muted);
         let mut parts: Vec<Span<'static>> = Vec::new();
         let mut push = |span: Span<'static>| {
@@ -689,7 +684,7 @@ impl NodeDrawer<'_> {
                 "NoExecute" => ("!", Role::StatusUnresolvable),
                 _ => ("", Role::StatusUnschedulable),
             };
-            let shown = if self.shape.has_pods_bar {
+            let label = if self.shape.has_pods_bar {
                 taint.to_string()
             } else {
                 // Without space for the domain prefix, the last part of the key identifies the taint.
@@ -697,7 +692,7 @@ impl NodeDrawer<'_> {
                 let value = if taint.value.is_empty() { String::new() } else { format!("={}", taint.value) };
                 format!("{sign}{key}{value}")
             };
-            push(text::span(shown, self.style(role)));
+            push(text::span(label, self.style(role)));
         }
         for used in explain::resource_uses(info).iter().skip(3) {
             let name = used.resource.rsplit('/').next().unwrap_or(&used.resource);
@@ -706,8 +701,8 @@ impl NodeDrawer<'_> {
                 Role::BarFull => Role::StatusUnschedulable,
                 _ => Role::Number,
             };
-            let shown = format!("{name} {}/{}", short(used.requested), short(used.allocatable));
-            push(text::span(shown, self.style(role)));
+            let label = format!("{name} {}/{}", short(used.requested), short(used.allocatable));
+            push(text::span(label, self.style(role)));
         }
         spans(parts)
     }
@@ -719,7 +714,7 @@ mod tests {
     use schedscope_api::objects::{Node, ObjectMeta};
 
     fn node(name: &str, zone: &str) -> Arc<NodeInfo> {
-        let labels = [(Str::from(ZONE_LABEL), Str::from(zone))].into_iter().collect();
+        let labels = [(Str::from(names::ZONE_LABEL), Str::from(zone))].into_iter().collect();
         let metadata = ObjectMeta { name: Str::from(name), labels, ..ObjectMeta::default() };
         Arc::new(NodeInfo::with_node(Arc::new(Node { metadata, ..Node::default() })))
     }
@@ -738,8 +733,8 @@ mod tests {
         nodes.insert(20, node("n-019a", "z-1"));
         assert_eq!(summaries.update(&nodes), 1);
         let names: Vec<_> = summaries.nodes.iter().map(|summary| summary.node.name().clone()).collect();
-        let wanted: Vec<_> = nodes.iter().map(|node| node.name().clone()).collect();
-        assert_eq!(names, wanted);
+        let expected: Vec<_> = nodes.iter().map(|node| node.name().clone()).collect();
+        assert_eq!(names, expected);
         assert_eq!(summaries.nodes[7].zone, summaries.zones["z-9"]);
         // Simulate a completely different cluster.
         nodes.reverse();

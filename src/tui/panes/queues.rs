@@ -8,7 +8,7 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Position, Rect, Size};
+use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 use rustc_hash::FxHasher;
 
@@ -18,8 +18,8 @@ use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::view::{QueueRow, View};
 
-use super::find::{Find, Haystack, Mark, Shown};
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
+use super::find::{Find, Haystack, RowVersion, VisibleRows};
+use super::{Cx, Outcome, Pane, PaneId, Subject};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -59,10 +59,10 @@ pub struct QueuesPane {
     /// The selected pod, indexed across all sections.
     cursor: Cursor<NamespacedName>,
     /// The viewport of each section.
-    windows: [Cursor<NamespacedName>; N_SECTIONS],
+    viewports: [Cursor<NamespacedName>; N_SECTIONS],
     layout: Layout,
     /// The pod that each section's viewport follows.
-    firsts: [Option<Arc<Pod>>; N_SECTIONS],
+    anchors: [Option<Arc<Pod>>; N_SECTIONS],
     /// The rows, cached by the filter and by whether the waiting pane is visible.
     rows: Prepared<(Find, bool), Rows>,
 }
@@ -78,7 +78,7 @@ struct Layout {
 /// The rows of each section that pass the filter.
 struct Rows {
     view: Arc<View>,
-    shown: [Shown; N_SECTIONS],
+    visible: [VisibleRows; N_SECTIONS],
     /// The filter's search index. Maintained from the second view on, so that it is ready for the first
     /// keystroke.
     haystacks: Option<Arc<[Haystack; N_SECTIONS]>>,
@@ -88,65 +88,67 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(view: Arc<View>, find: &Find, has_pane: bool, before: Option<&Self>) -> Self {
-        let candidate = before.and_then(|before| before.haystacks.clone());
+    fn new(view: Arc<View>, find: &Find, has_waiting_pane: bool, before: Option<&Self>) -> Self {
+        let previous = before.and_then(|before| before.haystacks.clone());
         let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
-        let haystacks = if is_newer || candidate.is_none() && find.is_on() {
-            Some(Arc::new(Self::haystacks(&view, &candidate.unwrap_or_default())))
+        let haystacks = if is_newer || previous.is_none() && find.is_on() {
+            Some(Arc::new(Self::haystacks(&view, &previous.unwrap_or_default())))
         } else {
-            candidate
+            previous
         };
-        let mut shown = match &haystacks {
-            Some(haystacks) if find.is_on() => haystacks.each_ref().map(|haystack| Shown::of(find, haystack)),
+        let mut visible = match &haystacks {
+            Some(haystacks) if find.is_on() => {
+                haystacks.each_ref().map(|haystack| VisibleRows::matching(find, haystack))
+            }
             _ => {
                 let n_in_flight = view.waiting.len() + view.binding.len();
                 [view.active_q.len(), view.backoff_q.len(), view.unschedulable_pods.len(), n_in_flight]
-                    .map(Shown::All)
+                    .map(VisibleRows::All)
             }
         };
         // Do not duplicate the pods shown in the waiting pane.
-        if has_pane {
-            shown[Section::InFlight as usize] = Shown::All(0);
+        if has_waiting_pane {
+            visible[Section::InFlight as usize] = VisibleRows::All(0);
         }
-        Self { view, shown, haystacks, located: None }
+        Self { view, visible, haystacks, located: None }
     }
 
     /// Builds the haystacks. Rows are keyed by address, so the view behind the previous haystacks must still
     /// be alive.
     fn haystacks(
         view: &View,
-        [active, backoff, unschedulable, on_their_way]: &[Haystack; N_SECTIONS],
+        [active, backoff, unschedulable, previous_in_flight]: &[Haystack; N_SECTIONS],
     ) -> [Haystack; N_SECTIONS] {
         fn texts(row: &QueueRow) -> impl Iterator<Item = &str> {
             let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
             pod_texts(&row.pod).into_iter().chain(plugins.flat_map(|plugin| [" ", plugin]))
         }
-        fn marked(row: &QueueRow) -> (Mark, &QueueRow) {
+        fn versioned(row: &QueueRow) -> (RowVersion, &QueueRow) {
             let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
             let mut hasher = FxHasher::default();
             plugins.for_each(|plugin| hasher.write_usize(plugin.as_ptr().addr()));
-            (Mark { row: Arc::as_ptr(&row.pod).addr(), version: hasher.finish() }, row)
+            (RowVersion { row: Arc::as_ptr(&row.pod).addr(), version: hasher.finish() }, row)
         }
         let waiting = view.waiting.iter().map(|row| &row.pod);
         let in_flight = waiting.chain(view.binding.iter().map(|row| &row.pod));
         [
-            Haystack::new(view.active_q.iter().map(marked), texts, active),
-            Haystack::new(view.backoff_q.iter().map(marked), texts, backoff),
-            Haystack::new(view.unschedulable_pods.iter().map(marked), texts, unschedulable),
+            Haystack::new(view.active_q.iter().map(versioned), texts, active),
+            Haystack::new(view.backoff_q.iter().map(versioned), texts, backoff),
+            Haystack::new(view.unschedulable_pods.iter().map(versioned), texts, unschedulable),
             Haystack::new(
-                in_flight.map(|pod| (Mark { row: Arc::as_ptr(pod).addr(), version: 0 }, &**pod)),
+                in_flight.map(|pod| (RowVersion { row: Arc::as_ptr(pod).addr(), version: 0 }, &**pod)),
                 pod_texts,
-                on_their_way,
+                previous_in_flight,
             ),
         ]
     }
 
     fn len(&self, section: Section) -> usize {
-        self.shown[section as usize].len()
+        self.visible[section as usize].len()
     }
 
     fn total(&self) -> usize {
-        self.shown.iter().map(Shown::len).sum()
+        self.visible.iter().map(VisibleRows::len).sum()
     }
 
     /// Converts an index across all sections into a section and a local index.
@@ -155,7 +157,7 @@ impl Rows {
         for section in Section::ALL {
             match rest.checked_sub(self.len(section)) {
                 None => return Some((section, rest)),
-                Some(behind) => rest = behind,
+                Some(remaining) => rest = remaining,
             }
         }
         None
@@ -163,7 +165,7 @@ impl Rows {
 
     /// Returns the index of a section's first row across all sections.
     fn start(&self, section: Section) -> usize {
-        self.shown.iter().take(section as usize).map(Shown::len).sum()
+        self.visible.iter().take(section as usize).map(VisibleRows::len).sum()
     }
 
     fn queue(&self, section: Section) -> &[QueueRow] {
@@ -176,7 +178,7 @@ impl Rows {
     }
 
     fn pod(&self, section: Section, local: usize) -> Option<&Arc<Pod>> {
-        let index = self.shown[section as usize].get(local)?;
+        let index = self.visible[section as usize].get(local)?;
         if section != Section::InFlight {
             return self.queue(section).get(index).map(|row| &row.pod);
         }
@@ -202,7 +204,7 @@ impl Rows {
             return *at;
         }
         let view = &self.view;
-        let (section, place) = match explain::locate_pod(view, key)? {
+        let (section, position) = match explain::locate_pod(view, key)? {
             PodLocation::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
             PodLocation::Backoff(row) => (Section::Backoff, view.backoff_q.element_offset(row)?),
             PodLocation::Unschedulable(row) => {
@@ -214,7 +216,7 @@ impl Rows {
             }
             PodLocation::InCycle(_) | PodLocation::InGroup(_) | PodLocation::Assigned(..) => return None,
         };
-        Some(self.start(section) + self.shown[section as usize].index_of(place)?)
+        Some(self.start(section) + self.visible[section as usize].index_of(position)?)
     }
 
     fn key_at(&self, index: usize) -> NamespacedName {
@@ -245,16 +247,16 @@ impl QueuesPane {
     }
 
     /// Updates the rows and the selection.
-    fn sync(&mut self, need: Freshness, cx: &Cx<'_>) -> Option<Arc<Rows>> {
-        let question = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
+    fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Rows>> {
+        let query = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
         // While the user types, filter the cached view first; the latest view follows.
-        let rows = self.rows.update_quickly(&question, cx.job_request(need), |before, is_of_before| {
-            let ((find, has_pane), selected) = (question.clone(), self.cursor.key().cloned());
+        let rows = self.rows.update_quickly(&query, cx.job_request(freshness), |before, reuses_view| {
+            let ((find, has_waiting_pane), selected) = (query.clone(), self.cursor.key().cloned());
             let view = Arc::clone(
-                before.as_ref().filter(|_| is_of_before).map_or(&cx.view.scheduler, |rows| &rows.view),
+                before.as_ref().filter(|_| reuses_view).map_or(&cx.view.scheduler, |rows| &rows.view),
             );
             move || {
-                let rows = Rows::new(view, &find, has_pane, before.as_deref());
+                let rows = Rows::new(view, &find, has_waiting_pane, before.as_deref());
                 Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
             }
         })?;
@@ -306,26 +308,13 @@ impl Pane for QueuesPane {
         &[Context::Queues, Context::List]
     }
 
-    fn min_size(&self) -> Size {
-        Size::new(20, 5)
-    }
-
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
         let Some(rows) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
         match action {
             Action::NextSection => self.go_to_section(&rows, true),
             Action::PreviousSection => self.go_to_section(&rows, false),
-            Action::Open => {
-                return match self.cursor.key() {
-                    Some(key) => Outcome::Request(Request::OpenDetails(Subject::Pod(key.clone()))),
-                    None => Outcome::Ignored,
-                };
-            }
-            _ => {
-                if !self.cursor.handle(action, |index| rows.key_at(index)) {
-                    return Outcome::Ignored;
-                }
-            }
+            Action::Open => return Outcome::open(self.selected(cx)),
+            _ => return Outcome::changed_if(self.cursor.handle(action, |index| rows.key_at(index))),
         }
         Outcome::Changed
     }
@@ -372,7 +361,7 @@ impl Pane for QueuesPane {
             y += u16::from(section != Section::Active);
             let body = Rect { y, height, ..self.layout.area };
             let line = usize::from(position.y.saturating_sub(y));
-            let local = self.windows[section as usize].offset() + line;
+            let local = self.viewports[section as usize].offset() + line;
             if body.contains(position) && local < rows.len(section) {
                 self.cursor.select(rows.start(section) + local, |index| rows.key_at(index));
                 return Outcome::Changed;
@@ -396,8 +385,8 @@ impl Pane for QueuesPane {
             return false;
         }
         // The selection follows its pod, so the cached rows suffice if they contain it.
-        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|need| {
-            let Some(rows) = self.sync(need, cx) else { return false };
+        [Freshness::SameQuery, Freshness::Newest].into_iter().any(|freshness| {
+            let Some(rows) = self.sync(freshness, cx) else { return false };
             let Some(index) = rows.find(pod) else { return false };
             self.cursor.select(index, |index| rows.key_at(index));
             true
@@ -424,23 +413,23 @@ impl QueuesPane {
             frame::empty(area, buf, &empty_message(section, self.find.is_on(), cx), cx);
             return;
         }
-        let window = &mut self.windows[section as usize];
+        let viewport = &mut self.viewports[section as usize];
         // A scrolled viewport follows its pod by pointer, which avoids comparing very many names. An
         // unscrolled one stays at the top, where the highest-priority pod appears.
-        let first = self.firsts[section as usize].take().filter(|_| window.offset() > 0);
+        let first = self.anchors[section as usize].take().filter(|_| viewport.offset() > 0);
         let find = |_: &NamespacedName| first.as_ref().and_then(|pod| rows.find_object_in(section, pod));
-        window.sync_by(n_rows, |local| rows.key(section, local), find);
+        viewport.sync_by(n_rows, |local| rows.key(section, local), find);
         if let Some(local) = selected {
-            window.set_height(usize::from(area.height));
-            window.select(local, |local| rows.key(section, local));
+            viewport.set_height(usize::from(area.height));
+            viewport.select(local, |local| rows.key(section, local));
         }
-        self.firsts[section as usize] =
-            window.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);
+        self.anchors[section as usize] =
+            viewport.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);
         let columns = columns(section, area.width, rows.queue(section).len());
         let table = Table::new(&columns).without_header().with_selection(selected.is_some());
         let drawer = RowDrawer { find: &self.find, width: usize::from(area.width), columns: &columns, cx };
-        table.render(area, buf, window, cx, |local| {
-            let Some(index) = rows.shown[section as usize].get(local) else { return Row::default() };
+        table.render(area, buf, viewport, cx, |local| {
+            let Some(index) = rows.visible[section as usize].get(local) else { return Row::default() };
             let cells = match section {
                 Section::Active => rows.view.active_q.get(index).map(|row| drawer.active(index, row)),
                 Section::Backoff => rows.view.backoff_q.get(index).map(|row| drawer.backoff(row)),
@@ -452,7 +441,7 @@ impl QueuesPane {
                     Some(index) => rows.view.binding.get(index).map(|row| drawer.binding(row)),
                 },
             };
-            Row::new(cells.unwrap_or_default()).lit(cx.is_pod_highlighted(&rows.key(section, local)))
+            Row::new(cells.unwrap_or_default()).highlighted(cx.is_pod_highlighted(&rows.key(section, local)))
         });
     }
 }
@@ -469,12 +458,12 @@ impl Layout {
         for section in 0..n_sections {
             while layout.heights[section] < needs[section] {
                 let spare = |at: &usize| layout.heights[*at].saturating_sub(needs[*at].max(1));
-                let Some(giver) =
+                let Some(donor) =
                     (0..n_sections).filter(|at| *at != section).max_by_key(spare).filter(|at| spare(at) > 0)
                 else {
                     break;
                 };
-                layout.heights[giver] -= 1;
+                layout.heights[donor] -= 1;
                 layout.heights[section] += 1;
             }
         }
@@ -488,8 +477,8 @@ impl Layout {
         let whole: u16 = sections.iter().map(|section| section.share()).sum();
         let mut left = available;
         for section in sections {
-            let wanted = u32::from(available) * u32::from(section.share()) / u32::from(whole);
-            let height = u16::try_from(wanted).unwrap_or(available).max(1).min(left);
+            let share = u32::from(available) * u32::from(section.share()) / u32::from(whole);
+            let height = u16::try_from(share).unwrap_or(available).max(1).min(left);
             heights[*section as usize] = height;
             left -= height;
         }

@@ -23,7 +23,7 @@ pub fn all() -> [Box<dyn Pane>; PaneId::COUNT] {
         Box::new(DetailsPane::new()),
         Box::new(LogPane::new()),
         Box::new(TimelinePane::new()),
-        Box::new(AgreementPane::new()),
-        Box::new(InformersPane::new()),
+        Box::new(AgreementPane::default()),
+        Box::new(InformersPane::default()),
     ]
 }

@@ -15,7 +15,7 @@ use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{Bin, Timeline, TimelineMark};
 use schedscope_session::{Command, NavigateCommand};
 
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
+use super::{Cx, Outcome, Pane, PaneId, Request};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -63,42 +63,42 @@ impl TimelinePane {
     }
 
     fn marks<'t>(&self, timeline: &'t Timeline) -> Vec<&'t TimelineMark> {
-        let matches = |mark: &&TimelineMark| match &self.filter {
-            Some(wanted) => mark.text.to_lowercase().contains(wanted),
-            None => true,
+        let is_match = |mark: &&TimelineMark| {
+            self.filter.as_ref().is_none_or(|filter| mark.text.to_lowercase().contains(filter))
         };
-        timeline.marks.iter().filter(matches).collect()
+        timeline.marks.iter().filter(is_match).collect()
     }
 
     /// Seeks by the given number of strip columns.
-    fn go(&self, columns: isize, cx: &Cx<'_>) -> Outcome {
+    fn seek_by(&self, columns: isize, cx: &Cx<'_>) -> Outcome {
         let position = &cx.view.position;
         let step = (position.end / usize::from(self.strip.width.max(1))).max(1);
         let step = isize::try_from(step).unwrap_or(1);
         let to = position.index.saturating_add_signed(columns.saturating_mul(step)).min(position.end);
-        Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(to)))))
+        seek(to)
     }
 
     fn draw_strip(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let timeline = &cx.view.timeline;
         let columns = Columns { timeline, axis: self.axis(timeline), width: usize::from(area.width) };
         let bins = columns.bins();
-        let most = bins.iter().map(|bin| bin.attempts).max().unwrap_or(0);
-        let here = columns.current_column(cx);
-        let known = columns.first_unscanned();
+        let max_attempts = bins.iter().map(|bin| bin.attempts).max().unwrap_or(0);
+        let current = columns.current_column(cx);
+        let scanned = columns.first_unscanned();
         for (i, bin) in bins.iter().enumerate() {
             let Ok(x) = u16::try_from(i).map(|i| area.x + i) else { break };
-            let is_past = i <= here;
-            let (level, role) = match (bin.attempts, i >= known) {
+            let is_past = i <= current;
+            let (level, role) = match (bin.attempts, i >= scanned) {
                 (0, true) => (cx.glyphs.pending, Role::Muted),
                 (0, false) => (cx.glyphs.skip, Role::Muted),
-                (n, _) => {
-                    (level(n, most, cx.glyphs.is_ascii), if is_past { Role::BarUsed } else { Role::Text })
-                }
+                (n, _) => (
+                    level(n, max_attempts, cx.glyphs.is_ascii),
+                    if is_past { Role::BarUsed } else { Role::Text },
+                ),
             };
             let mut put = |row: u16, sign: &str, role: Role| {
                 if row < area.height {
-                    text::put(buf, x, area.y + row, 1, sign, cx.theme.style(role), cx.glyphs);
+                    cx.put(buf, x, area.y + row, 1, sign, role);
                 }
             };
             put(0, level, role);
@@ -114,7 +114,7 @@ impl TimelinePane {
         }
         let mut put = |column: usize, sign: &str, role: Role| {
             let x = area.x + u16::try_from(column).unwrap_or(0).min(area.width.saturating_sub(1));
-            text::put(buf, x, area.y + 2, 1, sign, cx.theme.style(role), cx.glyphs);
+            cx.put(buf, x, area.y + 2, 1, sign, role);
         };
         // Draw markers last so that they cover their notes.
         let (notes, markers): (Vec<_>, Vec<_>) = timeline.marks.iter().partition(|mark| mark.is_note);
@@ -124,24 +124,23 @@ impl TimelinePane {
                 (false, true) => "v",
                 (false, false) => "▼",
             };
-            put(columns.of(mark.position, mark.elapsed), sign, Role::Accent);
+            put(columns.column_of(mark.position, mark.elapsed), sign, Role::Accent);
         }
-        put(here, if cx.glyphs.is_ascii { "^" } else { "▲" }, Role::Winner);
+        put(current, if cx.glyphs.is_ascii { "^" } else { "▲" }, Role::Winner);
     }
 
     /// Draws the list of markers and notes, with notes in full.
     fn draw_list(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let timeline = std::sync::Arc::clone(&cx.view.timeline);
-        let marks = self.marks(&timeline);
+        let marks = self.marks(&cx.view.timeline);
         self.cursor.sync(marks.len(), |index| marks.get(index).map_or(0, |mark| mark.position));
-        let here = cx.view.position.index;
+        let current = cx.view.position.index;
         let mut lines: Vec<(usize, String)> = Vec::new();
         let width = usize::from(area.width).saturating_sub(2);
         for (i, mark) in marks.iter().enumerate() {
             let at = text::right(&human_duration(mark.elapsed), 9, cx.glyphs);
             let message = text::clean(&mark.text).into_owned();
             let indent = if mark.is_note { 12 } else { 10 };
-            let sign = match (mark.position == here, cx.glyphs.is_ascii) {
+            let sign = match (mark.position == current, cx.glyphs.is_ascii) {
                 (true, false) => "▲",
                 (true, true) => "^",
                 (false, _) => " ",
@@ -170,19 +169,10 @@ impl TimelinePane {
                 (false, false) => Role::Strong,
             };
             let y = area.y + u16::try_from(row).unwrap_or(0);
-            text::put(
-                buf,
-                area.x + 1,
-                y,
-                area.width.saturating_sub(2),
-                line,
-                cx.theme.style(role),
-                cx.glyphs,
-            );
+            cx.put(buf, area.x + 1, y, area.width.saturating_sub(2), line, role);
         }
         if marks.is_empty() {
-            let key = |action: Action| cx.key(action);
-            let why = format!("No markers here; press {} to add one.", key(Action::AddMarker));
+            let why = format!("No markers here; press {} to add one.", cx.key(Action::AddMarker));
             frame::empty(area, buf, &why, cx);
         }
     }
@@ -190,13 +180,13 @@ impl TimelinePane {
     /// Draws the nearest marker at or before the current position, with its notes.
     fn draw_nearest(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let timeline = &cx.view.timeline;
-        let here = cx.view.position.index;
-        let place =
-            timeline.marks.iter().filter(|mark| mark.position <= here).map(|mark| mark.position).max();
-        let Some(place) = place else { return };
+        let current = cx.view.position.index;
+        let index =
+            timeline.marks.iter().filter(|mark| mark.position <= current).map(|mark| mark.position).max();
+        let Some(index) = index else { return };
         let width = usize::from(area.width);
         let mut lines: Vec<(String, Role)> = Vec::new();
-        for mark in timeline.marks.iter().filter(|mark| mark.position == place) {
+        for mark in timeline.marks.iter().filter(|mark| mark.position == index) {
             let role = if mark.is_note { Role::Text } else { Role::Strong };
             lines.extend(text::wrap(&mark.text, width).into_iter().map(|line| (line, role)));
         }
@@ -204,7 +194,7 @@ impl TimelinePane {
         if lines.len() > usize::from(area.height) {
             lines.clear();
             let mut message = String::new();
-            for mark in timeline.marks.iter().filter(|mark| mark.position == place) {
+            for mark in timeline.marks.iter().filter(|mark| mark.position == index) {
                 // A name starts a new line; a note continues after its name.
                 if !mark.is_note && !message.is_empty() {
                     lines.extend(text::wrap(&message, width).into_iter().map(|line| (line, Role::Text)));
@@ -223,7 +213,7 @@ impl TimelinePane {
             lines.extend(text::wrap(&message, width).into_iter().map(|line| (line, Role::Text)));
         }
         for (row, (line, role)) in (0..area.height).zip(lines) {
-            text::put(buf, area.x, area.y + row, area.width, &line, cx.theme.style(role), cx.glyphs);
+            cx.put(buf, area.x, area.y + row, area.width, &line, role);
         }
     }
 }
@@ -266,7 +256,7 @@ impl Columns<'_> {
         usize::try_from(column).unwrap_or(usize::MAX).min(self.width.saturating_sub(1))
     }
 
-    fn of(&self, position: usize, elapsed: Duration) -> usize {
+    fn column_of(&self, position: usize, elapsed: Duration) -> usize {
         match self.axis {
             // A position is just after the operation that produced it.
             Axis::Order => {
@@ -280,7 +270,7 @@ impl Columns<'_> {
     }
 
     fn current_column(&self, cx: &Cx<'_>) -> usize {
-        self.of(cx.view.position.index, cx.view.elapsed)
+        self.column_of(cx.view.position.index, cx.view.elapsed)
     }
 
     /// Returns the first column that has not been scanned yet.
@@ -289,19 +279,19 @@ impl Columns<'_> {
             _ if self.timeline.n_scanned >= self.timeline.n_operations => self.width,
             Axis::Order => self.scaled(self.timeline.n_scanned as u128, self.timeline.n_operations as u128),
             Axis::Time => {
-                let known = self.timeline.time_per_bin.as_nanos() * self.timeline.by_time.len() as u128;
-                self.scaled(known, self.time())
+                let scanned = self.timeline.time_per_bin.as_nanos() * self.timeline.by_time.len() as u128;
+                self.scaled(scanned, self.time())
             }
         }
     }
 }
 
-/// Returns a block whose height shows `n` relative to `most`.
-fn level(n: u32, most: u32, is_ascii: bool) -> &'static str {
+/// Returns a block whose height shows `n` relative to `max_attempts`.
+fn level(n: u32, max_attempts: u32, is_ascii: bool) -> &'static str {
     const BLOCKS: [&str; 8] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
     const SIGNS: [&str; 8] = [".", ":", "-", "=", "+", "*", "%", "#"];
-    let place = usize::try_from(u64::from(n) * 8 / (u64::from(most) + 1)).unwrap_or(0).min(7);
-    if is_ascii { SIGNS[place] } else { BLOCKS[place] }
+    let index = usize::try_from(u64::from(n) * 8 / (u64::from(max_attempts) + 1)).unwrap_or(0).min(7);
+    if is_ascii { SIGNS[index] } else { BLOCKS[index] }
 }
 
 impl Pane for TimelinePane {
@@ -329,18 +319,13 @@ impl Pane for TimelinePane {
             if replay.divergence.is_some() {
                 spans.push(Span::styled(format!(" {dot} replay diverges here"), cx.theme.style(Role::Error)));
             }
-            match &replay.ending {
-                Ending::Complete(_) => {}
-                Ending::Truncated(_) => {
-                    spans.push(Span::styled(format!(" {dot} truncated"), cx.theme.style(Role::Warning)));
-                }
-                Ending::Corrupt(_) => {
-                    spans.push(Span::styled(
-                        format!(" {dot} damaged at the end"),
-                        cx.theme.style(Role::Warning),
-                    ));
-                }
-            }
+            let defect = match &replay.ending {
+                Ending::Complete(_) => None,
+                Ending::Truncated(_) => Some("truncated"),
+                Ending::Corrupt(_) => Some("damaged at the end"),
+            };
+            let warning = cx.theme.style(Role::Warning);
+            spans.extend(defect.map(|defect| Span::styled(format!(" {dot} {defect}"), warning)));
             if replay.percent_scanned < 100 {
                 spans.push(Span::raw(format!(" {dot} indexed to {} %", replay.percent_scanned)));
             }
@@ -359,25 +344,18 @@ impl Pane for TimelinePane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let timeline = std::sync::Arc::clone(&cx.view.timeline);
-        let marks = self.marks(&timeline);
+        let marks = self.marks(&cx.view.timeline);
         let key_at = |index: usize| marks.get(index).map_or(0, |mark| mark.position);
         self.cursor.sync(marks.len(), key_at);
         match action {
-            Action::ScrollLeft => return self.go(-1, cx),
-            Action::ScrollRight => return self.go(1, cx),
+            Action::ScrollLeft => return self.seek_by(-1, cx),
+            Action::ScrollRight => return self.seek_by(1, cx),
             Action::Open => {
                 let mark = self.cursor.index().and_then(|index| marks.get(index));
-                return match mark {
-                    Some(mark) => {
-                        let to = SeekTo::Position(mark.position);
-                        Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(to))))
-                    }
-                    None => Outcome::Ignored,
-                };
+                return mark.map_or(Outcome::Ignored, |mark| seek(mark.position));
             }
             Action::NextMode | Action::PreviousMode => {
-                self.axis = Some(match self.axis(&timeline) {
+                self.axis = Some(match self.axis(&cx.view.timeline) {
                     Axis::Time => Axis::Order,
                     Axis::Order => Axis::Time,
                 });
@@ -385,10 +363,7 @@ impl Pane for TimelinePane {
             }
             _ => {}
         }
-        match self.cursor.handle(action, key_at) {
-            true => Outcome::Changed,
-            false => Outcome::Ignored,
-        }
+        Outcome::changed_if(self.cursor.handle(action, key_at))
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
@@ -419,16 +394,13 @@ impl Pane for TimelinePane {
         if self.strip.contains(position) && self.axis(&cx.view.timeline) == Axis::Order {
             let column = usize::from(position.x - self.strip.x) + 1;
             let to = cx.view.position.end * column / usize::from(self.strip.width.max(1));
-            return Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(
-                SeekTo::Position(to),
-            ))));
+            return seek(to);
         }
         let row = usize::from(position.y.saturating_sub(self.list.y));
         let Some(index) = self.rows.get(row).copied().filter(|_| self.list.contains(position)) else {
             return Outcome::Ignored;
         };
-        let timeline = std::sync::Arc::clone(&cx.view.timeline);
-        let marks = self.marks(&timeline);
+        let marks = self.marks(&cx.view.timeline);
         self.cursor.select(index, |index| marks.get(index).map_or(0, |mark| mark.position));
         Outcome::Changed
     }
@@ -436,8 +408,8 @@ impl Pane for TimelinePane {
     fn set_filter(&mut self, filter: Option<&str>) {
         self.filter = filter.map(str::to_lowercase);
     }
+}
 
-    fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
-        None
-    }
+fn seek(position: usize) -> Outcome {
+    Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(position)))))
 }

@@ -5,6 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
+use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_cluster::view::LiveView;
@@ -16,7 +17,7 @@ use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names, predicted};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Column, Row, Table, Width, cell, spans};
+use crate::widgets::table::{Column, Row, Table, Width, cell, flexible_width, spans};
 use crate::widgets::{bar, frame, text};
 
 /// Minimum pane width for showing the remaining-time bar.
@@ -54,27 +55,16 @@ impl WaitingPane {
     }
 
     fn entries<'v>(&self, view: &'v View) -> Vec<Entry<'v>> {
-        let waiting = view.waiting.iter().map(Entry::Waiting);
-        let binding = view.binding.iter().map(Entry::Binding);
-        waiting
-            .chain(binding)
-            .filter(|entry| {
-                let (pod, node) = match entry {
-                    Entry::Waiting(row) => (&row.pod, &row.node),
-                    Entry::Binding(row) => (&row.pod, &row.node),
-                };
-                self.find.matches([
-                    pod.metadata.name.as_ref(),
-                    pod.metadata.namespace.as_ref(),
-                    node.as_ref(),
-                ])
-            })
-            .collect()
+        let is_match =
+            |pod: &Pod, node: &str| self.find.matches([&*pod.metadata.name, &*pod.metadata.namespace, node]);
+        let waiting = view.waiting.iter().filter(|row| is_match(&row.pod, &row.node)).map(Entry::Waiting);
+        let binding = view.binding.iter().filter(|row| is_match(&row.pod, &row.node)).map(Entry::Binding);
+        waiting.chain(binding).collect()
     }
 
     /// Draws the assumed objects at the bottom and returns the remaining area.
     fn render_assumptions(&self, area: Rect, buf: &mut Buffer, n_entries: usize, cx: &Cx<'_>) -> Rect {
-        let shown: Vec<&Assumption> = cx
+        let assumptions: Vec<&Assumption> = cx
             .view
             .scheduler
             .assumptions
@@ -84,18 +74,18 @@ impl WaitingPane {
                 self.find.matches([kind, key.as_str(), assumption.change.as_str()])
             })
             .collect();
-        let n_shown = u16::try_from(shown.len()).unwrap_or(u16::MAX);
+        let n_assumptions = u16::try_from(assumptions.len()).unwrap_or(u16::MAX);
         // Pods have priority: they keep up to two thirds of the height.
         let needed = u16::try_from(n_entries).unwrap_or(u16::MAX).saturating_add(1);
         let available = area.height.saturating_sub(needed.min(area.height * 2 / 3));
-        if n_shown == 0 || available < 2 || area.width < 12 {
+        if n_assumptions == 0 || available < 2 || area.width < 12 {
             return area;
         }
-        let height = n_shown.saturating_add(1).min(available);
+        let height = n_assumptions.saturating_add(1).min(available);
         let y = area.bottom() - height;
         let title = Line::from(vec![
             Span::styled("assumed", cx.theme.style(Role::StatusWait)),
-            Span::styled(format!(" {n_shown}"), cx.theme.style(Role::Strong)),
+            Span::styled(format!(" {n_assumptions}"), cx.theme.style(Role::Strong)),
             Span::styled(
                 format!(" {} not reported by a watch yet", cx.glyphs.dot),
                 cx.theme.style(Role::Muted),
@@ -104,10 +94,10 @@ impl WaitingPane {
         frame::divider(area, y, buf, &title, cx);
         let n_lines = usize::from(height - 1);
         for (index, line_y) in (y + 1..area.bottom()).enumerate() {
-            let is_last = index + 1 == n_lines && shown.len() > n_lines;
-            let spans = match shown.get(index) {
+            let is_last = index + 1 == n_lines && assumptions.len() > n_lines;
+            let spans = match assumptions.get(index) {
                 Some(_) if is_last => {
-                    let rest = shown.len() - index;
+                    let rest = assumptions.len() - index;
                     vec![Span::styled(format!("and {rest} more"), cx.theme.style(Role::Muted))]
                 }
                 Some(assumption) => {
@@ -115,8 +105,8 @@ impl WaitingPane {
                         vec![Span::styled(format!("{} ", assumption.kind), cx.theme.style(Role::Label))];
                     let name = assumption.object.to_string();
                     spans.extend(self.find.spans(&name, cx.theme.style(Role::Name), cx));
-                    let what = format!("  {}", assumption.change);
-                    spans.extend(self.find.spans(&what, cx.theme.style(Role::Text), cx));
+                    let change = format!("  {}", assumption.change);
+                    spans.extend(self.find.spans(&change, cx.theme.style(Role::Text), cx));
                     spans
                 }
                 None => Vec::new(),
@@ -199,10 +189,7 @@ impl Pane for WaitingPane {
         let entries = self.entries(&cx.view.scheduler);
         self.sync(&entries);
         if action == Action::Open {
-            return match self.cursor.key() {
-                Some(key) => Outcome::Request(Request::OpenDetails(Subject::Pod(key.clone()))),
-                None => Outcome::Ignored,
-            };
+            return Outcome::open(self.selected(cx));
         }
         if let Action::AllowWaiting | Action::RejectWaiting = action {
             let verb = if action == Action::AllowWaiting { "allow" } else { "reject" };
@@ -211,10 +198,7 @@ impl Pane for WaitingPane {
                 None => Request::Notice(NoticeLevel::Info, format!("No pod is waiting: nothing to {verb}.")),
             });
         }
-        match self.cursor.handle(action, |index| key_at(&entries, index)) {
-            true => Outcome::Changed,
-            false => Outcome::Ignored,
-        }
+        Outcome::changed_if(self.cursor.handle(action, |index| key_at(&entries, index)))
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
@@ -234,16 +218,8 @@ impl Pane for WaitingPane {
         }
         let head = u16::from(area.height > 3);
         if head > 0 {
-            let style = cx.theme.style(Role::Muted);
-            text::put(
-                buf,
-                area.x + 1,
-                area.y,
-                area.width.saturating_sub(2),
-                &blocking_summary(view, cx),
-                style,
-                cx.glyphs,
-            );
+            let width = area.width.saturating_sub(2);
+            cx.put(buf, area.x + 1, area.y, width, &blocking_summary(view, cx), Role::Muted);
         }
         self.area = Rect { y: area.y + head, height: area.height - head, ..area };
         let columns = columns(area.width);
@@ -308,8 +284,8 @@ fn gauge(left: Duration, all: Duration, cx: &Cx<'_>) -> Vec<Span<'static>> {
 
 /// Returns the status of a binding pod that no plugin is holding.
 fn bind_status(key: &NamespacedName, phase: String, cx: &Cx<'_>) -> String {
-    let asks = |live: &LiveView| live.to_confirm.iter().any(|bind| bind.pod == *key);
-    if cx.view.live.as_ref().is_some_and(|live| asks(live)) {
+    let needs_approval = |live: &LiveView| live.to_confirm.iter().any(|bind| bind.pod == *key);
+    if cx.view.live.as_ref().is_some_and(|live| needs_approval(live)) {
         return String::from("needs approval");
     }
     if predicted::observes(cx) && phase == "Bind" { String::from("would bind") } else { phase }
@@ -318,39 +294,26 @@ fn bind_status(key: &NamespacedName, phase: String, cx: &Cx<'_>) -> String {
 fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_>) -> Row {
     let now = cx.view.scheduler.now;
     let key = entry.key();
-    let place_width = columns.get(2).map_or(0, |column| match column.width {
+    let status_width = columns.get(2).map_or(0, |column| match column.width {
         Width::Fixed(width) | Width::AtLeast(width) => usize::from(width),
     });
-    let others: usize = columns
-        .iter()
-        .map(|column| match column.width {
-            Width::Fixed(width) => usize::from(width) + 1,
-            Width::AtLeast(_) => 0,
-        })
-        .sum();
-    let (node, place, role, gauge, time) = match entry {
+    let (node, status, role, gauge, time) = match entry {
         Entry::Waiting(row) => {
             let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
-            let held = names::plugins(&plugins, place_width.saturating_sub(7));
+            let plugin_names = names::plugins(&plugins, status_width.saturating_sub(7));
             let deadline = first_deadline(row).map(|(_, deadline)| deadline);
             let left = deadline.map(|deadline| deadline.saturating_since(now)).unwrap_or_default();
             let all = deadline.map(|deadline| deadline.saturating_since(row.since)).unwrap_or_default();
-            let gauge = gauge(left, all, cx);
-            (
-                &row.node,
-                format!("Permit {held}"),
-                Role::StatusWait,
-                gauge,
-                format!("in {}", human_duration(left)),
-            )
+            let time = format!("in {}", human_duration(left));
+            (&row.node, format!("Permit {plugin_names}"), Role::StatusWait, gauge(left, all, cx), time)
         }
         Entry::Binding(row) => {
             let plugins: Vec<&str> = row.waits.iter().map(|wait| wait.plugin).collect();
             let phase = row.phase.to_string();
-            let place = match plugins.as_slice() {
+            let status = match plugins.as_slice() {
                 [] => bind_status(&key, phase, cx),
                 plugins => {
-                    let available = place_width.saturating_sub(phase.len() + 1);
+                    let available = status_width.saturating_sub(phase.len() + 1);
                     format!("{phase} {}", names::plugins(plugins, available))
                 }
             };
@@ -358,16 +321,16 @@ fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_
                 Some((_, until)) => {
                     let left = until.saturating_since(now);
                     let gauge = gauge(left, until.saturating_since(row.since), cx);
-                    (&row.node, place, Role::StatusWait, gauge, format!("in {}", human_duration(left)))
+                    (&row.node, status, Role::StatusWait, gauge, format!("in {}", human_duration(left)))
                 }
                 None => {
                     let since = human_duration(now.saturating_since(row.since));
-                    (&row.node, place, Role::StatusSuccess, Vec::new(), since)
+                    (&row.node, status, Role::StatusSuccess, Vec::new(), since)
                 }
             }
         }
     };
-    let mut available = usize::from(width).saturating_sub(others);
+    let mut available = flexible_width(columns, usize::from(width));
     let to = format!(" {}{node}", cx.glyphs.arrow);
     let fits = text::width(&to) + 10 <= available;
     available -= if fits { text::width(&to) } else { 0 };
@@ -375,10 +338,10 @@ fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_
     if fits {
         pod.push(text::span(to, cx.theme.style(Role::Tie)));
     }
-    let mut cells = vec![Line::default(), spans(pod), cell(place, cx.theme.style(role))];
+    let mut cells = vec![Line::default(), spans(pod), cell(status, cx.theme.style(role))];
     if columns.iter().any(|column| column.header == "bar") {
         cells.push(spans(gauge));
     }
     cells.push(cell(time, cx.theme.style(Role::Number)));
-    Row::new(cells).lit(cx.is_pod_highlighted(&key))
+    Row::new(cells).highlighted(cx.is_pod_highlighted(&key))
 }

@@ -66,7 +66,7 @@ impl ThemeColor {
 }
 
 /// The 16 ANSI colors with their names and xterm's RGB values.
-const ANSI16: [(&str, Color, (u8, u8, u8)); 16] = [
+pub(crate) const ANSI16: [(&str, Color, (u8, u8, u8)); 16] = [
     ("black", Color::Black, (0, 0, 0)),
     ("red", Color::Red, (205, 0, 0)),
     ("green", Color::Green, (0, 205, 0)),
@@ -128,7 +128,8 @@ fn nearest_ansi256(rgb: (u8, u8, u8)) -> u8 {
     (16..=255).min_by_key(|index| distance(ansi256_rgb(*index), rgb)).unwrap_or(16)
 }
 
-fn ansi256_rgb(index: u8) -> (u8, u8, u8) {
+/// Returns the value of one of xterm's colors 16 to 255.
+pub(crate) fn ansi256_rgb(index: u8) -> (u8, u8, u8) {
     if index >= 232 {
         let grey = 8 + (index - 232) * 10;
         return (grey, grey, grey);

@@ -95,8 +95,8 @@ pub fn load(
             warn(format!("unknown theme {parent:?}{}", nearest(&parent, BUILT_IN)));
             break;
         };
-        let below = Reader { theme: &parent, text: &parent_text, warnings: &mut warnings }.read();
-        merged.inherit_from(below);
+        let parent_theme = Reader { theme: &parent, text: &parent_text, warnings: &mut warnings }.read();
+        merged.inherit_from(parent_theme);
         chain.push(parent);
     }
     let variant = merged.variant.unwrap_or(Variant::Dark);
@@ -108,14 +108,14 @@ pub fn load(
 }
 
 impl RawTheme {
-    /// Fills in unset values from `below`.
-    fn inherit_from(&mut self, below: Self) {
-        self.variant = self.variant.or(below.variant);
-        self.inherits = below.inherits;
-        for (name, color) in below.palette {
+    /// Fills in unset values from `parent_theme`.
+    fn inherit_from(&mut self, parent_theme: Self) {
+        self.variant = self.variant.or(parent_theme.variant);
+        self.inherits = parent_theme.inherits;
+        for (name, color) in parent_theme.palette {
             self.palette.entry(name).or_insert(color);
         }
-        for (role, style) in below.roles {
+        for (role, style) in parent_theme.roles {
             self.roles.entry(role).or_insert(style);
         }
     }
@@ -127,13 +127,13 @@ impl RawTheme {
                 let (name, line) = named.as_ref()?;
                 let found = self.color(name);
                 if found.is_none() {
-                    let mut candidate: Vec<&str> = self.palette.keys().map(String::as_str).collect();
+                    let mut valid_names: Vec<&str> = self.palette.keys().map(String::as_str).collect();
                     for name in color::ansi_names() {
-                        candidate.push(name);
+                        valid_names.push(name);
                     }
                     let message = format!(
                         "{name:?} is not a palette entry, #rrggbb or an ANSI colour{}",
-                        nearest(name, candidate)
+                        nearest(name, valid_names)
                     );
                     warnings.push(ThemeWarning { theme: theme.clone(), line: *line, message });
                 }
@@ -144,27 +144,15 @@ impl RawTheme {
             style.bg = color(&raw.bg);
             resolved.insert(*role, style);
         }
-        Role::ALL
-            .iter()
-            .map(|role| {
-                let mut at = Some(*role);
-                while let Some(role) = at {
-                    if let Some(style) = resolved.get(&role) {
-                        return *style;
-                    }
-                    at = role.fallback();
-                }
-                Style::new()
-            })
-            .collect()
+        let style_of = |role: &Role| {
+            let mut fallbacks = std::iter::successors(Some(*role), |role| role.fallback());
+            fallbacks.find_map(|role| resolved.get(&role).copied()).unwrap_or_default()
+        };
+        Role::ALL.iter().map(style_of).collect()
     }
 
     fn color(&self, name: &str) -> Option<ThemeColor> {
-        self.palette
-            .get(name)
-            .copied()
-            .or_else(|| color::parse_rgb(name).map(ThemeColor::from_rgb))
-            .or_else(|| color::parse_ansi(name).map(ThemeColor::from_ansi))
+        self.palette.get(name).copied().or_else(|| parse_color(name))
     }
 }
 
@@ -211,8 +199,8 @@ impl Reader<'_> {
                 "palette" => self.read_palette(value, &mut raw),
                 "roles" => self.read_roles(value, &mut raw),
                 other => {
-                    let candidate = ["name", "variant", "inherits", "palette", "roles"];
-                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, candidate)));
+                    let valid_names = ["name", "variant", "inherits", "palette", "roles"];
+                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, valid_names)));
                 }
             }
         }
@@ -228,13 +216,8 @@ impl Reader<'_> {
     }
 
     fn read_color(&mut self, value: &Spanned<DeValue<'_>>) -> Option<ThemeColor> {
-        let parse = |text: &str| {
-            color::parse_rgb(text)
-                .map(ThemeColor::from_rgb)
-                .or_else(|| color::parse_ansi(text).map(ThemeColor::from_ansi))
-        };
         if let Some(text) = value.get_ref().as_str() {
-            let color = parse(text);
+            let color = parse_color(text);
             if color.is_none() {
                 let hint = nearest(text, color::ansi_names());
                 self.warn(value.span(), format!("{text:?} is not #rrggbb or an ANSI colour{hint}"));
@@ -311,8 +294,8 @@ impl Reader<'_> {
                 "underline" => Modifier::UNDERLINED,
                 "reverse" => Modifier::REVERSED,
                 other => {
-                    let candidate = ["fg", "bg", "bold", "dim", "italic", "underline", "reverse"];
-                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, candidate)));
+                    let valid_names = ["fg", "bg", "bold", "dim", "italic", "underline", "reverse"];
+                    self.warn(key.span(), format!("unknown key {other:?}{}", nearest(other, valid_names)));
                     continue;
                 }
             };
@@ -353,6 +336,12 @@ impl Reader<'_> {
         let warning = ThemeWarning { theme: self.theme.to_owned(), line: self.line(&span), message };
         self.warnings.push(warning);
     }
+}
+
+/// Parses `#rrggbb` or the name of an ANSI color.
+fn parse_color(text: &str) -> Option<ThemeColor> {
+    let rgb = color::parse_rgb(text).map(ThemeColor::from_rgb);
+    rgb.or_else(|| color::parse_ansi(text).map(ThemeColor::from_ansi))
 }
 
 #[cfg(test)]
@@ -427,9 +416,9 @@ mod tests {
         for name in BUILT_IN {
             for depth in DEPTHS.into_iter().chain([ColorDepth::None]) {
                 let theme = Theme::built_in(name, depth).unwrap();
-                let looks: BTreeSet<String> =
+                let styles: BTreeSet<String> =
                     STATUS.iter().map(|code| format!("{:?}", theme.code(*code))).collect();
-                assert_eq!(looks.len(), STATUS.len(), "{name} at {depth:?}");
+                assert_eq!(styles.len(), STATUS.len(), "{name} at {depth:?}");
             }
         }
     }

@@ -93,15 +93,7 @@ impl Theme {
 
     /// Returns the style of a status code.
     pub fn code(&self, code: Code) -> Style {
-        self.style(match code {
-            Code::Success => Role::StatusSuccess,
-            Code::Error => Role::StatusError,
-            Code::Unschedulable => Role::StatusUnschedulable,
-            Code::UnschedulableAndUnresolvable => Role::StatusUnresolvable,
-            Code::Wait => Role::StatusWait,
-            Code::Skip => Role::StatusSkip,
-            Code::Pending => Role::StatusPending,
-        })
+        self.style(code_role(code))
     }
 
     /// Returns the style of a score of `part` out of `whole`.
@@ -178,5 +170,18 @@ fn mono_modifier(role: Role) -> Modifier {
         | Role::ScoreMiddle
         | Role::ScoreHigh
         | Role::LogInfo => Modifier::empty(),
+    }
+}
+
+/// Returns the role of a status code.
+pub(crate) const fn code_role(code: Code) -> Role {
+    match code {
+        Code::Success => Role::StatusSuccess,
+        Code::Error => Role::StatusError,
+        Code::Unschedulable => Role::StatusUnschedulable,
+        Code::UnschedulableAndUnresolvable => Role::StatusUnresolvable,
+        Code::Wait => Role::StatusWait,
+        Code::Skip => Role::StatusSkip,
+        Code::Pending => Role::StatusPending,
     }
 }

@@ -1,8 +1,6 @@
 //! Usage bars.
 
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-use ratatui::text::{Line, Span};
+use ratatui::text::Span;
 
 use crate::panes::Cx;
 use crate::theme::Role;
@@ -35,15 +33,6 @@ pub fn spans(width: u16, part: i64, whole: i64, role: Role, cx: &Cx<'_>) -> Vec<
         Span::styled(used, cx.theme.style(role)),
         Span::styled(cx.glyphs.bar_free.repeat(n_free), cx.theme.style(Role::BarFree)),
     ]
-}
-
-/// Draws the bar in the first line of `area`.
-pub fn bar(area: Rect, buf: &mut Buffer, part: i64, whole: i64, role: Role, cx: &Cx<'_>) {
-    let area = area.intersection(buf.area);
-    if !area.is_empty() {
-        let line = Line::from(spans(area.width, part, whole, role, cx));
-        buf.set_line(area.x, area.y, &line, area.width);
-    }
 }
 
 /// Returns the number of filled half columns.

@@ -20,8 +20,6 @@ pub enum Align {
     Left,
     /// Right-aligned, for numbers and times.
     Right,
-    /// Centered, for glyphs.
-    Center,
 }
 
 /// The width constraint of a column.
@@ -54,11 +52,6 @@ impl Column {
     pub fn right(header: impl Into<String>, width: Width) -> Self {
         Self { header: header.into(), width, align: Align::Right }
     }
-
-    /// Creates a centered column.
-    pub fn center(header: impl Into<String>, width: Width) -> Self {
-        Self { header: header.into(), width, align: Align::Center }
-    }
 }
 
 /// A cell of sanitized spans. See [`text::span`].
@@ -74,8 +67,6 @@ pub fn cell(text: impl AsRef<str>, style: impl Into<Style>) -> Cell {
 pub struct Row {
     /// A cell for each column; missing ones are empty.
     pub cells: Vec<Cell>,
-    /// The base style of the row, which cell styles override.
-    pub style: Style,
     /// Whether the row is highlighted because the last step changed it.
     pub is_highlighted: bool,
 }
@@ -88,7 +79,7 @@ impl Row {
 
     /// Sets whether the row is highlighted.
     #[must_use]
-    pub fn lit(mut self, is_highlighted: bool) -> Self {
+    pub fn highlighted(mut self, is_highlighted: bool) -> Self {
         self.is_highlighted = is_highlighted;
         self
     }
@@ -157,7 +148,6 @@ impl<'a> Table<'a> {
         for (index, y) in (cursor.offset()..last).zip(body.y..body.bottom()) {
             let line = Rect { y, height: 1, ..body };
             let row = row_at(index);
-            buf.set_style(line, row.style);
             for slot in &slots {
                 if let Some(cell) = row.cells.get(slot.column) {
                     put_cell(buf, slot, y, cell, self.columns[slot.column].align, cx);
@@ -183,19 +173,6 @@ impl<'a> Table<'a> {
         let line = position.y.checked_sub(area.y)?.checked_sub(self.header_height())?;
         let index = cursor.offset() + usize::from(line);
         (area.contains(position) && index < cursor.n_rows()).then_some(index)
-    }
-
-    /// Returns the column at a position in the area where the table was last drawn.
-    pub fn column_at<K: Clone + PartialEq>(
-        &self,
-        area: Rect,
-        position: Position,
-        cursor: &mut Cursor<K>,
-    ) -> Option<usize> {
-        self.slots(area, cursor)
-            .iter()
-            .find(|slot| (slot.x..slot.x + slot.width).contains(&position.x))
-            .map(|slot| slot.column)
     }
 
     fn render_header(&self, area: Rect, buf: &mut Buffer, slots: &[Slot], n_hidden: usize, cx: &Cx<'_>) {
@@ -227,15 +204,15 @@ impl<'a> Table<'a> {
         let mut slots = Vec::new();
         let mut x = area.x;
         for column in visible {
-            let wanted = widths[column];
+            let width = widths[column];
             // A zero-width column needs no space; it only pads its neighbor away from the frame.
             let Some(available) =
-                area.right().checked_sub(x).filter(|available| *available > 0 || wanted == 0)
+                area.right().checked_sub(x).filter(|available| *available > 0 || width == 0)
             else {
                 break;
             };
-            slots.push(Slot { column, x, width: wanted.min(available), is_cut: wanted > available });
-            x = x.saturating_add(wanted).saturating_add(1);
+            slots.push(Slot { column, x, width: width.min(available), is_cut: width > available });
+            x = x.saturating_add(width).saturating_add(1);
         }
         slots
     }
@@ -280,7 +257,6 @@ fn put_cell(buf: &mut Buffer, slot: &Slot, y: u16, cell: &Line<'_>, align: Align
     let indent = match align {
         Align::Left => 0,
         Align::Right => available,
-        Align::Center => available / 2,
     };
     let indent = u16::try_from(indent).unwrap_or(0);
     text::put_line(buf, slot.x + indent, y, slot.width - indent, cell, cx.glyphs);
@@ -289,6 +265,15 @@ fn put_cell(buf: &mut Buffer, slot: &Slot, y: u16, cell: &Line<'_>, align: Align
 /// Creates a cell from several spans.
 pub fn spans(spans: Vec<Span<'static>>) -> Cell {
     Line::from(spans)
+}
+
+/// Returns how much of `width` the fixed columns and their gaps leave for the others.
+pub fn flexible_width(columns: &[Column], width: usize) -> usize {
+    let fixed = columns.iter().map(|column| match column.width {
+        Width::Fixed(width) => usize::from(width) + 1,
+        Width::AtLeast(_) => 0,
+    });
+    width.saturating_sub(fixed.sum())
 }
 
 #[cfg(test)]
@@ -330,7 +315,7 @@ mod tests {
         [
             Column::left("name", Width::AtLeast(6)),
             Column::right("cpu", Width::Fixed(4)),
-            Column::center("ok", Width::Fixed(2)),
+            Column::left("ok", Width::Fixed(2)),
             Column::left("why", Width::Fixed(4)),
         ]
     }
@@ -360,13 +345,13 @@ mod tests {
     #[test]
     fn only_visible_rows_are_built() {
         with_cx(|cx| {
-            let (columns, n_asked) = (columns(), Counter::new(0));
+            let (columns, n_built) = (columns(), Counter::new(0));
             let mut buf = Buffer::empty(Rect::new(0, 0, 20, 5));
             Table::new(&columns).render(buf.area, &mut buf, &mut cursor(100_000), cx, |index| {
-                n_asked.set(n_asked.get() + 1);
+                n_built.set(n_built.get() + 1);
                 row(index)
             });
-            assert_eq!(n_asked.get(), 4);
+            assert_eq!(n_built.get(), 4);
         });
     }
 

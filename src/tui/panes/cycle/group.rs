@@ -90,8 +90,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
     }
     let n_more = group.runs.len().saturating_sub(1);
     if n_more > 0 {
-        let trials = if n_more == 1 { "trial" } else { "trials" };
-        let note = format!("{n_more} {trials} to find preemption victims");
+        let note = format!("{} to find preemption victims", explain::counted(n_more, "trial"));
         let spans = vec![Span::styled(note, drawer.style(Role::Muted))];
         children.push(TreeItem::new_leaf(RowId::Search, drawer.line(spans, 1, false)));
     }
@@ -132,7 +131,7 @@ fn placement_row(
         let at = names.iter().position(|name| *name == placement.name)?;
         outcome.totals.get(at)
     });
-    let mut note = format!("  {}", super::n_nodes(placement.n_nodes));
+    let mut note = format!("  {}", explain::counted(placement.n_nodes, "node"));
     if let Some(total) = total {
         note.push_str(&format!(", total {total}"));
     }
@@ -171,15 +170,15 @@ fn pending_member_rows(
     let rows = rest.enumerate().filter_map(|(index, member)| {
         let name = member.pod.to_string();
         let is_next = index == 0;
-        let (sign, words) =
+        let (sign, status) =
             if is_next { (drawer.cx.glyphs.next, "  in progress") } else { (" ", "  not started") };
-        if !drawer.find.matches([name.as_str(), words]) {
+        if !drawer.find.matches([name.as_str(), status]) {
             return None;
         }
         let role = if is_next { Role::Accent } else { Role::Muted };
         let mut spans = vec![Span::styled(format!("{sign} "), drawer.style(role))];
         spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
-        spans.push(Span::styled(words, drawer.style(role)));
+        spans.push(Span::styled(status, drawer.style(role)));
         let id = RowId::Member(placement, member.pod.clone());
         Some(TreeItem::new_leaf(id, drawer.line(spans, depth, false)))
     });

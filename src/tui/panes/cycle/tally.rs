@@ -26,7 +26,7 @@ impl Tally {
             filter
                 .rejections()
                 .into_iter()
-                .map(|(plugin, n, reason)| (plugin, n, reason, softest_code(filter, plugin)))
+                .map(|(plugin, n, reason)| (plugin, n, reason, least_severe_code(filter, plugin)))
         });
         let spreads = trace
             .score
@@ -52,7 +52,7 @@ fn spread(score: &ScoreTrace, scores: &PluginScores) -> String {
 
 /// Returns the least severe code with which a plugin rejected nodes, so it shows if preemption may help on
 /// any.
-fn softest_code(filter: &FilterTrace, plugin: &str) -> Code {
+fn least_severe_code(filter: &FilterTrace, plugin: &str) -> Code {
     let statuses = filter.verdicts.iter().filter_map(|verdict| match verdict {
         NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
         _ => None,

@@ -12,7 +12,7 @@ use super::page::Page;
 use super::{blocked_pods, devices, preemption};
 use crate::panes::log::outcome_text;
 use crate::panes::{CellKind, Cx, predicted};
-use crate::theme::Role;
+use crate::theme::{Role, code_role};
 
 /// Maximum number of node names per line.
 const N_NODES_NAMED: usize = 8;
@@ -20,18 +20,6 @@ const N_NODES_NAMED: usize = 8;
 const N_SCORES: usize = 50;
 
 const NO_ATTEMPT: &str = "No scheduling attempts yet.";
-
-fn code_role(code: Code) -> Role {
-    match code {
-        Code::Success => Role::StatusSuccess,
-        Code::Error => Role::StatusError,
-        Code::Unschedulable => Role::StatusUnschedulable,
-        Code::UnschedulableAndUnresolvable => Role::StatusUnresolvable,
-        Code::Wait => Role::StatusWait,
-        Code::Skip => Role::StatusSkip,
-        Code::Pending => Role::StatusPending,
-    }
-}
 
 /// Returns a status code's symbol and name, with its role.
 pub(super) fn code_parts(code: Code, cx: &Cx<'_>) -> (String, Role) {
@@ -90,12 +78,12 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
 /// Adds what would have to change for the node to be selected, omitting the line `label`. Adds nothing for the
 /// selected node.
 pub(super) fn node_outcome(page: &mut Page, trace: &CycleTrace, node: &str, label: &str) {
-    let Some(answer) = explain::node_outcome(trace, node).filter(|answer| *answer != NodeOutcome::Chosen)
+    let Some(outcome) = explain::node_outcome(trace, node).filter(|outcome| *outcome != NodeOutcome::Chosen)
     else {
         return;
     };
     page.heading(format!("changes needed to schedule {} on {node}", trace.pod_key()));
-    let lines = answer.lines().into_iter().filter(|line| line != label);
+    let lines = outcome.lines().into_iter().filter(|line| line != label);
     for (i, line) in lines.enumerate() {
         page.text(line, if i == 0 { Role::Accent } else { Role::Text });
     }
@@ -116,24 +104,18 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
     }
     page.title(title);
     if let Some(verdict) = verdict {
-        answer(page, verdict, phase);
+        plugin_verdict(page, verdict, phase);
     }
     match phase {
-        Phase::Filter => filter_answers(page, trace, plugin),
+        Phase::Filter => rejected_nodes(page, trace, plugin),
         Phase::Score => scores(page, trace, plugin),
-        Phase::PostFilter => {
-            if let Some(evidence) =
-                trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref())
-            {
-                preemption::preemption(page, evidence, cx);
-            }
-        }
+        Phase::PostFilter => post_filter(page, trace, cx),
         _ => {}
     }
-    let mut memory = trace.cycle_state.entries().filter(|(owner, _)| **owner == **plugin).peekable();
-    if memory.peek().is_some() {
+    let mut entries = trace.cycle_state.entries().filter(|(owner, _)| **owner == **plugin).peekable();
+    if entries.peek().is_some() {
         page.heading("CycleState in this attempt");
-        for (_, contents) in memory {
+        for (_, contents) in entries {
             page.code(&contents);
         }
     }
@@ -156,7 +138,7 @@ fn verdicts(trace: &CycleTrace, phase: Phase) -> &[PluginVerdict] {
     verdicts.as_deref().unwrap_or(&[])
 }
 
-fn answer(page: &mut Page, verdict: &PluginVerdict, phase: Phase) {
+fn plugin_verdict(page: &mut Page, verdict: &PluginVerdict, phase: Phase) {
     let code = verdict.status.code();
     match (&verdict.node_names, code) {
         (Some(names), _) => {
@@ -178,7 +160,7 @@ fn answer(page: &mut Page, verdict: &PluginVerdict, phase: Phase) {
 }
 
 /// Adds the nodes that a plugin rejected, grouped by reason.
-fn filter_answers(page: &mut Page, trace: &CycleTrace, plugin: &str) {
+fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
     let Some(filter) = &trace.filter else { return };
     if filter.skipped.contains(plugin) {
         page.text(format!("Skipped for this pod: {}.", explain::skip_reason(plugin)), Role::Text);
@@ -256,7 +238,7 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
             page.item("pod", trace.pod_key().to_string());
             page.item("from", trace.popped_from.as_str());
             page.item("after", human_duration(trace.queued_for));
-            page.item("try", trace.attempt.to_string());
+            page.item("attempt", trace.attempt.to_string());
             page.item("nodes", trace.nodes().len().to_string());
         }
         Phase::Filter => {
@@ -271,13 +253,7 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
                 }
             }
         }
-        Phase::PostFilter => {
-            if let Some(evidence) =
-                trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref())
-            {
-                preemption::preemption(page, evidence, cx);
-            }
-        }
+        Phase::PostFilter => post_filter(page, trace, cx),
         Phase::Score => page.text(explain::leader(trace), Role::Text),
         Phase::Select => {
             page.text(explain::selection(trace).unwrap_or_default(), Role::Winner);
@@ -291,10 +267,10 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
         }
         _ => {}
     }
-    let answers = verdicts(trace, phase);
-    if !answers.is_empty() {
+    let results = verdicts(trace, phase);
+    if !results.is_empty() {
         page.heading("results");
-        for verdict in answers {
+        for verdict in results {
             let code = verdict.status.code();
             let label = match verdict.status.message() {
                 message if message.is_empty() => code.to_string(),
@@ -339,7 +315,7 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
     let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
     if let Some((attempt, before)) = candidate {
         let description = explain::describe_attempt(attempt, before);
-        page.item("try", attempt.attempt.to_string());
+        page.item("attempt", attempt.attempt.to_string());
         page.item("trigger", description.trigger);
         page.item("nodes", description.verdicts);
         if let Some(before) = before {
@@ -350,8 +326,14 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
             }
         }
     }
-    let is_shown = view.cycle.as_ref().is_some_and(|cycle| cycle.number == number);
-    if is_shown {
+    let is_current = view.cycle.as_ref().is_some_and(|cycle| cycle.number == number);
+    if is_current {
         page.text("See the cycle and matrix panes for details.", Role::Muted);
+    }
+}
+
+fn post_filter(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
+    if let Some(evidence) = trace.post_filter.as_ref().and_then(|result| result.evidence.as_ref()) {
+        preemption::preemption(page, evidence, cx);
     }
 }

@@ -22,18 +22,18 @@ const N_EVICTABLE: usize = 15;
 /// Adds the pending pods that were rejected on a node and the pods that could be preempted from it.
 pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let refusals = explain::node_rejections(view, info.name());
+    let rejections = explain::node_rejections(view, info.name());
     page.heading("pending pods rejected here in their last attempt");
-    if refusals.by_reason.is_empty() {
-        let why = match (refusals.n_fit, refusals.n_unknown) {
+    if rejections.by_reason.is_empty() {
+        let why = match (rejections.n_fit, rejections.n_unknown) {
             (0, 0) => String::from("No pod is pending."),
-            (0, n) => format!("None known: {} not been evaluated on this node.", have(n)),
+            (0, n) => format!("None known: {} not been evaluated on this node.", pending_pods_have(n)),
             (fit, _) => format!("None; the node was feasible for {}.", explain::counted(fit, "pod")),
         };
         page.text(why, Role::Muted);
     } else {
-        let all: usize = refusals.by_reason.iter().map(|(_, pods)| pods.len()).sum();
-        for ((plugin, reason), pods) in refusals.by_reason.iter().take(N_REASONS) {
+        let all: usize = rejections.by_reason.iter().map(|(_, pods)| pods.len()).sum();
+        for ((plugin, reason), pods) in rejections.by_reason.iter().take(N_REASONS) {
             page.count(pods.len(), all, format!("{reason} ({plugin})"), Role::Text);
             let named: Vec<String> = pods.iter().take(N_PODS_NAMED + 1).map(ToString::to_string).collect();
             let more = pods.len().saturating_sub(N_PODS_NAMED);
@@ -41,15 +41,15 @@ pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
             let named: Vec<&str> = named.iter().take(N_PODS_NAMED).map(String::as_str).collect();
             page.note(format!("{}{more}", named.join(", ")), Role::Muted);
         }
-        if refusals.n_unknown > 0 {
-            page.text(format!("No result for {} more.", refusals.n_unknown), Role::Muted);
+        if rejections.n_unknown > 0 {
+            page.text(format!("No result for {} more.", rejections.n_unknown), Role::Muted);
         }
     }
-    left_out(page, refusals.n_left_out);
+    left_out(page, rejections.n_left_out);
     evictable(page, info, view);
 }
 
-fn have(n: usize) -> String {
+fn pending_pods_have(n: usize) -> String {
     if n == 1 { String::from("1 pending pod has") } else { format!("{n} pending pods have") }
 }
 
@@ -62,14 +62,14 @@ fn left_out(page: &mut Page, n: usize) {
 /// Returns the name and priority of the potential preemptor: the pod being scheduled, a pod nominated to the
 /// node, or the highest-priority pending pod whose rejection on the node is not unresolvable.
 fn preemptor(view: &View, node: &str) -> Option<(String, i32)> {
-    let tried =
+    let in_cycle =
         view.cycle.as_ref().filter(|cycle| !cycle.outcome.is_final()).map(|cycle| &cycle.pod_info.pod);
     // activeQ can be very long and is sorted by priority, so its first pod is enough.
     let pending = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(view.active_q.first());
     let mut pending: Vec<_> = pending.filter(|row| row.gated_by.is_none()).collect();
     pending
         .sort_by_cached_key(|row| Reverse((row.nominated_node.as_deref() == Some(node), row.pod.priority())));
-    let pod = tried.or_else(|| explain::first_resolvable(view, node, pending).map(|row| &row.pod))?;
+    let pod = in_cycle.or_else(|| explain::first_resolvable(view, node, pending).map(|row| &row.pod))?;
     Some((pod.key().to_string(), pod.priority()))
 }
 
@@ -94,59 +94,57 @@ fn evictable(page: &mut Page, info: &NodeInfo, view: &View) {
             candidate.budgets.iter().map(|(name, allowed)| format!("{name} allows {allowed} more")).collect();
         let budgets =
             if budgets.is_empty() { String::new() } else { format!(", PDB {}", budgets.join(", ")) };
-        let going = if candidate.is_terminating { ", terminating" } else { "" };
+        let terminating = if candidate.is_terminating { ", terminating" } else { "" };
         let role = if candidate.is_protected() { Role::Warning } else { Role::Text };
         let protected = if candidate.is_protected() { ", PROTECTED" } else { "" };
         let priority = names::priority(candidate.priority);
-        page.text(format!("{}  prio {priority}{protected}{budgets}{going}", candidate.pod), role);
+        page.text(format!("{}  prio {priority}{protected}{budgets}{terminating}", candidate.pod), role);
     }
-    if pods.len() > N_EVICTABLE {
-        page.text(format!("{} more", pods.len() - N_EVICTABLE), Role::Muted);
-    }
+    page.more(pods.len(), N_EVICTABLE);
 }
 
 /// Adds the pending pods that a plugin blocks, its registered events and its latest queueing hints.
 pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let now = explain::plugin_activity(view, plugin);
-    page.heading(format!("blocked pending pods {}", now.pods.len()));
-    if now.pods.is_empty() {
+    let activity = explain::plugin_activity(view, plugin);
+    page.heading(format!("blocked pending pods {}", activity.pods.len()));
+    if activity.pods.is_empty() {
         page.text("None: this plugin has not rejected or delayed any pending pod.", Role::Muted);
     }
-    let n_alone = now.pods.iter().filter(|(_, is_alone)| *is_alone).count();
+    let n_alone = activity.pods.iter().filter(|(_, is_alone)| *is_alone).count();
     if n_alone > 0 {
         page.text(format!("{n_alone} blocked by this plugin only."), Role::Text);
     }
-    let pods: Vec<String> = now.pods.iter().take(30).map(|(pod, _)| pod.to_string()).collect();
+    let pods: Vec<String> = activity.pods.iter().take(30).map(|(pod, _)| pod.to_string()).collect();
     if !pods.is_empty() {
-        let more = now.pods.len().saturating_sub(pods.len());
+        let more = activity.pods.len().saturating_sub(pods.len());
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         page.text(format!("{}{more}", pods.join(", ")), Role::Muted);
     }
-    left_out(page, now.n_left_out);
-    if !now.nodes.is_empty() {
+    left_out(page, activity.n_left_out);
+    if !activity.nodes.is_empty() {
         page.heading("nodes rejected in their last attempts (pod-node pairs)");
-        let all = now.nodes.iter().map(|(_, n)| n).sum();
-        for (reason, n) in now.nodes.iter().take(N_REASONS) {
+        let all = activity.nodes.iter().map(|(_, n)| n).sum();
+        for (reason, n) in activity.nodes.iter().take(N_REASONS) {
             page.count(*n, all, reason.to_string(), Role::Text);
         }
     }
     page.heading("events that requeue its pods");
-    if now.events.is_empty() {
+    if activity.events.is_empty() {
         page.text(
             "It has no registered events: only the periodic flush requeues a pod that it rejected.",
             Role::Muted,
         );
     }
-    for (profile, events) in &now.events {
+    for (profile, events) in &activity.events {
         let events = if events.is_empty() { String::from("no events") } else { events.join(", ") };
         page.item(profile.to_string(), events);
     }
-    if !now.hints.is_empty() {
+    if !activity.hints.is_empty() {
         page.heading("recent queueing hints");
-        for (at, pod, answer) in &now.hints {
+        for (at, pod, hint) in &activity.hints {
             let ago = format!("{} ago", human_duration(view.now.saturating_since(*at)));
-            page.item(ago, format!("{pod}: {answer}"));
+            page.item(ago, format!("{pod}: {hint}"));
         }
     }
     page.heading("latency");
@@ -157,7 +155,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     let mut is_empty = true;
     for ((_, point), histogram) in latency.plugins.iter().filter(|((name, _), _)| name == plugin) {
         is_empty = false;
-        page.item(*point, internals::took(histogram));
+        page.item(*point, internals::latency_summary(histogram));
         internals::buckets(page, histogram);
     }
     if is_empty {

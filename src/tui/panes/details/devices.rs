@@ -42,7 +42,5 @@ fn of_request(page: &mut Page, request: RequestEvaluation, cx: &Cx<'_>) {
             page.note(device.why_not.join("; "), Role::Text);
         }
     }
-    if request.n_more > 0 {
-        page.text(format!("{} more", request.n_more), Role::Muted);
-    }
+    page.more(request.n_more, 0);
 }

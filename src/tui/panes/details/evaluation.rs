@@ -21,15 +21,14 @@ const N_LISTED: usize = 40;
 /// Larger groups of nodes with the same required change are collapsed into one entry.
 const COLLAPSE_THRESHOLD: usize = 3;
 
-/// Returns the result of `question` if it was the session's most recent inspection.
-pub(super) fn answer<'c>(question: &Inspect, cx: &Cx<'c>) -> Option<&'c Arc<Inspected>> {
-    cx.view.inspected.as_ref().filter(|inspected| inspected.query == *question)
+/// Returns the result of `query` if it was the session's most recent inspection.
+pub(super) fn inspection<'c>(query: &Inspect, cx: &Cx<'c>) -> Option<&'c Arc<Inspected>> {
+    cx.view.inspected.as_ref().filter(|inspected| inspected.query == *query)
 }
 
 /// Returns the key bound to the open action.
 pub(super) fn open_key(cx: &Cx<'_>) -> String {
-    let key = cx.keymap.key_for(Action::Open, &[Context::Details, Context::List]);
-    key.unwrap_or_else(|| String::from(":open"))
+    cx.key_in(Action::Open, &[Context::Details, Context::List])
 }
 
 /// Adds a notice if the result is missing or stale.
@@ -57,7 +56,7 @@ pub(super) fn staleness_notice(page: &mut Page, inspected: Option<&Arc<Inspected
 
 pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&Str>, cx: &Cx<'_>) {
     let mut title = vec![(String::from("pod "), Role::Muted), (pod.to_string(), Role::Strong)];
-    let question = match node {
+    let query = match node {
         None => {
             title.push((String::from(", every plugin, each node"), Role::Muted));
             Inspect::Pod(pod.clone())
@@ -70,10 +69,10 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
         }
     };
     page.title(title);
-    let inspected = answer(&question, cx);
+    let inspected = inspection(&query, cx);
     staleness_notice(page, inspected, cx);
     // Filter plugins do not report scheduling gates or victims that are still terminating.
-    let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|place| place.queue_row());
+    let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|location| location.queue_row());
     if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
         && let Some(description) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
     {
@@ -98,13 +97,15 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
 }
 
 fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
-    for answer in
-        evaluation.pre_filter.iter().filter(|answer| !answer.status.is_success() && !answer.status.is_skip())
+    for verdict in evaluation
+        .pre_filter
+        .iter()
+        .filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip())
     {
         let label = format!(
             "{} rejects it at PreFilter, for every node: {}.",
-            answer.plugin,
-            answer.status.message()
+            verdict.plugin,
+            verdict.status.message()
         );
         page.text(label, Role::StatusUnresolvable);
     }
@@ -121,9 +122,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
             one_change(page, evaluation, entry, cx);
             n_left -= entry.len();
         }
-        if n_left > 0 {
-            page.text(format!("{n_left} more"), Role::Muted);
-        }
+        page.more(n_left, 0);
     }
     if let Some(nearest) =
         explain::nearest_node(evaluation).filter(|_| away.is_empty() && evaluation.n_feasible == 0)
@@ -144,24 +143,23 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
                 0 => String::from("never the only cause"),
                 n => format!("only cause on {n}"),
             };
-            let what = format!("{} {} {}: {}", count.plugin, cx.glyphs.dot, alone, count.reason);
-            page.count(count.n, evaluation.nodes.len(), what, Role::Text);
+            let description = format!("{} {} {}: {}", count.plugin, cx.glyphs.dot, alone, count.reason);
+            page.count(count.n, evaluation.nodes.len(), description, Role::Text);
         }
         page.heading("nodes by number of rejecting plugins");
         for (n, nodes) in explain::nodes_by_rejections(evaluation) {
-            let what = match n {
+            let description = match n {
                 0 => String::from("none: the pod fits"),
-                1 => String::from("1 plugin"),
-                n => format!("{n} plugins"),
+                n => explain::counted(n, "plugin"),
             };
-            page.count(nodes, evaluation.nodes.len(), what, Role::Text);
+            page.count(nodes, evaluation.nodes.len(), description, Role::Text);
         }
     }
     page.heading("predicted result");
     page.text(explain::cycle_status_line(&evaluation.trace, Decision::Applied), Role::Text);
     for reason in explain::report::reasons(&evaluation.trace) {
-        let what = format!("{} {} {} ({})", reason.plugin, cx.glyphs.dot, reason.reason, reason.code);
-        page.count(reason.nodes, evaluation.nodes.len(), what, Role::Text);
+        let description = format!("{} {} {} ({})", reason.plugin, cx.glyphs.dot, reason.reason, reason.code);
+        page.count(reason.nodes, evaluation.nodes.len(), description, Role::Text);
     }
     page.text("A real attempt stops at a node's first rejection; here all plugins were run.", Role::Muted);
 }
@@ -193,15 +191,11 @@ fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
     page.heading("Filter");
     for verdict in explain::plugin_verdicts(evaluation) {
         let explanation = verdict.explanation;
-        let mut line = vec![];
         let code = explanation.code.unwrap_or(Code::Skip);
-        let (sign, role) = code_parts(code, cx);
-        line.push((sign, role));
-        line.push((format!("  {}", verdict.plugin), Role::Strong));
-        page.title(line);
-        let is_refusal = !matches!(code, Code::Success | Code::Skip);
-        page.note(explanation.text(), if is_refusal { Role::Text } else { Role::Muted });
-        for line in explanation.arithmetic.into_iter().filter(|_| is_refusal) {
+        page.title(vec![code_parts(code, cx), (format!("  {}", verdict.plugin), Role::Strong)]);
+        let is_rejection = !matches!(code, Code::Success | Code::Skip);
+        page.note(explanation.text(), if is_rejection { Role::Text } else { Role::Muted });
+        for line in explanation.arithmetic.into_iter().filter(|_| is_rejection) {
             page.note(line, Role::Number);
         }
     }

@@ -7,7 +7,7 @@ use schedscope_cluster::metrics::plugin_latency::{Histogram, SAMPLE_EVERY, WARMU
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::{Differences, Internals};
 
-use super::evaluation::{answer, staleness_notice};
+use super::evaluation::{inspection, staleness_notice};
 use super::object::points;
 use super::page::Page;
 use crate::panes::{Cx, Subject};
@@ -20,14 +20,16 @@ const N_STATE_LINES: usize = 6;
 
 pub(super) fn internals(page: &mut Page, cx: &Cx<'_>) {
     page.title(vec![(String::from("internals"), Role::Strong)]);
-    let inspected = answer(&Inspect::Internals, cx);
+    let inspected = inspection(&Inspect::Internals, cx);
     staleness_notice(page, inspected, cx);
-    let Some(InspectResult::Internals(inside)) = inspected.map(|inspected| &inspected.result) else { return };
-    cache(page, inside);
-    assumed(page, inside, cx);
-    in_flight(page, inside);
+    let Some(InspectResult::Internals(internals)) = inspected.map(|inspected| &inspected.result) else {
+        return;
+    };
+    cache(page, internals);
+    assumed(page, internals, cx);
+    in_flight(page, internals);
     cycle_state(page, cx);
-    for profile in &inside.profiles {
+    for profile in &internals.profiles {
         page.heading(format!("profile {}", profile.name));
         page.name(profile.name.to_string(), Subject::Profile(profile.name.clone()));
         points(page, profile, cx);
@@ -35,26 +37,26 @@ pub(super) fn internals(page: &mut Page, cx: &Cx<'_>) {
     speed(page, cx);
 }
 
-fn cache(page: &mut Page, inside: &Internals) {
+fn cache(page: &mut Page, internals: &Internals) {
     page.heading("cache, snapshot, API");
     let line = |(nodes, pods): (usize, usize)| {
         format!("{}, {}", explain::counted(nodes, "node"), explain::counted(pods, "pod"))
     };
-    page.item("cache", line(inside.cache));
-    page.item("snapshot", format!("{} (as of the last attempt)", line(inside.snapshot)));
-    page.item("API", format!("{} (reported by watches)", line(inside.reported)));
-    differences(page, "snapshot vs. cache", &inside.snapshot_diff);
-    differences(page, "cache vs. API", &inside.watch_diff);
+    page.item("cache", line(internals.cache));
+    page.item("snapshot", format!("{} (as of the last attempt)", line(internals.snapshot)));
+    page.item("API", format!("{} (reported by watches)", line(internals.reported)));
+    differences(page, "snapshot vs. cache", &internals.snapshot_diff);
+    differences(page, "cache vs. API", &internals.watch_diff);
 }
 
-fn differences(page: &mut Page, what: &str, differences: &Differences) {
+fn differences(page: &mut Page, description: &str, differences: &Differences) {
     if differences.n == 0 {
-        page.text(format!("{what}: no difference"), Role::Muted);
+        page.text(format!("{description}: no difference"), Role::Muted);
         return;
     }
-    page.text(format!("{what}: {}", explain::counted(differences.n, "node")), Role::Accent);
-    for (name, how) in &differences.first {
-        page.note(format!("{name}: {how}"), Role::Text);
+    page.text(format!("{description}: {}", explain::counted(differences.n, "node")), Role::Accent);
+    for (name, difference) in &differences.first {
+        page.note(format!("{name}: {difference}"), Role::Text);
     }
     let n_more = differences.n - differences.first.len();
     if n_more > 0 {
@@ -62,7 +64,7 @@ fn differences(page: &mut Page, what: &str, differences: &Differences) {
     }
 }
 
-fn assumed(page: &mut Page, inside: &Internals, cx: &Cx<'_>) {
+fn assumed(page: &mut Page, internals: &Internals, cx: &Cx<'_>) {
     let pairs =
         |page: &mut Page, pairs: &[(schedscope_api::NamespacedName, schedscope_api::Str)], none: &str| {
             if pairs.is_empty() {
@@ -71,12 +73,10 @@ fn assumed(page: &mut Page, inside: &Internals, cx: &Cx<'_>) {
             for (pod, node) in pairs.iter().take(N_LISTED) {
                 page.text(format!("{pod} {} {node}", cx.glyphs.arrow), Role::Text);
             }
-            if pairs.len() > N_LISTED {
-                page.text(format!("{} more", pairs.len() - N_LISTED), Role::Muted);
-            }
+            page.more(pairs.len(), N_LISTED);
         };
-    page.heading(format!("assumed pods {}", inside.assumed.len()));
-    pairs(page, &inside.assumed, "none: every pod in the cache is reported as bound");
+    page.heading(format!("assumed pods {}", internals.assumed.len()));
+    pairs(page, &internals.assumed, "none: every pod in the cache is reported as bound");
     let assumptions = &cx.view.scheduler.assumptions;
     page.heading(format!("assumed volumes and claims {}", assumptions.len()));
     if assumptions.is_empty() {
@@ -89,13 +89,13 @@ fn assumed(page: &mut Page, inside: &Internals, cx: &Cx<'_>) {
         );
         page.text(by, Role::Text);
     }
-    page.heading(format!("nominated pods {}", inside.nominated.len()));
-    pairs(page, &inside.nominated, "none: no pod is waiting for preemption to finish");
+    page.heading(format!("nominated pods {}", internals.nominated.len()));
+    pairs(page, &internals.nominated, "none: no pod is waiting for preemption to finish");
 }
 
-fn in_flight(page: &mut Page, inside: &Internals) {
+fn in_flight(page: &mut Page, internals: &Internals) {
     page.heading("in flight");
-    let pods: Vec<String> = inside.in_flight.iter().map(ToString::to_string).collect();
+    let pods: Vec<String> = internals.in_flight.iter().map(ToString::to_string).collect();
     page.item(
         "pods",
         match pods.len() {
@@ -103,15 +103,15 @@ fn in_flight(page: &mut Page, inside: &Internals) {
             n => format!("{n}: {}", explain::listed(&pods, 6)),
         },
     );
-    page.item("events kept", inside.n_in_flight_events.to_string());
-    for (event, object) in &inside.in_flight_events {
+    page.item("events kept", internals.n_in_flight_events.to_string());
+    for (event, object) in &internals.in_flight_events {
         let object = object.as_ref().map(ToString::to_string).unwrap_or_default();
         page.note(format!("{} {object}", event.label()), Role::Text);
     }
-    if let n @ 1.. = inside.n_in_flight_events.saturating_sub(inside.in_flight_events.len()) {
+    if let n @ 1.. = internals.n_in_flight_events.saturating_sub(internals.in_flight_events.len()) {
         page.note(format!("{n} older events"), Role::Muted);
     }
-    page.item("effects pending", format!("{} not completed", inside.n_pending_effects));
+    page.item("effects pending", format!("{} not completed", internals.n_pending_effects));
 }
 
 fn cycle_state(page: &mut Page, cx: &Cx<'_>) {
@@ -179,12 +179,12 @@ fn speed(page: &mut Page, cx: &Cx<'_>) {
         page.text("No data yet: run a scheduling cycle.", Role::Muted);
     }
     for (point, histogram) in &latency.points {
-        page.item(*point, took(histogram));
+        page.item(*point, latency_summary(histogram));
         buckets(page, histogram);
     }
     page.heading("latency of plugins (summed over nodes at extension points measured per attempt)");
     for ((plugin, point), histogram) in &latency.plugins {
-        page.item(plugin.clone(), format!("{point} {}", took(histogram)));
+        page.item(plugin.clone(), format!("{point} {}", latency_summary(histogram)));
         buckets(page, histogram);
     }
     page.text(
@@ -203,7 +203,7 @@ pub(super) fn not_measured(cx: &Cx<'_>) -> &'static str {
 }
 
 /// Formats a histogram's mean, maximum and count.
-pub(super) fn took(histogram: &Histogram) -> String {
+pub(super) fn latency_summary(histogram: &Histogram) -> String {
     let (mean, longest) = (short(histogram.mean()), short(histogram.longest));
     format!(
         "mean {mean}, max {longest}, {}",
@@ -215,15 +215,15 @@ pub(super) fn took(histogram: &Histogram) -> String {
 pub(super) fn buckets(page: &mut Page, histogram: &Histogram) {
     let count = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
     for (bucket, n) in histogram.buckets.iter().enumerate().filter(|(_, n)| **n > 0) {
-        let what = Histogram::upper(bucket)
+        let description = Histogram::upper(bucket)
             .map_or_else(|| "longer".to_owned(), |upper| format!("under {}", short(upper)));
-        page.count(count(*n), count(histogram.n), what, Role::Muted);
+        page.count(count(*n), count(histogram.n), description, Role::Muted);
     }
 }
 
 /// Formats a short duration: `850ns`, `12us`, `3.4ms`, `1.2s`.
-fn short(took: Duration) -> String {
-    let nanos = took.as_nanos();
+fn short(duration: Duration) -> String {
+    let nanos = duration.as_nanos();
     let (unit, name) = match nanos {
         0..1_000 => return format!("{nanos}ns"),
         1_000..1_000_000 => (1_000, "us"),

@@ -43,12 +43,12 @@ pub(super) fn links(
 ) -> Vec<Link> {
     let view = &cx.view.scheduler;
     // On a pending pod's page, a node link opens the evaluation of that pod on that node.
-    let asked_about = match about {
+    let pending_pod = match about {
         Subject::Evaluation(pod, None) => Some(pod),
-        Subject::Pod(pod) => locate_pod(view, pod).and_then(|place| place.queue_row()).map(|_| pod),
+        Subject::Pod(pod) => locate_pod(view, pod).and_then(|location| location.queue_row()).map(|_| pod),
         _ => None,
     };
-    let paired = |to| match (to, asked_about) {
+    let paired = |to| match (to, pending_pod) {
         (Subject::Node(node), Some(pod)) => Subject::Evaluation(pod.clone(), Some(node)),
         (to, _) => to,
     };
@@ -61,8 +61,8 @@ pub(super) fn links(
             // In `claims default/a, default/b`, the kind applies to the whole list.
             kind = parse_kind_word(before).or(kind.filter(|_| is_key(word)));
             let named = || names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
-            let message = || kind.and_then(|kind| object(kind, word, view));
-            let to = named().or_else(message).or_else(|| target(word, before, view));
+            let by_kind = || kind.and_then(|kind| object(kind, word, view));
+            let to = named().or_else(by_kind).or_else(|| target(word, before, view));
             if let Some(to) = to.map(paired).filter(|to| to != about) {
                 let column = width(&text[..start]);
                 links.push(Link {
@@ -85,7 +85,7 @@ pub(super) fn marked(line: &Line<'static>, link: &Link, cx: &Cx<'_>) -> Line<'st
     let mut at = 0;
     for span in &line.spans {
         let end = at + span.content.len();
-        let cut = |place: usize| place.clamp(at, end) - at;
+        let cut = |offset: usize| offset.clamp(at, end) - at;
         let (from, to) = (cut(link.range.0), cut(link.range.1));
         for (part, is_link) in [(0..from, false), (from..to, true), (to..end - at, false)] {
             let Some(part) = span.content.get(part).filter(|part| !part.is_empty()) else { continue };
@@ -103,11 +103,12 @@ fn text_of(line: &Line<'_>) -> String {
 
 /// Returns the words, stripped of punctuation, with their byte offsets.
 fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let is_apart = |c: char| c.is_whitespace() || matches!(c, ',' | ';' | '(' | ')' | '"' | '[' | ']' | '=');
+    let is_separator =
+        |c: char| c.is_whitespace() || matches!(c, ',' | ';' | '(' | ')' | '"' | '[' | ']' | '=');
     let mut rest = 0;
     std::iter::from_fn(move || {
-        let start = rest + text.get(rest..)?.find(|c: char| !is_apart(c))?;
-        let end = text[start..].find(is_apart).map_or(text.len(), |length| start + length);
+        let start = rest + text.get(rest..)?.find(|c: char| !is_separator(c))?;
+        let end = text[start..].find(is_separator).map_or(text.len(), |length| start + length);
         rest = end;
         let word = text[start..end].trim_end_matches(['.', ':', '!', '?', '\'']);
         Some((start, word))
@@ -163,7 +164,7 @@ fn object(kind: Kind, word: &str, view: &View) -> Option<Subject> {
 fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
     let number = match word.strip_prefix('#') {
         Some(number) => Some(number),
-        None if matches!(before, "attempt" | "Attempt" | "cycle") => Some(word),
+        None if matches!(before, "attempt" | "Attempt" | "cycle" | "Cycle") => Some(word),
         None => None,
     };
     if let Some(number) = number.and_then(|number| number.parse::<u64>().ok()) {
@@ -176,11 +177,11 @@ fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
     if view.nodes.binary_search_by(|node| node.name().as_ref().cmp(word)).is_ok() {
         return Some(Subject::Node(Str::from(word)));
     }
-    let requested = |trace: &CycleTrace| {
+    let has_run = |trace: &CycleTrace| {
         let filter = trace.filter.as_ref().is_some_and(|filter| filter.plugins.contains(&word));
         filter || trace.pre_filter.iter().flatten().any(|verdict| verdict.plugin == word)
     };
-    let is_known = is_plugin(view, word) || view.cycle.as_ref().is_some_and(|trace| requested(trace));
+    let is_known = is_plugin(view, word) || view.cycle.as_ref().is_some_and(|trace| has_run(trace));
     is_known.then(|| Subject::Plugin { plugin: Str::from(word), phase: first_phase(view, word) })
 }
 

@@ -73,13 +73,13 @@ pub struct DetailsPane {
     /// The pinned subject, or `None` to follow the selection.
     pinned: Option<Subject>,
     /// The subject that was last drawn. `offset` is its scroll position.
-    shown: Option<Subject>,
+    last_subject: Option<Subject>,
     offset: usize,
     mode: Mode,
     /// The index of the selected link.
     link: Option<usize>,
     area: Rect,
-    sheet: Prepared<PageKey, Sheet>,
+    rendered: Prepared<PageKey, RenderedPage>,
 }
 
 /// The inputs that determine a rendered page.
@@ -95,12 +95,12 @@ struct PageKey {
 }
 
 /// A rendered page and its links.
-struct Sheet {
+struct RenderedPage {
     lines: Vec<Line<'static>>,
     links: Vec<Link>,
 }
 
-impl Sheet {
+impl RenderedPage {
     fn new(PageKey { subject, mode, find, width, .. }: &PageKey, cx: &Cx<'_>) -> Self {
         let page = match (mode, subject) {
             (Mode::Yaml, _) => objects::yaml(subject, cx),
@@ -125,23 +125,23 @@ impl DetailsPane {
 
     /// Updates the page. A new subject resets the scroll position, and a new kind of subject also resets the
     /// mode.
-    fn sync(&mut self, need: Freshness, cx: &Cx<'_>) {
+    fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) {
         let subject = self.subject(cx).cloned();
-        if self.shown != subject {
-            if self.shown.is_some()
-                && self.shown.as_ref().map(discriminant) != subject.as_ref().map(discriminant)
+        if self.last_subject != subject {
+            if self.last_subject.is_some()
+                && self.last_subject.as_ref().map(discriminant) != subject.as_ref().map(discriminant)
             {
                 self.mode = Mode::Page;
             }
             self.offset = 0;
             self.link = None;
-            self.shown.clone_from(&subject);
+            self.last_subject.clone_from(&subject);
         }
         let Some(subject) = subject else {
-            self.sheet = Prepared::default();
+            self.rendered = Prepared::default();
             return;
         };
-        let requested = PageKey {
+        let page_key = PageKey {
             subject,
             mode: self.mode,
             find: self.find.clone(),
@@ -151,9 +151,9 @@ impl DetailsPane {
             is_ascii: cx.glyphs.is_ascii,
         };
         let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
-        self.sheet.update(&requested, cx.job_request(need), |_| {
-            let requested = requested.clone();
-            cx.job(move |cx| Sheet::new(&requested, cx))
+        self.rendered.update(&page_key, cx.job_request(freshness), |_| {
+            let page_key = page_key.clone();
+            cx.job(move |cx| RenderedPage::new(&page_key, cx))
         });
         // Keep the same link selected when the page is rebuilt.
         let same = self.links().iter().enumerate().filter(|(_, link)| Some(&link.to) == chosen.as_ref());
@@ -161,12 +161,15 @@ impl DetailsPane {
     }
 
     fn links(&self) -> &[Link] {
-        self.sheet.get().map_or(&[], |sheet| &sheet.links)
+        self.rendered.get().map_or(&[], |rendered| &rendered.links)
     }
 
     /// Returns the maximum scroll offset.
     fn last_offset(&self) -> usize {
-        self.sheet.get().map_or(0, |sheet| sheet.lines.len()).saturating_sub(usize::from(self.area.height))
+        self.rendered
+            .get()
+            .map_or(0, |rendered| rendered.lines.len())
+            .saturating_sub(usize::from(self.area.height))
     }
 
     /// Selects the next or previous link, starting from the selected link if it is visible, otherwise from
@@ -201,8 +204,7 @@ impl DetailsPane {
         let sentence = if self.links().is_empty() {
             "This page has no links.".to_owned()
         } else {
-            let key = cx.keymap.key_for(Action::NextLink, &[Context::Details]);
-            let key = key.unwrap_or_else(|| ":next-link".to_owned());
+            let key = cx.key_in(Action::NextLink, &[Context::Details]);
             format!("No link is selected: {key} selects the next one, enter opens it.")
         };
         Outcome::Request(Request::Notice(NoticeLevel::Info, sentence))
@@ -218,7 +220,7 @@ impl Pane for DetailsPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("details")];
-        if let Some(PageKey { subject, .. }) = self.sheet.query() {
+        if let Some(PageKey { subject, .. }) = self.rendered.query() {
             spans.push(Span::styled(format!(" {dot} "), muted));
             spans.push(text::span(subject.title(cx.glyphs), muted));
         }
@@ -284,14 +286,15 @@ impl Pane for DetailsPane {
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         self.area = area.intersection(buf.area);
         self.sync(Freshness::Any, cx);
-        if self.shown.is_none() {
+        if self.last_subject.is_none() {
             let why = "Nothing is selected: select a pod, a node or a cell to see its details.";
             frame::empty(self.area, buf, why, cx);
         }
-        let Some(sheet) = self.sheet.get().filter(|_| self.area.width > 2 && self.area.height > 0) else {
+        let Some(rendered) = self.rendered.get().filter(|_| self.area.width > 2 && self.area.height > 0)
+        else {
             return;
         };
-        let lines = &sheet.lines;
+        let lines = &rendered.lines;
         self.link = self.link.filter(|_| cx.focused);
         self.offset = self.offset.min(self.last_offset());
         if lines.is_empty() {
@@ -321,7 +324,7 @@ impl Pane for DetailsPane {
     }
 
     fn on_hide(&mut self) {
-        self.sheet = Prepared::default();
+        self.rendered = Prepared::default();
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
@@ -332,19 +335,15 @@ impl Pane for DetailsPane {
         self.pinned = None;
         true
     }
-
-    fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
-        None
-    }
 }
 
 /// Returns the subject for a full evaluation of `subject` by all plugins.
 fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
-    let tried = || cx.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
+    let cycle_pod = || cx.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
     match subject {
         Subject::Pod(pod) => Some(Subject::Evaluation(pod.clone(), None)),
         Subject::Node(node) | Subject::Cell { node, .. } => {
-            Some(Subject::Evaluation(tried()?, Some(node.clone())))
+            Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
         Subject::Evaluation(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
             Some(subject.clone())
@@ -359,12 +358,8 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Pod(key) => pod::pod(&mut page, key, cx),
         Subject::Node(name) => {
             objects::node(&mut page, name, cx);
-            pod::controller_events(
-                &mut page,
-                "Node",
-                &schedscope_api::NamespacedName::cluster(name.clone()),
-                cx,
-            );
+            let key = schedscope_api::NamespacedName::cluster(name.clone());
+            pod::controller_events(&mut page, "Node", &key, cx);
         }
         Subject::Event(event) => objects::event(&mut page, event, cx),
         Subject::Cell { node, plugin, kind } => attempt::cell(&mut page, node, plugin, *kind, cx),

@@ -7,7 +7,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::ProfileView;
 
-use super::evaluation::{answer, staleness_notice};
+use super::evaluation::{inspection, staleness_notice};
 use super::page::Page;
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
@@ -18,7 +18,7 @@ const N_LISTED: usize = 40;
 pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<'_>) {
     let word = explain::kind_label(kind);
     page.title(vec![(format!("{word} "), Role::Muted), (key.to_string(), Role::Strong)]);
-    let inspected = answer(&Inspect::Object(kind, key.clone()), cx);
+    let inspected = inspection(&Inspect::Object(kind, key.clone()), cx);
     staleness_notice(page, inspected, cx);
     let store = match inspected.map(|inspected| &inspected.result) {
         Some(InspectResult::Object(store)) => store,
@@ -33,14 +33,14 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
     }
     let mut last = "";
     let mut n = 0;
-    for named in &description.related {
-        if named.label != last {
-            page.heading(heading(named, &description.related));
-            (last, n) = (named.label, 0);
+    for related in &description.related {
+        if related.label != last {
+            page.heading(heading(related, &description.related));
+            (last, n) = (related.label, 0);
         }
         n += 1;
         if n <= N_LISTED {
-            line(page, named);
+            line(page, related);
         } else if n == N_LISTED + 1 {
             let more = description.related.iter().filter(|other| other.label == last).count() - N_LISTED;
             page.text(format!("{more} more"), Role::Muted);
@@ -49,23 +49,20 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
 }
 
 /// Returns the label, with a count if several objects share it.
-fn heading(named: &RelatedObject, all: &[RelatedObject]) -> String {
-    match all.iter().filter(|other| other.label == named.label).count() {
-        1 => named.label.to_owned(),
-        n => format!("{} {n}", named.label),
+fn heading(related: &RelatedObject, all: &[RelatedObject]) -> String {
+    match all.iter().filter(|other| other.label == related.label).count() {
+        1 => related.label.to_owned(),
+        n => format!("{} {n}", related.label),
     }
 }
 
-fn line(page: &mut Page, named: &RelatedObject) {
-    let name = named.key.to_string();
-    let note = match (named.exists, named.note.as_str()) {
-        (false, _) => "not found".to_owned(),
-        (true, note) => note.to_owned(),
-    };
-    let role = if named.exists { Role::Text } else { Role::StatusUnschedulable };
+fn line(page: &mut Page, related: &RelatedObject) {
+    let name = related.key.to_string();
+    let note = if related.exists { related.note.as_str() } else { "not found" };
+    let role = if related.exists { Role::Text } else { Role::StatusUnschedulable };
     let text = if note.is_empty() { name.clone() } else { format!("{name}  {note}") };
     page.text(text, role);
-    page.name(name, subject(named.kind, named.key.clone()));
+    page.name(name, subject(related.kind, related.key.clone()));
 }
 
 /// Returns the subject for an object.
@@ -79,11 +76,13 @@ fn subject(kind: Kind, key: NamespacedName) -> Subject {
 
 pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
     page.title(vec![("profile ".to_owned(), Role::Muted), (name.to_string(), Role::Strong)]);
-    let inspected = answer(&Inspect::Internals, cx);
+    let inspected = inspection(&Inspect::Internals, cx);
     staleness_notice(page, inspected, cx);
-    let Some(InspectResult::Internals(inside)) = inspected.map(|inspected| &inspected.result) else { return };
-    let Some(profile) = inside.profiles.iter().find(|profile| profile.name == *name) else {
-        let others: Vec<&str> = inside.profiles.iter().map(|profile| &*profile.name).collect();
+    let Some(InspectResult::Internals(internals)) = inspected.map(|inspected| &inspected.result) else {
+        return;
+    };
+    let Some(profile) = internals.profiles.iter().find(|profile| profile.name == *name) else {
+        let others: Vec<&str> = internals.profiles.iter().map(|profile| &*profile.name).collect();
         page.text(
             format!(
                 "This scheduler has no such profile and ignores its pods. Profiles: {}.",
@@ -91,7 +90,7 @@ pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
             ),
             Role::StatusUnschedulable,
         );
-        for other in &inside.profiles {
+        for other in &internals.profiles {
             page.name(other.name.to_string(), Subject::Profile(other.name.clone()));
         }
         return;
@@ -128,10 +127,13 @@ pub(super) fn named_by(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         page.item(label, names.join(", "));
     };
     list("claims", Kind::PersistentVolumeClaim, pod.claim_names().map(Str::from).collect());
-    let named = pod.spec.resource_claims.iter().filter_map(|claim| claim.resource_claim_name.as_deref());
-    let made =
-        pod.status.resource_claim_statuses.iter().filter_map(|made| made.resource_claim_name.as_deref());
-    list("device claims", Kind::ResourceClaim, named.chain(made).map(Str::from).collect());
+    let related = pod.spec.resource_claims.iter().filter_map(|claim| claim.resource_claim_name.as_deref());
+    let generated = pod
+        .status
+        .resource_claim_statuses
+        .iter()
+        .filter_map(|generated| generated.resource_claim_name.as_deref());
+    list("device claims", Kind::ResourceClaim, related.chain(generated).map(Str::from).collect());
     list("group", Kind::PodGroup, pod.pod_group_name().cloned().into_iter().collect());
     let budgets = explain::budgets_of(&cx.view.scheduler.pdbs, pod);
     list("budgets", Kind::PodDisruptionBudget, budgets.into_iter().map(|(name, _)| name).collect());

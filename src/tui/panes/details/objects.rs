@@ -11,7 +11,7 @@ use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
-use super::evaluation::answer;
+use super::evaluation::inspection;
 use super::page::Page;
 use super::{attempt, blocked_pods};
 use crate::panes::{Cx, Subject, names, predicted};
@@ -48,9 +48,9 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     for pod in pods {
         let requests = explain::requests(pod);
         let requests = if requests.is_empty() { String::from("no requests") } else { requests.join(", ") };
-        let going = if pod.pod.is_terminating() { ", terminating" } else { "" };
+        let terminating = if pod.pod.is_terminating() { ", terminating" } else { "" };
         let priority = names::priority(pod.pod.priority());
-        page.text(format!("{}  prio {priority}, {requests}{going}", pod.pod.key()), Role::Text);
+        page.text(format!("{}  prio {priority}, {requests}{terminating}", pod.pod.key()), Role::Text);
     }
     let Some(node) = info.node() else { return };
     page.heading("labels");
@@ -120,10 +120,10 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
     let pod = subject.pod().and_then(|key| explain::locate_pod(view, key));
     let node = subject.node().and_then(|name| find_node(view, name)).and_then(NodeInfo::node);
     let written = match (pod, node) {
-        (Some(place), _) => {
-            let is_cut = cx.view.live.is_some() && place.pod().is_assigned();
-            let not_kept = if is_cut { STRIPPED_FIELDS_NOTICE } else { &[] };
-            Some(to_yaml(place.pod().as_ref(), "Pod", not_kept))
+        (Some(location), _) => {
+            let is_stripped = cx.view.live.is_some() && location.pod().is_assigned();
+            let remarks = if is_stripped { STRIPPED_FIELDS_NOTICE } else { &[] };
+            Some(to_yaml(location.pod().as_ref(), "Pod", remarks))
         }
         (None, Some(node)) => Some(to_yaml(node.as_ref(), "Node", &[])),
         (None, None) => None,
@@ -138,7 +138,7 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
 
 /// Returns the YAML of an object other than a pod or node, if it is the most recently inspected one.
 fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
-    let inspected = answer(&Inspect::Object(kind, key.clone()), cx)?;
+    let inspected = inspection(&Inspect::Object(kind, key.clone()), cx)?;
     let InspectResult::Object(store) = &inspected.result else { return None };
     let object = store.get(kind, key)?;
     let mut fields = Vec::new();

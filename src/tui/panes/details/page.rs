@@ -75,6 +75,13 @@ impl Page {
         }
     }
 
+    /// Adds a line that counts the items beyond the first `limit` of `total`, if there are any.
+    pub(super) fn more(&mut self, total: usize, limit: usize) {
+        if total > limit {
+            self.text(format!("{} more", total - limit), Role::Muted);
+        }
+    }
+
     /// Adds an indented paragraph that belongs to the previous line.
     pub(super) fn note(&mut self, text: impl Into<String>, role: Role) {
         let text = text.into();
@@ -107,9 +114,9 @@ impl Page {
         self.blocks.push(Block::Use(used));
     }
 
-    /// Adds a bar for `n` out of `of`, with a description.
-    pub(super) fn count(&mut self, n: usize, of: usize, what: impl Into<String>, role: Role) {
-        self.blocks.push(Block::Count(n, of, what.into(), role));
+    /// Adds a bar for `n` out of `total`, with a description.
+    pub(super) fn count(&mut self, n: usize, total: usize, description: impl Into<String>, role: Role) {
+        self.blocks.push(Block::Count(n, total, description.into(), role));
     }
 
     /// Adds a code block.
@@ -122,9 +129,7 @@ impl Page {
     pub(super) fn lines(&self, width: usize, find: &Find, cx: &Cx<'_>) -> Vec<Line<'static>> {
         let mut lines = Vec::new();
         for section in self.blocks.chunk_by(|_, next| !matches!(next, Block::Heading(_))) {
-            let heading = section
-                .first()
-                .and_then(|block| if let Block::Heading(text) = block { Some(text) } else { None });
+            let heading = if let [Block::Heading(text), ..] = section { Some(text) } else { None };
             let is_whole = find.matches(heading.map(String::as_str));
             let drawer = PageDrawer { width, label_width: label_width(section, width), find, is_whole, cx };
             let n_before = lines.len();
@@ -193,7 +198,7 @@ impl PageDrawer<'_> {
             }
             Block::Item(label, value, role) => self.item(label, value, *role, lines),
             Block::Use(used) => self.used(used, lines),
-            Block::Count(n, of, what, role) => self.count((*n, *of), what, *role, lines),
+            Block::Count(n, total, description, role) => self.count((*n, *total), description, *role, lines),
             Block::Code(line) => self.code(line, lines),
         }
     }
@@ -223,8 +228,8 @@ impl PageDrawer<'_> {
             return;
         }
         for (i, line) in text::wrap(value, beside).into_iter().enumerate() {
-            let shown = if i == 0 { text::clean(label).into_owned() } else { String::new() };
-            let padded = text::left(&shown, self.label_width, self.cx.glyphs);
+            let visible_label = if i == 0 { text::clean(label).into_owned() } else { String::new() };
+            let padded = text::left(&visible_label, self.label_width, self.cx.glyphs);
             let mut spans = vec![Span::styled(format!("{padded}  "), label_style)];
             spans.extend(self.find.spans(&line, self.style(role), self.cx));
             self.push(lines, spans, [label, line.as_str()]);
@@ -253,25 +258,33 @@ impl PageDrawer<'_> {
         self.push(lines, spans, [used.resource.as_ref()]);
     }
 
-    fn count(&self, (n, of): (usize, usize), what: &str, role: Role, lines: &mut Vec<Line<'static>>) {
+    fn count(
+        &self,
+        (n, total): (usize, usize),
+        description: &str,
+        role: Role,
+        lines: &mut Vec<Line<'static>>,
+    ) {
         const BAR: u16 = 10;
-        let number = format!(" {n:>width$} ", width = of.to_string().len());
+        let number = format!(" {n:>width$} ", width = total.to_string().len());
         let beside = self.width.saturating_sub(usize::from(BAR) + number.len());
         let has_bar = beside >= VALUE_MIN;
         let number_width = number.len() + if has_bar { usize::from(BAR) } else { 0 };
-        for (i, part) in text::wrap(what, self.width.saturating_sub(number_width)).into_iter().enumerate() {
+        for (i, part) in
+            text::wrap(description, self.width.saturating_sub(number_width)).into_iter().enumerate()
+        {
             let mut spans = Vec::new();
             if i == 0 {
                 if has_bar {
                     let amount = |n: usize| i64::try_from(n).unwrap_or(i64::MAX);
-                    spans.extend(bar::spans(BAR, amount(n), amount(of), Role::BarUsed, self.cx));
+                    spans.extend(bar::spans(BAR, amount(n), amount(total), Role::BarUsed, self.cx));
                 }
                 spans.push(Span::styled(number.clone(), self.style(Role::Number)));
             } else {
                 spans.push(Span::raw(" ".repeat(number_width)));
             }
             spans.extend(self.find.spans(&part, self.style(role), self.cx));
-            self.push(lines, spans, [what]);
+            self.push(lines, spans, [description]);
         }
     }
 

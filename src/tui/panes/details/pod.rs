@@ -15,7 +15,7 @@ use super::evaluation::open_key;
 use super::object;
 use super::page::Page;
 use crate::action::Action;
-use crate::panes::log::outcome_text;
+use crate::panes::log::{outcome_role, outcome_text};
 use crate::panes::{Cx, predicted};
 use crate::theme::Role;
 
@@ -38,13 +38,13 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.item("profiles", view.listeners.keys().map(AsRef::as_ref).collect::<Vec<&str>>().join(", "));
         return;
     }
-    let Some(place) = explain::locate_pod(view, key) else {
-        page.text(why_unschedulable(view, key), Role::Muted);
+    let Some(location) = explain::locate_pod(view, key) else {
+        page.text(why_not_found(view, key), Role::Muted);
         events(page, key, cx);
         return;
     };
     if let Some(description) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
-        let role = match place {
+        let role = match location {
             PodLocation::Unschedulable(row) if row.gated_by.is_none() => Role::StatusUnschedulable,
             PodLocation::Assigned(..) => Role::StatusSuccess,
             PodLocation::Waiting(_) => Role::StatusWait,
@@ -53,7 +53,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.text(description.headline, role);
         // Show why the pod is pending before what would unblock it.
         let last = view.pod_logs.get(key).and_then(|log| log.attempts.back());
-        if let (PodLocation::Unschedulable(_), Some(attempt)) = (place, last) {
+        if let (PodLocation::Unschedulable(_), Some(attempt)) = (location, last) {
             histogram(page, attempt);
         }
         page.text(description.next, Role::Text);
@@ -61,30 +61,30 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key);
     if let Some(cycle) = cycle {
         let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
-        page.text(format!("Attempt {}: {verdict}.", cycle.number), Role::Text);
+        page.text(format!("Cycle {}: {verdict}.", cycle.number), Role::Text);
     }
-    let pod = place.pod();
-    if let Some(message) = last_message(&place, pod) {
+    let pod = location.pod();
+    if let Some(message) = last_message(&location, pod) {
         page.heading("last message");
         page.text(message, Role::Text);
     }
-    if let PodLocation::Binding(row) = place {
+    if let PodLocation::Binding(row) = location {
         binding(page, row, view);
     }
     group(page, pod, view);
-    if matches!(place, PodLocation::Unschedulable(_) | PodLocation::Backoff(_) | PodLocation::Active(..)) {
+    if matches!(location, PodLocation::Unschedulable(_) | PodLocation::Backoff(_) | PodLocation::Active(..)) {
         let key = open_key(cx);
         let fix = cx.key(Action::FindFix);
         page.text(format!("{key} runs every plugin on every node; {fix} suggests fixes."), Role::Muted);
     }
     let log = view.pod_logs.get(key).map(AsRef::as_ref);
     if let Some(log) = log {
-        if place.queue_row().is_some() {
+        if location.queue_row().is_some() {
             since_last_attempt(page, log, view);
         }
         attempts(page, log, view, cx);
     }
-    if let Some(row) = place.queue_row() {
+    if let Some(row) = location.queue_row() {
         registered_events(page, view, row);
     }
     page.heading("pod");
@@ -102,7 +102,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     if pod.spec.preemption_policy.as_deref() == Some("Never") {
         page.item("preemption", "never preempts");
     }
-    if let Some(row) = place.queue_row() {
+    if let Some(row) = location.queue_row() {
         page.item("attempts", row.attempts.to_string());
         page.item("in the queue", human_duration(view.now.saturating_since(row.since)));
         page.item("nominated to", row.nominated_node.as_deref().unwrap_or_default());
@@ -116,8 +116,8 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
 }
 
 /// Returns the message of the last attempt, from the queue or from the PodScheduled condition.
-fn last_message(place: &PodLocation<'_>, pod: &Pod) -> Option<String> {
-    if let Some(message) = place.queue_row().and_then(|row| row.message.as_ref()) {
+fn last_message(location: &PodLocation<'_>, pod: &Pod) -> Option<String> {
+    if let Some(message) = location.queue_row().and_then(|row| row.message.as_ref()) {
         return Some(message.to_string());
     }
     let condition = pod.condition("PodScheduled").filter(|condition| condition.status == "False")?;
@@ -148,8 +148,8 @@ fn ago(view: &View, at: Time) -> String {
 fn binding(page: &mut Page, row: &BindingRow, view: &View) {
     for wait in &row.waits {
         page.heading(format!("{} waits for", wait.plugin));
-        for what in &wait.operations {
-            page.text(what.clone(), Role::Text);
+        for description in &wait.operations {
+            page.text(description.clone(), Role::Text);
         }
         if let Some(until) = wait.until {
             page.item("times out in", human_duration(until.saturating_since(view.now)));
@@ -161,7 +161,7 @@ fn binding(page: &mut Page, row: &BindingRow, view: &View) {
 }
 
 /// Explains why a pod is in none of the scheduler's queues or nodes.
-pub(super) fn why_unschedulable(view: &View, key: &NamespacedName) -> String {
+pub(super) fn why_not_found(view: &View, key: &NamespacedName) -> String {
     match view.pods.get(key) {
         Some(pod) if pod.is_assigned() => {
             format!("It is bound to {}, which does not exist.", pod.spec.node_name)
@@ -204,9 +204,9 @@ fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
     for line in lines {
         let role = if line.has_moved { Role::StatusSuccess } else { Role::Text };
         page.item_in(ago(view, line.at), line.text, role);
-        for (plugin, answer, reason) in line.hints {
-            let role = if answer == "Skip" { Role::Muted } else { Role::Text };
-            page.note(format!("{plugin} {answer}: {reason}"), role);
+        for (plugin, hint, reason) in line.hints {
+            let role = if hint == "Skip" { Role::Muted } else { Role::Text };
+            page.note(format!("{plugin} {hint}: {reason}"), role);
         }
     }
     if log.n_older_moves > 0 {
@@ -220,8 +220,8 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
         return;
     }
     page.heading("attempts and changes");
-    if let Some(wake) = &log.in_progress {
-        page.item_in("now", format!("triggered by {}", explain::triggered_by(wake)), Role::Accent);
+    if let Some(trigger) = &log.in_progress {
+        page.item_in("now", format!("triggered by {}", explain::triggered_by(trigger)), Role::Accent);
     }
     for (index, attempt) in log.attempts.iter().enumerate().rev() {
         let before = index.checked_sub(1).and_then(|before| log.attempts.get(before));
@@ -254,14 +254,14 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
 fn histogram(page: &mut Page, attempt: &Attempt) {
     let Some(verdicts) = &attempt.verdicts else { return };
     let counts = verdicts.counts();
-    let of = counts.iter().map(|(_, n)| n).sum();
+    let total = counts.iter().map(|(_, n)| n).sum();
     for (class, n) in counts.iter().take(N_VERDICTS) {
         let role = if **class == VerdictClass::Feasible { Role::StatusSuccess } else { Role::Text };
-        page.count(*n, of, explain::verdict(class), role);
+        page.count(*n, total, explain::verdict(class), role);
     }
     let rest: usize = counts.iter().skip(N_VERDICTS).map(|(_, n)| n).sum();
     if rest > 0 {
-        page.count(rest, of, "others", Role::Muted);
+        page.count(rest, total, "others", Role::Muted);
     }
 }
 
@@ -271,18 +271,16 @@ fn group(page: &mut Page, pod: &Pod, view: &View) {
     page.heading("pod group");
     page.text(explain::gang_headline(&gang), Role::Text);
     for member in gang.members.iter().take(N_MEMBERS) {
-        let (place, role) = match &member.state {
+        let (location, role) = match &member.state {
             GangMemberState::Bound(node) => (format!("bound to {node}"), Role::StatusSuccess),
             GangMemberState::Binding(node) => (format!("binding to {node}"), Role::StatusSuccess),
             GangMemberState::Waiting(node) => (format!("waiting at Permit, {node}"), Role::StatusWait),
             GangMemberState::InCycle => (String::from("being scheduled"), Role::Accent),
             GangMemberState::Pending(why) => (why.clone(), Role::StatusUnschedulable),
         };
-        page.item_in(member.pod.name.to_string(), place, role);
+        page.item_in(member.pod.name.to_string(), location, role);
     }
-    if gang.members.len() > N_MEMBERS {
-        page.text(format!("{} more", gang.members.len() - N_MEMBERS), Role::Muted);
-    }
+    page.more(gang.members.len(), N_MEMBERS);
 }
 
 /// Returns a short description of a cycle's outcome.
@@ -290,18 +288,7 @@ pub(super) fn short_outcome(outcome: &CycleOutcome, decision: Decision) -> Strin
     match outcome {
         CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => format!("nominated to {node}"),
         CycleOutcome::Unschedulable { .. } => String::from("unschedulable"),
-        CycleOutcome::Error { message } => format!("error: {message}"),
         other => outcome_text(other, decision),
-    }
-}
-
-pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
-    match outcome {
-        CycleOutcome::Bound { .. } => Role::StatusSuccess,
-        CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
-        CycleOutcome::Error { .. } => Role::StatusError,
-        CycleOutcome::Waiting { .. } => Role::StatusWait,
-        _ => Role::Text,
     }
 }
 

@@ -41,20 +41,14 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
         for candidate in chosen.into_iter().chain(others).take(N_CANDIDATES) {
             of_candidate(page, candidate, is_chosen(candidate), cx);
         }
-        let n_more = evidence.candidates.len().saturating_sub(N_CANDIDATES);
-        if n_more > 0 {
-            page.text(format!("{n_more} more"), Role::Muted);
-        }
+        page.more(evidence.candidates.len(), N_CANDIDATES);
     }
     if !evidence.rejected.is_empty() {
         page.heading(format!("rejected nodes {}", evidence.rejected.len()));
         for (node, why) in evidence.rejected.iter().take(N_REJECTED) {
             page.item(node.to_string(), why.clone());
         }
-        let n_more = evidence.rejected.len().saturating_sub(N_REJECTED);
-        if n_more > 0 {
-            page.text(format!("{n_more} more"), Role::Muted);
-        }
+        page.more(evidence.rejected.len(), N_REJECTED);
     }
 }
 

@@ -21,11 +21,11 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         (key.to_string(), Role::Strong),
         (String::from(", spread and affinity"), Role::Muted),
     ]);
-    let Some(place) = explain::locate_pod(view, key) else {
-        page.text(super::pod::why_unschedulable(view, key), Role::Muted);
+    let Some(location) = explain::locate_pod(view, key) else {
+        page.text(super::pod::why_not_found(view, key), Role::Muted);
         return page;
     };
-    let pod = place.pod();
+    let pod = location.pod();
     let spreads = explain::spreads(&view.nodes, pod);
     let affinities = explain::affinities(&view.nodes, &PodInfo::new(std::sync::Arc::clone(pod)));
     if spreads.is_empty() && affinities.is_empty() {
@@ -34,7 +34,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
             Role::Muted,
         );
     }
-    if place.is_on_node() {
+    if location.is_on_node() {
         page.text("The pod is on a node and is counted there. For the next identical pod:", Role::Text);
     }
     for view in &spreads {
@@ -62,7 +62,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
         );
     }
     let most = view.domains.iter().map(|row| row.n_pods).max().unwrap_or_default();
-    let of = usize::try_from(most).unwrap_or_default().max(1);
+    let total = usize::try_from(most).unwrap_or_default().max(1);
     for row in view.domains.iter().take(N_DOMAINS) {
         let (word, role) = match (view.is_hard, row.is_allowed) {
             (true, true) => ("allowed", Role::StatusSuccess),
@@ -70,8 +70,8 @@ fn spread(page: &mut Page, view: &SpreadView) {
             (false, _) => ("affects the score", Role::Text),
         };
         let nodes = explain::counted(row.n_nodes, "node");
-        let what = format!("{}: skew {} with next pod, {word} ({nodes})", row.name, row.skew);
-        page.count(usize::try_from(row.n_pods).unwrap_or_default(), of, what, role);
+        let description = format!("{}: skew {} with next pod, {word} ({nodes})", row.name, row.skew);
+        page.count(usize::try_from(row.n_pods).unwrap_or_default(), total, description, role);
     }
     more(page, view.domains.len());
     matching(
@@ -116,9 +116,9 @@ fn affinity(page: &mut Page, view: &AffinityView) {
     if view.domains.is_empty() {
         page.text("No node has such a pod.", Role::Muted);
     }
-    let of = view.domains.iter().map(|(_, n)| *n).max().unwrap_or(1);
+    let total = view.domains.iter().map(|(_, n)| *n).max().unwrap_or(1);
     for (domain, n) in view.domains.iter().take(N_DOMAINS) {
-        page.count(*n, of, domain.to_string(), Role::Text);
+        page.count(*n, total, domain.to_string(), Role::Text);
     }
     more(page, view.domains.len());
     matching(page, &view.examples, view.domains.iter().map(|(_, n)| n).sum());

@@ -24,7 +24,7 @@ type Verdict<'t> = (u8, &'t str, &'t [String]);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Classes {
     /// The class index of each node.
-    of: Vec<usize>,
+    class_of: Vec<usize>,
     all: Vec<Class>,
     /// The index of the selected node among the scored nodes.
     chosen: Option<usize>,
@@ -42,16 +42,16 @@ struct Class {
 
 impl Classes {
     pub(super) fn of_verdicts(trace: &CycleTrace) -> Self {
-        let mut candidate: BTreeMap<Verdict<'_>, usize> = BTreeMap::new();
+        let mut seen: BTreeMap<Verdict<'_>, usize> = BTreeMap::new();
         let mut classes = Self::default();
         let mut last = None;
         for (at, verdict) in verdicts(trace).iter().map(class).enumerate() {
             // Adjacent nodes often have the same verdict.
             let class = match last {
-                Some((candidate, class)) if candidate == verdict => class,
+                Some((seen, class)) if seen == verdict => class,
                 _ => {
                     let n_unfolded = if verdict.0 == FEASIBLE { N_FEASIBLE_UNFOLDED } else { 0 };
-                    *candidate.entry(verdict).or_insert_with(|| classes.begin(at, n_unfolded))
+                    *seen.entry(verdict).or_insert_with(|| classes.begin(at, n_unfolded))
                 }
             };
             last = Some((verdict, class));
@@ -65,7 +65,7 @@ impl Classes {
         let Some(score) = &trace.score else { return Self::default() };
         let chosen = chosen(trace, score);
         // There can be as many classes as nodes, so compare scores by hash instead of copying them.
-        let mut candidate: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
+        let mut seen: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
         let mut classes = Self { chosen, ..Self::default() };
         for at in 0..score.nodes.len() {
             if chosen == Some(at) {
@@ -75,7 +75,7 @@ impl Classes {
             }
             let mut hasher = FxHasher::default();
             scores(score, at).for_each(|points| hasher.write_i64(points));
-            let alike = candidate.entry(hasher.finish()).or_default();
+            let alike = seen.entry(hasher.finish()).or_default();
             let is_same = |class: &&usize| {
                 classes.all.get(**class).is_some_and(|class| scores(score, class.first).eq(scores(score, at)))
             };
@@ -101,7 +101,7 @@ impl Classes {
         if let Some(class) = self.all.get_mut(class) {
             class.n_nodes += 1;
         }
-        self.of.push(class);
+        self.class_of.push(class);
     }
 
     pub(super) fn len(&self) -> usize {
@@ -109,13 +109,13 @@ impl Classes {
     }
 
     /// Returns the class of the node at `index`.
-    pub(super) fn of(&self, index: usize) -> usize {
-        self.of.get(index).copied().unwrap_or_default()
+    pub(super) fn class_of(&self, index: usize) -> usize {
+        self.class_of.get(index).copied().unwrap_or_default()
     }
 
     /// Returns a key for the class of the node at `index` that is stable across cycles.
     pub(super) fn name_of(&self, index: usize, trace: &CycleTrace, kind: CellKind) -> String {
-        self.name(self.of(index), trace, kind)
+        self.name(self.class_of(index), trace, kind)
     }
 
     /// Returns a key for a class that is stable across cycles.
@@ -137,7 +137,7 @@ impl Classes {
 
     /// Returns whether the class of the node at `index` is large enough to fold.
     pub(super) fn can_fold(&self, index: usize) -> bool {
-        self.all.get(self.of(index)).is_some_and(|class| class.n_nodes >= FOLD_THRESHOLD)
+        self.all.get(self.class_of(index)).is_some_and(|class| class.n_nodes >= FOLD_THRESHOLD)
     }
 
     /// Returns whether a class with `n_members` members stays unfolded while others fold.
@@ -159,11 +159,11 @@ fn chosen(trace: &CycleTrace, score: &ScoreTrace) -> Option<usize> {
 /// Returns a node's raw and normalized score from every plugin (both can be displayed), followed by its
 /// total.
 fn scores(score: &ScoreTrace, at: usize) -> impl Iterator<Item = i64> {
-    let of = move |values: &[i64]| values.get(at).copied().unwrap_or_default();
+    let value_in = move |values: &[i64]| values.get(at).copied().unwrap_or_default();
     let plugins = score.scores.plugins.iter();
     plugins
-        .flat_map(move |scores| [of(&scores.raw), of(&scores.normalized)])
-        .chain([of(&score.scores.totals)])
+        .flat_map(move |scores| [value_in(&scores.raw), value_in(&scores.normalized)])
+        .chain([value_in(&score.scores.totals)])
 }
 
 /// Returns a verdict's sort rank; lower is better.

@@ -37,11 +37,11 @@ pub(super) struct Geometry {
     first_row: u16,
     name_width: u16,
     /// All columns in display order.
-    order: Vec<usize>,
+    pub(super) order: Vec<usize>,
     /// Whether the deciding columns come first.
-    is_rearranged: bool,
+    pub(super) is_rearranged: bool,
     /// The number of columns scrolled off to the left.
-    first: usize,
+    pub(super) first: usize,
     /// The visible columns as `(column, x, width)`.
     columns: Vec<(usize, u16, u16)>,
     headers: Vec<String>,
@@ -52,21 +52,9 @@ pub(super) struct Geometry {
 }
 
 impl Geometry {
-    pub(super) const fn first_column(&self) -> usize {
-        self.first
-    }
-
     /// Returns the number of plugins, including those without a column.
     pub(super) const fn n_columns(&self) -> usize {
         self.headers.len()
-    }
-
-    pub(super) fn order(&self) -> &[usize] {
-        &self.order
-    }
-
-    pub(super) const fn is_rearranged(&self) -> bool {
-        self.is_rearranged
     }
 
     pub(super) fn column_at(&self, x: u16) -> Option<usize> {
@@ -138,9 +126,9 @@ impl Drawer<'_> {
         let forms: [(Shorten, u16); 3] =
             [(|name| name, good_tail), (names::medium, good_tail), (names::short, least_tail)];
         let width_of = |headers: &[String], has_skipped: bool| -> u16 {
-            let shown =
+            let label =
                 headers.iter().enumerate().filter(|(column, _)| has_skipped || !self.is_skipped(*column));
-            shown.map(|(_, header)| self.column_width(header) + 1).sum()
+            label.map(|(_, header)| self.column_width(header) + 1).sum()
         };
         // Skipped plugins have no per-node results, so they get columns only if there is spare width.
         let has_skipped = width_of(&self.headers(names::medium), true) + RULE + good_tail <= available;
@@ -223,7 +211,7 @@ impl Drawer<'_> {
     ) {
         if geometry.first_row >= area.y + 2 {
             let mut line = self.summary();
-            if let Some(verdict) = cursor.index().and_then(|row| self.cut_verdict(row, geometry)) {
+            if let Some(verdict) = cursor.index().and_then(|row| self.truncated_verdict(row, geometry)) {
                 line.push_span(Span::styled(format!(" {} ", self.cx.glyphs.dot), self.style(Role::Muted)));
                 line.push_span(text::span(verdict, self.style(Role::Text)));
             }
@@ -251,7 +239,7 @@ impl Drawer<'_> {
     }
 
     /// Returns a row's node name and verdict if the verdict is truncated in the row.
-    fn cut_verdict(&self, row: usize, geometry: &Geometry) -> Option<String> {
+    fn truncated_verdict(&self, row: usize, geometry: &Geometry) -> Option<String> {
         let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = *self.model.rows.get(row)?;
         let filter = self.trace.filter.as_ref().filter(|_| self.options.kind == CellKind::Filter)?;
         let verdict = verdict_text(filter.verdicts.get(index)?);
@@ -282,11 +270,11 @@ impl Drawer<'_> {
         for (column, x, width) in &geometry.columns {
             let style = if Some(*column) == selected { self.style(Role::Accent) } else { heading };
             let header = geometry.headers.get(*column).map_or("", String::as_str);
-            let shown = match self.options.kind {
+            let label = match self.options.kind {
                 CellKind::Filter => centered(header, *width),
                 CellKind::Score => text::right(header, usize::from(*width), glyphs),
             };
-            text::put(buf, *x, y, *width, &shown, style, glyphs);
+            text::put(buf, *x, y, *width, &label, style, glyphs);
         }
         let muted = self.style(Role::Muted);
         if let Some((_, x, _)) = geometry.columns.first().filter(|_| geometry.hides_left) {
@@ -305,15 +293,8 @@ impl Drawer<'_> {
             };
             let end = text::put(buf, x, y, width, title, heading, glyphs);
             if let n @ 1.. = geometry.n_columns() - geometry.order.len() {
-                text::put(
-                    buf,
-                    end,
-                    y,
-                    width - (end - x),
-                    &format!(" ({} skipped)", schedscope_analysis::explain::counted(n, "plugin")),
-                    muted,
-                    glyphs,
-                );
+                let note = format!(" ({} skipped)", schedscope_analysis::explain::counted(n, "plugin"));
+                text::put(buf, end, y, width - (end - x), &note, muted, glyphs);
             }
         }
     }
@@ -321,7 +302,7 @@ impl Drawer<'_> {
     fn rule(&self, y: u16, buf: &mut Buffer, geometry: &Geometry) {
         if let Some((x, _)) = geometry.tail {
             let line = self.cx.glyphs.border.vertical_left;
-            text::put(buf, x - 2, y, 1, line, self.style(Role::Border), self.cx.glyphs);
+            self.cx.put(buf, x - 2, y, 1, line, Role::Border);
         }
     }
 
@@ -335,17 +316,10 @@ impl Drawer<'_> {
         let spans = self.options.query.find.spans(&cut, name_style, self.cx);
         text::put_line(buf, line.x + GUTTER, line.y, width, &Line::from(spans), glyphs);
         self.rule(line.y, buf, geometry);
-        match self.options.kind {
-            CellKind::Filter => {
-                if let Some(filter) = &self.trace.filter {
-                    self.verdict_cells(filter, index, line, buf, geometry);
-                }
-            }
-            CellKind::Score => {
-                if let Some(score) = &self.trace.score {
-                    self.score_cells(score, index, line, buf, geometry);
-                }
-            }
+        match (self.options.kind, &self.trace.filter, &self.trace.score) {
+            (CellKind::Filter, Some(filter), _) => self.verdict_cells(filter, index, line, buf, geometry),
+            (CellKind::Score, _, Some(score)) => self.score_cells(score, index, line, buf, geometry),
+            _ => {}
         }
     }
 
@@ -361,7 +335,7 @@ impl Drawer<'_> {
         (" ", self.style(Role::Name))
     }
 
-    fn lit(&self, phase: Phase) -> Style {
+    fn highlight(&self, phase: Phase) -> Style {
         if self.cx.is_phase_highlighted(phase) { self.style(Role::Lit) } else { Style::new() }
     }
 
@@ -380,10 +354,10 @@ impl Drawer<'_> {
             }
             NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
         };
-        let was_asked = matches!(verdict, NodeVerdict::Feasible | NodeVerdict::Rejected(_));
+        let was_evaluated = matches!(verdict, NodeVerdict::Feasible | NodeVerdict::Rejected(_));
         for (column, x, width) in &geometry.columns {
             let code = match (verdict, rejecter) {
-                _ if !was_asked => continue,
+                _ if !was_evaluated => continue,
                 (_, Some(last)) if *column > last => continue,
                 (NodeVerdict::Rejected(status), Some(last)) if *column == last => status.code(),
                 _ => match filter.plugins.get(*column) {
@@ -391,29 +365,19 @@ impl Drawer<'_> {
                     _ => Code::Success,
                 },
             };
-            let style = self.cx.theme.code(code).patch(self.lit(Phase::Filter));
-            text::put(
-                buf,
-                *x,
-                line.y,
-                *width,
-                &centered(self.cx.glyphs.code(code), *width),
-                style,
-                self.cx.glyphs,
-            );
+            let style = self.cx.theme.code(code).patch(self.highlight(Phase::Filter));
+            let symbol = centered(self.cx.glyphs.code(code), *width);
+            text::put(buf, *x, line.y, *width, &symbol, style, self.cx.glyphs);
         }
         let Some((x, width)) = geometry.tail else { return };
-        let style = match verdict {
-            NodeVerdict::Feasible => self.style(Role::StatusSuccess),
-            NodeVerdict::Rejected(status) => self.cx.theme.code(status.code()),
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => self.style(Role::Muted),
+        let (sign, style) = match verdict {
+            NodeVerdict::Feasible => (self.cx.glyphs.success, self.style(Role::StatusSuccess)),
+            NodeVerdict::Rejected(status) => {
+                (self.cx.glyphs.code(status.code()), self.cx.theme.code(status.code()))
+            }
+            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => (" ", self.style(Role::Muted)),
         };
-        let style = style.patch(self.lit(Phase::Filter));
-        let sign = match verdict {
-            NodeVerdict::Feasible => self.cx.glyphs.success,
-            NodeVerdict::Rejected(status) => self.cx.glyphs.code(status.code()),
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => " ",
-        };
+        let style = style.patch(self.highlight(Phase::Filter));
         let mut spans = vec![Span::styled(format!("{sign} "), style)];
         spans.extend(self.options.query.find.spans(&verdict_text(verdict), style, self.cx));
         text::put_line(buf, x, line.y, width, &Line::from(spans), self.cx.glyphs);
@@ -429,13 +393,13 @@ impl Drawer<'_> {
     ) {
         for (column, x, width) in &geometry.columns {
             let Some(scores) = score.scores.plugins.get(*column) else { continue };
-            let (Some(shown), Some(normalized)) =
+            let (Some(label), Some(normalized)) =
                 (self.points.of(scores, index), scores.normalized.get(index))
             else {
                 continue;
             };
-            let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE).patch(self.lit(Phase::Score));
-            let value = text::right(&shown.to_string(), usize::from(*width), self.cx.glyphs);
+            let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE).patch(self.highlight(Phase::Score));
+            let value = text::right(&label.to_string(), usize::from(*width), self.cx.glyphs);
             text::put(buf, *x, line.y, *width, &value, style, self.cx.glyphs);
         }
         let (Some((x, width)), Some(total)) = (geometry.tail, score.scores.totals.get(index)) else { return };
@@ -446,19 +410,11 @@ impl Drawer<'_> {
         };
         let name = node_name(self.trace, CellKind::Score, index);
         let (_, mut style) = self.mark(&name);
-        style = style.patch(self.lit(Phase::Score));
+        style = style.patch(self.highlight(Phase::Score));
         let end = text::put(buf, x, line.y, width, &format!("{total:>5}"), style, self.cx.glyphs);
         let rest = width.saturating_sub(end - x);
         if rest >= TOTALS - TOTAL {
-            text::put(
-                buf,
-                end,
-                line.y,
-                rest,
-                &format!("{behind:>7}"),
-                self.style(Role::Muted),
-                self.cx.glyphs,
-            );
+            self.cx.put(buf, end, line.y, rest, &format!("{behind:>7}"), Role::Muted);
         }
     }
 
@@ -475,9 +431,9 @@ impl Drawer<'_> {
         let sign = if is_open { glyphs.unfolded } else { glyphs.folded };
         let name = node_name(self.trace, self.options.kind, index);
         let muted = self.style(Role::Muted);
-        let words = format!("{sign} {n} more like {}", text::clean(&name));
+        let label = format!("{sign} {n} more like {}", text::clean(&name));
         let columns_end = geometry.tail.map_or(line.right(), |(x, _)| x.saturating_sub(2));
-        text::put(buf, line.x, line.y, columns_end.saturating_sub(line.x), &words, muted, glyphs);
+        text::put(buf, line.x, line.y, columns_end.saturating_sub(line.x), &label, muted, glyphs);
         self.rule(line.y, buf, geometry);
         let message = match self.options.kind {
             CellKind::Filter => {
@@ -500,11 +456,11 @@ impl Drawer<'_> {
         let dot = format!(" {} ", self.cx.glyphs.dot);
         let mut spans = Vec::new();
         let n_unevaluated = self.stats.n_unevaluated;
-        let unseen =
+        let unevaluated =
             (n_unevaluated > 0).then(|| Span::styled(format!("{dot}{n_unevaluated} not evaluated"), muted));
-        let Model { n_shown, n_nodes, .. } = self.model;
-        if n_shown < n_nodes {
-            spans.push(Span::styled(format!("{n_shown} of {n_nodes} shown"), self.style(Role::Match)));
+        let Model { n_matching, n_nodes, .. } = self.model;
+        if n_matching < n_nodes {
+            spans.push(Span::styled(format!("{n_matching} of {n_nodes} shown"), self.style(Role::Match)));
             spans.push(Span::styled(dot.clone(), muted));
         }
         match self.options.kind {
@@ -515,7 +471,7 @@ impl Drawer<'_> {
                 let verb = if n_feasible == 1 { "fits" } else { "fit" };
                 let counts = format!("{n_feasible} of {} {verb}", filter.verdicts.len());
                 spans.push(Span::styled(counts, self.style(role)));
-                spans.extend(unseen);
+                spans.extend(unevaluated);
                 for (plugin, n) in &self.stats.rejections {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
@@ -525,7 +481,7 @@ impl Drawer<'_> {
             CellKind::Score => {
                 let role = if self.trace.selection.is_some() { Role::Winner } else { Role::Strong };
                 spans.push(text::span(&self.stats.choice, self.style(role)));
-                spans.extend(unseen);
+                spans.extend(unevaluated);
                 for (plugin, margin) in &self.stats.margins {
                     spans.push(Span::styled(dot.clone(), muted));
                     spans.push(text::span(names::medium(plugin), self.style(Role::Text)));

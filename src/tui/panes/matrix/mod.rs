@@ -22,7 +22,8 @@ use schedscope_api::Str;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
-use super::{CellKind, Cx, Outcome, Pane, PaneId, Request, Subject};
+use super::cycle::step_hint;
+use super::{CellKind, Cx, Outcome, Pane, PaneId, Subject};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -69,7 +70,7 @@ impl Points {
 
 /// The user's settings for the rows.
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Choices {
+struct Settings {
     query: Query,
     /// The cycle number and the view that the user chose for it. Otherwise the view follows the cycle's
     /// progress.
@@ -86,7 +87,7 @@ struct Choices {
 /// The matrix pane.
 #[derive(Debug, Default)]
 pub struct MatrixPane {
-    choices: Choices,
+    settings: Settings,
     points: Points,
     /// Whether the deciding columns come first. If `None`, they do when not all columns are visible.
     deciding_first: Option<bool>,
@@ -97,7 +98,7 @@ pub struct MatrixPane {
     first_column: usize,
     area: Rect,
     drawn: Option<Geometry>,
-    cache: Prepared<Choices, Cache>,
+    cache: Prepared<Settings, Cache>,
     pending_selection: Option<PendingSelection>,
 }
 
@@ -126,7 +127,7 @@ impl Cache {
             Some(before) if Arc::ptr_eq(&before.trace, &trace) => Arc::clone(&before.stats),
             _ => Arc::new(CycleStats::new(&trace, before.map(|cache| (&*cache.trace, &*cache.stats)))),
         };
-        stats.count_for_drawing(&trace, options.kind);
+        stats.precompute(&trace, options.kind);
         let model = Model::new(&trace, &options, &stats);
         let rows = model.rows.iter().enumerate().filter_map(|(at, row)| match row {
             MatrixRow::Node(node) => Some((node_name(&trace, options.kind, *node), at)),
@@ -183,7 +184,7 @@ impl MatrixPane {
 
     /// Returns whether verdicts or scores are shown.
     fn kind(&self, trace: &CycleTrace) -> CellKind {
-        match self.choices.chosen {
+        match self.settings.chosen {
             Some((number, kind)) if number == trace.number => kind,
             _ if trace.score.is_some() => CellKind::Score,
             _ => CellKind::Filter,
@@ -193,33 +194,33 @@ impl MatrixPane {
     fn options(&self, trace: &CycleTrace) -> ViewOptions {
         let kind = self.kind(trace);
         let order = match kind {
-            CellKind::Filter => self.choices.verdict_order.clone().unwrap_or(Order::Visit),
-            CellKind::Score => self.choices.score_order.clone().unwrap_or(Order::Best),
+            CellKind::Filter => self.settings.verdict_order.clone().unwrap_or(Order::Visit),
+            CellKind::Score => self.settings.score_order.clone().unwrap_or(Order::Best),
         };
         let n_nodes = match (kind, &trace.score) {
             (CellKind::Score, Some(score)) => score.nodes.len(),
             _ => trace.nodes().len(),
         };
-        let fits = n_nodes <= usize::from(self.choices.height);
+        let fits = n_nodes <= usize::from(self.settings.height);
         ViewOptions {
             kind,
             order,
-            is_reversed: self.choices.is_reversed,
-            folds: self.choices.folds.unwrap_or(!fits),
-            toggled: self.choices.toggled.clone(),
-            query: self.choices.query.clone(),
+            is_reversed: self.settings.is_reversed,
+            folds: self.settings.folds.unwrap_or(!fits),
+            toggled: self.settings.toggled.clone(),
+            query: self.settings.query.clone(),
         }
     }
 
     /// Updates the rows and the selection. Returns the trace that the rows were built from, if any.
-    fn sync(&mut self, need: Freshness, cx: &Cx<'_>) -> Option<Arc<CycleTrace>> {
+    fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<CycleTrace>> {
         let Some(trace) = &cx.view.scheduler.cycle else {
             self.cache = Prepared::default();
             return None;
         };
         let options = self.options(trace);
-        // The cache key is `choices`, not `options`: a newer cycle can change the view options without any user input.
-        let cache = self.cache.update(&self.choices, cx.job_request(need), |before| {
+        // The cache key is `settings`, not `options`: a newer cycle can change the view options without any user input.
+        let cache = self.cache.update(&self.settings, cx.job_request(freshness), |before| {
             let trace = Arc::clone(trace);
             move || Cache::new(trace, options, before.as_deref())
         })?;
@@ -227,8 +228,8 @@ impl MatrixPane {
         let is_on_top = self.cursor.index() == Some(0);
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
-        if self.cache.query() == Some(&self.choices) && self.seek(&cache) {
-            return self.sync(need, cx);
+        if self.cache.query() == Some(&self.settings) && self.seek(&cache) {
+            return self.sync(freshness, cx);
         }
         Some(Arc::clone(&cache.trace))
     }
@@ -241,12 +242,12 @@ impl MatrixPane {
         }
         if let Some(class) = unfolded {
             // The filter hides the node.
-            return self.choices.toggled.remove(&class);
+            return self.settings.toggled.remove(&class);
         }
         let Some(class) = cache.class_of(&node) else { return false };
-        let is_turned = self.choices.toggled.insert(class.clone());
-        self.pending_selection = is_turned.then_some(PendingSelection { node, unfolded: Some(class) });
-        is_turned
+        let is_toggled = self.settings.toggled.insert(class.clone());
+        self.pending_selection = is_toggled.then_some(PendingSelection { node, unfolded: Some(class) });
+        is_toggled
     }
 
     fn plugins(&self) -> Vec<&'static str> {
@@ -294,7 +295,7 @@ impl MatrixPane {
         let Some((at, _)) = self.selected_column(trace) else { return };
         // Move to the adjacent column in display order.
         let order: Vec<usize> = match &self.drawn {
-            Some(drawn) if drawn.n_columns() == plugins.len() => drawn.order().to_vec(),
+            Some(drawn) if drawn.n_columns() == plugins.len() => drawn.order.clone(),
             _ => (0..plugins.len()).collect(),
         };
         let at = order.iter().position(|column| *column == at).unwrap_or_default();
@@ -306,15 +307,15 @@ impl MatrixPane {
 
     fn set_order(&mut self, trace: &CycleTrace, order: Order) {
         match self.kind(trace) {
-            CellKind::Filter => self.choices.verdict_order = Some(order),
-            CellKind::Score => self.choices.score_order = Some(order),
+            CellKind::Filter => self.settings.verdict_order = Some(order),
+            CellKind::Score => self.settings.score_order = Some(order),
         }
-        self.choices.is_reversed = false;
+        self.settings.is_reversed = false;
     }
 
     /// Returns whether the deciding columns come first.
     fn puts_deciding_first(&self) -> bool {
-        self.deciding_first.unwrap_or_else(|| self.drawn.as_ref().is_some_and(Geometry::is_rearranged))
+        self.deciding_first.unwrap_or_else(|| self.drawn.as_ref().is_some_and(|drawn| drawn.is_rearranged))
     }
 
     /// Cycles through verdicts and weighted, normalized and raw scores.
@@ -332,7 +333,7 @@ impl MatrixPane {
             .unwrap_or_default();
         let to = if forward { at + 1 } else { at + MODES.len() - 1 } % MODES.len();
         let (kind, points) = MODES[to];
-        self.choices.chosen = Some((trace.number, kind));
+        self.settings.chosen = Some((trace.number, kind));
         self.points = points;
     }
 
@@ -344,8 +345,8 @@ impl MatrixPane {
             return;
         }
         let class = classes.name_of(index, &cache.trace, cache.options.kind);
-        if !self.choices.toggled.remove(&class) {
-            self.choices.toggled.insert(class.clone());
+        if !self.settings.toggled.remove(&class) {
+            self.settings.toggled.insert(class.clone());
         }
         if let Some(RowKey::Node(_)) = self.cursor.key() {
             // The node's row may be folded away, but the class row always exists.
@@ -426,7 +427,7 @@ impl Pane for MatrixPane {
                     CellKind::Filter => CellKind::Score,
                     CellKind::Score => CellKind::Filter,
                 };
-                self.choices.chosen = Some((trace.number, other));
+                self.settings.chosen = Some((trace.number, other));
             }
             Action::NextSort => {
                 let next = self.options(&trace).order.next();
@@ -439,27 +440,22 @@ impl Pane for MatrixPane {
                 };
                 let order = Order::Column(Str::from(*plugin));
                 if self.options(&trace).order == order {
-                    self.choices.is_reversed = !self.choices.is_reversed;
+                    self.settings.is_reversed = !self.settings.is_reversed;
                 } else {
                     self.set_order(&trace, order);
                 }
             }
-            Action::ReverseSort => self.choices.is_reversed = !self.choices.is_reversed,
+            Action::ReverseSort => self.settings.is_reversed = !self.settings.is_reversed,
             Action::DecidingFirst => self.deciding_first = Some(!self.puts_deciding_first()),
             Action::ToggleFold => self.toggle_class(),
             Action::Fold if self.is_open_class() != Some(false) => self.toggle_class(),
             Action::Unfold if self.is_open_class() == Some(false) => self.toggle_class(),
             Action::FoldAll | Action::UnfoldAll => {
-                self.choices.folds = Some(action == Action::FoldAll);
-                self.choices.toggled.clear();
+                self.settings.folds = Some(action == Action::FoldAll);
+                self.settings.toggled.clear();
             }
             Action::Open if self.is_open_class().is_some() => self.toggle_class(),
-            Action::Open => {
-                return match self.subject() {
-                    Some(subject) => Outcome::Request(Request::OpenDetails(subject)),
-                    None => Outcome::Ignored,
-                };
-            }
+            Action::Open => return Outcome::open(self.subject()),
             _ => {
                 let Some(cache) = self.cache.get() else { return Outcome::Ignored };
                 if !self.cursor.handle(action, |index| cache.key(index)) {
@@ -478,36 +474,32 @@ impl Pane for MatrixPane {
             return;
         }
         let error = self
-            .choices
+            .settings
             .query
             .error
             .iter()
             .flat_map(|error| text::wrap(error, usize::from(area.width.saturating_sub(2))));
         let mut area = area;
         for line in error.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
-            text::put(buf, area.x + 1, area.y, area.width - 1, &line, cx.theme.style(Role::Error), cx.glyphs);
+            cx.put(buf, area.x + 1, area.y, area.width - 1, &line, Role::Error);
             area = Rect { y: area.y + 1, height: area.height - 1, ..area };
         }
         let n_head = if area.height > 4 { 2 } else { 1 };
         self.area =
             Rect { y: area.y + n_head.min(area.height), height: area.height.saturating_sub(n_head), ..area };
-        self.choices.height = self.area.height;
+        self.settings.height = self.area.height;
         let Some(trace) = self.sync(Freshness::Any, cx) else {
             if cx.view.scheduler.cycle.is_some() {
                 return;
             }
-            let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
-            let why = format!(
-                "No scheduling attempts yet. Press {phase} for one phase, {cycle} for a whole cycle."
-            );
-            frame::empty(area, buf, &why, cx);
+            frame::empty(area, buf, &step_hint(cx), cx);
             return;
         };
         let selected_column = self.selected_column(&trace).filter(|(_, is_marked)| *is_marked);
         let selected_column = selected_column.map(|(column, _)| column);
         // Scroll only to a user-selected column. Following each row's deciding column would make the matrix
         // jump.
-        let wanted_column = selected_column.filter(|_| self.column.is_some());
+        let scroll_target = selected_column.filter(|_| self.column.is_some());
         let Some(Cache { options, stats, model, .. }) = self.cache.get().map(Arc::as_ref) else { return };
         if let Some(why) = empty_message(&trace, options, model, cx) {
             frame::empty(area, buf, &why, cx);
@@ -517,8 +509,8 @@ impl Pane for MatrixPane {
         let points = self.points;
         let drawer =
             Drawer { trace: &trace, options, stats, model, points, deciding_first: self.deciding_first, cx };
-        let geometry = drawer.geometry(area, n_head, wanted_column, self.first_column);
-        self.first_column = geometry.first_column();
+        let geometry = drawer.geometry(area, n_head, scroll_target, self.first_column);
+        self.first_column = geometry.first;
         drawer.render(area, buf, &geometry, &self.cursor, selected_column);
         self.drawn = Some(geometry);
     }
@@ -535,10 +527,9 @@ impl Pane for MatrixPane {
             }),
             CellKind::Score => {
                 let scores = &trace.score.as_ref()?.scores;
-                let points = scores
-                    .plugins
-                    .iter()
-                    .filter_map(|of| Some(format!(", {} {}", of.plugin, self.points.of(of, index)?)));
+                let points = scores.plugins.iter().filter_map(|plugin| {
+                    Some(format!(", {} {}", plugin.plugin, self.points.of(plugin, index)?))
+                });
                 Some(format!("total {}{}", scores.totals.get(index)?, points.collect::<String>()))
             }
         };
@@ -555,7 +546,7 @@ impl Pane for MatrixPane {
         } else {
             explain::cycle_status_line(trace, explain::Decision::Applied)
         };
-        Some(self.choices.query.error.clone().into_iter().chain([head]).chain(rows).collect())
+        Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())
     }
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
@@ -584,19 +575,19 @@ impl Pane for MatrixPane {
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
-        self.choices.query = Query::parse(filter.unwrap_or_default());
+        self.settings.query = Query::parse(filter.unwrap_or_default());
     }
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
         let Some(trace) = cx.view.scheduler.cycle.clone() else { return false };
         if let Subject::Cell { plugin, kind, .. } = subject {
-            let is_made = match kind {
+            let has_run = match kind {
                 CellKind::Filter => trace.filter.is_some(),
                 CellKind::Score => trace.score.is_some(),
             };
-            if is_made {
-                self.choices.chosen = Some((trace.number, *kind));
+            if has_run {
+                self.settings.chosen = Some((trace.number, *kind));
                 self.column = Some(plugin.clone());
             }
         }
@@ -621,10 +612,7 @@ fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &
     }
     let why = match options.kind {
         CellKind::Score if options.query.is_on() => {
-            let key = cx
-                .keymap
-                .key_for(Action::NextSection, &[Context::List])
-                .unwrap_or_else(|| ":next-section".to_owned());
+            let key = cx.key_in(Action::NextSection, &[Context::List]);
             return Some(format!("No scored node matches: {key} shows the verdicts of all nodes."));
         }
         _ if options.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),

@@ -12,7 +12,7 @@ use schedscope_scheduler::framework::{Code, NodeInfo, Status};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
 use super::classes::{Classes, FOLD_THRESHOLD, rank};
-use super::query::{Filter, Query, RowData, ZONE_LABEL, label, points};
+use super::query::{Filter, Query, RowData, label, points};
 use super::stats::CycleStats;
 use crate::panes::{CellKind, names};
 
@@ -44,7 +44,7 @@ impl Order {
 
     /// Returns a short description.
     pub(super) fn text(&self, is_reversed: bool) -> String {
-        let words = match self {
+        let label = match self {
             Self::Visit if is_reversed => return String::from("last checked first"),
             Self::Best if is_reversed => return String::from("worst first"),
             Self::Visit => "evaluation order",
@@ -53,7 +53,7 @@ impl Order {
             Self::Best => "best first",
             Self::Column(plugin) => &format!("by {}", names::medium(plugin)),
         };
-        if is_reversed { format!("{words}, reversed") } else { words.to_owned() }
+        if is_reversed { format!("{label}, reversed") } else { label.to_owned() }
     }
 }
 
@@ -92,7 +92,7 @@ pub(super) enum MatrixRow {
 pub(super) struct Model {
     pub(super) rows: Vec<MatrixRow>,
     /// The number of nodes that pass the filter, including folded ones. `n_nodes` is the total.
-    pub(super) n_shown: usize,
+    pub(super) n_matching: usize,
     pub(super) n_nodes: usize,
 }
 
@@ -110,38 +110,38 @@ impl Model {
         let Some(filter) = &trace.filter else { return Self::default() };
         let verdicts = &filter.verdicts;
         let n_nodes = nodes.len().min(verdicts.len());
-        let requested = Filter::new(&options.query, trace);
-        let mut shown: Vec<usize> = (0..n_nodes)
+        let row_filter = Filter::new(&options.query, trace);
+        let mut indexes: Vec<usize> = (0..n_nodes)
             .map(|i| (i + filter.start_index) % n_nodes)
             .filter(|index| {
                 let node = &nodes[*index];
                 let scored =
                     options.query.is_on().then(|| stats.scored(trace).get(node.name()).copied()).flatten();
                 let verdict = Some(&verdicts[*index]);
-                requested.admits(RowData { name: node.name(), node: Some(node), verdict, scored })
+                row_filter.matches(RowData { name: node.name(), node: Some(node), verdict, scored })
             })
             .collect();
         match &options.order {
-            Order::Visit if options.is_reversed => shown.reverse(),
+            Order::Visit if options.is_reversed => indexes.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, options, |at| &**nodes[*at].name()),
-            Order::Zone => sort_by_zone(&mut shown, options.is_reversed, |at| {
+            Order::Name => sort(&mut indexes, options, |at| &**nodes[*at].name()),
+            Order::Zone => sort_by_zone(&mut indexes, options.is_reversed, |at| {
                 (zone(Some(&nodes[*at])), &**nodes[*at].name())
             }),
-            Order::Best => sort(&mut shown, options, |at| rank(&verdicts[*at])),
+            Order::Best => sort(&mut indexes, options, |at| rank(&verdicts[*at])),
             Order::Column(plugin) => {
                 let column = filter.plugins.iter().position(|other| **other == **plugin);
                 let key = |index: &usize| result_sort_key(filter, &verdicts[*index], column);
-                sort(&mut shown, options, key);
+                sort(&mut indexes, options, key);
             }
         }
-        let n_shown = shown.len();
-        Self { rows: rows(shown, trace, options, stats), n_shown, n_nodes }
+        let n_matching = indexes.len();
+        Self { rows: rows(indexes, trace, options, stats), n_matching, n_nodes }
     }
 
     fn of_scores(trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Self {
         let Some(score) = &trace.score else { return Self::default() };
-        let requested = Filter::new(&options.query, trace);
+        let row_filter = Filter::new(&options.query, trace);
         let n_nodes = score.nodes.len();
         let needs_nodes = options.query.is_on() || options.order == Order::Zone;
         let positions: Vec<Option<usize>> = if needs_nodes {
@@ -157,31 +157,31 @@ impl Model {
             let position = positions.get(index).copied().flatten()?;
             trace.filter.as_ref()?.verdicts.get(position)
         };
-        let mut shown: Vec<usize> = (0..n_nodes)
+        let mut indexes: Vec<usize> = (0..n_nodes)
             .filter(|index| {
                 let name = &score.nodes[*index];
                 let (node, verdict) = (node(*index), verdict(*index));
-                requested.admits(RowData { name, node, verdict, scored: Some(*index) })
+                row_filter.matches(RowData { name, node, verdict, scored: Some(*index) })
             })
             .collect();
         let total = |index: &usize| score.scores.totals.get(*index).copied().unwrap_or_default();
         match &options.order {
-            Order::Visit if options.is_reversed => shown.reverse(),
+            Order::Visit if options.is_reversed => indexes.reverse(),
             Order::Visit => {}
-            Order::Name => sort(&mut shown, options, |at| &*score.nodes[*at]),
+            Order::Name => sort(&mut indexes, options, |at| &*score.nodes[*at]),
             Order::Zone => {
-                sort_by_zone(&mut shown, options.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
+                sort_by_zone(&mut indexes, options.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
             }
-            Order::Best => sort(&mut shown, options, |at| Reverse(total(at))),
+            Order::Best => sort(&mut indexes, options, |at| Reverse(total(at))),
             Order::Column(plugin) => {
                 let column = score.scores.plugins.iter().position(|scores| *scores.plugin == **plugin);
                 let key = |index: &usize| column.and_then(|column| points(score, column, *index));
                 // Break ties by the higher total.
-                sort(&mut shown, options, |at| Reverse((key(at), total(at))));
+                sort(&mut indexes, options, |at| Reverse((key(at), total(at))));
             }
         }
-        let n_shown = shown.len();
-        Self { rows: rows(shown, trace, options, stats), n_shown, n_nodes }
+        let n_matching = indexes.len();
+        Self { rows: rows(indexes, trace, options, stats), n_matching, n_nodes }
     }
 
     /// Returns the key of the row at `index`.
@@ -197,38 +197,38 @@ impl Model {
 }
 
 /// Sorts stably by `key`, reversed if the view options require it.
-fn sort<K: Ord>(shown: &mut [usize], options: &ViewOptions, key: impl Fn(&usize) -> K) {
+fn sort<K: Ord>(indexes: &mut [usize], options: &ViewOptions, key: impl Fn(&usize) -> K) {
     if options.is_reversed {
-        shown.sort_by_cached_key(|at| Reverse(key(at)));
+        indexes.sort_by_cached_key(|at| Reverse(key(at)));
     } else {
-        shown.sort_by_cached_key(key);
+        indexes.sort_by_cached_key(key);
     }
 }
 
 /// Sorts by zone, then name. Nodes are visited round-robin across zones, so names are nearly sorted only
 /// within a zone.
 fn sort_by_zone<'t>(
-    shown: &mut Vec<usize>,
+    indexes: &mut Vec<usize>,
     is_reversed: bool,
     key: impl Fn(&usize) -> (Option<&'t str>, &'t str),
 ) {
     // Collect all keys first, so that cache misses on the scattered nodes overlap.
-    let keys: Vec<_> = shown.iter().map(key).collect();
+    let keys: Vec<_> = indexes.iter().map(key).collect();
     let mut zones: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for ((zone, name), at) in keys.into_iter().zip(shown.drain(..)) {
+    for ((zone, name), at) in keys.into_iter().zip(indexes.drain(..)) {
         zones.entry(zone).or_default().push((name, at));
     }
     for mut nodes in zones.into_values() {
         nodes.sort();
-        shown.extend(nodes.into_iter().map(|(_, at)| at));
+        indexes.extend(nodes.into_iter().map(|(_, at)| at));
     }
     if is_reversed {
-        shown.reverse();
+        indexes.reverse();
     }
 }
 
 fn zone(node: Option<&NodeInfo>) -> Option<&str> {
-    node.and_then(|node| label(node, ZONE_LABEL))
+    node.and_then(|node| label(node, names::ZONE_LABEL))
 }
 
 /// Returns a sort key for a plugin's result on a node: passed, then rejected, then not evaluated.
@@ -247,8 +247,8 @@ fn result_sort_key<'t>(
             let last = filter.plugins.iter().position(|plugin| *plugin == status.plugin());
             match last.map(|last| column.cmp(&last)) {
                 Some(Ordering::Equal) => {
-                    let is_hopeless = status.code() == Code::UnschedulableAndUnresolvable;
-                    (REJECTED, Reverse(u8::from(!is_hopeless)), status.reasons())
+                    let is_unresolvable = status.code() == Code::UnschedulableAndUnresolvable;
+                    (REJECTED, Reverse(u8::from(!is_unresolvable)), status.reasons())
                 }
                 Some(Ordering::Greater) => (NOT_EVALUATED, Reverse(0), &[]),
                 Some(Ordering::Less) | None => (PASSED, Reverse(0), &[]),
@@ -267,47 +267,52 @@ pub(super) fn node_name(trace: &CycleTrace, kind: CellKind, index: usize) -> Str
     name.cloned().unwrap_or_else(|| Str::from(""))
 }
 
-fn rows(shown: Vec<usize>, trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Vec<MatrixRow> {
+fn rows(
+    indexes: Vec<usize>,
+    trace: &CycleTrace,
+    options: &ViewOptions,
+    stats: &CycleStats,
+) -> Vec<MatrixRow> {
     if options.folds || !options.toggled.is_empty() {
-        folded(&shown, trace, stats.classes(trace, options.kind), options)
+        folded(&indexes, trace, stats.classes(trace, options.kind), options)
     } else {
-        shown.into_iter().map(MatrixRow::Node).collect()
+        indexes.into_iter().map(MatrixRow::Node).collect()
     }
 }
 
 /// Returns the rows with classes folded, each at the position of its first node.
-fn folded(shown: &[usize], trace: &CycleTrace, classes: &Classes, options: &ViewOptions) -> Vec<MatrixRow> {
+fn folded(indexes: &[usize], trace: &CycleTrace, classes: &Classes, options: &ViewOptions) -> Vec<MatrixRow> {
     // Count first: a vector per class would mean one per node when all nodes differ.
-    let mut n_shown = vec![0_usize; classes.len()];
-    for index in shown {
-        if let Some(n) = n_shown.get_mut(classes.of(*index)) {
+    let mut n_matching = vec![0_usize; classes.len()];
+    for index in indexes {
+        if let Some(n) = n_matching.get_mut(classes.class_of(*index)) {
             *n += 1;
         }
     }
     let mut has_started = vec![false; classes.len()];
-    let is_turned = |(class, n): (usize, &usize)| {
+    let is_toggled = |(class, n): (usize, &usize)| {
         *n >= FOLD_THRESHOLD && options.toggled.contains(&classes.name(class, trace, options.kind))
     };
-    let is_turned: Vec<bool> = if options.toggled.is_empty() {
+    let is_toggled: Vec<bool> = if options.toggled.is_empty() {
         Vec::new()
     } else {
-        n_shown.iter().enumerate().map(is_turned).collect()
+        n_matching.iter().enumerate().map(is_toggled).collect()
     };
     let mut rows = Vec::new();
-    for index in shown {
-        let class = classes.of(*index);
-        let n = n_shown.get(class).copied().unwrap_or_default();
-        let is_turned = is_turned.get(class) == Some(&true);
+    for index in indexes {
+        let class = classes.class_of(*index);
+        let n = n_matching.get(class).copied().unwrap_or_default();
+        let is_toggled = is_toggled.get(class) == Some(&true);
         let folds = options.folds && !classes.stays_unfolded(class, n);
-        if n < FOLD_THRESHOLD || !folds && !is_turned {
+        if n < FOLD_THRESHOLD || !folds && !is_toggled {
             rows.push(MatrixRow::Node(*index));
         } else if let Some(has_started) = has_started.get_mut(class).filter(|has_started| !**has_started) {
             *has_started = true;
-            let is_open = folds && is_turned;
+            let is_open = folds && is_toggled;
             rows.push(MatrixRow::Node(*index));
             rows.push(MatrixRow::Class { index: *index, n: n - 1, is_open });
             if is_open {
-                let others = shown.iter().filter(|other| classes.of(**other) == class).skip(1);
+                let others = indexes.iter().filter(|other| classes.class_of(**other) == class).skip(1);
                 rows.extend(others.map(|index| MatrixRow::Node(*index)));
             }
         }
@@ -349,9 +354,9 @@ mod tests {
     fn sort_by_zone_puts_nodes_without_a_zone_first() {
         let nodes = [(Some("west"), "a"), (Some("east"), "d"), (None, "z"), (Some("east"), "c")];
         for (is_reversed, expected) in [(false, [2, 3, 1, 0]), (true, [0, 1, 3, 2])] {
-            let mut shown = vec![0, 1, 2, 3];
-            sort_by_zone(&mut shown, is_reversed, |at| nodes[*at]);
-            assert_eq!(shown, expected);
+            let mut indexes = vec![0, 1, 2, 3];
+            sort_by_zone(&mut indexes, is_reversed, |at| nodes[*at]);
+            assert_eq!(indexes, expected);
         }
     }
 }

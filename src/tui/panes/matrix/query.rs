@@ -11,10 +11,7 @@ use schedscope_scheduler::framework::{Code, NodeInfo, Status};
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 
 use crate::panes::find::Find;
-use crate::panes::names;
-
-/// The node label that holds the zone.
-pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
+use crate::panes::names::{self, ZONE_LABEL};
 
 /// The list of valid keys, for error messages.
 const KEYS: &str = "name verdict reason plugin zone label, score>N or PLUGIN>N";
@@ -146,12 +143,6 @@ impl Query {
     }
 }
 
-fn found(text: &str) -> Find {
-    let mut find = Find::default();
-    find.set(Some(text));
-    find
-}
-
 /// Splits text at whitespace, keeping quoted text together.
 fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
@@ -177,7 +168,7 @@ fn parse_term(word: &str) -> Result<Predicate, TermError> {
         .into_iter()
         .filter_map(|(sign, relation)| word.find(sign).map(|at| (at, sign, relation)))
         .min_by_key(|(at, sign, _)| (*at, std::cmp::Reverse(sign.len())));
-    let Some((at, sign, relation)) = relation else { return Ok(Predicate::Text(found(word))) };
+    let Some((at, sign, relation)) = relation else { return Ok(Predicate::Text(Find::new(word))) };
     let (name, number) = (&word[..at], &word[at + sign.len()..]);
     let number = number.parse().map_err(|_| TermError::NotAnInteger { name: name.to_owned(), sign })?;
     let of = match name.to_lowercase().as_str() {
@@ -205,8 +196,8 @@ fn parse_keyed_term(key: &str, value: &str) -> Result<Predicate, TermError> {
         return Err(TermError::MissingValue { key, expected });
     }
     Ok(match key.as_str() {
-        "name" => Predicate::Name(found(value)),
-        "reason" => Predicate::Reason(found(value)),
+        "name" => Predicate::Name(Find::new(value)),
+        "reason" => Predicate::Reason(Find::new(value)),
         "plugin" => Predicate::Plugin(value.to_lowercase()),
         "zone" => Predicate::Zone(value.to_owned()),
         "label" => match value.split_once('=') {
@@ -236,39 +227,42 @@ pub(super) struct Filter<'t> {
     query: &'t Query,
     trace: &'t CycleTrace,
     /// The query values that some node has exactly. These match exactly; other values match as prefixes.
-    whole: BTreeSet<&'t str>,
+    exact_values: BTreeSet<&'t str>,
     /// For each term that compares a plugin's score, the plugin's column index.
     columns: Vec<Option<usize>>,
 }
 
 impl<'t> Filter<'t> {
     pub(super) fn new(query: &'t Query, trace: &'t CycleTrace) -> Self {
-        let mut whole = BTreeSet::new();
+        let mut exact_values = BTreeSet::new();
         let mut columns = Vec::new();
         for term in &query.terms {
-            let has =
+            let has_label =
                 |key: &str, value: &str| trace.nodes().iter().any(|node| label(node, key) == Some(value));
             let mut column = None;
             match &term.predicate {
-                Predicate::Zone(value) if has(ZONE_LABEL, value) => drop(whole.insert(value.as_str())),
-                Predicate::Label { key, value: Some(value) } if has(key, value) => {
-                    whole.insert(value.as_str());
+                Predicate::Zone(value) if has_label(ZONE_LABEL, value) => {
+                    drop(exact_values.insert(value.as_str()))
+                }
+                Predicate::Label { key, value: Some(value) } if has_label(key, value) => {
+                    exact_values.insert(value.as_str());
                 }
                 Predicate::Points { of: Some(name), .. } => {
                     let plugins = trace.score.iter().flat_map(|score| &score.scores.plugins);
                     let names: Vec<&str> = plugins.map(|scores| scores.plugin).collect();
-                    let is = |exactly: bool| names.iter().position(|plugin| is_named(plugin, name, exactly));
-                    column = is(true).or_else(|| is(false));
+                    let position =
+                        |exactly: bool| names.iter().position(|plugin| is_named(plugin, name, exactly));
+                    column = position(true).or_else(|| position(false));
                 }
                 _ => {}
             }
             columns.push(column);
         }
-        Self { query, trace, whole, columns }
+        Self { query, trace, exact_values, columns }
     }
 
     /// Returns whether the row matches all terms.
-    pub(super) fn admits(&self, row: RowData<'_>) -> bool {
+    pub(super) fn matches(&self, row: RowData<'_>) -> bool {
         self.query
             .terms
             .iter()
@@ -289,9 +283,9 @@ impl<'t> Filter<'t> {
             Predicate::Name(find) => find.matches([row.name.as_ref()]),
             Predicate::Reason(find) => reasons(find),
             Predicate::Plugin(name) => status.is_some_and(|status| is_named(status.plugin(), name, false)),
-            Predicate::Verdict(verdict) => self.is(verdict, status, row),
-            Predicate::Zone(value) => self.has(row, ZONE_LABEL, Some(value)),
-            Predicate::Label { key, value } => self.has(row, key, value.as_deref()),
+            Predicate::Verdict(verdict) => self.has_verdict(verdict, status, row),
+            Predicate::Zone(value) => self.has_label(row, ZONE_LABEL, Some(value)),
+            Predicate::Label { key, value } => self.has_label(row, key, value.as_deref()),
             Predicate::Points { of, relation, number } => {
                 let points =
                     self.trace.score.as_ref().zip(row.scored).and_then(|(score, at)| match (of, column) {
@@ -304,16 +298,16 @@ impl<'t> Filter<'t> {
         }
     }
 
-    fn has(&self, row: RowData<'_>, key: &str, wanted: Option<&str>) -> bool {
+    fn has_label(&self, row: RowData<'_>, key: &str, expected: Option<&str>) -> bool {
         let Some(found) = row.node.and_then(|node| label(node, key)) else { return false };
-        match wanted {
+        match expected {
             None => true,
-            Some(wanted) if self.whole.contains(wanted) => found == wanted,
-            Some(wanted) => found.starts_with(wanted),
+            Some(expected) if self.exact_values.contains(expected) => found == expected,
+            Some(expected) => found.starts_with(expected),
         }
     }
 
-    fn is(&self, verdict: &str, status: Option<&Status>, row: RowData<'_>) -> bool {
+    fn has_verdict(&self, verdict: &str, status: Option<&Status>, row: RowData<'_>) -> bool {
         let code = status.map(Status::code);
         let selection = self.trace.selection.as_ref();
         match verdict {

@@ -29,7 +29,7 @@ pub(super) struct CycleStats {
     /// The per-plugin score margins of the winner over the runner-up.
     pub(super) margins: Vec<(&'static str, i64)>,
     /// Lazily computed data for the Filter and Score views.
-    of_kind: [KindStats; 2],
+    by_kind: [KindStats; 2],
     scored: OnceLock<FxHashMap<Str, usize>>,
 }
 
@@ -65,9 +65,9 @@ impl CycleStats {
                 .count(),
             choice: explain::selection(trace).unwrap_or_else(|| explain::leader(trace)),
             margins: explain::margins(trace),
-            of_kind: [CellKind::Filter, CellKind::Score].map(|kind| KindStats {
+            by_kind: [CellKind::Filter, CellKind::Score].map(|kind| KindStats {
                 width: before
-                    .and_then(|before| known_width(trace, before, kind))
+                    .and_then(|before| previous_width(trace, before, kind))
                     .map_or_else(OnceLock::new, OnceLock::from),
                 ..KindStats::default()
             }),
@@ -76,27 +76,27 @@ impl CycleStats {
     }
 
     /// Precomputes the lazy values that rendering needs.
-    pub(super) fn count_for_drawing(&self, trace: &CycleTrace, kind: CellKind) {
+    pub(super) fn precompute(&self, trace: &CycleTrace, kind: CellKind) {
         self.name_width(trace, kind);
         self.deciding(trace, kind);
     }
 
     pub(super) fn name_width(&self, trace: &CycleTrace, kind: CellKind) -> usize {
-        *self.of_kind[kind as usize].width.get_or_init(|| match kind {
+        *self.by_kind[kind as usize].width.get_or_init(|| match kind {
             CellKind::Filter => widest(trace.nodes().iter().map(|node| node.name())),
             CellKind::Score => widest(trace.score.iter().flat_map(|score| &score.nodes)),
         })
     }
 
     pub(super) fn classes(&self, trace: &CycleTrace, kind: CellKind) -> &Classes {
-        self.of_kind[kind as usize].classes.get_or_init(|| match kind {
+        self.by_kind[kind as usize].classes.get_or_init(|| match kind {
             CellKind::Filter => Classes::of_verdicts(trace),
             CellKind::Score => Classes::of_scores(trace),
         })
     }
 
     pub(super) fn deciding(&self, trace: &CycleTrace, kind: CellKind) -> &[usize] {
-        self.of_kind[kind as usize].deciding.get_or_init(|| match (kind, &trace.score) {
+        self.by_kind[kind as usize].deciding.get_or_init(|| match (kind, &trace.score) {
             (CellKind::Filter, _) => deciding_filters(trace, &self.rejections),
             (CellKind::Score, Some(score)) => deciding_scores(score, &self.margins),
             (CellKind::Score, None) => Vec::new(),
@@ -113,12 +113,12 @@ impl CycleStats {
 }
 
 /// Returns the previous cycle's name width if the node names are unchanged.
-fn known_width(
+fn previous_width(
     trace: &CycleTrace,
     (before, stats): (&CycleTrace, &CycleStats),
     kind: CellKind,
 ) -> Option<usize> {
-    let width = stats.of_kind[kind as usize].width.get().copied()?;
+    let width = stats.by_kind[kind as usize].width.get().copied()?;
     let is_same = match kind {
         CellKind::Filter => {
             let (new, old) = (trace.nodes(), before.nodes());

@@ -70,28 +70,28 @@ impl BlockMap {
 pub(super) fn render(
     area: Rect,
     buf: &mut Buffer,
-    (model, sums): (&Model, &Packing),
+    (model, packing): (&Model, &Packing),
     selected: Option<usize>,
     cx: &Cx<'_>,
 ) -> BlockMap {
     let inside = Rect { x: area.x + area.width.min(1), width: area.width.saturating_sub(2), ..area };
-    let mut lines = head(sums, inside, cx);
+    let mut lines = head(packing, inside, cx);
     lines.truncate(usize::from(area.height * 2 / 3));
     for (line, y) in lines.iter().zip(inside.y..inside.bottom()) {
         text::put_line(buf, inside.x, y, inside.width, line, cx.glyphs);
     }
     let n_head = u16::try_from(lines.len()).unwrap_or(u16::MAX).min(inside.height);
     let blocks = Rect { y: inside.y + n_head, height: inside.height - n_head, ..inside };
-    let mut picture = BlockMap { area: blocks, lines: lines_of(model, blocks.width), first_line: 0 };
+    let mut block_map = BlockMap { area: blocks, lines: lines_of(model, blocks.width), first_line: 0 };
     let is_in = |line: &BlockMapLine, row: usize| match *line {
         BlockMapLine::Zone(zone) => zone == row,
         BlockMapLine::Blocks(first, n) => (first..first + n).contains(&row),
     };
-    let at = selected.and_then(|row| picture.lines.iter().position(|line| is_in(line, row)));
+    let at = selected.and_then(|row| block_map.lines.iter().position(|line| is_in(line, row)));
     let height = usize::from(blocks.height);
-    let last_first = picture.lines.len().saturating_sub(height);
-    picture.first_line = at.unwrap_or_default().saturating_sub(height / 2).min(last_first);
-    for (line, y) in picture.lines.iter().skip(picture.first_line).zip(blocks.y..blocks.bottom()) {
+    let last_first = block_map.lines.len().saturating_sub(height);
+    block_map.first_line = at.unwrap_or_default().saturating_sub(height / 2).min(last_first);
+    for (line, y) in block_map.lines.iter().skip(block_map.first_line).zip(blocks.y..blocks.bottom()) {
         match *line {
             BlockMapLine::Zone(row) => {
                 let line = zone_line(model, row, selected == Some(row), cx);
@@ -111,7 +111,7 @@ pub(super) fn render(
             }
         }
     }
-    picture
+    block_map
 }
 
 fn lines_of(model: &Model, width: u16) -> Vec<BlockMapLine> {
@@ -166,17 +166,17 @@ fn head(packing: &Packing, area: Rect, cx: &Cx<'_>) -> Vec<Line<'static>> {
             row("by requests only", &"fit", &"on nodes", &"fragmented"),
             style(Role::Heading),
         ));
-        for available in packing.capacity.iter().take(usize::from(area.height / 5)) {
-            let whose = if available.is_queried { "  this pod" } else { "" };
+        for capacity in packing.capacity.iter().take(usize::from(area.height / 5)) {
+            let suffix = if capacity.is_queried { "  this pod" } else { "" };
             let numbers = row(
-                &available.size,
-                &available.n,
-                &available.n_nodes,
-                &available.n_if_consolidated.saturating_sub(available.n),
+                &capacity.size,
+                &capacity.n,
+                &capacity.n_nodes,
+                &capacity.n_if_consolidated.saturating_sub(capacity.n),
             );
             lines.push(Line::from(vec![
                 Span::styled(numbers, style(Role::Number)),
-                Span::styled(whose, style(Role::Muted)),
+                Span::styled(suffix, style(Role::Muted)),
             ]));
         }
     }

@@ -10,7 +10,7 @@ use super::Section;
 use crate::panes::find::Find;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
-use crate::widgets::table::{Cell, Column, Width, cell, spans};
+use crate::widgets::table::{Cell, Column, Width, cell, flexible_width, spans};
 use crate::widgets::{bar, text};
 
 const PRIORITY: Width = Width::Fixed(7);
@@ -90,19 +90,6 @@ impl RowDrawer<'_> {
         self.cx.theme.style(role)
     }
 
-    /// Returns the width that the other columns leave for the pod name.
-    fn pod_width(&self) -> usize {
-        let others: usize = self
-            .columns
-            .iter()
-            .map(|column| match column.width {
-                Width::Fixed(width) => usize::from(width) + 1,
-                Width::AtLeast(_) => 0,
-            })
-            .sum();
-        self.width.saturating_sub(others)
-    }
-
     fn fixed_width(&self, header: &str) -> usize {
         let column = self.columns.iter().find(|column| column.header == header);
         match column.map(|column| column.width) {
@@ -112,7 +99,7 @@ impl RowDrawer<'_> {
     }
 
     fn pod(&self, pod: &Pod, nominated: Option<&str>) -> Cell {
-        let mut available = self.pod_width();
+        let mut available = flexible_width(self.columns, self.width);
         let nomination = nominated.map(|node| format!(" {}{node}", self.cx.glyphs.arrow));
         let nomination = nomination.filter(|text| text::width(text) + 10 <= available);
         available -= nomination.as_deref().map_or(0, text::width);
@@ -142,7 +129,7 @@ impl RowDrawer<'_> {
 
     pub(super) fn active(&self, index: usize, row: &QueueRow) -> Vec<Cell> {
         let waited = self.cx.view.scheduler.now.saturating_since(row.since);
-        let tries = match row.attempts {
+        let attempt = match row.attempts {
             0 => cell("new", self.style(Role::Muted)),
             n => cell(format!("try {}", n + 1), self.style(Role::Muted)),
         };
@@ -151,7 +138,7 @@ impl RowDrawer<'_> {
             ("pod", self.pod(&row.pod, row.nominated_node.as_deref())),
             ("prio", self.priority(&row.pod)),
             ("since", cell(human_duration(waited), self.style(Role::Number))),
-            ("tries", tries),
+            ("tries", attempt),
         ])
     }
 
@@ -209,13 +196,13 @@ impl RowDrawer<'_> {
         let left = deadline.map(|at| human_duration(at.saturating_since(self.cx.view.scheduler.now)));
         let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
         let available = self.fixed_width("where");
-        let place = match names::plugins(&plugins, available.saturating_sub(7)) {
-            held if text::width(&held) + 7 <= available => format!("Permit {held}"),
-            held => held,
+        let status = match names::plugins(&plugins, available.saturating_sub(7)) {
+            plugin_names if text::width(&plugin_names) + 7 <= available => format!("Permit {plugin_names}"),
+            plugin_names => plugin_names,
         };
         self.row(vec![
             ("pod", self.pod(&row.pod, Some(&row.node))),
-            ("where", cell(place, self.style(Role::StatusWait))),
+            ("where", cell(status, self.style(Role::StatusWait))),
             (
                 "time",
                 cell(left.map(|left| format!("in {left}")).unwrap_or_default(), self.style(Role::Number)),
