@@ -212,7 +212,7 @@ impl Course {
 
     /// Returns the step that moves the session to the point at which the current question is posed.
     pub fn step(&self) -> CourseStep {
-        let n_ops = self.played_question().map_or(0, |question| question.asked_at);
+        let n_ops = self.played_question().map_or(0, |question| question.posed_at);
         let look = self.lesson().and_then(|lesson| lesson.look.clone());
         CourseStep { preset: Some(self.preset(n_ops)), look, ..CourseStep::default() }
     }

@@ -99,7 +99,7 @@ pub struct Question {
     /// The line and column of `expect`, for error messages.
     pub place: (usize, usize),
     /// The line and column of `answer`.
-    pub answer_place: (usize, usize),
+    pub answer_location: (usize, usize),
 }
 
 type Text = Spanned<String>;
@@ -249,7 +249,7 @@ impl Reader<'_> {
             because: reflow(&document.because),
             look,
             place,
-            answer_place: self.place(answer_at),
+            answer_location: self.place(answer_at),
         })
     }
 }

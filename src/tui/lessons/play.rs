@@ -93,7 +93,7 @@ pub struct Played {
 #[derive(Clone, Debug)]
 pub struct PlayedQuestion {
     /// The number of operations before the question is posed.
-    pub asked_at: usize,
+    pub posed_at: usize,
     /// The number of operations before the answer is evaluated.
     pub answered_at: usize,
     /// The correct answer.
@@ -291,7 +291,7 @@ impl Run {
     ) -> Result<PlayedQuestion, LessonError> {
         let error = |field: &str, reason: &dyn std::error::Error| {
             lesson.diagnostic(
-                question.answer_place,
+                question.answer_location,
                 format!("question {number}, {field}"),
                 reason.to_string(),
             )
@@ -299,11 +299,11 @@ impl Run {
         for script_step in &question.script_steps {
             self.script_step(script_step).map_err(|reason| error("do", &reason))?;
         }
-        let asked_at = self.ops.len();
+        let posed_at = self.ops.len();
         self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
         let lesson_state = self.state();
         let answer = question.answer.evaluate(&lesson_state).map_err(|reason| error("answer", &reason))?;
-        Ok(PlayedQuestion { asked_at, answered_at: self.ops.len(), answer, lesson_state })
+        Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), answer, lesson_state })
     }
 }
 

@@ -238,7 +238,7 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
             page.item("pod", trace.pod_key().to_string());
             page.item("from", trace.popped_from.as_str());
             page.item("after", human_duration(trace.queued_for));
-            page.item("attempt", trace.attempt.to_string());
+            page.item("attempts", trace.attempt.to_string());
             page.item("nodes", trace.nodes().len().to_string());
         }
         Phase::Filter => {
@@ -315,7 +315,7 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
     let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
     if let Some((attempt, before)) = candidate {
         let description = explain::describe_attempt(attempt, before);
-        page.item("attempt", attempt.attempt.to_string());
+        page.item("attempts", attempt.attempt.to_string());
         page.item("trigger", description.trigger);
         page.item("nodes", description.verdicts);
         if let Some(before) = before {

@@ -242,7 +242,7 @@ impl<'t> Filter<'t> {
             let mut column = None;
             match &term.predicate {
                 Predicate::Zone(value) if has_label(ZONE_LABEL, value) => {
-                    drop(exact_values.insert(value.as_str()))
+                    exact_values.insert(value.as_str());
                 }
                 Predicate::Label { key, value: Some(value) } if has_label(key, value) => {
                     exact_values.insert(value.as_str());
