@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::analysis::Analysis as _;
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
-use crate::analysis::whatif::recorded::totals_of;
+use crate::analysis::whatif::recorded::recorded_totals;
 use crate::analysis::whatif::{Simulation, Totals};
 use crate::api::time::human_duration;
 use crate::api::{Duration, Object};
@@ -171,7 +171,7 @@ fn compare_recording(
         "" => recorded_gates(&mut || recorded.open()).with_context(context)?,
         list => list.to_owned(),
     };
-    let totals = totals_of(&mut || recorded.open(), registry).with_context(context)?;
+    let totals = recorded_totals(&mut || recorded.open(), registry).with_context(context)?;
     let mut results = vec![ConfigResult { name: "as recorded".to_owned(), totals }];
     for (name, configuration) in configurations(args, &gates, program)? {
         let other =
@@ -182,7 +182,7 @@ fn compare_recording(
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
-        let totals = totals_of(&mut open, registry).with_context(|| name.clone())?;
+        let totals = recorded_totals(&mut open, registry).with_context(|| name.clone())?;
         results.push(ConfigResult { name, totals });
     }
     Ok(results)

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use crate::analysis::explain::report::TextFormat;
-use crate::analysis::whatif::recorded::arrivals_of;
+use crate::analysis::whatif::recorded::recorded_arrivals;
 use crate::api::manifest::Loaded;
 use crate::api::time::human_duration;
 use crate::api::{Duration, Object, Str};
@@ -54,7 +54,7 @@ pub(super) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
             (Err(_), Some(bundled)) => RecordingSource::Bundled(bundled),
             (Err(error), None) => return Err(InputError::Unreadable { name: name.to_owned(), error }.into()),
         };
-        arrivals_of(&mut || recorded.open())
+        recorded_arrivals(&mut || recorded.open())
             .map_err(|error| InputError::Recording { name: name.to_owned(), error }.into())
     };
     let object_limit = args.limit.max_objects;

@@ -9,7 +9,8 @@ use crate::panes::{Subject, names};
 
 /// Returns the title and explanation of a Kubernetes term, a plugin abbreviation or a condition field.
 pub fn meaning(view: &View, word: &str) -> Option<(String, String)> {
-    let by_short_name = || glossary::entries_of(view).find(|entry| names::is_short_for(word, entry.term));
+    let by_short_name =
+        || glossary::session_entries(view).find(|entry| names::is_short_for(word, entry.term));
     if let Some(entry) = glossary::entry_of(view, word).or_else(by_short_name) {
         return Some((format!("{}: {}", entry.term, entry.kind.as_str()), entry.body()));
     }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use schedscope_analysis::explain::glossary::entries_of;
+use schedscope_analysis::explain::glossary::session_entries;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::Edit;
@@ -762,7 +762,7 @@ impl Shell {
         if let Some((title, body)) = glossary::meaning(view, term) {
             return self.overlays.open_message(title, body);
         }
-        let hint = nearest(term, entries_of(view).map(|entry| entry.term));
+        let hint = nearest(term, session_entries(view).map(|entry| entry.term));
         self.notify(NoticeLevel::Warning, format!("{term:?} is not in the glossary{hint}"));
     }
 

@@ -248,7 +248,7 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<Difference> {
 }
 
 /// Returns the attempt with this number and the pod's previous attempt, if any.
-pub fn attempt_of(log: &PodLog, number: u64) -> Option<(&Attempt, Option<&Attempt>)> {
+pub fn attempt_and_previous(log: &PodLog, number: u64) -> Option<(&Attempt, Option<&Attempt>)> {
     let at = log.attempts.iter().position(|attempt| attempt.number == number)?;
     let before = at.checked_sub(1).and_then(|at| log.attempts.get(at));
     log.attempts.get(at).map(|attempt| (attempt.as_ref(), before.map(AsRef::as_ref)))

@@ -23,7 +23,7 @@ const DEVICES_LISTED: usize = 40;
 const N_HOLDERS: usize = 3;
 
 /// Returns whether a plugin allocates devices, in which case [`devices`] explains its result.
-pub fn is_about_devices(plugin: &str) -> bool {
+pub fn allocates_devices(plugin: &str) -> bool {
     plugin == names::DYNAMIC_RESOURCES
 }
 

@@ -88,7 +88,7 @@ fn out_of_tree_entry(plugin: &OutOfTreePlugin) -> GlossaryEntry {
 }
 
 /// Returns the entries for a session's out-of-tree plugins, followed by all built-in entries.
-pub fn entries_of(view: &View) -> impl Iterator<Item = GlossaryEntry> {
+pub fn session_entries(view: &View) -> impl Iterator<Item = GlossaryEntry> {
     view.out_of_tree_plugins.iter().map(out_of_tree_entry).chain(ENTRIES.iter().copied())
 }
 

@@ -36,13 +36,13 @@ mod topology_results;
 mod volume_results;
 
 pub use attempts::{
-    AttemptDescription, Difference, EventLine, attempt_of, describe_attempt, since_last_attempt,
+    AttemptDescription, Difference, EventLine, attempt_and_previous, describe_attempt, since_last_attempt,
     triggered_by, verdict,
 };
 pub use cycle::{
     Decision, cycle_status_line, leader, margins, next_phase, preemption, selection, short_reason, victims,
 };
-pub use devices::{ClaimEvaluation, DeviceEvaluation, RequestEvaluation, devices, is_about_devices};
+pub use devices::{ClaimEvaluation, DeviceEvaluation, RequestEvaluation, allocates_devices, devices};
 pub(crate) use evaluation::failure_message;
 pub use evaluation::{
     OneChange, PluginVerdict, RejectionCount, evaluation_headline, explain_rejection, nearest_node,
@@ -58,7 +58,7 @@ pub use plugin_result::{ResultPhase, no_filter, plugin_result, skip_reason};
 pub use pod_group_cycle::{group_status_line, member_verdict, placement_verdict};
 pub use pod_state::{PodDescription, PodLocation, describe_pod, first_in_queue, locate_pod};
 pub use preemption_criteria::{CriterionResult, CriterionRole, ReprieveLine, criterion_results, reprieves};
-pub use preemption_victims::{CandidateNumbers, Evictable, budgets_of, candidate_numbers, evictable};
+pub use preemption_victims::{CandidateNumbers, Evictable, candidate_numbers, evictable, matching_budgets};
 pub use registered_events::{RegisteredEvents, registered_events};
 pub use rejections::{NodeRejections, PluginActivity, first_resolvable, node_rejections, plugin_activity};
 pub use resources::requests;

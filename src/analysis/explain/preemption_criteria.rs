@@ -10,7 +10,7 @@ use schedscope_api::Time;
 use schedscope_api::objects::PodDisruptionBudget;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence, Reprieve};
 
-use super::preemption_victims::{CandidateNumbers, budgets_of, candidate_numbers};
+use super::preemption_victims::{CandidateNumbers, candidate_numbers, matching_budgets};
 use super::text::counted;
 
 /// The result of applying one criterion.
@@ -133,7 +133,7 @@ pub struct ReprieveLine {
 pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Vec<ReprieveLine> {
     let line = |(at, reprieve): (usize, &Reprieve)| {
         let pod = &reprieve.pod.pod;
-        let budgets: Vec<String> = budgets_of(pdbs, pod)
+        let budgets: Vec<String> = matching_budgets(pdbs, pod)
             .iter()
             .map(|(name, allowed)| {
                 format!("budget {}/{name} allows {allowed} more now", pod.metadata.namespace)

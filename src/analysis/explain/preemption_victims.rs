@@ -32,7 +32,7 @@ impl Evictable {
 }
 
 /// Returns the PodDisruptionBudgets that match a pod, each with its `disruptionsAllowed`.
-pub fn budgets_of(pdbs: &[Arc<PodDisruptionBudget>], pod: &Pod) -> Vec<(Str, i32)> {
+pub fn matching_budgets(pdbs: &[Arc<PodDisruptionBudget>], pod: &Pod) -> Vec<(Str, i32)> {
     let counts = |budget: &PodDisruptionBudget| {
         let Ok(selector) = Selector::from_label_selector(budget.spec.selector.as_ref()) else { return false };
         !pod.metadata.labels.is_empty()
@@ -59,7 +59,7 @@ pub fn evictable(view: &View, node: &NodeInfo, below: i32) -> Vec<Evictable> {
             pod: pod.key(),
             priority: pod.priority(),
             is_terminating: pod.is_terminating(),
-            budgets: budgets_of(&view.pdbs, pod),
+            budgets: matching_budgets(&view.pdbs, pod),
         })
         .collect();
     pods.sort_by(|a, b| (a.priority, &a.pod).cmp(&(b.priority, &b.pod)));

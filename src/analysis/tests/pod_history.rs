@@ -74,7 +74,7 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let log = log(&sandbox, "p");
     let numbers: Vec<u64> = log.attempts.iter().map(|attempt| attempt.number).collect();
     assert_eq!(numbers, [1, 2]);
-    let (attempt, before) = explain::attempt_of(&log, 2).expect("the second attempt");
+    let (attempt, before) = explain::attempt_and_previous(&log, 2).expect("the second attempt");
     let description = explain::describe_attempt(attempt, before);
     assert_eq!(
         description.trigger,

@@ -16,7 +16,7 @@ use super::measures::{Totals, Waits, measure};
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read or this build cannot create a scheduler from its header.
-pub fn totals_of<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<Totals, ReplayError> {
+pub fn recorded_totals<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<Totals, ReplayError> {
     let mut branch = BranchReader::open(open)?;
     let mut replay = Replayer::new(branch.header(), registry, false)?;
     let start = branch.header().start;
@@ -61,7 +61,7 @@ fn track_wait(input: &Input, at: Time, waiting: &mut BTreeMap<Uid, Time>, waits:
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read.
-pub fn arrivals_of<R: BufRead>(open: Open<'_, R>) -> Result<Vec<(Duration, Object)>, ReadError> {
+pub fn recorded_arrivals<R: BufRead>(open: Open<'_, R>) -> Result<Vec<(Duration, Object)>, ReadError> {
     let mut branch = BranchReader::open(open)?;
     let start = branch.header().start;
     let mut pods = Vec::new();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::glossary::{entries_of, first_phase};
+use schedscope_analysis::explain::glossary::{first_phase, session_entries};
 use schedscope_analysis::fix::FixQuery;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::trace::Phase;
@@ -85,7 +85,7 @@ pub(super) fn plugin_names(view: &View) -> Vec<String> {
     let score = view.cycle.iter().filter_map(|cycle| cycle.score.as_ref());
     let scores = score.flat_map(|score| &score.scores.plugins).map(|scores| scores.plugin.to_owned());
     // Score-only plugins register no events, but must be listed even before the first cycle.
-    let score_only = entries_of(view)
+    let score_only = session_entries(view)
         .filter(|entry| first_phase(view, entry.term) == Phase::Score)
         .map(|entry| entry.term.to_owned());
     let names: BTreeSet<String> = with_events.chain(score_only).chain(filters).chain(scores).collect();

@@ -169,7 +169,9 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
         Arg::NodeSetting => owned(&["cpu=", "memory=", "zone=", "pods="]),
         Arg::Occurrence => owned(&["marker", "failure", "preemption", "pod"]),
         Arg::Layout => owned(&["operate", "teach", "debug", "own", "save"]),
-        Arg::Term => glossary::entries_of(&cx.view.scheduler).map(|entry| entry.term.to_owned()).collect(),
+        Arg::Term => {
+            glossary::session_entries(&cx.view.scheduler).map(|entry| entry.term.to_owned()).collect()
+        }
         Arg::Back => owned(&["phase", "cycle", "start"]),
         Arg::Theme => cx.themes.names().map(str::to_owned).collect(),
         Arg::Speed => owned(&["1", "2", "10", "60", "600", "max"]),

@@ -379,7 +379,7 @@ fn fixed_items(cx: &OverlayCx<'_>) -> Vec<Item> {
         item("theme", line.clone(), "", Target::Command(line))
     }));
     let view = &cx.view.scheduler;
-    for entry in glossary::entries_of(view) {
+    for entry in glossary::session_entries(view) {
         if matches!(entry.kind, TermKind::Plugin | TermKind::OutOfTreePlugin) {
             let phase = first_phase(view, entry.term);
             let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.term), phase }));

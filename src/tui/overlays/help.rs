@@ -117,7 +117,7 @@ fn glossary_lines(query: &str, width: usize, view: &View, selected: Option<&Subj
     let found: Vec<(String, String)> = if query.is_empty() {
         crate::glossary::of_subject(view, selected).into_iter().take(MAX_GLOSSARY_TERMS).collect()
     } else {
-        let entries = glossary::entries_of(view);
+        let entries = glossary::session_entries(view);
         let is_like = |entry: &glossary::GlossaryEntry| {
             entry.term.to_lowercase().contains(query) || names::is_short_for(query, entry.term)
         };

@@ -55,7 +55,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         }
     }
     if kind == CellKind::Filter
-        && explain::is_about_devices(plugin)
+        && explain::allocates_devices(plugin)
         && let Some(info) = trace.snapshot.get(node)
     {
         devices::table(page, trace, info, cx);
@@ -312,7 +312,7 @@ pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
     page.text(outcome_text(&line.outcome, predicted::cycle_decision(line.number, cx)), Role::Text);
     page.heading("attempt");
     page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
-    let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_of(log, number));
+    let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_and_previous(log, number));
     if let Some((attempt, before)) = candidate {
         let description = explain::describe_attempt(attempt, before);
         page.item("attempts", attempt.attempt.to_string());

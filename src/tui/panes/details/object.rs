@@ -135,7 +135,7 @@ pub(super) fn named_by(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         .filter_map(|generated| generated.resource_claim_name.as_deref());
     list("device claims", Kind::ResourceClaim, related.chain(generated).map(Str::from).collect());
     list("group", Kind::PodGroup, pod.pod_group_name().cloned().into_iter().collect());
-    let budgets = explain::budgets_of(&cx.view.scheduler.pdbs, pod);
+    let budgets = explain::matching_budgets(&cx.view.scheduler.pdbs, pod);
     list("budgets", Kind::PodDisruptionBudget, budgets.into_iter().map(|(name, _)| name).collect());
     if !pod.spec.priority_class_name.is_empty() {
         let class = pod.spec.priority_class_name.as_str();
