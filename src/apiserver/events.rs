@@ -11,7 +11,7 @@ use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::key_of;
 use schedscope_scheduler::view::ObjectEvent;
 
-use crate::ephemeral;
+use crate::events_and_leases;
 use crate::watch_cache::Changes;
 
 /// Writes Events as kube-scheduler does, including event series.
@@ -74,7 +74,7 @@ impl EventWriter {
             event["metadata"]["uid"] = format!("event/{key}").into();
             event["metadata"]["creationTimestamp"] = now.truncate_to_second().to_rfc3339().into();
         }
-        ephemeral::put(changes, id, &event);
+        events_and_leases::put(changes, id, &event);
     }
 
     /// Removes the Events created after `now` and resets the recorder. Called when the sandbox is rewound.
@@ -83,7 +83,7 @@ impl EventWriter {
         self.recorder = EventRecorder::new("schedscope");
         let later: Vec<Time> = self.written.range(now..).map(|(at, _)| *at).filter(|at| *at > now).collect();
         for key in later.iter().filter_map(|at| self.written.remove(at)).flatten() {
-            ephemeral::remove(changes, id, &key);
+            events_and_leases::remove(changes, id, &key);
         }
     }
 }

@@ -9,8 +9,8 @@
 mod body;
 mod credentials;
 mod discovery;
-mod ephemeral;
 mod events;
+mod events_and_leases;
 mod filter;
 mod handler;
 pub mod listener;

@@ -22,8 +22,8 @@ use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, UnstructuredChange};
 
 use crate::body::to_bytes;
-use crate::ephemeral;
 use crate::events::EventWriter;
+use crate::events_and_leases;
 use crate::watch_cache::{Changes, WatchCache};
 
 /// The result of a successful write.
@@ -186,7 +186,7 @@ fn apply(entry: FeedEntry, api: &SandboxApi, events: &mut EventWriter, changes: 
                 WatchEvent::Deleted(object) => {
                     changes.remove(id, &object.key());
                     if object.kind() == Kind::Namespace {
-                        ephemeral::remove_all_in(changes, &object.key().name);
+                        events_and_leases::remove_all_in(changes, &object.key().name);
                     }
                 }
             }
@@ -204,7 +204,7 @@ fn apply(entry: FeedEntry, api: &SandboxApi, events: &mut EventWriter, changes: 
 
 /// Replaces the cached objects of every resource that differs from the sandbox.
 fn fill(changes: &mut Changes<'_>, api: &SandboxApi) {
-    for id in ResourceId::all().filter(|id| !ephemeral::is_ephemeral(*id)) {
+    for id in ResourceId::all().filter(|id| !events_and_leases::is_ephemeral(*id)) {
         let objects = unstructured::list(api, id);
         if !changes.matches(id, &objects) {
             changes.replace(id, &objects);

@@ -16,7 +16,7 @@ use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{UpdateScope, array_at, set_metadata, string_at};
 
 use crate::body::{ApiResponse, ApiResult, json_response, media_type, raw_json};
-use crate::ephemeral::{self, is_ephemeral};
+use crate::events_and_leases::{self, is_ephemeral};
 use crate::filter::Filter;
 use crate::publish::{Reply, Writer, Written};
 use crate::read::Representation;
@@ -169,7 +169,7 @@ impl WriteHandler<'_> {
             let object = if self.query.is_dry_run() {
                 self.cache.require(id, &key)?
             } else {
-                ephemeral::write(self.cache, id, &key, &verb, now)?
+                events_and_leases::write(self.cache, id, &key, &verb, now)?
             };
             return Ok(self.representation.respond(StatusCode::OK, id, &object, now));
         }
@@ -225,7 +225,7 @@ impl WriteHandler<'_> {
                 return Ok(self.respond(StatusCode::OK, written));
             }
         } else if !self.is_dry_run(options) {
-            ephemeral::write(self.cache, id, &key, &verb, self.cache.now())?;
+            events_and_leases::write(self.cache, id, &key, &verb, self.cache.now())?;
         }
         Ok(success(StatusCode::OK, &StatusDetails { name: key.name.to_string(), resource: Some(id) }, &uid))
     }
@@ -239,7 +239,8 @@ impl WriteHandler<'_> {
             objects.iter().filter(|object| filter.matches(object)).map(|object| object.key.clone()).collect();
         let parsed = self.delete_options(options)?;
         if is_ephemeral(id) {
-            self.cache.change(|changes| keys.iter().for_each(|key| ephemeral::remove(changes, id, key)));
+            self.cache
+                .change(|changes| keys.iter().for_each(|key| events_and_leases::remove(changes, id, key)));
         } else if !keys.is_empty() {
             self.submit(ClientVerb::DeleteMany(keys.into(), parsed), options).await?;
         }

@@ -6,7 +6,7 @@ use anyhow::bail;
 
 use crate::cli::output::print_notice;
 use crate::cli::serve_args::AttachArgs;
-use crate::cli::{console, exit};
+use crate::cli::{console, exit_code};
 use crate::tui::remote::client::{Detached, attach};
 use crate::tui::remote::{Hello, PROTOCOL};
 use crate::tui::theme::ColorDepth;
@@ -45,10 +45,10 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
         other => anyhow::anyhow!("{other}"),
     })?;
     Ok(match detached {
-        Detached::ByClient(reason) => exit::from_console(reason),
+        Detached::ByClient(reason) => exit_code::from_console(reason),
         Detached::ByServer(reason) => {
             print_notice(&reason);
-            exit::DETACHED
+            exit_code::DETACHED
         }
     })
 }

@@ -11,7 +11,7 @@ use crate::analysis::capacity::{CapacityQuery, CapacityReport};
 use crate::analysis::explain::report::codes::code_of;
 use crate::api::objects::Pod;
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::output::{json_text, print, visible_lines};
 use crate::cli::program::Program;
 use crate::sandbox::edit::Edit;
@@ -68,7 +68,7 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
         TextOrJson::Json => json_text(&Report::new(&report))?,
     };
     print(&text)?;
-    Ok(if report.n > 0 { exit::OK } else { exit::PENDING })
+    Ok(if report.n > 0 { exit_code::OK } else { exit_code::PENDING })
 }
 
 #[derive(Serialize)]

@@ -23,7 +23,7 @@ use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::RunMode;
 use crate::cli::tables::{bars, percent, table};
 use crate::cli::whatif_report::totals_document;
-use crate::cli::{config_file, exit, scenario, setup, whatif_report};
+use crate::cli::{config_file, exit_code, scenario, setup, whatif_report};
 use crate::config::SchedulerConfig;
 use crate::recording::ReadError;
 use crate::sandbox::controllers::Controllers;
@@ -81,7 +81,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
         ReportFormat::Json => json_text(&document(&results))?,
     };
     print(&text)?;
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Returns whether a `--rec` value names a whole recording rather than a position in it.

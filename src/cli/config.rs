@@ -7,7 +7,7 @@ use crate::cli::args::{ConfigArgs, ConfigCommand, ConfigFormat};
 use crate::cli::config_file::ConfigError;
 use crate::cli::output::print;
 use crate::cli::program::Program;
-use crate::cli::{config_file, exit};
+use crate::cli::{config_file, exit_code};
 use crate::config::{SchedulerConfig, view};
 
 /// Runs the subcommand and returns the exit code.
@@ -15,7 +15,7 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
     match &args.command {
         ConfigCommand::View(args) => {
             let Some(config) = read(args.file.file.as_deref(), &args.file.gates.list, program)? else {
-                return Ok(exit::INVALID_INPUT);
+                return Ok(exit_code::INVALID_INPUT);
             };
             print(&match args.output {
                 ConfigFormat::Table => view::table(&config),
@@ -24,19 +24,19 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
         }
         ConfigCommand::Diff(args) => {
             let Some(config) = read(args.file.as_deref(), &args.gates.list, program)? else {
-                return Ok(exit::INVALID_INPUT);
+                return Ok(exit_code::INVALID_INPUT);
             };
             let diff = view::diff(&config);
             print(if diff.is_empty() { "no differences from the default configuration\n" } else { &diff })?;
         }
         ConfigCommand::Validate(args) => {
             let Some(config) = read(Some(&args.file), &args.gates.list, program)? else {
-                return Ok(exit::INVALID_INPUT);
+                return Ok(exit_code::INVALID_INPUT);
             };
             print(&view::summary(&config))?;
         }
     }
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Loads a configuration, or the default if `file` is `None`, and prints its warnings. If it is invalid,

@@ -16,7 +16,7 @@ use crate::api::time::human_duration;
 use crate::cli::args::{DiffArgs, OutputFormat};
 use crate::cli::output::{milliseconds, print, print_notice};
 use crate::cli::program::Program;
-use crate::cli::{config_file, exit};
+use crate::cli::{config_file, exit_code};
 use crate::recording::recorder::new_file;
 use crate::recording::{
     Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, ReadError,
@@ -45,7 +45,7 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
         OutputFormat::Json => serde_json::to_string(&document(&comparison))? + "\n",
     };
     print(&text)?;
-    Ok(if comparison.moved.is_empty() { exit::OK } else { exit::DIFFERENT })
+    Ok(if comparison.moved.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
 }
 
 type Source = Box<dyn BufRead>;

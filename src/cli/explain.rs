@@ -9,7 +9,7 @@ use crate::analysis::explain::report::{TextFormat, explain, render};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::output::{json_text, print, visible_lines};
 
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::program::Program;
 
 /// Arguments of `schedscope explain`.
@@ -53,5 +53,5 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         ReportFormat::Json => json_text(&explanation)?,
     };
     print(&text)?;
-    Ok(if explanation.status.is_placed() { exit::OK } else { exit::PENDING })
+    Ok(if explanation.status.is_placed() { exit_code::OK } else { exit_code::PENDING })
 }

@@ -6,7 +6,7 @@ use std::io::{BufReader, BufWriter, ErrorKind, Write, stdout};
 use anyhow::{Context as _, bail};
 
 use crate::cli::args::ExportArgs;
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::output::print_notice;
 use crate::cli::program::Program;
 use crate::recording::ReplayError;
@@ -14,7 +14,7 @@ use crate::recording::recorder::new_file;
 use crate::tui::commands::parse_duration;
 use crate::tui::export::cast::{CastOptions, CastVersion, cast};
 use crate::tui::export::markdown::{MarkdownOptions, markdown};
-use crate::tui::export::picture::RenderOptions;
+use crate::tui::export::offscreen::RenderOptions;
 use crate::tui::export::playback::{Outline, Position};
 use crate::tui::export::svg::svg;
 use crate::tui::export::{ExportError, Range};
@@ -43,7 +43,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         Err(error) => {
             let error = ReplayError::Read(error);
             print_notice(&format!("{file}: {error}"));
-            return Ok(exit::from_replay(&error));
+            return Ok(exit_code::from_replay(&error));
         }
     };
     let mut sink: Box<dyn Write> = match &args.output {
@@ -71,9 +71,9 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let Some(error) = error else {
         if let Some(cut) = &outline.cut {
             print_notice(&format!("{file}: {cut}"));
-            return Ok(exit::TRUNCATED);
+            return Ok(exit_code::TRUNCATED);
         }
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     };
     if let Some(path) = &args.output {
         // Remove the incomplete output file.
@@ -81,9 +81,9 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     }
     print_notice(&format!("{file}: {error}"));
     Ok(match &error {
-        ExportError::Replay(error) => exit::from_replay(error),
+        ExportError::Replay(error) => exit_code::from_replay(error),
         ExportError::PositionNotFound { .. } | ExportError::Backwards { .. } | ExportError::Write(_) => {
-            exit::INVALID_INPUT
+            exit_code::INVALID_INPUT
         }
     })
 }

@@ -11,7 +11,7 @@ use crate::analysis::fix::{Fix, FixQuery, FixReport, PatchOp};
 use crate::api::objects::Pod;
 use crate::api::shell::ConnectionFlags;
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::output::{json_text, print, visible};
 use crate::cli::program::Program;
 use crate::sandbox::job::JobHandle;
@@ -89,7 +89,7 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
     };
     print(&text)?;
     let is_solved = report.already_fits_on.is_some() || !report.fixes.is_empty();
-    Ok(if is_solved { exit::OK } else { exit::PENDING })
+    Ok(if is_solved { exit_code::OK } else { exit_code::PENDING })
 }
 
 /// Formats the report as text. Each line is escaped separately, so that a line break in a name cannot forge a

@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 
 use crate::cli::args::ObjectLimitArgs;
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::output::{print, print_notice};
 use crate::sandbox::generate::{GenerateOptions, WorkloadType, generate, parse_mix, parse_share};
 
@@ -97,5 +97,5 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
         }
     }
     print_notice(&format!("{} nodes, {generated}", args.nodes));
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }

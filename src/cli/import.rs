@@ -10,7 +10,7 @@ use crate::cli::config_file::ConfigError;
 use crate::cli::output::print_notice;
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
-use crate::cli::{config_file, exit, input, setup};
+use crate::cli::{config_file, exit_code, input, setup};
 use crate::config::{FeatureGates, ReadOptions, SchedulerConfig};
 use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
@@ -102,7 +102,7 @@ fn record_run(
     sandbox.api().quota.check()?;
     sandbox.finish_recording(reason);
     recording.map(Recording::finish).transpose()?;
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Returns the configuration from `--config`, or else the snapshot's, or else the default.

@@ -10,7 +10,7 @@ use crate::cli::args::ConsoleArgs;
 use crate::cli::input::ConfinedReader;
 use crate::cli::output::print;
 use crate::cli::program::Program;
-use crate::cli::{console, directories, exit, input};
+use crate::cli::{console, directories, exit_code, input};
 use crate::recording::files;
 use crate::recording::files::BaseDirectory;
 use crate::session::spawn_sandbox;
@@ -51,7 +51,7 @@ pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
     if args.forget {
         store.save(&Progress::default()).map_err(|error| anyhow::anyhow!(error))?;
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     }
     let course = bundled::course().map_err(|errors| anyhow::anyhow!(lines(&errors)))?;
     let (lessons, at) = select_lessons(args, course)?;
@@ -61,7 +61,7 @@ pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
     let progress = store.read();
     if args.list {
         print(&list(&lessons, &progress))?;
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     }
     let at = at.unwrap_or_else(|| first_incomplete(&lessons, &progress));
     open_console(args, lessons, at, progress, store, program)
@@ -202,7 +202,7 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
             lessons.len()
         ));
         print(&text)?;
-        return Ok(exit::DIFFERENT);
+        return Ok(exit_code::DIFFERENT);
     }
     let n_lessons = lessons.len();
     let s = |n: usize| if n == 1 { "" } else { "s" };
@@ -212,7 +212,7 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
         s(n_questions)
     ));
     print(&text)?;
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Opens the console on the lesson at index `at`, and returns the exit code.
@@ -230,7 +230,7 @@ fn open_console(
     tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
     let session = spawn_sandbox(course.initial(), "lesson".into(), None).context("starting the session")?;
-    Ok(exit::from_console(
+    Ok(exit_code::from_console(
         tui::run_with(session, options, Some(course)).map_err(|error| console::with_hint(&error))?,
     ))
 }

@@ -13,7 +13,7 @@ use crate::cli::args::{LiveArgs, OutputFormat};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::signals::StopSignals;
-use crate::cli::{config_file, connection, console, exit, setup};
+use crate::cli::{config_file, connection, console, exit_code, setup};
 
 use crate::cluster::clock::now as live_now;
 use crate::cluster::connect;
@@ -65,7 +65,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     let reason = tui::run(session, options).map_err(|error| console::with_hint(&error));
     wait_for(thread)?;
     recorder.map(Recording::finish).transpose()?;
-    Ok(exit::from_console(reason?))
+    Ok(exit_code::from_console(reason?))
 }
 
 /// Waits until the session thread has released its resources and exited.
@@ -87,7 +87,7 @@ fn print(mut session: SessionHandle, output: OutputFormat) -> anyhow::Result<u8>
             }
         }
         session.send(Command::Quit);
-        Ok(exit::OK)
+        Ok(exit_code::OK)
     })
 }
 

@@ -8,7 +8,7 @@ use clap::Command;
 use clap_mangen::Man;
 
 use crate::cli::args::ManArgs;
-use crate::cli::exit;
+use crate::cli::exit_code;
 
 /// Prints one page or writes all pages, and returns the exit code.
 pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
@@ -20,7 +20,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
             let path = directory.join(page.get_filename());
             fs::write(&path, text(&page)?).with_context(|| format!("--out: writing {}", path.display()))?;
         }
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     }
     let mut command = &program;
     for name in &args.subcommands {
@@ -30,7 +30,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         command = found;
     }
     std::io::stdout().write_all(&text(&Man::new(command.clone()))?)?;
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 fn text(page: &Man) -> anyhow::Result<Vec<u8>> {

@@ -21,7 +21,7 @@ mod controllers;
 mod diff;
 mod directories;
 mod embedded_config;
-mod exit;
+mod exit_code;
 mod explain;
 mod export;
 mod fix;
@@ -149,13 +149,13 @@ impl Main {
     pub fn run_from<W: Into<OsString> + Clone>(self, arguments: impl IntoIterator<Item = W>) -> ExitCode {
         if !self.errors.is_empty() {
             print_notice(&self.errors.join("\n"));
-            return ExitCode::from(exit::INVALID_INPUT);
+            return ExitCode::from(exit_code::INVALID_INPUT);
         }
         match commands::run(arguments, &self.program) {
             Ok(code) => code,
             Err(error) => {
                 print_notice(&format!("{error:#}"));
-                ExitCode::from(exit::INVALID_INPUT)
+                ExitCode::from(exit_code::INVALID_INPUT)
             }
         }
     }

@@ -6,7 +6,7 @@ use std::io::{BufReader, BufWriter};
 use anyhow::Context as _;
 
 use crate::cli::args::RedactArgs;
-use crate::cli::exit;
+use crate::cli::exit_code;
 use crate::cli::output::{print, print_notice};
 use crate::cli::program::Program;
 use crate::recording::recorder::new_file;
@@ -40,10 +40,10 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
     }
     print(&text)?;
     Ok(match report.truncation {
-        None => exit::OK,
+        None => exit_code::OK,
         Some(truncation) => {
             print_notice(&format!("{input}: {truncation}"));
-            exit::TRUNCATED
+            exit_code::TRUNCATED
         }
     })
 }

@@ -10,7 +10,7 @@ use crate::cli::args::{ConsoleArgs, OutputFormat, ReplayArgs};
 use crate::cli::output::{print, print_notice};
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
-use crate::cli::{console, exit};
+use crate::cli::{console, exit_code};
 use crate::debugger::recorded::RecordedSession;
 use crate::debugger::recorded::bundled::BUNDLED;
 use crate::recording::{CheckReport, Divergence, ReplayError, check};
@@ -27,11 +27,11 @@ pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
         print_notice(
             "--record: a replay is already a recording; to record a fork of it, run :record in the console after :leave or a change",
         );
-        return Ok(exit::INVALID_INPUT);
+        return Ok(exit_code::INVALID_INPUT);
     }
     let Some(file) = &args.file else {
         print(&list())?;
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     };
     let recorded =
         RecordingSource::find(file).map_err(|error| anyhow::anyhow!("{error}\n{}", list().trim_end()))?;
@@ -61,7 +61,7 @@ fn open_console(args: &ConsoleArgs, recorded: &RecordingSource, program: &Progra
     let source = Str::from(recorded.name());
     let handle = spawn_replay(&session, &program.registry, source).with_context(|| recorded.name())?;
     drop(session);
-    Ok(exit::from_console(tui::run(handle, options).map_err(|error| with_hint(&error))?))
+    Ok(exit_code::from_console(tui::run(handle, options).map_err(|error| with_hint(&error))?))
 }
 
 /// Adds a hint for the user to a console error.
@@ -79,12 +79,12 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
     let mut open = || recorded.open();
     let mut report = CheckReport::default();
     let outcome = check(&mut open, &program.registry, &mut report);
-    let code = outcome.as_ref().err().map_or(exit::OK, exit::from_replay);
+    let code = outcome.as_ref().err().map_or(exit_code::OK, exit_code::from_replay);
     let result = match code {
-        exit::OK => "equal",
-        exit::TRUNCATED => "cut",
-        exit::DIVERGED => "differs",
-        exit::CORRUPT => "damaged",
+        exit_code::OK => "equal",
+        exit_code::TRUNCATED => "cut",
+        exit_code::DIVERGED => "differs",
+        exit_code::CORRUPT => "damaged",
         _ => "unreadable",
     };
     let file = args.file.as_deref().unwrap_or(Path::new("")).display();
@@ -92,7 +92,7 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
         print_notice(&format!("{file}: {error}"));
     }
     match args.output {
-        OutputFormat::Table if code == exit::INVALID_INPUT => {}
+        OutputFormat::Table if code == exit_code::INVALID_INPUT => {}
         OutputFormat::Table => print(&format!("{}\n", line(&report, result)))?,
         OutputFormat::Json => {
             let found = Report::new(&report, result, outcome.as_ref().err());

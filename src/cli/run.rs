@@ -10,7 +10,7 @@ use crate::cli::output::{json_text, print, print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::tables;
-use crate::cli::{exit, scenario, script, setup};
+use crate::cli::{exit_code, scenario, script, setup};
 use crate::sandbox::Sandbox;
 use crate::sandbox::run::{PodState, RunSummary, run_with_cycle_time};
 use crate::sandbox::scenario::Scenario;
@@ -51,10 +51,10 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
             OutputFormat::Table => print(&format!("\n{report}"))?,
             OutputFormat::Json => report.lines().for_each(print_notice),
         }
-        return Ok(if n_failed > 0 { exit::PENDING } else { exit::OK });
+        return Ok(if n_failed > 0 { exit_code::PENDING } else { exit_code::OK });
     }
     let has_pending = summary.pods.iter().any(|pod| pod.state.is_pending());
-    Ok(if has_pending { exit::PENDING } else { exit::OK })
+    Ok(if has_pending { exit_code::PENDING } else { exit_code::OK })
 }
 
 fn table(summary: &RunSummary) -> String {

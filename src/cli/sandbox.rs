@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use crate::cli::args::{ConsoleArgs, InputArgs, RecordArgs, SandboxArgs};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode, Setup};
-use crate::cli::{console, exit, scenario, script, setup};
+use crate::cli::{console, exit_code, scenario, script, setup};
 use crate::session::spawn_sandbox;
 use crate::tui::{self, TuiOptions};
 
@@ -46,5 +46,5 @@ fn open(setup: Setup, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Res
     let reason = tui::run(session, options).map_err(|error| console::with_hint(&error));
     // The session ended with the console, so the recorder receives no more input.
     setup.recorder.map(Recording::finish).transpose()?;
-    Ok(exit::from_console(reason?))
+    Ok(exit_code::from_console(reason?))
 }

@@ -13,7 +13,7 @@ use crate::cli::conformance::command;
 use crate::cli::conformance::run::run_recorded;
 use crate::cli::input::ConfinedReader;
 use crate::cli::program::Program;
-use crate::cli::{console, exit, input};
+use crate::cli::{console, exit_code, input};
 use crate::debugger::recorded::RecordedSession;
 use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
@@ -69,5 +69,5 @@ pub(super) fn open_console(
     test_plugins::register(&mut registry, &test_plugins::Calls::default())?;
     console::start_log(&args.console, &options.log)?;
     let handle = spawn_replay(&session, &registry, Str::from(name)).context("starting the session")?;
-    Ok(exit::from_console(tui::run(handle, options).map_err(|error| console::with_hint(&error))?))
+    Ok(exit_code::from_console(tui::run(handle, options).map_err(|error| console::with_hint(&error))?))
 }

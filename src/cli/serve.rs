@@ -23,7 +23,7 @@ use crate::cli::program::Program;
 use crate::cli::serve_args::{ServeArgs, ServerArgs};
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::signals::StopSignals;
-use crate::cli::{config_file, connection, exit, setup};
+use crate::cli::{config_file, connection, exit_code, setup};
 use crate::cluster::clock::now;
 use crate::cluster::connect;
 use crate::cluster::connect::Connection;
@@ -439,7 +439,7 @@ fn finish(
             // A second signal: exit immediately.
             std::process::exit(1);
         }
-        return Ok(exit::OK);
+        return Ok(exit_code::OK);
     }
     send(Command::Quit);
     let exited_cleanly = thread.wait();
@@ -447,5 +447,5 @@ fn finish(
         ShutdownReason::LeaseLost => tracing::error!("Leaderelection lost"),
         _ => tracing::error!(panicked = !exited_cleanly, "The session has ended"),
     }
-    Ok(exit::LEASE_LOST)
+    Ok(exit_code::LEASE_LOST)
 }

@@ -19,7 +19,7 @@ use crate::cli::output::{print, print_notice};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::signals::StopSignals;
-use crate::cli::{console, directories, exit, setup};
+use crate::cli::{console, directories, exit_code, setup};
 use crate::config::SchedulerConfig;
 use crate::recording::{files, secret_file};
 use crate::sandbox::store::{SandboxApi, unstructured};
@@ -88,7 +88,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
             }
             tracing::info!(target: "api", "{banner}");
             let reason = tui::run(session, options).map_err(|error| console::with_hint(&error))?;
-            exit::from_console(reason)
+            exit_code::from_console(reason)
         }
     };
     // The kubeconfig is now stale. Remove it, unless it was replaced in the meantime.
@@ -179,7 +179,7 @@ fn serve_until_signal(server: &Server, file: &Path, mut session: SessionHandle) 
         let mut signals = StopSignals::new().context("waiting for signals")?;
         loop {
             tokio::select! {
-                () = signals.next() => return Ok(exit::OK),
+                () = signals.next() => return Ok(exit_code::OK),
                 is_alive = session.changed() => if !is_alive {
                     bail!("the session has ended");
                 }

@@ -10,7 +10,7 @@ use crate::analysis::whatif::{WhatIfQuery, WhatIfReport};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::output::{json_text, print};
 use crate::cli::program::Program;
-use crate::cli::{exit, input, whatif_report};
+use crate::cli::{exit_code, input, whatif_report};
 use crate::sandbox::edit::parse;
 use crate::sandbox::edit::parse::FORMS;
 use crate::sandbox::job::JobHandle;
@@ -59,7 +59,7 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
         ReportFormat::Json => json_text(&whatif_report::document(&report))?,
     };
     print(&text)?;
-    Ok(if is_worse(&report) { exit::PENDING } else { exit::OK })
+    Ok(if is_worse(&report) { exit_code::PENDING } else { exit_code::OK })
 }
 
 fn is_worse(report: &WhatIfReport) -> bool {

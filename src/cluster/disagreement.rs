@@ -13,7 +13,7 @@ use schedscope_api::{Duration, Object, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
-use crate::shadow::{Agreement, Case, explain};
+use crate::observer::{Agreement, Case, explain};
 
 /// Number of bindings before a decision that are considered. With its default `clientConnection`,
 /// kube-scheduler has at most this many requests in flight that can be reordered.

@@ -21,7 +21,7 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::disagreement::{DisagreementAnalyses, Explained};
 use crate::informers::{Informers, Report};
-use crate::shadow::{Decision, Observer};
+use crate::observer::{Decision, Observer};
 use crate::writer::DISARMED_MESSAGE;
 
 /// Maximum number of withheld writes retained for the caller.

@@ -1,4 +1,4 @@
-//! The view of a live session's state outside the scheduler.
+//! A read-only snapshot of a live session's state, other than the scheduler's.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::connect::Target;
 use crate::engine::{ArmedPeriod, Engine, Mode};
 use crate::informers::InformerState;
 use crate::mutation_log::OperatorView;
-use crate::shadow::{Agreement, Comparison, Decision};
+use crate::observer::{Agreement, Comparison, Decision};
 
 /// Maximum number of comparisons shown.
 const MAX_COMPARISONS: usize = 200;

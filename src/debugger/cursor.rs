@@ -1,4 +1,4 @@
-//! Moves through a history by phase, by scheduling cycle, by time, or to the last change of an object.
+//! Steps through a history by phase, scheduling cycle, time or object update.
 //!
 //! At a past position, stepping follows the history. A cycle that ran as a single operation can still be
 //! stepped phase by phase: the phases run on a copy and the history is unchanged.

@@ -18,7 +18,7 @@ pub mod related;
 mod replay;
 pub mod restart;
 pub mod search;
-mod shadow;
+mod shadow_scheduler;
 mod target;
 pub mod timeline;
 

@@ -24,7 +24,7 @@ use crate::history::{BranchId, Entry, History, HistoryLimits, is_checkpoint_due}
 use crate::marks::{Mark, Marks};
 use crate::operation::{ExternalInput, Operation, OperationSummary};
 use crate::replay::{PendingEffects, Replay};
-use crate::shadow::ShadowScheduler;
+use crate::shadow_scheduler::ShadowScheduler;
 use crate::target::Target;
 
 /// Memory limit for the retained inputs, by estimated size: 128 MiB.

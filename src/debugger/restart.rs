@@ -21,7 +21,7 @@ use crate::extender_cache::{ExtenderCache, MatchCounts};
 use crate::history::History;
 use crate::live::{LIVE, segments_from};
 use crate::operation::{NewScheduler, Operation};
-use crate::shadow::ShadowScheduler;
+use crate::shadow_scheduler::ShadowScheduler;
 use crate::target::Target;
 
 /// Maximum span of the last minutes, in the session's time.

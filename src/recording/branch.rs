@@ -1,4 +1,4 @@
-//! The branches that rewinds create among the inputs of a recording.
+//! Tracks the branches that rewinds create in a recording.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;

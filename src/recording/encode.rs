@@ -11,8 +11,8 @@ use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::BackgroundTask;
 
-use super::exact::Exact;
 use super::header::time_text;
+use super::lossless_json::Exact;
 use super::mask::Masking;
 
 /// A line under construction: a JSON object without its closing brace.

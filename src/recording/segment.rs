@@ -1,4 +1,4 @@
-//! Segments of a recording. A segment is applied as one operation and is one step for the user.
+//! Groups recorded inputs into segments. A replay applies one segment per operation.
 
 use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_scheduler::framework::extender::ExtenderResponse;

@@ -1,4 +1,4 @@
-//! The results of commands and events, and their text.
+//! Command replies and session events, and their formatting.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The ways in which the console ends.
+//! Exit reasons and errors of the console.
 
 use std::io;
 

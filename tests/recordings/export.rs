@@ -14,7 +14,7 @@ use schedscope::sandbox::run::run_until_idle;
 use schedscope::sandbox::sample;
 use schedscope::tui::export::cast::{CastOptions, CastVersion, cast};
 use schedscope::tui::export::markdown::{MarkdownOptions, markdown};
-use schedscope::tui::export::picture::RenderOptions;
+use schedscope::tui::export::offscreen::RenderOptions;
 use schedscope::tui::export::playback::{Outline, Position};
 use schedscope::tui::export::svg::svg;
 use schedscope::tui::export::{ExportError, Range, ansi};

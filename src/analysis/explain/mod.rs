@@ -1,4 +1,4 @@
-//! Turns the scheduler's traces into explanations with the actual numbers.
+//! Builds human-readable explanations from scheduling traces.
 //!
 //! These are pure functions of [`CycleTrace`](schedscope_scheduler::trace::CycleTrace) and
 //! [`View`](schedscope_scheduler::view::View). They make no decisions and do not rerun plugins. A derived value

@@ -1,4 +1,4 @@
-//! Describes a pod's scheduling state, the reason for it, and what would change it.
+//! Describes a pod's scheduling state, its cause, and the events that requeue the pod.
 
 use std::sync::Arc;
 

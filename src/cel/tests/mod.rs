@@ -1,9 +1,9 @@
 //! Compares selectors with the recorded results of `k8s.io/dynamic-resource-allocation/cel` v0.36.3.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod bounds;
 mod devices;
 mod libraries;
+mod limits;
 mod robustness;
 
 use serde_json::Value as Json;

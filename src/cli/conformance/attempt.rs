@@ -17,7 +17,7 @@ use crate::scheduler::trace::{CycleOutcome, CycleTrace, SelectionReason};
 
 use super::decision::{Decision, DryRun, ExtenderCallRecord, PluginStatus};
 use super::extenders::CaseExtenders;
-use super::probe::ProbeResult;
+use super::plugin_results::ProbeResult;
 use super::{CaseError, WALL_CLOCK};
 
 /// A QueueSort plugin that puts one pod first. The order of the others is irrelevant, because they are never

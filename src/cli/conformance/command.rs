@@ -18,7 +18,7 @@ use crate::cli::args::{BenchArgs, DecideArgs, ScriptArgs};
 use crate::cli::conformance::{Case, CaseSources, EPOCH, bench, run};
 use crate::cli::output::print;
 use crate::cli::program::Program;
-use crate::cli::{exit, input};
+use crate::cli::{exit_code, input};
 use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
@@ -40,11 +40,11 @@ pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
         let mut line = serde_json::to_string(&decision)?;
         line.push('\n');
         match out.write_all(line.as_bytes()) {
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => return Ok(exit::OK),
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => return Ok(exit_code::OK),
             other => other?,
         }
     }
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Benchmarks each directory, prints the reports and returns the exit code.
@@ -71,7 +71,7 @@ pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Resu
         };
         writeln!(stdout(), "{report}")?;
     }
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Measures the overhead of recording and the time spent waiting for the recording to finish.
@@ -112,7 +112,7 @@ pub(in crate::cli) fn run(args: &ScriptArgs) -> anyhow::Result<u8> {
     });
     print(&text)?;
     result?;
-    Ok(exit::OK)
+    Ok(exit_code::OK)
 }
 
 /// Reads the manifests, configuration and extenders that a script runs against.

@@ -11,7 +11,7 @@ pub mod bench;
 pub(super) mod command;
 mod decision;
 mod extenders;
-mod probe;
+mod plugin_results;
 pub mod run;
 
 use std::collections::BTreeMap;
@@ -192,7 +192,7 @@ impl Case {
         let mut scheduler = self.scheduler(pod.uid())?;
         let pod = PodInfo::with_options(Arc::clone(pod), RequestOptions::from_gates(&self.gates));
         let probed = scheduler.query_plugins(scheduler_name, |handle, framework| {
-            probe::run(&mut decision, handle, framework, &pod, self.extenders.clone())
+            plugin_results::run(&mut decision, handle, framework, &pod, self.extenders.clone())
         });
         if let Some(probed) = probed.filter(|_| decision.outcome.is_empty()) {
             let attempt = Attempt {

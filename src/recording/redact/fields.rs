@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use super::names::Names;
 use crate::encode::ObjectFields;
-use crate::exact::Exact;
+use crate::lossless_json::Exact;
 use crate::mask::READ_ANNOTATIONS;
 use schedscope_api::{Kind, Object};
 

@@ -1,4 +1,4 @@
-//! Simulated extenders, which respond according to the rules in a file, and stored responses.
+//! Rule-based fake extenders, and stored extender responses.
 
 mod fake;
 mod responses;

@@ -17,7 +17,7 @@ use schedscope_api::Duration;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_session::{RunState, Speed};
 
-use super::picture::{OffscreenConsole, RenderOptions};
+use super::offscreen::{OffscreenConsole, RenderOptions};
 use super::svg::hex;
 use super::{ExportError, Range, ansi, attempts_since, millis, outcome_text, play_range, session_view};
 use crate::export::playback::{Mark, Outline, PlaybackPoint};

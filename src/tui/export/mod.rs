@@ -18,7 +18,7 @@ use crate::export::playback::{Mark, Outline, PlaybackPoint, Position};
 pub mod ansi;
 pub mod cast;
 pub mod markdown;
-pub mod picture;
+pub mod offscreen;
 pub mod playback;
 pub mod svg;
 

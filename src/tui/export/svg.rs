@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr as _;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_session::{RunState, Speed};
 
-use super::picture::{OffscreenConsole, RenderOptions};
+use super::offscreen::{OffscreenConsole, RenderOptions};
 use super::{ExportError, Range, ansi, play_range, session_view};
 use crate::export::playback::{Outline, Position};
 use crate::theme::color::{ANSI16, ansi256_rgb};

@@ -14,7 +14,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_cluster::engine::Mode as LiveMode;
 use schedscope_cluster::mutation::{MutationRow, Outcome as MutationOutcome};
-use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
+use schedscope_cluster::observer::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::LiveView;
 
 use super::find::Find;

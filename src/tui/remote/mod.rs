@@ -1,4 +1,4 @@
-//! Remote consoles: a running scheduler renders them and `schedscope attach` displays them.
+//! The client and the server with which `schedscope attach` connects a console to a running scheduler.
 //!
 //! The transport is a Unix socket. The client sends one JSON line that describes its terminal, then
 //! one per input event. The server sends frames: a kind byte, a four-byte length and the payload. All console

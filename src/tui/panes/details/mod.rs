@@ -1,4 +1,4 @@
-//! The details pane: a summary of the selected subject, followed by the numbers.
+//! The details pane, which describes the selected object or result.
 //!
 //! The pane follows the console's selection unless it is pinned.
 

@@ -6,8 +6,8 @@ use schedscope_cluster::engine::Mode;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
+use schedscope_cluster::observer::{Agreement, Comparison, Decision};
 use schedscope_cluster::preflight::UserIdentity;
-use schedscope_cluster::shadow::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
 

@@ -1,4 +1,4 @@
-//! Tests level the size and cost limits, and level termination. Expected results are upstream's where upstream
+//! Tests for the size and cost limits, and for termination. Expected results are upstream's where upstream
 //! finishes in time.
 
 use super::matches;
@@ -78,10 +78,10 @@ fn long_lists_and_strings_exceed_the_cost_limit() {
 
 #[test]
 fn exponential_macro_expansion_is_rejected() {
-    let expression = format!("optional.level(1){}.hasValue()", ".optMap(x, x + 1)".repeat(100));
+    let expression = format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(100));
     assert!(evaluate_source(&expression).unwrap_err().contains("expression expands to too many nodes"));
     assert_eq!(
-        evaluate_source(&format!("optional.level(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))),
+        evaluate_source(&format!("optional.of(1){}.hasValue()", ".optMap(x, x + 1)".repeat(8))),
         Ok(true)
     );
 }
@@ -103,5 +103,5 @@ fn deep_nesting_does_not_overflow_the_stack() {
 fn a_type_that_doubles_with_each_binding_is_rejected() {
     let binds: String = (0..40).map(|n| format!("cel.bind(a{}, {{a{n}: a{n}}}, ", n + 1)).collect();
     let error = evaluate_source(&format!("cel.bind(a0, 1, {binds}true{})", ")".repeat(40))).unwrap_err();
-    assert!(error.contains("the type level the expression is too large"), "{error}");
+    assert!(error.contains("the type of the expression is too large"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! A second scheduler that runs beside a live one, so that a recording can start in the middle of a session.
+//! Runs a read-only replica of a live scheduler, so that a recording can start in the middle of a session.
 //!
 //! It receives the same watch events and scheduling commands, and makes no calls and no writes: a Bind is held
 //! until the watch shows where the pod was bound, and other writes are assumed to succeed.
