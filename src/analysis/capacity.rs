@@ -92,7 +92,7 @@ impl CapacityReport {
         }
         if self.n_pending_before > 0 {
             text.push_str(&format!(
-                "{} pods were already pending and are still unschedulable.\n",
+                "Pods that were already pending and are still unschedulable: {}.\n",
                 self.n_pending_before
             ));
         }

@@ -209,8 +209,8 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<Difference> {
     let (Some(earlier), Some(later)) = (&before.verdicts, &after.verdicts) else {
         let missing = if before.verdicts.is_none() { before } else { after };
         return vec![other(match missing.outcome {
-            CycleOutcome::Skipped { .. } => format!("attempt {} was skipped", missing.number),
-            _ => format!("the verdicts of attempt {} are not available", missing.number),
+            CycleOutcome::Skipped { .. } => format!("cycle {} was skipped", missing.number),
+            _ => format!("the verdicts of cycle {} are not available", missing.number),
         })];
     };
     let mut unmatched: BTreeMap<&Str, &VerdictClass> = earlier.iter().collect();

@@ -29,7 +29,7 @@ pub enum EvalError {
     #[error("pod {0} has no scheduling attempt")]
     NoAttempt(String),
     /// No attempt has this number.
-    #[error("there was no attempt {0}")]
+    #[error("there was no cycle {0}")]
     UnknownAttempt(u64),
     /// The attempt ended before Filter.
     #[error("Filter did not run for pod {0}")]

@@ -70,7 +70,7 @@ pub enum SetupError {
 enum RunError {
     #[error("the simulation did not finish within {OPS_MAX} operations: set a limit with `until`")]
     TooManyOperations,
-    #[error("attempt {0} is never reached")]
+    #[error("cycle {0} is never reached")]
     AttemptNotReached(u64),
     #[error("pod {0} is never attempted")]
     PodNotAttempted(NamespacedName),

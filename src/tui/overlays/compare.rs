@@ -41,7 +41,7 @@ impl CompareOverlay {
         if area.height == 0 {
             return;
         }
-        for (column, header) in ["pod", &names[0], &names[1], "try", "by"].into_iter().enumerate() {
+        for (column, header) in ["pod", &names[0], &names[1], "att.", "cause"].into_iter().enumerate() {
             put(buf, area.y, column, header, Role::Heading);
         }
         let body = Rect { y: area.y + 1, height: area.height - 1, ..area };

@@ -383,7 +383,7 @@ fn fixed_items(cx: &OverlayCx<'_>) -> Vec<Item> {
         if matches!(entry.kind, TermKind::Plugin | TermKind::OutOfTreePlugin) {
             let phase = first_phase(view, entry.term);
             let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.term), phase }));
-            items.push(item("plugin", entry.term.to_owned(), "Show its results in this attempt", target));
+            items.push(item("plugin", entry.term.to_owned(), "Show its results in this cycle", target));
         }
         let line = format!("explain {}", entry.term);
         items.push(item(WORD, line.clone(), entry.kind.as_str(), Target::Command(line)));

@@ -24,7 +24,7 @@ const KIND_WIDTH: u16 = 12;
 const NUMBER_WIDTH: u16 = 8;
 /// Maximum number of events shown for a workload.
 const EVENTS_MAX: usize = 6;
-const NUMBERS: [&str; 4] = ["WANTED", "THERE", "READY", "NO NODE"];
+const NUMBERS: [&str; 4] = ["DESIRED", "CURRENT", "READY", "PENDING"];
 
 type Key = (WorkloadKind, NamespacedName);
 
@@ -193,7 +193,7 @@ fn footer(view: &SessionView, dot: &str) -> Vec<String> {
     let group = |row: &schedscope_sandbox::controllers::manager::NodeGroupRow| {
         let booting = if row.booting > 0 { format!(", {} starting", row.booting) } else { String::new() };
         format!(
-            "node group {} {dot} {} nodes{booting} of {} to {}",
+            "node group {} {dot} size {}{booting} (min {}, max {})",
             row.name, row.size, row.bounds.0, row.bounds.1
         )
     };

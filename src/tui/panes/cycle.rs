@@ -155,16 +155,20 @@ impl Pane for CyclePane {
         let dot = format!(" {} ", cx.glyphs.dot);
         let number = format!("cycle {}", trace.number);
         let priority = format!("prio {}", names::priority(trace.pod_info.pod.priority()));
-        let attempt = format!("try {}", trace.attempt);
+        let pod = text::clean(&trace.pod_key().to_string()).into_owned();
         // Truncate the pod name so that the rest of the title stays visible. The frame also holds two spaces
         // and the pane number.
-        let others: usize = [&number, &priority, &attempt].iter().map(|part| text::width(part)).sum();
-        let others = others + 3 * text::width(&dot) + 6;
+        let fixed = text::width(&number) + text::width(&priority) + 3 * text::width(&dot) + 6;
+        let mut attempt = format!("attempt {}", trace.attempt);
+        let full_width = fixed + text::width(&pod) + text::width(&attempt);
+        if self.area.width != 0 && full_width > usize::from(self.area.width) {
+            attempt = format!("att. {}", trace.attempt);
+        }
+        let others = fixed + text::width(&attempt);
         let available = match usize::from(self.area.width) {
             0 => POD_WIDTH,
             width => width.saturating_sub(others).max(POD_WIDTH_MIN),
         };
-        let pod = text::clean(&trace.pod_key().to_string()).into_owned();
         let pod = text::truncate(&pod, available, cx.glyphs).into_owned();
         // Show the profile if it fits in the remaining space, ignoring the pane number.
         let profile = trace.profile.to_string();
@@ -276,7 +280,7 @@ impl Pane for CyclePane {
             frame::empty(
                 self.area,
                 buf,
-                "No phase or plugin of this attempt matches: esc clears the filter.",
+                "No phase or plugin of this cycle matches: esc clears the filter.",
                 cx,
             );
             return;

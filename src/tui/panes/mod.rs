@@ -218,7 +218,7 @@ impl Subject {
             }
             Self::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
             Self::Phase(phase) => phase.to_string(),
-            Self::Attempt(number) => format!("attempt {number}"),
+            Self::Attempt(number) => format!("cycle {number}"),
             Self::Event(event) => format!("event {}", event.reason),
             Self::Evaluation(pod, None) => format!("why {pod}"),
             Self::Evaluation(pod, Some(node)) => format!("why {pod} {} {node}", glyphs.times),

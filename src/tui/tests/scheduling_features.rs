@@ -197,7 +197,7 @@ fn long_pod_name_is_truncated_to_keep_priority_and_attempt_visible() {
     cycle.text();
     let text = cycle.text();
     let title = text.lines().next().unwrap_or_default();
-    assert!(title.contains("…") && title.contains("prio 0") && title.contains("try 1"), "{title}");
+    assert!(title.contains("…") && title.contains("prio 0") && title.contains("att. 1"), "{title}");
 }
 
 #[test]

@@ -68,7 +68,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         page.item(rule.kind, rule.text);
     }
     if let Some(info) = trace.snapshot.get(node) {
-        page.heading("the node in this attempt's snapshot");
+        page.heading("the node in this cycle's snapshot");
         for used in explain::resource_uses(info) {
             page.used(used);
         }
@@ -114,7 +114,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
     }
     let mut entries = trace.cycle_state.entries().filter(|(owner, _)| **owner == **plugin).peekable();
     if entries.peek().is_some() {
-        page.heading("CycleState in this attempt");
+        page.heading("CycleState in this cycle");
         for (_, contents) in entries {
             page.code(&contents);
         }
@@ -229,16 +229,16 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
         return;
     };
     if phase > trace.phase {
-        page.text("This attempt has not reached this phase.", Role::Text);
+        page.text("This cycle has not reached this phase.", Role::Text);
         return;
     }
     match phase {
         Phase::Pop => {
-            page.heading("this attempt");
+            page.heading("this cycle");
             page.item("pod", trace.pod_key().to_string());
             page.item("from", trace.popped_from.as_str());
             page.item("after", human_duration(trace.queued_for));
-            page.item("attempts", trace.attempt.to_string());
+            page.item("attempt", trace.attempt.to_string());
             page.item("nodes", trace.nodes().len().to_string());
         }
         Phase::Filter => {
@@ -305,21 +305,21 @@ const fn phase_description(phase: Phase) -> &'static str {
 pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     let Some(line) = view.history.iter().find(|line| line.number == number) else {
-        page.text("This attempt is no longer in the history: only the most recent are kept.", Role::Muted);
+        page.text("This cycle is no longer in the history: only the most recent are kept.", Role::Muted);
         return;
     };
-    page.title(vec![(format!("attempt {number}  "), Role::Muted), (line.pod.to_string(), Role::Strong)]);
+    page.title(vec![(format!("cycle {number}  "), Role::Muted), (line.pod.to_string(), Role::Strong)]);
     page.text(outcome_text(&line.outcome, predicted::cycle_decision(line.number, cx)), Role::Text);
-    page.heading("attempt");
+    page.heading("cycle");
     page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
     let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_and_previous(log, number));
     if let Some((attempt, before)) = candidate {
         let description = explain::describe_attempt(attempt, before);
-        page.item("attempts", attempt.attempt.to_string());
+        page.item("attempt", attempt.attempt.to_string());
         page.item("trigger", description.trigger);
         page.item("nodes", description.verdicts);
         if let Some(before) = before {
-            page.heading(format!("changes since attempt {}", before.number));
+            page.heading(format!("changes since cycle {}", before.number));
             for difference in description.differences {
                 let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
                 page.text(difference.text, role);

@@ -120,7 +120,7 @@ fn cycle_state(page: &mut Page, cx: &Cx<'_>) {
         page.text("Empty: no scheduling attempts yet.", Role::Muted);
         return;
     };
-    page.heading(format!("CycleState of attempt {} ({})", trace.number, trace.pod_key()));
+    page.heading(format!("CycleState of cycle {} ({})", trace.number, trace.pod_key()));
     let mut is_empty = true;
     for (plugin, contents) in trace.cycle_state.entries() {
         is_empty = false;

@@ -1,7 +1,7 @@
 //! Detects navigable names in rendered text.
 //!
 //! Names are recognized by their syntax, and nodes by their existence: `NAMESPACE/NAME` is a pod, `#7` or
-//! `attempt 7` is a cycle that is still in the history, and so on. Pods are not checked here; a pod's page
+//! `cycle 7` is a cycle that is still in the history, and so on. Pods are not checked here; a pod's page
 //! reports if it no longer exists.
 
 use std::ops::Range;
@@ -164,7 +164,7 @@ fn object(kind: Kind, word: &str, view: &View) -> Option<Subject> {
 fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
     let number = match word.strip_prefix('#') {
         Some(number) => Some(number),
-        None if matches!(before, "attempt" | "Attempt" | "cycle" | "Cycle") => Some(word),
+        None if matches!(before, "cycle" | "Cycle") => Some(word),
         None => None,
     };
     if let Some(number) = number.and_then(|number| number.parse::<u64>().ok()) {

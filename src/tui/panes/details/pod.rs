@@ -227,8 +227,8 @@ fn attempts(page: &mut Page, log: &PodLog, view: &View, cx: &Cx<'_>) {
         let before = index.checked_sub(1).and_then(|before| log.attempts.get(before));
         let description = explain::describe_attempt(attempt, before.map(AsRef::as_ref));
         page.title(vec![
-            (format!("#{}", attempt.number), Role::Strong),
-            (format!(" try {}", attempt.attempt), Role::Text),
+            (format!("cycle {}", attempt.number), Role::Strong),
+            (format!(" (attempt {})", attempt.attempt), Role::Text),
             (format!(" {} ", cx.glyphs.dot), Role::Muted),
             (ago(view, attempt.started), Role::Text),
             (format!(" {} ", cx.glyphs.dot), Role::Muted),

@@ -15,6 +15,7 @@ use crate::widgets::{bar, text};
 
 const PRIORITY: Width = Width::Fixed(7);
 const TIME: Width = Width::Fixed(6);
+const ATTEMPT: Width = Width::Fixed(7);
 
 pub(super) fn columns(section: Section, width: u16, n_pods: usize) -> Vec<Column> {
     let pod = Column::left("pod", Width::AtLeast(8));
@@ -35,7 +36,7 @@ pub(super) fn columns(section: Section, width: u16, n_pods: usize) -> Vec<Column
             }
             columns.push(Column::right("since", TIME));
             if width >= 40 {
-                columns.push(Column::right("tries", TIME));
+                columns.push(Column::right("attempt", ATTEMPT));
             }
         }
         Section::Backoff => {
@@ -131,14 +132,14 @@ impl RowDrawer<'_> {
         let waited = self.cx.view.scheduler.now.saturating_since(row.since);
         let attempt = match row.attempts {
             0 => cell("new", self.style(Role::Muted)),
-            n => cell(format!("try {}", n + 1), self.style(Role::Muted)),
+            n => cell(format!("att. {}", n + 1), self.style(Role::Muted)),
         };
         self.row(vec![
             ("place", cell((index + 1).to_string(), self.style(Role::Muted))),
             ("pod", self.pod(&row.pod, row.nominated_node.as_deref())),
             ("prio", self.priority(&row.pod)),
             ("since", cell(human_duration(waited), self.style(Role::Number))),
-            ("tries", attempt),
+            ("attempt", attempt),
         ])
     }
 
