@@ -128,7 +128,7 @@ fn outcome_text(outcome: Option<&PodOutcome>) -> String {
 fn reason_lines(reason: &CycleResult, other: Option<&str>) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(selection) = reason.selection {
-        lines.push(format!("attempt {}: {}", reason.cycle, selection_text(selection)));
+        lines.push(format!("cycle {}: {}", reason.cycle, selection_text(selection)));
     }
     let Some(other) = other else { return lines };
     let result = match (&reason.own_node, &reason.other_node) {

@@ -149,7 +149,7 @@ fn diff_compares_a_recording_with_another_configuration() {
     for line in [
         "default/web-0\n  A: big after",
         "  B: small after",
-        "     attempt 1: the highest total score\n     big: ",
+        "     cycle 1: the highest total score\n     big: ",
         " vs. ",
         "(NodeResourcesFit -",
         "\nnode: pods, cpu and memory requests, A then B\n  big: 3 pods, 3000m, 0Mi | 0 pods, 0m, 0Mi\n",
