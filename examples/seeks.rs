@@ -1,6 +1,6 @@
 //! Measures seek latency in a recording.
 //!
-//!     cargo run --release --example seeks -- a.rec.zst [SEEKS]
+//!     cargo run --profile dist --example seeks -- a.rec.zst [SEEKS]
 //!
 //! Scans the recording as the console does, then seeks to random positions. Prints the timings, the number of
 //! checkpoints, their estimated size and the memory usage of the process.

@@ -2,7 +2,7 @@
 //!
 //! Each scheduler gets its own control plane with the same nodes and pods, created before the scheduler
 //! starts. The result is pods per second between the first and the last binding. The benchmark measures a
-//! release build (see `tests/measure`); the test only requires that every pod is bound.
+//! dist build (see `tests/measure`); the test only requires that every pod is bound.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,7 +14,7 @@ use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PostParams, W
 use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Options, controlplane};
-use crate::support::release_build;
+use crate::support::dist_build;
 use crate::support::wait::DEADLINE;
 
 /// The size of a cluster.
@@ -147,9 +147,9 @@ fn a_backlog_of_200_pods_is_bound_to_50_nodes() {
 }
 
 #[test]
-#[ignore = "benchmark: needs a release build and a real control plane"]
+#[ignore = "benchmark: needs a dist build and a real control plane"]
 fn benchmark_binding_rate_against_kube_scheduler() {
-    let ours = measure_schedscope(&release_build(), WHOLE);
+    let ours = measure_schedscope(&dist_build(), WHOLE);
     let theirs = measure(WHOLE, |_, config| {
         Command::new(controlplane())
             .args(["kube-scheduler", "--bind-address=127.0.0.1", "--secure-port=0", "--config"])

@@ -5,7 +5,7 @@ A fake API server serves the requested number of nodes and pods, with paginated 
 have a realistic size (environment, arguments, volumes, managedFields, container statuses), so that the cost of
 discarded fields is included. After the first list, every watch fails once with 410 Gone to force a relist.
 
-    tests/measure/live_memory.py target/release/schedscope [--nodes 5000] [--pods 100000] [--paged] [--console]
+    tests/measure/live_memory.py target/dist/schedscope [--nodes 5000] [--pods 100000] [--paged] [--console]
 
 With --console, measures the console in a terminal, which retains the session history. After the lists, --changes pods
 are updated per second for --seconds, and then the session is rewound.

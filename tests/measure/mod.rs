@@ -1,9 +1,9 @@
 //! Benchmarks for time to first frame, memory use and scheduling throughput.
 //!
-//! They are ignored by default, because they need a release build and an idle machine.
+//! They are ignored by default, because they need a dist build and an idle machine.
 //!
 //! ```console
-//! $ cargo build --release
+//! $ cargo build --profile dist
 //! $ cargo test --test integration measure -- --ignored --nocapture --test-threads=1
 //! ```
 //!
@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::support::dist_build;
 use crate::support::pty::PtyCommand;
-use crate::support::release_build;
 use crate::support::timing::time;
 use crate::support::wait::pause;
 
@@ -68,7 +68,7 @@ fn starts(args: &[&str]) -> (Vec<Duration>, u64, u64) {
     let mut times = Vec::new();
     let (mut at_start, mut after) = (0, 0);
     for _ in 0..ROUNDS {
-        let mut terminal = PtyCommand::with_program(&release_build(), args).start();
+        let mut terminal = PtyCommand::with_program(&dist_build(), args).start();
         terminal.wait_console();
         times.push(terminal.time_to_first_frame());
         at_start = memory_mib(terminal.pid(), "VmHWM");
@@ -95,7 +95,7 @@ fn shown(times: &[Duration]) -> String {
 }
 
 #[test]
-#[ignore = "benchmark: needs a release build"]
+#[ignore = "benchmark: needs a dist build"]
 fn benchmark_first_frame_and_memory_on_the_sample() {
     let (times, at_start, after) = starts(&[]);
     println!("first frame on the sample: {}", shown(&times));
@@ -103,7 +103,7 @@ fn benchmark_first_frame_and_memory_on_the_sample() {
 }
 
 #[test]
-#[ignore = "benchmark: needs a release build"]
+#[ignore = "benchmark: needs a dist build"]
 fn benchmark_first_frame_and_memory_on_the_large_cluster() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("large.json");
@@ -116,7 +116,7 @@ fn benchmark_first_frame_and_memory_on_the_large_cluster() {
 }
 
 #[test]
-#[ignore = "benchmark: needs a release build"]
+#[ignore = "benchmark: needs a dist build"]
 fn benchmark_cycles_per_second_of_run_on_the_large_cluster() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("large.json");
@@ -125,7 +125,7 @@ fn benchmark_cycles_per_second_of_run_on_the_large_cluster() {
     let mut attempts = 0;
     for _ in 0..3 {
         let mut stdout = Vec::new();
-        let mut command = Command::new(release_build());
+        let mut command = Command::new(dist_build());
         command.args(["run", "-o", "json", "-f"]).arg(&file);
         times.push(time(|| stdout = command.output().unwrap().stdout));
         let report: Value = serde_json::from_slice(&stdout).unwrap();

@@ -9,10 +9,10 @@ pub mod pty;
 pub mod timing;
 pub mod wait;
 
-/// The optimized program that benchmarks measure: `SCHEDSCOPE_PROGRAM`, or `target/release/schedscope`.
-pub fn release_build() -> PathBuf {
-    let built = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/release/schedscope");
+/// The optimized program that benchmarks measure: `SCHEDSCOPE_PROGRAM`, or `target/dist/schedscope`.
+pub fn dist_build() -> PathBuf {
+    let built = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/dist/schedscope");
     let program = std::env::var_os("SCHEDSCOPE_PROGRAM").map_or(built, PathBuf::from);
-    assert!(program.exists(), "{} does not exist: run cargo build --release", program.display());
+    assert!(program.exists(), "{} does not exist: run cargo build --profile dist", program.display());
     program
 }
