@@ -50,6 +50,16 @@ pub enum AnalysisError {
         /// The cause.
         error: Box<EditError>,
     },
+    /// An edit changes a node that is also drained. All edits start at once, so it would cut the drain short.
+    #[error(
+        "{edit}: node {node} is also drained, and changes are simulated at the same time; simulate the drain alone"
+    )]
+    ChangesDrainedNode {
+        /// The edit in command syntax.
+        edit: String,
+        /// The node.
+        node: Str,
+    },
     /// The sandbox rejected a copy of the pod.
     #[error(transparent)]
     CreatePod(Box<ApiError>),

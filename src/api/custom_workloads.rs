@@ -71,7 +71,9 @@ pub fn classify(api_version: &str, kind: &str, read: impl FnOnce() -> Option<Val
     // These two kinds default to one replica. In other kinds, a missing count may mean anything.
     let has_replicas = object["spec"]["replicas"].is_i64() || is_replication_controller || kind == "Rollout";
     let custom = CustomType { api_version: api_version.to_owned(), kind: kind.to_owned() };
-    match has_replicas.then(|| read_workload(custom, &object)).flatten() {
+    // Such a controller also creates claims, under names that are not known.
+    let has_claims = object["spec"]["volumeClaimTemplates"][0].is_object();
+    match (has_replicas && !has_claims).then(|| read_workload(custom, &object)).flatten() {
         Some(workload) => Classified::Workload(Box::new(workload)),
         None if is_operator_kind || has_containers(&object["spec"]) => Classified::NotSimulated,
         // An OpenShift Template creates nothing once it is stored, but a handwritten one is meant to be processed.

@@ -1,7 +1,7 @@
 //! Loads the cluster for an analysis command: from files, a one-time read of a live cluster, or a position in
 //! a recording.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
@@ -64,13 +64,37 @@ impl AnalysisArgs {
         for file in &self.input.filenames {
             command = command.flag("-f", &file.to_string_lossy());
         }
-        let config = self.input.config.as_ref().map(|path| path.to_string_lossy().into_owned());
-        let values = [("--rec", self.rec.as_ref()), ("--config", config.as_ref())];
-        let values = values.into_iter().filter_map(|(flag, value)| Some((flag, value?)));
-        command = values
-            .chain(kubectl.0.iter().map(|(flag, value)| (*flag, value)))
-            .fold(command, |command, (flag, value)| command.flag(flag, value));
-        for (switch, is_set) in [("--live", self.live), ("--run", self.run || run)] {
+        let InputArgs { profiles, controllers, .. } = &self.input;
+        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.to_string_lossy().into_owned());
+        let sample = controllers.sample.and_then(|sample| sample.to_possible_value());
+        let values = [
+            ("--rec", self.rec.clone()),
+            ("--sample", sample.map(|sample| sample.get_name().to_owned())),
+            ("--config", path(&self.input.config)),
+            ("--preset", profiles.preset.map(|preset| preset.as_str().to_owned())),
+            ("--feature-gates", Some(self.input.gates.list.clone()).filter(|list| !list.is_empty())),
+            ("--device-drivers", path(&self.input.device_drivers)),
+            ("--controllers", controllers.controllers.clone()),
+            (
+                "--seed",
+                Some(self.input.seed).filter(|seed| *seed != InputArgs::SEED).map(|seed| seed.to_string()),
+            ),
+        ];
+        let substitutes = profiles.substitutes.iter();
+        command = (values.into_iter().filter_map(|(flag, value)| Some((flag, value?))))
+            .chain(
+                substitutes
+                    .map(|(scheduler, profile)| ("--scheduler-profile", format!("{scheduler}={profile}"))),
+            )
+            .chain(kubectl.0.iter().cloned())
+            .fold(command, |command, (flag, value)| command.flag(flag, &value));
+        for (switch, is_set) in [
+            ("--live", self.live),
+            ("--run", self.run || run),
+            ("--ignore-unknown-plugins", profiles.omit.ignore_unknown_plugins),
+            ("--ignore-extenders", profiles.omit.ignore_extenders),
+            ("--allow-extenders", self.input.trust.allow_extenders),
+        ] {
             if is_set {
                 command = command.switch(switch);
             }

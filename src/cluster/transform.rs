@@ -3,23 +3,24 @@
 //! Objects are decoded into the fields that plugins read (`schedscope_api::objects`), so managedFields,
 //! environment variables, arguments and similar fields are never stored. Plugins read even less of an assigned
 //! pod, which is only counted and matched, never scheduled again. In a large cluster nearly all pods are
-//! assigned.
+//! assigned. They keep what the simulation of a drain reads.
 
 use serde_json::{Map, Value};
 
+use schedscope_api::objects::EVICTION_ANNOTATIONS;
+
 /// An annotation that contains a copy of the whole object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// Volume types that are available on every node and have no limits.
-const PLAIN_VOLUMES: &[&str] =
-    &["configMap", "secret", "projected", "downwardAPI", "emptyDir", "hostPath", "nfs"];
-/// Pod conditions that no plugin reads.
-const UNUSED_CONDITIONS: &[&str] = &["ContainersReady", "Initialized", "PodReadyToStartContainers", "Ready"];
+/// Volume types that are available on every node, have no limits and hold no data that an eviction loses.
+const PLAIN_VOLUMES: &[&str] = &["configMap", "secret", "projected", "downwardAPI", "nfs"];
+/// Pod conditions that neither a plugin nor an eviction reads.
+const UNUSED_CONDITIONS: &[&str] = &["ContainersReady", "Initialized", "PodReadyToStartContainers"];
 
 /// The notice about stripped fields that is shown with an assigned pod, in short lines.
 pub const STRIPPED_FIELDS_NOTICE: &[&str] = &[
-    "not cached for pods that have a node: annotations, limits, statuses of",
-    "containers, volumes of files (configMap, secret, emptyDir, ...), and the",
-    "conditions Ready, ContainersReady, Initialized, PodReadyToStartContainers;",
+    "not cached for pods that have a node: most annotations, limits, statuses",
+    "of containers, volumes of files (configMap, secret, projected, ...), and",
+    "the conditions ContainersReady, Initialized, PodReadyToStartContainers;",
     "kubectl get -o yaml shows them",
 ];
 
@@ -37,8 +38,8 @@ pub fn strip_unused_pod_fields(pod: &mut Map<String, Value>) {
     if node != Some(false) {
         return;
     }
-    if let Some(metadata) = map_in(pod, &["metadata"]) {
-        metadata.remove("annotations");
+    if let Some(annotations) = map_in(pod, &["metadata", "annotations"]) {
+        annotations.retain(|key, _| EVICTION_ANNOTATIONS.contains(&key.as_str()));
     }
     for (containers, statuses) in
         [("containers", "containerStatuses"), ("initContainers", "initContainerStatuses")]
@@ -99,7 +100,7 @@ mod tests {
 
     fn pod(node: &str) -> Value {
         json!({
-            "metadata": {"name": "p", "annotations": {"a": "b", LAST_APPLIED: "{}"}},
+            "metadata": {"name": "p", "annotations": {"a": "b", "karpenter.sh/do-not-disrupt": "true", LAST_APPLIED: "{}"}},
             "spec": {
                 "nodeName": node,
                 "containers": [
@@ -108,12 +109,15 @@ mod tests {
                 ],
                 "volumes": [
                     {"name": "c", "configMap": {"name": "c"}},
+                    {"name": "e", "emptyDir": {}},
+                    {"name": "h", "hostPath": {"path": "/data"}},
                     {"name": "v", "persistentVolumeClaim": {"claimName": "v"}},
                     {"name": "d", "gcePersistentDisk": {"pdName": "d"}},
                 ],
             },
             "status": {
                 "conditions": [
+                    {"type": "Initialized", "status": "True"},
                     {"type": "Ready", "status": "True"},
                     {"type": "DisruptionTarget", "status": "True"},
                     {"type": "PodResizePending", "status": "True"},
@@ -134,14 +138,14 @@ mod tests {
     #[test]
     fn unassigned_pod_loses_only_the_last_applied_annotation() {
         let mut expected = pod("");
-        expected["metadata"]["annotations"] = json!({"a": "b"});
+        expected["metadata"]["annotations"] = json!({"a": "b", "karpenter.sh/do-not-disrupt": "true"});
         assert_eq!(stripped(pod("")), expected);
     }
 
     #[test]
-    fn assigned_pod_keeps_only_fields_that_plugins_read() {
+    fn assigned_pod_keeps_only_fields_that_plugins_and_drains_read() {
         let mut expected = pod("n1");
-        expected["metadata"] = json!({"name": "p"});
+        expected["metadata"]["annotations"] = json!({"karpenter.sh/do-not-disrupt": "true"});
         expected["spec"]["containers"][0]["resources"] = json!({"requests": {"cpu": "1"}});
         // The first entry of each of these lists is unused.
         for list in ["/spec/volumes", "/status/conditions", "/status/containerStatuses"] {

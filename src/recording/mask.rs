@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use schedscope_api::objects::{Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
+use schedscope_api::objects::{EVICTION_ANNOTATIONS, Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
 use schedscope_api::{Digest, Object, Str, Url};
 
 /// Annotations that plugins of kube-scheduler read.
@@ -28,6 +28,10 @@ pub const READ_ANNOTATIONS: &[&str] = &[
     "volume.kubernetes.io/selected-node",
     "volume.kubernetes.io/storage-provisioner",
 ];
+
+/// Annotations that admission reads in a fork of a recording.
+const DEFAULT_CLASS_ANNOTATIONS: &[&str] =
+    &["storageclass.beta.kubernetes.io/is-default-class", "storageclass.kubernetes.io/is-default-class"];
 
 /// The prefix of a masked value, followed by its digest.
 const MASK_PREFIX: &str = "hidden:";
@@ -81,17 +85,20 @@ impl Masking {
         Cow::Owned(object)
     }
 
-    fn preserves(&self, key: &str) -> bool {
-        READ_ANNOTATIONS.contains(&key) || self.preserved_annotations.contains(key)
+    fn preserves(&self, key: &str, value: &str) -> bool {
+        let is_switch = DEFAULT_CLASS_ANNOTATIONS.contains(&key) || EVICTION_ANNOTATIONS.contains(&key);
+        is_switch && matches!(value, "true" | "false")
+            || READ_ANNOTATIONS.contains(&key)
+            || self.preserved_annotations.contains(key)
     }
 
     fn has_unmasked_annotations(&self, annotations: &Labels) -> bool {
-        annotations.iter().any(|(key, text)| !self.preserves(key) && !is_masked(text))
+        annotations.iter().any(|(key, text)| !self.preserves(key, text) && !is_masked(text))
     }
 
     fn mask_annotations(&self, metadata: &mut ObjectMeta) {
         for (key, text) in &mut metadata.annotations {
-            if !self.preserves(key) && !is_masked(text) {
+            if !self.preserves(key, text) && !is_masked(text) {
                 *text = Str::from(masked(text));
             }
         }

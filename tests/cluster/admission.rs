@@ -253,7 +253,26 @@ fn spec_of(object: &Object) -> Value {
             let mut spec = pod.spec.clone();
             spec.tolerations.retain(|toleration| !toleration.key.starts_with("node.kubernetes.io/"));
             spec.preemption_policy.take_if(|policy| policy == "PreemptLowerPriority");
-            json!(spec)
+            if spec.runtime_class_name.is_none() {
+                return json!(spec);
+            }
+            // The API server drops redundant tolerations here, so only their effect is compared.
+            let tolerations = std::mem::take(&mut spec.tolerations);
+            let mut tolerated = Vec::new();
+            for taint in ["runtime=vm", "runtime=x", "slow=", "slow=x", "a=b", "a=x", "other="] {
+                for effect in ["NoSchedule", "PreferNoSchedule", "NoExecute"] {
+                    let (key, value) = taint.split_once('=').unwrap();
+                    tolerated.push(tolerations.iter().any(|it| {
+                        let matches = if it.operator == "Exists" {
+                            it.key.is_empty() || *it.key == *key
+                        } else {
+                            *it.key == *key && *it.value == *value
+                        };
+                        matches && (it.effect.is_empty() || it.effect == effect)
+                    }));
+                }
+            }
+            json!([spec, tolerated])
         }
         Object::PersistentVolumeClaim(claim) => json!(claim.spec),
         other => panic!("{other:?}"),

@@ -24,7 +24,8 @@ const REPLACED: [(&str, &str); 6] = [
 /// Returns the existing name of which `wanted` is probably a misspelling.
 ///
 /// Names that differ in a number or a short word, such as `zone-a` and `zone-b`, `a100` and `v100`, or `cpu` and
-/// `gpu`, denote different things and are not misspellings.
+/// `gpu`, denote different things and are not misspellings. Neither are words that start differently, which include
+/// opposites such as `internal` and `external`, or `trusted` and `untrusted`.
 pub fn nearest<'a>(wanted: &str, existing: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let others = existing.into_iter().filter(|name| *name != wanted);
     others.filter_map(|name| Some((typo_distance(wanted, name)?, name))).min().map(|(_, name)| name)
@@ -39,14 +40,21 @@ fn typo_distance(a: &str, b: &str) -> Option<usize> {
     };
     let (a, b) = (words(a), words(b));
     if a.concat() == b.concat() {
-        return Some(0);
+        // The separators in `10-1-11` and `10-11-1` are significant.
+        let numbers = |words: &[String]| -> Vec<String> {
+            let parts = words.iter().flat_map(|word| word.split(|c: char| !c.is_ascii_digit()));
+            parts.filter(|part| !part.is_empty()).map(str::to_owned).collect()
+        };
+        return (numbers(&a) == numbers(&b)).then_some(0);
     }
     let mut different = a.iter().zip(&b).filter(|(a, b)| a != b);
     let (x, y) = different.next().filter(|_| a.len() == b.len() && different.next().is_none())?;
     let (distance, length) = (strsim::osa_distance(x, y), x.len().max(y.len()));
     let has_digit = x.chars().chain(y.chars()).any(|c| c.is_ascii_digit());
     let is_size = x.trim_start_matches('x') == y.trim_start_matches('x');
-    (!has_digit && !is_size && length >= 4 && distance <= 1 + usize::from(length >= 8)).then_some(distance)
+    let starts_alike = x.chars().take(distance).eq(y.chars().take(distance));
+    (starts_alike && !has_digit && !is_size && length >= 4 && distance <= 1 + usize::from(length >= 8))
+        .then_some(distance)
 }
 
 /// Returns the label key of `nodes` that replaces `key`, or of which `key` is a misspelling or lacks the prefix.
@@ -149,9 +157,12 @@ fn suggestion(
         return Some(LabelSuggestion { is_replacement: replacement(&unmet.key) == Some(&*key), key, value });
     }
     let existing = || values.iter().map(|value| &***value);
-    let qualified = |wanted: &str| {
-        let is_qualified = |name: &&str| name.strip_prefix(wanted).is_some_and(|rest| rest.starts_with('.'));
-        existing().find(is_qualified).filter(|_| unmet.key == "kubernetes.io/hostname")
+    // Generated host names differ in a letter or two, so a similar name is another node.
+    let same_host = |wanted: &str| {
+        existing().find(|name| {
+            typo_distance(wanted, name) == Some(0)
+                || name.strip_prefix(wanted).is_some_and(|rest| rest.starts_with('.'))
+        })
     };
     // uname reports architectures by other names than the label has.
     let alias = |wanted: &str| match wanted {
@@ -159,8 +170,10 @@ fn suggestion(
         "aarch64" => existing().find(|name| *name == "arm64"),
         _ => None,
     };
-    let meant =
-        |wanted: &str| nearest(wanted, existing()).or_else(|| qualified(wanted)).or_else(|| alias(wanted));
+    let meant = |wanted: &str| match &*unmet.key {
+        "kubernetes.io/hostname" => same_host(wanted),
+        _ => nearest(wanted, existing()).or_else(|| alias(wanted)),
+    };
     let value = unmet.values.iter().find_map(|wanted| meant(wanted))?;
     Some(LabelSuggestion { key: unmet.key.as_str().into(), value: value.into(), is_replacement: false })
 }

@@ -6,6 +6,7 @@
 use std::fmt;
 
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
+use schedscope_api::url::mask_urls;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
 
@@ -603,7 +604,7 @@ fn did_you_mean(name: Option<&Str>) -> String {
 }
 
 fn quoted(message: &str) -> String {
-    let message = message.trim().trim_end_matches('.');
+    let message = mask_urls(message.trim().trim_end_matches('.'));
     let end = if message.chars().count() > MAX_QUOTED { "..." } else { "" };
     message.chars().take(MAX_QUOTED).chain(end.chars()).collect()
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::node_selector::ParsedNodeSelector;
+use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
@@ -18,7 +19,6 @@ use super::assessment::{Assessment, Nodes};
 use super::cause::{Cause, ClaimProblem, NodeSet, VolumeLocation, VolumeMismatch};
 use super::labels::nearest;
 
-const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
 /// Returns the claims of a pod, including those of its generic ephemeral volumes.

@@ -218,7 +218,7 @@ impl TemplateEdit {
                 SpreadEdit::MinDomains(_) => ("setMinDomains", Risk::Medium),
                 SpreadEdit::ScheduleAnyway => ("scheduleAnyway", Risk::Medium),
             },
-            Self::CorrectClaimName { .. } => ("correctClaimName", Risk::Low),
+            Self::CorrectClaimName { .. } => ("correctClaimName", Risk::Medium),
             Self::SetSchedulerName(_) => ("setSchedulerName", Risk::Low),
             Self::RemoveGate(_) => ("removeGate", Risk::Medium),
         }

@@ -38,14 +38,27 @@ pub(super) struct Plan {
     pub consequences: Vec<Consequence>,
 }
 
-/// Returns the plan that applies `changes` to `cluster`.
-pub(super) fn plan(cluster: &Sandbox, owner: &Ownership<'_>, changes: &[Change]) -> Result<Plan, Objection> {
+/// Returns the plan that applies `changes` to `cluster`, which is `loaded` after its Pending pods were scheduled.
+pub(super) fn plan(
+    loaded: &Sandbox,
+    cluster: &Sandbox,
+    owner: &Ownership<'_>,
+    changes: &[Change],
+) -> Result<Plan, Objection> {
+    if let Some(key) = changes.iter().find_map(|change| match change {
+        Change::Evict(key) if !is_as_loaded(loaded, cluster, key) => Some(key),
+        _ => None,
+    }) {
+        return Err(Objection::Unsupported(named("Pod", key)));
+    }
+    let mut pending = owner.pending_pods(cluster);
+    pending.retain(|pod| is_as_loaded(loaded, cluster, &pod.key()));
     let edits =
         changes.iter().filter_map(|it| if let Change::Template(edit) = it { Some(edit) } else { None });
     let mut planner = Planner {
         cluster,
         owner,
-        pending: owner.pending_pods(cluster),
+        pending,
         edits: edits.collect(),
         strategy: changes
             .iter()
@@ -64,6 +77,15 @@ pub(super) fn plan(cluster: &Sandbox, owner: &Ownership<'_>, changes: &[Change])
         planner.replace_pending_pods(it.workload);
     }
     Ok(planner.plan)
+}
+
+/// Whether a command may name the pod. The simulation may have created it, also in place of a running pod with the
+/// same name, or may have bound it.
+fn is_as_loaded(loaded: &Sandbox, cluster: &Sandbox, key: &NamespacedName) -> bool {
+    let state = |sandbox: &Sandbox| {
+        sandbox.api().objects().pods.get(key).map(|pod| (pod.uid().clone(), pod.spec.node_name.clone()))
+    };
+    state(loaded) == state(cluster)
 }
 
 struct Planner<'a> {

@@ -54,6 +54,7 @@ impl Analysis for FixQuery {
             }
         }
         let mut search = Search {
+            loaded: base,
             baseline: Baseline { cluster: &cluster, owner: &owner },
             max_fixes: self.max_fixes,
             is_rollout_blocked: matches!(diagnosis.cause(), Some(Cause::OldRevision { .. })),
@@ -119,6 +120,8 @@ struct Candidate {
 }
 
 struct Search<'a> {
+    /// The cluster as it was loaded, against which the user runs the commands.
+    loaded: &'a Sandbox,
     baseline: Baseline<'a>,
     max_fixes: usize,
     /// Whether the cause is the workload's old revision.
@@ -259,30 +262,31 @@ impl Search<'_> {
     }
 
     fn verify(&mut self, candidate: Candidate, job: &JobHandle) -> Result<(), AnalysisError> {
-        let objection = match plan(self.baseline.cluster, self.baseline.owner, &candidate.changes) {
-            Err(objection) => objection,
-            Ok(plan) if plan.steps.is_empty() => Objection::Unsupported(self.baseline.owner.top.clone()),
-            Ok(mut plan) => match self.baseline.try_steps(&candidate.changes, &mut plan.steps, job)? {
-                Verdict::Fails(objection) => objection,
-                Verdict::Incomplete(blocked) => self.continue_from(&candidate, &blocked),
-                Verdict::Holds(result, mut consequences) => {
-                    for consequence in plan.consequences {
-                        if !consequences.contains(&consequence) {
-                            consequences.push(consequence);
+        let objection =
+            match plan(self.loaded, self.baseline.cluster, self.baseline.owner, &candidate.changes) {
+                Err(objection) => objection,
+                Ok(plan) if plan.steps.is_empty() => Objection::Unsupported(self.baseline.owner.top.clone()),
+                Ok(mut plan) => match self.baseline.try_steps(&candidate.changes, &mut plan.steps, job)? {
+                    Verdict::Fails(objection) => objection,
+                    Verdict::Incomplete(blocked) => self.continue_from(&candidate, &blocked),
+                    Verdict::Holds(result, mut consequences) => {
+                        for consequence in plan.consequences {
+                            if !consequences.contains(&consequence) {
+                                consequences.push(consequence);
+                            }
                         }
+                        consequences.sort_by_key(|consequence| Reverse(consequence.risk()));
+                        let Candidate { rank, changes, notes, .. } = candidate;
+                        let risk = consequences.iter().map(Consequence::risk).fold(rank.risk, Risk::max);
+                        let (steps, snippets) = (plan.steps, plan.snippets);
+                        self.accept(
+                            Rank { risk, ..rank },
+                            Fix { changes, risk, result, consequences, notes, steps, snippets },
+                        );
+                        return Ok(());
                     }
-                    consequences.sort_by_key(|consequence| Reverse(consequence.risk()));
-                    let Candidate { rank, changes, notes, .. } = candidate;
-                    let risk = consequences.iter().map(Consequence::risk).fold(rank.risk, Risk::max);
-                    let (steps, snippets) = (plan.steps, plan.snippets);
-                    self.accept(
-                        Rank { risk, ..rank },
-                        Fix { changes, risk, result, consequences, notes, steps, snippets },
-                    );
-                    return Ok(());
-                }
-            },
-        };
+                },
+            };
         self.rejected.push(RejectedFix { changes: candidate.changes, objection });
         Ok(())
     }

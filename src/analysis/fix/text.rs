@@ -22,7 +22,7 @@ const MAX_LISTED: usize = 5;
 pub enum FixLine {
     /// A sentence.
     Text(String),
-    /// A shell command, which may end in a comment.
+    /// A shell command. It has no comment, which interactive zsh would pass on as arguments.
     Command(String),
     /// A line of a YAML snippet.
     Yaml(String),
@@ -78,6 +78,7 @@ pub fn fix_lines(fix: &Fix, connection: &ConnectionFlags) -> Vec<FixLine> {
     let mut lines = vec![FixLine::Text(format!("Result: {}", fix.result))];
     lines.extend(fix.consequences.iter().map(|it| FixLine::Text(it.to_string())));
     lines.extend(fix.notes.iter().map(|it| FixLine::Text(it.to_string())));
+    lines.extend(deletion_reason(&fix.steps).map(|it| FixLine::Text(it.to_owned())));
     match fix.commands(connection) {
         Ok(commands) => {
             let mut commands = commands.into_iter();
@@ -108,12 +109,20 @@ fn step_line(step: &Step, commands: &mut impl Iterator<Item = String>) -> Option
     if let Some(instruction) = instruction(step) {
         return Some(FixLine::Text(format!("Manual step: {instruction}")));
     }
-    let comment = match step {
-        Step::DeletePod(_, WorkloadKind::StatefulSet) => "  # a StatefulSet does not replace a Pending pod",
-        Step::DeletePod(..) => "  # its controller does not update existing pods",
-        _ => "",
-    };
-    Some(FixLine::Command(commands.next()? + comment))
+    commands.next().map(FixLine::Command)
+}
+
+/// Returns why the steps delete Pending pods, if they do.
+fn deletion_reason(steps: &[Step]) -> Option<&'static str> {
+    steps.iter().find_map(|step| match step {
+        Step::DeletePod(_, WorkloadKind::StatefulSet) => {
+            Some("Deletes the Pending pods, because a StatefulSet does not replace them.")
+        }
+        Step::DeletePod(..) => {
+            Some("Deletes the Pending pods, because their controller does not update them.")
+        }
+        _ => None,
+    })
 }
 
 fn new_nodes(like: &str, count: usize, labels: &[(Str, Str)]) -> String {

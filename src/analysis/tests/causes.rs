@@ -156,6 +156,10 @@ fn only_misspellings_are_suggested() {
         ("a100", "v100"),
         ("m5.large", "m5.xlarge"),
         ("worker-3", "worker-2"),
+        ("internal", "external"),
+        ("untrusted", "trusted"),
+        ("async", "sync"),
+        ("ip-10-0-1-11", "ip-10-0-11-1"),
     ] {
         assert_eq!(nearest(wanted, [existing]), None, "{wanted}");
     }

@@ -23,7 +23,7 @@ const TAINT: &str = "taints: [{key: dedicated, value: memory, effect: NoSchedule
 const TOLERATION: &str = r#"{"key":"dedicated","operator":"Equal","value":"memory","effect":"NoSchedule"}"#;
 
 /// Loads a manifest as the command line does.
-fn loaded(manifest: &str) -> Sandbox {
+pub fn loaded(manifest: &str) -> Sandbox {
     let loaded = load(&[Source { name: "dump".to_owned(), text: manifest.to_owned() }]).unwrap();
     assert_eq!(loaded.controller_object_errors.total, 0, "{}", loaded.controller_object_errors);
     let input = ClusterInput::new(&loaded.objects, loaded.controller_objects, loaded.inventory.is_snapshot);
@@ -441,4 +441,18 @@ fn a_new_node_is_a_fix_also_if_the_scheduler_does_not_requeue_the_pod_for_it() {
 fn the_fix_for_a_misspelled_scheduler_name_is_conclusive() {
     let report = report(&(node("n1", "4") + &workload("Deployment", "", "schedulerName: default-schedular")));
     assert_eq!((report.fixes.len(), report.warnings.is_inconclusive()), (1, false));
+}
+
+#[test]
+fn no_command_deletes_a_pod_that_is_pending_only_in_the_simulation() {
+    // `urgent` preempts web-0, whose replacement has the same name and is then Pending.
+    let running = owned_pod("web-0", "StatefulSet", "3", ", nodeName: n1");
+    let urgent = pod("urgent", "3", "", ", priority: 100");
+    let base =
+        loaded(&[node("n1", "4"), running, urgent, owned_pod("web-1", "StatefulSet", "3", "")].concat());
+    let report =
+        FixQuery { max_fixes: 10, ..FixQuery::new(key("web-1")) }.run(&base, &JobHandle::default()).unwrap();
+    let commands: Vec<String> = report.fixes.iter().flat_map(commands).collect();
+    assert!(!report.fixes.is_empty());
+    assert!(!commands.iter().any(|it| it.contains("delete pod web-0")), "{commands:?}");
 }

@@ -368,3 +368,46 @@ status: {phase: Bound}
     assert_eq!(details[0], "Cause: Volume pv of claim data is on node a, which is cordoned.");
     assert!(details[1].starts_with("What to do: The pod runs again when you uncordon a."), "{details:?}");
 }
+
+#[test]
+fn drained_node_cannot_also_be_removed_or_uncordoned() {
+    let cluster = sandbox(&(nodes(&["4", "4"]) + &web(&["a"]) + &budget("web", "maxUnavailable: 0")));
+    for change in ["drain a remove a", "drain a uncordon a", "down a drain a"] {
+        let edits = parse(&change.split(' ').collect::<Vec<_>>(), &|name| Err(name.into())).unwrap();
+        let error = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap_err();
+        assert!(error.to_string().contains("node a is also drained"), "{change}: {error}");
+    }
+}
+
+#[test]
+fn terminating_pod_on_a_removed_node_is_not_replaced_again() {
+    let terminating = owned("ReplicaSet", "web-0", "a", ", deletionTimestamp: '2020-01-01T00:00:00Z'", "");
+    let report = what_if(&[&nodes(&["1", "1"]), &terminating, &replica("web-1", "b")], "remove a");
+    assert_eq!((report.verdict(), effects(&report)), (Verdict::Safe, vec![]));
+}
+
+#[test]
+fn replacement_of_a_deleted_pod_by_an_operator_is_unknown() {
+    let report =
+        what_if(&[&nodes(&["4"]), &owned("Cluster", "db-1", "a", "", "")], "delete pod default/db-1");
+    assert_eq!(report.verdict(), Verdict::Unknown);
+}
+
+/// See <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#deployment-and-scaling-guarantees>.
+#[test]
+fn ordered_stateful_set_replaces_an_evicted_pod_only_after_lower_ordinals_are_ready() {
+    for (policy, expected) in [("OrderedReady", Verdict::Unsafe), ("Parallel", Verdict::Safe)] {
+        let set = format!(
+            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{name: db, uid: db, resourceVersion: '1'}}\n\
+             spec: {{replicas: 2, podManagementPolicy: {policy}, selector: {{matchLabels: {{app: db}}}}, template: \
+             {{metadata: {{labels: {{app: db}}}}, spec: {{containers: [{{name: c, image: i}}]}}}}}}\n---\n"
+        );
+        let first = with_status(&owned("StatefulSet", "db-0", "b", "", ""), NOT_READY);
+        let cluster = crate::fix::loaded(
+            &[nodes(&["4", "4"]), set, first, owned("StatefulSet", "db-1", "a", "", "")].concat(),
+        );
+        let edits = parse(&["drain", "a"], &|name| Err(name.into())).unwrap();
+        let report = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap();
+        assert_eq!(report.verdict(), expected, "{policy}: {:?}", report.pods);
+    }
+}

@@ -22,6 +22,9 @@ use super::simulation::Outcome;
 use crate::causes::WorkloadName;
 use crate::rollout::Rollout;
 
+const WAITS_FOR_SIBLINGS: &str =
+    "The StatefulSet recreates the pod only when those with lower ordinals are ready";
+
 /// A sandbox at the end of a run, with what was observed during it.
 pub(super) struct Run {
     pub sandbox: Sandbox,
@@ -71,11 +74,22 @@ impl Comparison<'_> {
         let is_evicted = self.evicts_from(&pod.spec.node_name);
         let pinned = self.pinned_node(pod).filter(|_| is_evicted && replacement.is_some());
         let to = pinned.or_else(|| node_of(replacement.as_ref()?));
+        let is_recreated = eviction_outcome(pod) == EvictionOutcome::Recreated;
+        let waits_for_siblings = replacement.is_none()
+            && is_controlled_by(pod, "StatefulSet")
+            && self.drained.contains(&pod.spec.node_name)
+            && !self.is_deleted(pod, workload)
+            && !self.has_rollout(workload);
         let outcome = match replacement {
             _ if is_victim => PodOutcome::Preempted,
             Some(new) if self.is_foreign(new) => PodOutcome::NotEvaluated,
             Some(_) if to.as_ref().is_some_and(|node| self.drained.contains(node)) => PodOutcome::Returns,
-            Some(_) if !has_known_controller(pod) && is_evicted => PodOutcome::ReplacementUnknown,
+            Some(_)
+                if !has_known_controller(pod)
+                    && (is_evicted || is_recreated && self.is_deleted(pod, workload)) =>
+            {
+                PodOutcome::ReplacementUnknown
+            }
             Some(_) if to.is_none() => PodOutcome::Pending,
             Some(_) if is_evicted => PodOutcome::Moved,
             Some(_) => PodOutcome::Replaced,
@@ -84,6 +98,7 @@ impl Comparison<'_> {
             None if self.changed.sandbox.api().rejections().get(&controller_reference(pod)).is_some() => {
                 PodOutcome::Rejected
             }
+            None if waits_for_siblings => PodOutcome::Pending,
             // A Job does not replace the pod if it has finished in the meantime.
             None if self.has_rollout(workload) || is_controlled_by(pod, "Job") => PodOutcome::Removed,
             None => PodOutcome::Lost,
@@ -94,7 +109,10 @@ impl Comparison<'_> {
             workload: workload.clone(),
             outcome,
             from: node_of(pod),
-            message: replacement.as_ref().filter(|_| to.is_none()).and_then(|new| self.message(new)),
+            message: match replacement {
+                None if outcome == PodOutcome::Pending => Some(WAITS_FOR_SIBLINGS.to_owned()),
+                _ => replacement.as_ref().filter(|_| to.is_none()).and_then(|new| self.message(new)),
+            },
             to,
             cause: None,
             is_in_rollout: !is_victim && !is_evicted && self.has_rollout(workload),

@@ -6,11 +6,13 @@ use std::sync::Arc;
 use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::{Labels, Pod, PodDisruptionBudgetStatus};
 use schedscope_api::shell::ShellCommand;
+use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
 use schedscope_sandbox::edit::NodeSelection;
 use schedscope_sandbox::store::eviction::counts_as_ready;
+use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 
 use super::budgets::{Blocker, budgets_of, refusal};
 use super::effect::{PodEffect, PodOutcome};
@@ -187,6 +189,19 @@ impl DrainPlan {
         self.nodes.dedup();
     }
 
+    /// Returns the StatefulSets of the input that have pods on the drained nodes.
+    pub fn stateful_sets<'a>(&'a self, sandbox: &'a Sandbox) -> impl Iterator<Item = &'a Workload> {
+        self.pods.values().filter_map(|pod| match sandbox.workloads().owners(pod).first()? {
+            Owner::Workload(it)
+                if it.workload.kind() == WorkloadKind::StatefulSet
+                    && it.origin != WorkloadOrigin::Inferred =>
+            {
+                Some(it.workload)
+            }
+            _ => None,
+        })
+    }
+
     /// Completes the report after the run, and records the blocked pods in `effects`. Returns `None` without a drain.
     pub fn report(self, start: &Sandbox, end: &Sandbox, effects: &mut Vec<PodEffect>) -> Option<DrainReport> {
         if self.nodes.is_empty() {
@@ -313,7 +328,7 @@ impl DrainPlan {
 }
 
 /// Returns whether a pod has a hostPath volume that may hold its own data. Mounts are not loaded, so a read-only one counts.
-fn has_host_data(pod: &Pod) -> bool {
+pub(crate) fn has_host_data(pod: &Pod) -> bool {
     pod.spec.volumes.iter().filter_map(|volume| volume.get("hostPath")).any(|source| {
         let path = source["path"].as_str().unwrap_or_default().trim_end_matches('/');
         let is_under = |root: &&str| {

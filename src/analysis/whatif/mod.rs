@@ -15,6 +15,7 @@ mod simulation;
 pub mod text;
 
 pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
+pub(crate) use drain::has_host_data;
 pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport};
 pub use effect::{PodEffect, PodOutcome};
 pub use measures::{Measures, ResourceMeasure, Totals, Waits};

@@ -42,8 +42,19 @@ impl Analysis for WhatIfQuery {
             edit => edit,
         };
         let edits: Arc<[Edit]> = self.edits.into_iter().map(with_replacement).collect();
-        let start = working_copy(base);
+        let mut start = working_copy(base);
         let plan = validate(&start, &edits)?;
+        // A StatefulSet may replace an evicted pod with one of another revision, or only after its other pods are ready.
+        for set in plan.stateful_sets(base) {
+            start.start_controller_of(set);
+        }
+        // A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
+        if edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
+            let pods = start.scheduler().objects().pods.values().filter(|pod| !pod.is_assigned());
+            for pod in pods.map(|pod| pod.key()).collect::<Vec<_>>() {
+                apply_edit(&mut start, &Edit::Activate(pod))?;
+            }
+        }
         let run = |edits: &[Edit]| -> Result<Run, AnalysisError> {
             let mut sandbox = start.clone();
             let outcome = simulate(&mut sandbox, edits, Duration::ZERO, job)?;
@@ -98,6 +109,14 @@ fn validate(start: &Sandbox, edits: &[Edit]) -> Result<DrainPlan, AnalysisError>
             plan.add(&trial, nodes, nodes.resolve(trial.api()).map_err(failed)?);
         }
         apply_edit(&mut trial, edit)?;
+    }
+    for edit in edits {
+        if let Edit::RemoveNode(node) | Edit::Uncordon(node) | Edit::NodeDown(node) | Edit::NodeUp(node) =
+            edit
+            && plan.nodes.contains(node)
+        {
+            return Err(AnalysisError::ChangesDrainedNode { edit: edit.to_string(), node: node.clone() });
+        }
     }
     Ok(plan)
 }

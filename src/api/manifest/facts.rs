@@ -83,7 +83,14 @@ pub(super) fn newest_condition_time(nodes: &[Node<'_>], root: usize) -> Option<T
 }
 
 /// Adds the facts in an object of a kind that is not decoded.
-pub(super) fn collect(nodes: &[Node<'_>], root: usize, version: &str, kind: &str, into: &mut Vec<Item>) {
+pub(super) fn collect(
+    nodes: &[Node<'_>],
+    root: usize,
+    version: &str,
+    kind: &str,
+    default_namespace: &str,
+    into: &mut Vec<Item>,
+) {
     let time = |path: &[&str]| Time::parse_rfc3339(text_at(nodes, root, path)?);
     match (api_group(version), kind) {
         ("" | "events.k8s.io", "Event") => {
@@ -94,7 +101,7 @@ pub(super) fn collect(nodes: &[Node<'_>], root: usize, version: &str, kind: &str
         }
         ("coordination.k8s.io", "Lease") => into.extend(time(&["spec", "renewTime"]).map(Item::Timestamp)),
         ("autoscaling", "HorizontalPodAutoscaler") if !is_stored(nodes, root) => {
-            into.extend(autoscaler(nodes, root, format!("{version}/{kind}")));
+            into.extend(autoscaler(nodes, root, format!("{version}/{kind}"), default_namespace));
         }
         ("", "ConfigMap") => into.extend(embedded_configurations(nodes, root)),
         ("kubescheduler.config.k8s.io", CONFIGURATION_KIND) => {
@@ -111,9 +118,9 @@ pub(super) fn collect(nodes: &[Node<'_>], root: usize, version: &str, kind: &str
     }
 }
 
-fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String) -> Option<Item> {
+fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namespace: &str) -> Option<Item> {
     let target = get_path(nodes, root, &["spec", "scaleTargetRef"])?;
-    let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or("default");
+    let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or(default_namespace);
     let min_replicas = get_path(nodes, root, &["spec", "minReplicas"])?;
     Some(Item::Autoscaler(Box::new(Autoscaler {
         type_name,

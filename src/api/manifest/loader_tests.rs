@@ -314,6 +314,23 @@ fn workload(kind: &str, metadata: &str, fields: &str) -> String {
 }
 
 #[test]
+fn built_in_kind_in_another_built_in_group_is_an_error() {
+    let text = workload("Deployment", "name: w", "").replace("apps/v1", "v1");
+    let errors = load(&[source("f", &text)]).unwrap_err();
+    assert_eq!(errors.errors[0].reason, "v1 has no kind \"Deployment\" (did you mean \"apps/v1\"?)");
+}
+
+#[test]
+fn custom_workload_with_claim_templates_is_not_simulated() {
+    for (claims, expected) in [("[]", 0), ("[{metadata: {name: data}}]", 1)] {
+        let text =
+            workload("StatefulSet", "name: w", &format!("replicas: 1\n  volumeClaimTemplates: {claims}"));
+        let loaded = named(&text.replace("apps/v1", "apps.kruise.io/v1beta1"));
+        assert_eq!(loaded.inventory.not_simulated.len(), expected, "{claims}");
+    }
+}
+
+#[test]
 fn misspelled_kind_is_an_error_with_the_nearest_kind() {
     for kind in ["deployment", "Deploymnet"] {
         let errors = load(&[source("f", &workload(kind, "name: w", ""))]).unwrap_err();

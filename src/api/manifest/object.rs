@@ -388,16 +388,19 @@ impl<'t> ObjectReader<'t, '_> {
         if !self.is_verbatim()
             && !facts::is_stored(self.nodes, root)
             && get(self.nodes, root, "metadata").is_some()
-            && let Some(nearest) = nearest_kind(version, kind)
+            && let Some((meant_version, meant_kind)) = nearest_type(version, kind)
         {
-            let reason = format!("{version} has no kind {kind:?} (did you mean {nearest:?}?)");
-            let offset = self.offset(get(self.nodes, root, "kind").unwrap_or(root));
+            let (field, meant) =
+                if meant_kind == kind { ("apiVersion", meant_version) } else { ("kind", meant_kind) };
+            let reason = format!("{version} has no kind {kind:?} (did you mean {meant:?}?)");
+            let offset = self.offset(get(self.nodes, root, field).unwrap_or(root));
             let problem =
-                DocumentProblem { path: Segment::path("kind"), ..DocumentProblem::new(reason, offset) };
-            into.items.push(Item::Invalid(self.attribute(root, nearest, problem)));
+                DocumentProblem { path: Segment::path(field), ..DocumentProblem::new(reason, offset) };
+            into.items.push(Item::Invalid(self.attribute(root, meant_kind, problem)));
             return;
         }
-        facts::collect(self.nodes, root, version, kind, &mut into.items);
+        let namespace = self.options.default_namespace.unwrap_or("default");
+        facts::collect(self.nodes, root, version, kind, namespace, &mut into.items);
         into.items.push(Item::Unused(TypeMeta::new(version, kind)));
         match self.classify(root, version, kind) {
             Classified::Workload(workload) => into.items.push(Item::Object(Box::new(DecodedObject {
@@ -534,17 +537,21 @@ pub(super) fn find_kind(version: &str, kind: &str) -> Option<Kind> {
     })
 }
 
-/// Returns the kind that is read and of which `kind` is a misspelling, in the same built-in API group.
-fn nearest_kind(version: &str, kind: &str) -> Option<&'static str> {
+/// Returns the API version and kind that were probably meant: a kind that is read, misspelled in its built-in API
+/// group or placed in another one.
+fn nearest_type(version: &str, kind: &str) -> Option<(&'static str, &'static str)> {
     let group = api_group(version);
     // Other groups have had kinds that are two edits apart, such as ResourceClass and ResourceClaim.
     let limit = if matches!(group, "" | "apps") && kind.len() >= 8 { 2 } else { 1 };
     let workloads = WorkloadKind::ALL.iter().map(|known| (known.api_version(), known.as_str()));
     let known = Kind::ALL.iter().map(|known| (known.api_version(), known.as_str())).chain(workloads);
-    let candidates = known
-        .filter(|(version, name)| api_group(version) == group && name.len().abs_diff(kind.len()) <= limit);
-    let distances = candidates.map(|(_, name)| {
-        (strsim::osa_distance(&kind.to_ascii_lowercase(), &name.to_ascii_lowercase()), name)
+    let is_built_in = matches!(group, "" | "apps" | "batch" | "policy");
+    let candidates = known.filter(|(version, name)| {
+        api_group(version) == group && name.len().abs_diff(kind.len()) <= limit
+            || is_built_in && *name == kind
     });
-    distances.min().filter(|(distance, _)| *distance <= limit).map(|(_, name)| name)
+    let distances = candidates.map(|(version, name)| {
+        (strsim::osa_distance(&kind.to_ascii_lowercase(), &name.to_ascii_lowercase()), (version, name))
+    });
+    distances.min().filter(|(distance, _)| *distance <= limit).map(|(_, meant)| meant)
 }

@@ -48,11 +48,12 @@ pub use meta::{Condition, LabelSelector, LabelSelectorRequirement, Labels, Objec
 pub use node::{ContainerImage, Node, NodeCondition, NodeSpec, NodeStatus, Taint, TaintEffect};
 pub use pod::{
     Affinity, Container, ContainerExtendedResourceRequest, ContainerPort, ContainerResourceClaim,
-    ContainerRestartRule, ContainerStatus, NodeAffinity, NodeAllocatableResourceClaimStatus, NodeSelector,
-    NodeSelectorRequirement, NodeSelectorTerm, Pod, PodAffinity, PodAffinityTerm, PodCondition,
-    PodExtendedResourceClaimStatus, PodResourceClaim, PodResourceClaimStatus, PodSchedulingGate,
-    PodSchedulingGroup, PodSpec, PodStatus, PreferredSchedulingTerm, ResourceList, ResourceRequirements,
-    Toleration, TopologySpreadConstraint, WeightedPodAffinityTerm,
+    ContainerRestartRule, ContainerStatus, EVICTION_ANNOTATIONS, NodeAffinity,
+    NodeAllocatableResourceClaimStatus, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod,
+    PodAffinity, PodAffinityTerm, PodCondition, PodExtendedResourceClaimStatus, PodResourceClaim,
+    PodResourceClaimStatus, PodSchedulingGate, PodSchedulingGroup, PodSpec, PodStatus,
+    PreferredSchedulingTerm, ResourceList, ResourceRequirements, Toleration, TopologySpreadConstraint,
+    WeightedPodAffinityTerm,
 };
 pub use policy::{
     IntOrString, Namespace, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,
@@ -64,11 +65,11 @@ pub use scheduling::{
 };
 pub use storage::{
     BETA_STORAGE_CLASS_ANNOTATION, CSIDriver, CSIDriverSpec, CSINode, CSINodeDriver, CSINodeSpec,
-    CSIPersistentVolumeSource, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, ObjectReference,
-    PersistentVolume, PersistentVolumeClaim, PersistentVolumeClaimSpec, PersistentVolumeClaimStatus,
-    PersistentVolumeSpec, PersistentVolumeStatus, StorageClass, TopologySelectorLabelRequirement,
-    TopologySelectorTerm, VolumeAttachment, VolumeAttachmentSource, VolumeAttachmentSpec,
-    VolumeAttachmentStatus, VolumeNodeAffinity, VolumeNodeResources,
+    CSIPersistentVolumeSource, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, NO_PROVISIONER,
+    ObjectReference, PersistentVolume, PersistentVolumeClaim, PersistentVolumeClaimSpec,
+    PersistentVolumeClaimStatus, PersistentVolumeSpec, PersistentVolumeStatus, StorageClass,
+    TopologySelectorLabelRequirement, TopologySelectorTerm, VolumeAttachment, VolumeAttachmentSource,
+    VolumeAttachmentSpec, VolumeAttachmentStatus, VolumeNodeAffinity, VolumeNodeResources,
 };
 pub use workloads::{
     LabelSelectorSpec, MapSelectorSpec, ReplicaSet, ReplicationController, Service, StatefulSet,

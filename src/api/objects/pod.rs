@@ -12,6 +12,14 @@ use crate::{NamespacedName, Quantity, Str, Time, Uid};
 /// Quantities by resource name, sorted by name.
 pub type ResourceList = BTreeMap<Str, Quantity>;
 
+/// The annotations that determine whether a pod is evicted by a drain or an autoscaler.
+pub const EVICTION_ANNOTATIONS: &[&str] = &[
+    "cluster-autoscaler.kubernetes.io/safe-to-evict",
+    "karpenter.sh/do-not-disrupt",
+    "karpenter.sh/do-not-evict",
+    "kubernetes.io/config.mirror",
+];
+
 api_types! {
     /// A pod.
     pub struct Pod {

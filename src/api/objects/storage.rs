@@ -15,6 +15,9 @@ pub const BETA_STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/stora
 /// The `CSINode` annotation with the comma-separated in-tree plugins that are migrated to CSI on that node.
 pub const MIGRATED_PLUGINS_ANNOTATION: &str = "storage.alpha.kubernetes.io/migrated-plugins";
 
+/// The provisioner of a StorageClass whose volumes are created by hand.
+pub const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
+
 api_types! {
     /// A persistent volume.
     pub struct PersistentVolume {

@@ -115,7 +115,11 @@ impl SkipReason {
         self.is_damage()
             || matches!(
                 self,
-                Self::HelmTemplate | Self::Kustomization | Self::InternalFormat | Self::OutsideLink
+                Self::HelmTemplate
+                    | Self::Kustomization
+                    | Self::InternalFormat
+                    | Self::OutsideLink
+                    | Self::UnsupportedCompression(_)
             )
     }
 

@@ -186,6 +186,31 @@ fn a_truncated_archive_is_an_error_if_named_and_a_reported_loss_otherwise() {
     assert!(load("-".into(), &outer, true).unwrap_err().ends_with("the archive is truncated"));
 }
 
+#[test]
+fn a_file_with_the_name_of_a_log_is_reported_only_if_it_may_hold_objects() {
+    let cut = |bytes: Vec<u8>| bytes[..bytes.len() - 6].to_vec();
+    let xz = b"\xfd7zXZ\0".to_vec();
+    let files = [
+        ("node.yaml", NODE.as_bytes().to_vec()),
+        ("kubelet.log.gz", cut(gzip("started"))),
+        ("kubelet.log.xz", xz.clone()),
+        ("all.log.yaml.gz", cut(gzip(POD))),
+        ("dump.tar.xz", xz),
+    ];
+    let notes = notes(&load_stdin(tar(&files)).unwrap(), false);
+    let names: Vec<&str> = notes.iter().filter_map(|note| note.split(':').next()).collect();
+    assert_eq!(names, ["skipped all.log.yaml.gz", "skipped dump.tar.xz"]);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_broken_link_to_a_manifest_is_a_reported_loss() {
+    let directory = tree(&[("node.yaml", NODE)]);
+    std::os::unix::fs::symlink("gone.yaml", directory.path().join("web.yaml")).unwrap();
+    let input = load(directory.path().to_owned(), b"", false).unwrap();
+    assert_eq!(input.loaded.inventory.skipped_objects.len(), 1);
+}
+
 #[cfg(unix)]
 #[test]
 fn links_and_special_files_in_a_tree_are_not_opened() {

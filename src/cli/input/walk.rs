@@ -90,6 +90,25 @@ impl Location {
         }
     }
 
+    /// Whether the file was found under the name of a log, and has no other name that suggests objects.
+    fn is_log(&self) -> bool {
+        let is_archive =
+            [".tar", ".tgz", ".zip"].iter().any(|it| content::file_name(&self.path).contains(it));
+        !self.is_named
+            && content::has_log_name(&self.path)
+            && !is_archive
+            && !content::has_manifest_extension(&self.path)
+    }
+
+    /// Returns the failure for a file of which not even the start can be read. A log hides no objects.
+    fn unreadable(&self, error: io::Error) -> Failure {
+        if self.is_log() && error.kind() != io::ErrorKind::FileTooLarge {
+            Failure::Skip(SkipReason::NotManifest)
+        } else {
+            Failure::Io(error)
+        }
+    }
+
     /// Returns the location of what this archive or compressed file contains.
     fn unpacked(&self) -> Self {
         let path = [".gz", ".zst"].iter().find_map(|suffix| self.path.strip_suffix(suffix));
@@ -172,7 +191,6 @@ impl Walker<'_> {
             Err(Failure::Io(error)) if at.is_named || error.kind() == io::ErrorKind::FileTooLarge => {
                 return Err(InputError::from_io(&at.name, error));
             }
-            Err(Failure::Io(_)) if content::has_log_name(&at.path) => SkipReason::NotManifest,
             Err(Failure::Io(error)) => SkipReason::Damaged(error.to_string()),
             Err(Failure::Skip(reason)) => reason,
         };
@@ -227,7 +245,9 @@ impl Walker<'_> {
         files.sort_by(|(a, _), (b, _)| a.path.cmp(&b.path));
         let progress = Progress::start(&format!("Reading {}", at.name), size);
         for (at, path) in &files {
-            self.visit(at, |walker| walker.file(at, File::open(path)?, &progress))?;
+            self.visit(at, |walker| {
+                walker.file(at, File::open(path).map_err(|error| at.unreadable(error))?, &progress)
+            })?;
         }
         Ok(())
     }
@@ -237,7 +257,7 @@ impl Walker<'_> {
         let metadata = file.metadata()?;
         let end = progress.position().saturating_add(metadata.len());
         let mut file = progress.track(file);
-        let head = read_head(&mut file)?;
+        let head = read_head(&mut file).map_err(|error| at.unreadable(error))?;
         let result = if metadata.is_file() && Format::of(&head) == Format::Zip {
             self.zip(&at.unpacked(), BufReader::new(file))
         } else {
@@ -248,7 +268,7 @@ impl Walker<'_> {
     }
 
     fn stream(&mut self, at: &Location, stream: &mut dyn Read) -> Result<(), Failure> {
-        let head = read_head(stream)?;
+        let head = read_head(stream).map_err(|error| at.unreadable(error))?;
         self.contents(at, &head, stream)
     }
 
@@ -262,6 +282,7 @@ impl Walker<'_> {
         let (inner, expansion) = (at.unpacked(), self.expansion);
         match Format::of(head) {
             Format::Plain => self.text(at, head, &mut whole),
+            Format::Unsupported(_) if at.is_log() => Err(Failure::Skip(SkipReason::NotManifest)),
             Format::Unsupported(name) => Err(Failure::Skip(SkipReason::UnsupportedCompression(name))),
             _ if inner.layers > MAX_LAYERS => Err(Failure::Skip(SkipReason::TooDeep)),
             Format::Gzip => {
@@ -402,8 +423,12 @@ fn read_head(stream: &mut dyn Read) -> io::Result<Vec<u8>> {
 
 /// Classifies a symbolic link. A target inside `root` is loaded under its own name.
 fn link_reason(at: &Location, link: &Path, root: &Path) -> SkipReason {
-    let hides_manifests = link.canonicalize().is_ok_and(|target| {
-        !target.starts_with(root) && (target.is_dir() || content::has_manifest_extension(&at.path))
-    });
-    if hides_manifests { SkipReason::OutsideLink } else { SkipReason::Link }
+    let is_manifest = content::has_manifest_extension(&at.path);
+    match link.canonicalize() {
+        Ok(target) if !target.starts_with(root) && (target.is_dir() || is_manifest) => {
+            SkipReason::OutsideLink
+        }
+        Err(_) if is_manifest => SkipReason::Damaged("it is a broken link".to_owned()),
+        _ => SkipReason::Link,
+    }
 }

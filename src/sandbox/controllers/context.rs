@@ -11,7 +11,7 @@ use super::event_log::{ControllerEventLog, EventMessage};
 use super::manager::workloads::store::{WorkloadKey, WorkloadStore};
 use super::manager::{ControllerKind, ControllerSettings};
 use super::pod_index::PodIndex;
-use super::pod_replacement::{EvictionOutcome, eviction_outcome};
+use super::pod_replacement::{EvictionOutcome, eviction_outcome, is_stateful};
 use super::settled::SettledObjects;
 use super::timers::{Timer, Timers};
 use crate::store::SandboxApi;
@@ -194,7 +194,9 @@ impl ControllerContext<'_> {
     pub fn replace_on_deletion(&mut self, pod: &Pod) {
         let is_simulated = self.settings.is_enabled(ControllerKind::Workloads)
             && self.workloads.controller_of(&pod.metadata).is_some_and(|owner| owner.is_simulated);
-        if eviction_outcome(pod) == EvictionOutcome::Recreated && !is_simulated {
+        // Only a StatefulSet waits until a terminating pod is gone. Other controllers have replaced it already.
+        let is_replaced = pod.is_terminating() && !is_stateful(pod);
+        if eviction_outcome(pod) == EvictionOutcome::Recreated && !is_simulated && !is_replaced {
             self.to_replace.insert(pod.uid().clone());
         }
     }

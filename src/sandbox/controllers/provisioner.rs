@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::objects::{
     CSIPersistentVolumeSource, CSIStorageCapacity, LabelSelector, Labels, NodeSelector,
     NodeSelectorRequirement, NodeSelectorTerm, ObjectMeta, PersistentVolume, PersistentVolumeClaim,
@@ -36,8 +37,6 @@ const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 /// Beta and GA names of the claim annotation that names the provisioning driver.
 const PROVISIONER_OF_CLAIM: [&str; 2] =
     ["volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner"];
-/// Provisioner name of StorageClasses whose volumes are created manually.
-const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 /// The gRPC code that returns node selection to the scheduler.
 const EXHAUSTED: &str = "ResourceExhausted";
 

@@ -110,8 +110,7 @@ impl Texts {
         let is_command =
             |line: &&str| ["kubectl ", "printf ", "# "].iter().any(|start| line.starts_with(start));
         let printed: Vec<&str> = output.lines().map(str::trim_start).filter(is_command).collect();
-        let comment = "  # its controller does not update existing pods";
-        assert_eq!(printed.iter().map(|line| line.trim_end_matches(comment)).collect::<Vec<_>>(), lines);
+        assert_eq!(printed, lines);
 
         let argvs = lines.iter().flat_map(|line| run_in_shell(line));
         argvs.map(|argv| argv.iter().map(|arg| self.shape(arg)).collect::<Vec<_>>().join(" ")).collect()

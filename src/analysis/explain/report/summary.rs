@@ -157,6 +157,12 @@ impl Summary {
                 (has_other_cause, self.is_placed) = (true, false);
             }
         }
+        if self.is_placed && pending.len() > 1 {
+            self.remarks.push(format!(
+                "This result is for one of {} Pending pods. `schedscope pending` shows whether they fit together.",
+                pending.len()
+            ));
+        }
         let Some(cause) = &self.cause else { return };
         let verb = if pending.len() == 1 { "is" } else { "are" };
         let which = if has_other_cause { format!(". Pod {}", pod.metadata.name) } else { String::new() };

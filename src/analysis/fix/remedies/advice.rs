@@ -73,6 +73,8 @@ pub enum Advice {
     Overhead(Str),
     /// The request for this resource is a copy of the limit.
     RequestFromLimit(Str),
+    /// The memory limit equals the request, and is lowered with it.
+    LowerMemoryLimit,
     /// No device plugin advertises a resource.
     DevicePlugin {
         /// The resource.
@@ -187,6 +189,7 @@ impl Advice {
             Self::Injected { .. } => "injected-container",
             Self::Overhead(_) => "overhead",
             Self::RequestFromLimit(_) => "request-from-limit",
+            Self::LowerMemoryLimit => "lower-memory-limit",
             Self::DevicePlugin { .. } => "device-plugin",
             Self::HugePages(_) => "huge-pages",
             Self::ResourceElsewhere(_) => "resource-elsewhere",
@@ -295,6 +298,9 @@ impl fmt::Display for Advice {
             Self::RequestFromLimit(resource) => &format!(
                 "The template sets only a {resource} limit, which the API server copies to the request."
             ),
+            Self::LowerMemoryLimit => {
+                "The memory limit is lowered with the request. The container is OOM-killed if it uses more."
+            }
             Self::DevicePlugin { resource, zero_on } if zero_on.is_empty() => &format!(
                 "Install the device plugin that advertises {resource} on nodes that have the device. If it is \
                  installed, check that its pods tolerate the taints of those nodes, and read their logs."

@@ -10,12 +10,10 @@ pub(super) const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
 
 /// Label names, without the prefix, that state a fact wherever they are used.
 const FACT_NAMES: &[&str] = &[
-    "accelerator",
     "arch",
     "capacity-type",
     "capacityType",
     "compute-type",
-    "gke-accelerator",
     "gke-preemptible",
     "gke-spot",
     "hostname",
@@ -28,6 +26,9 @@ const FACT_NAMES: &[&str] = &[
     "zone",
     "zone-id",
 ];
+
+/// Words in a label's name that refer to hardware, as in `gke-tpu-topology`.
+const HARDWARE_WORDS: &[&str] = &["accelerator", "fpga", "gpu", "neuron", "tpu"];
 
 /// Domains whose labels are all discovered from the hardware or its location.
 const FACT_DOMAINS: &[&str] = &[
@@ -66,7 +67,11 @@ fn is_in_domain(key: &str, domains: &[&str]) -> bool {
 
 /// Returns whether the label states what or where a node is. A pod that selects it depends on that.
 pub(super) fn is_fact(key: &str) -> bool {
-    FACT_NAMES.contains(&split(key).1) || is_in_domain(key, FACT_DOMAINS)
+    let (_, name) = split(key);
+    let mut words = name.split(['-', '_', '.']);
+    FACT_NAMES.contains(&name)
+        || words.any(|word| HARDWARE_WORDS.contains(&word))
+        || is_in_domain(key, FACT_DOMAINS)
 }
 
 /// Returns whether administrators set the label by hand.

@@ -9,6 +9,7 @@ use super::context::{Context, is_owned_by};
 use super::{labels, sidecars};
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
 use crate::fix::change::{Change, TemplateEdit};
+use crate::whatif::has_host_data;
 
 /// A request is never lowered below its value divided by this, unless its unit is wrong.
 const MAX_REDUCTION: i64 = 4;
@@ -142,6 +143,7 @@ pub(super) fn is_movable(cx: &Context<'_>, pod: &Pod) -> bool {
         && !has("cluster-autoscaler.kubernetes.io/safe-to-evict", "false")
         && !has("karpenter.sh/do-not-disrupt", "true")
         && !cx.is_sibling(pod)
+        && !has_host_data(pod)
         && !budgets.any(|budget| {
             budget.status.disruptions_allowed <= 0
                 && budget.metadata.namespace == pod.metadata.namespace

@@ -1,5 +1,6 @@
 //! Proposes a lower request for the container that requests the most.
 
+use schedscope_api::objects::Container;
 use schedscope_api::quantity::Format;
 use schedscope_api::{Quantity, Str};
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, MEMORY};
@@ -55,7 +56,9 @@ pub(super) fn lower(
         let risk = if is_device || amount < requester.amount / 2 { Risk::High } else { Risk::Medium };
         let edit = set_request(cx, resource, requester, quantity(resource, amount));
         let from_limit = requester.is_from_limit.then(|| Advice::RequestFromLimit(resource.clone()));
-        out.add(Proposal::edit(risk, edit).with_notes(from_limit));
+        let lowers_limit = **resource == *MEMORY && limit_equals_request(cx, requester, resource);
+        let notes = from_limit.into_iter().chain(lowers_limit.then_some(Advice::LowerMemoryLimit));
+        out.add(Proposal::edit(risk, edit).with_notes(notes));
     }
 }
 
@@ -115,10 +118,19 @@ fn quantity(resource: &str, amount: i64) -> Quantity {
     }
 }
 
+fn container<'a>(cx: &'a Context<'_>, requester: &Requester) -> Option<&'a Container> {
+    cx.pod.spec.containers.iter().chain(&cx.pod.spec.init_containers).find(|it| it.name == requester.name)
+}
+
+fn limit_equals_request(cx: &Context<'_>, requester: &Requester, resource: &Str) -> bool {
+    let resources = container(cx, requester).map(|it| &it.resources).or(cx.pod.spec.resources.as_ref());
+    resources.is_some_and(|it| {
+        it.limits.get(resource).is_some_and(|limit| it.requests.get(resource) == Some(limit))
+    })
+}
+
 fn set_request(cx: &Context<'_>, resource: &Str, requester: &Requester, to: Quantity) -> TemplateEdit {
-    let mut containers = cx.pod.spec.containers.iter().chain(&cx.pod.spec.init_containers);
-    let container = containers.find(|it| it.name == requester.name);
-    let as_written = container.and_then(|it| it.resources.requests.get(resource)).copied();
+    let as_written = container(cx, requester).and_then(|it| it.resources.requests.get(resource)).copied();
     TemplateEdit::SetRequest {
         container: (requester.kind != RequesterKind::Pod).then(|| requester.name.clone()),
         resource: resource.clone(),

@@ -164,6 +164,42 @@ fn only_a_gate_without_an_owner_is_removed() {
 }
 
 #[test]
+fn a_selector_for_hardware_or_a_host_is_neither_dropped_nor_changed() {
+    for selector in
+        ["cloud.google.com/gke-tpu-topology: 2x2", "gpu-type: tesla", "kubernetes.io/hostname: pool-xkdc"]
+    {
+        let found =
+            remedies(&[node("pool-xkcd", "", ""), web("1", &format!("nodeSelector: {{{selector}}}"))]);
+        assert_eq!(changes(&found), [], "{selector}");
+    }
+}
+
+#[test]
+fn a_pod_with_data_on_its_node_is_not_moved() {
+    let evicts = |volumes: &str| {
+        let found = remedies(&[
+            node("n1", "", ""),
+            node("n2", "", ""),
+            pod("cache-0", "ReplicaSet", "2", &format!("nodeName: n1, volumes: [{volumes}]")),
+            pod("bare-0", "", "2", "nodeName: n2"),
+            web("3", ""),
+        ]);
+        found.proposals.iter().flat_map(|it| &it.changes).any(|it| matches!(it, Change::Evict(_)))
+    };
+    assert!(evicts("{name: v, hostPath: {path: /var/log}}"));
+    assert!(!evicts("{name: v, hostPath: {path: /mnt/data}}"));
+}
+
+#[test]
+fn lowering_a_memory_limit_has_a_note() {
+    for (limit, expected) in [("20Gi", vec![Advice::LowerMemoryLimit]), ("30Gi", vec![])] {
+        let resources = format!("{{memory: 20Gi}}, limits: {{memory: {limit}}}");
+        let found = remedies(&[node("n1", "", ""), web("1", "").replace("{cpu: '1'}", &resources)]);
+        assert_eq!(found.proposals[0].notes, expected);
+    }
+}
+
+#[test]
 fn a_selected_zone_gets_a_new_node() {
     let found = remedies(&[
         node("n1", &format!("{ZONE}: east-1a"), ""),

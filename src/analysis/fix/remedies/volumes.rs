@@ -1,5 +1,6 @@
 //! Remedies for volumes and their claims.
 
+use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::{NamespacedName, Str};
 
 use super::advice::Advice;
@@ -8,8 +9,6 @@ use super::proposal::{Proposal, Remedies};
 use super::{capacity, labels};
 use crate::causes::{Cause, ClaimProblem, VolumeLocation, VolumeMismatch};
 use crate::fix::change::{Change, Risk, TemplateEdit};
-
-const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
 /// `nodes` have access to the volume, and `blocker` is what blocks the pod on them.
 pub(super) fn topology(
@@ -47,7 +46,7 @@ pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimPro
             });
             // A claim that another workload mounts holds that workload's data.
             if !is_used {
-                return out.add(Proposal::edit(Risk::Low, edit));
+                return out.add(Proposal::edit(Risk::Medium, edit));
             }
         }
         ClaimProblem::ClassMissing { nearest: Some(class), .. } => {

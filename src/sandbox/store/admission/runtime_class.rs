@@ -2,7 +2,7 @@
 //!
 //! See <https://kubernetes.io/docs/concepts/containers/runtime-class/#scheduling>.
 
-use schedscope_api::objects::{PodSpec, RuntimeClass, Toleration};
+use schedscope_api::objects::{PodSpec, RuntimeClass};
 
 use crate::store::denial::Denial;
 
@@ -23,8 +23,13 @@ pub(super) fn apply(class: &RuntimeClass, spec: &mut PodSpec) -> Result<(), Deni
             return Err(Denial::NodeSelectorConflict { class, key, class_value, pod_value });
         }
     }
-    spec.tolerations.extend(scheduling.tolerations.iter().cloned());
-    spec.tolerations = without_redundant(&spec.tolerations);
+    // DIVERGES: A pod with a RuntimeClass keeps the tolerations that a broader one makes redundant. It tolerates the
+    // same taints.
+    for toleration in &scheduling.tolerations {
+        if !spec.tolerations.contains(toleration) {
+            spec.tolerations.push(toleration.clone());
+        }
+    }
     Ok(())
 }
 
@@ -34,31 +39,4 @@ pub(super) fn check(class: &RuntimeClass, spec: &PodSpec) -> Result<(), Denial> 
         return Err(Denial::UndefinedOverhead(class.metadata.name.clone()));
     }
     Ok(())
-}
-
-/// Returns the tolerations without repetitions and without those that a broader one covers.
-fn without_redundant(all: &[Toleration]) -> Vec<Toleration> {
-    let mut kept: Vec<Toleration> = Vec::new();
-    for (index, toleration) in all.iter().enumerate() {
-        let later = all.iter().skip(index + 1).filter(|other| *other != toleration);
-        if !kept.iter().chain(later).any(|other| other == toleration || covers(other, toleration)) {
-            kept.push(toleration.clone());
-        }
-    }
-    kept
-}
-
-/// Whether `broad` tolerates every taint that `narrow` does, for at least as long.
-fn covers(broad: &Toleration, narrow: &Toleration) -> bool {
-    let covers_taint = match broad.operator.as_str() {
-        "Exists" => broad.key.is_empty() || broad.key == narrow.key,
-        "Equal" | "" => {
-            narrow.operator == "Equal" && (&broad.key, &broad.value) == (&narrow.key, &narrow.value)
-        }
-        _ => false,
-    };
-    let seconds = |toleration: &Toleration| toleration.toleration_seconds.unwrap_or(i64::MAX);
-    covers_taint
-        && (broad.effect.is_empty() || broad.effect == narrow.effect)
-        && seconds(broad) >= seconds(narrow)
 }

@@ -6,6 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::objects::{
     CSIStorageCapacity, Labels, PersistentVolumeClaim, StorageClass, TopologySelectorTerm,
 };
@@ -17,8 +18,6 @@ use super::volumes::{ParsedCapacity, VolumeIndex};
 
 /// Maximum number of capacity names in `Debug` output.
 const MAX_DEBUG_NAMES: usize = 10;
-/// The provisioner of classes that do not support dynamic provisioning.
-const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
 /// The requirements for provisioning a volume for a claim.
 #[derive(Clone, Debug)]
