@@ -25,7 +25,7 @@ const SCHEMA: &str = "schedscope.dev/replay-check/v1";
 pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
     if args.record.is_some() {
         print_notice(
-            "--record: a replay is already a recording; to record a fork of it, run :record in the console after :leave or a change",
+            "--record: a replay is already a recording; to record a fork of it, run :record in the console after :fork or a change",
         );
         return Ok(exit_code::INVALID_INPUT);
     }

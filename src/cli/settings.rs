@@ -180,8 +180,7 @@ impl SettingsSource for SettingsFiles {
             key,
             error,
         };
-        let preset = settings.preset().map_err(|error| invalid("keys", error))?;
-        let mut keymap_source = KeymapSource { preset: preset.as_str().to_owned(), files: Vec::new() };
+        let mut keymap_source = KeymapSource::default();
         if let Some(path) = self.directory.as_ref().map(|directory| directory.join("keys.toml"))
             && let Some(text) = read_optional(&path)?
         {

@@ -79,7 +79,7 @@ fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspect
         {
             Some(evaluation) => InspectResult::Evaluation(Box::new(evaluation)),
             None if guard.is_canceled() => InspectResult::Unavailable(format!(
-                "Canceled before every node was evaluated. Run :why {pod} to retry."
+                "Canceled before every node was evaluated. Run :explain {pod} to retry."
             )),
             None => InspectResult::Unavailable(format!(
                 "Pod {pod} is not evaluated: {}.",

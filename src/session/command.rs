@@ -139,8 +139,6 @@ pub enum NavigateCommand {
     SearchPrevious,
     /// Starts a branch at the current position, as a sandbox.
     Fork,
-    /// Like `Fork`, but only in a replay.
-    ForkReplay,
 }
 
 /// A rewind destination.

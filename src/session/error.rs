@@ -30,8 +30,6 @@ pub enum CommandError {
     BranchesNotFound { last: usize },
     #[error("no previous search: use :search TEXT")]
     NoSearch,
-    #[error("this is already a sandbox")]
-    NotAReplay,
     #[error("already at the end of branch {0}: changes are applied to this branch")]
     AtEndOfBranch(usize),
 
@@ -56,7 +54,7 @@ pub enum CommandError {
 
     #[error("this session cannot be recorded")]
     NotRecordable,
-    #[error("a replay cannot be recorded again; fork it first with :leave or a change")]
+    #[error("a replay cannot be recorded again; fork it first with :fork or a change")]
     ReplayNotRecordable,
     #[error("this session is being recorded: use :record stop to stop")]
     AlreadyRecording,
@@ -83,8 +81,6 @@ pub enum CommandError {
     LiveTime,
     #[error("what-if analysis requires a sandbox: run :fork first")]
     LiveWhatIf,
-    #[error("this is the live cluster: :fork copies it into a sandbox")]
-    LiveForkReplay,
     #[error("the cluster is not synced yet: not every kind has been listed")]
     NotSynced,
     #[error(
@@ -110,7 +106,6 @@ impl CommandError {
         match self {
             Self::Canceled
             | Self::NoSearch
-            | Self::NotAReplay
             | Self::AtEndOfBranch(_)
             | Self::NoWhatIf
             | Self::WhatIfUnfinished
@@ -118,7 +113,6 @@ impl CommandError {
             | Self::NotRecording
             | Self::LiveTime
             | Self::LiveWhatIf
-            | Self::LiveForkReplay
             | Self::NotSynced
             | Self::PredictedToFit { .. }
             | Self::AlreadyArmed

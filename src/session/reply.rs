@@ -135,7 +135,7 @@ impl fmt::Display for Reply {
                     }
                     None => String::new(),
                 };
-                write!(f, "the recording ends here{reason}; :leave continues in a sandbox")
+                write!(f, "the recording ends here{reason}; :fork continues in a sandbox")
             }
             Self::AtLiveCluster => f.write_str("this is the current state of the live cluster"),
             Self::AtMarks(marks) => f.write_str(marks_text(marks).trim_end_matches(':')),

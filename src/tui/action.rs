@@ -1,7 +1,8 @@
-//! The table of all actions that a key or a command can trigger.
+//! The table of actions: the controls that take no arguments.
 //!
-//! Dispatch, the keymap parser, the footer, the help overlay, the command palette and docs/keys.md
-//! are all derived from it. The panes and the shell implement the actions.
+//! An action's name is the command line that runs it, both after `:` and in a keymap file. If that line starts
+//! with a command of the command table, as `back cycle` does, the command implements the action. The panes and
+//! the shell implement the others.
 
 use std::fmt;
 
@@ -101,9 +102,9 @@ impl fmt::Display for Context {
 /// A key hint in the footer. Hints are shown in table order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hint {
-    /// The drop order: if space is short, hints with the highest rank are omitted first.
+    /// The drop order: if space is short, hints with the highest rank are omitted first. Rank 0 is always shown.
     pub rank: u8,
-    /// A one-word label.
+    /// A short label.
     pub label: &'static str,
 }
 
@@ -154,39 +155,25 @@ macro_rules! actions {
 }
 
 actions! {
-    StepCycle "step-cycle" [Stepper] hint 2 "cycle" "Finish the current scheduling cycle, or run the next one";
-    StepPhase "step-phase" [Stepper] hint 3 "phase" "Run the next phase of the scheduling cycle";
-    StepPlacement "step-placement" [Stepper] palette true "Run the next placement of a pod group, or the next phase";
-    BackPhase "back-phase" [Stepper] hint 8 "back" "Step back one phase";
-    BackCycle "back-cycle" [Stepper] "Step back to the start of the current or last cycle";
-    BackToChange "back-to-change" [Stepper] "Go back to the last change of the selected pod or node";
-    BackToStart "back-to-start" [Stepper] "Go to the start of the history";
-    BreakHere "break-here" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
-    Branches "branches" [Stepper] palette true "List the branches with their fork points, changes and results";
-    Fork "fork" [Stepper] "Create a branch here; on a live cluster, fork a paused sandbox";
-    Breakpoints "breakpoints" [Stepper] "List the breakpoints and watches with their hit counts";
-    GoToEnd "go-to-end" [Stepper] "Go to the end of the history";
-    RunToOutcome "run-to-outcome" [Stepper] hint 16 "outcome" "Run until a pod is bound or rejected";
-    Run "run" [Stepper] "Run continuously";
-    Pause "pause" [Stepper] "Pause the scheduler";
-    ToggleRun "toggle-run" [Stepper] hint 4 "run" "Run or pause";
+    StepCycle "cycle" [Stepper] hint 2 "cycle" "Finish the current scheduling cycle, or run the next one";
+    StepPhase "phase" [Stepper] hint 4 "phase" "Run the next phase of the scheduling cycle";
+    StepPlacement "placement" [Stepper] palette true "Run the next placement of a pod group, or the next phase";
+    BackCycle "back cycle" [Stepper] hint 7 "back" "Step back to the start of the current or last cycle";
+    BackPhase "back phase" [Stepper] "Step back one phase";
+    ToggleRun "toggle-run" [Stepper] hint 5 "run" "Run or pause";
+    Run "run" [Stepper] palette true "Run continuously";
+    Pause "pause" [Stepper] palette true "Pause the scheduler";
+    RunToOutcome "outcome" [Stepper] palette true "Run until a pod is bound or rejected";
     Faster "faster" [Stepper] "Run faster";
     Slower "slower" [Stepper] "Run slower";
-    AdvanceToTimeout "advance-to-timeout" [Stepper] hint 9 "timeout" "Advance simulated time to the next timer";
-    AdvanceBy "advance-by" [Stepper] "Advance simulated time by a given duration";
-    NextMarker "next-marker" [Stepper] "Go to the next marker or note";
-    PreviousMarker "previous-marker" [Stepper] "Go to the previous marker or note";
-    NextFailure "next-failure" [Stepper] "Go to the next failed attempt";
-    PreviousFailure "previous-failure" [Stepper] "Go to the previous failed attempt";
-    NextPreemption "next-preemption" [Stepper] "Go to the next preemption";
-    PreviousPreemption "previous-preemption" [Stepper] "Go to the previous preemption";
-    NextCycleOfPod "next-cycle-of-pod" [Stepper] "Go to the next attempt of the selected pod";
-    PreviousCycleOfPod "previous-cycle-of-pod" [Stepper] "Go to the previous attempt of the selected pod";
-    Search "search" [Stepper] "Search the history for a pod, a node, a plugin or a message";
-    SearchNext "search-next" [Stepper] "Go to the next search match";
-    SearchPrevious "search-previous" [Stepper] "Go to the previous search match";
-    AddMarker "add-marker" [Stepper] "Add a named marker at this position";
-    ToggleRecording "toggle-recording" [Stepper] "Record the session from its start, or stop recording";
+    AdvanceToTimeout "advance" [Stepper] hint 13 "timer" "Advance simulated time to the next timer";
+    NextMarker "next marker" [Stepper] hint 3 "next marker" "Go to the next marker or note";
+    GoToEnd "end" [Stepper] palette true "Go to the end of the history";
+    BreakHere "break" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
+    Breakpoints "breakpoints" [Stepper] palette true "List the breakpoints and watches with their hit counts";
+    Fork "fork" [Stepper] palette true "Create a branch here; a replay or a live cluster becomes a sandbox";
+    Branches "branches" [Stepper] palette true "List the branches with their fork points, changes and results";
+    ToggleRecording "record" [Stepper] "Record the session from its start, or stop recording";
 
     SelectNext "select-next" [List] "Select the next row";
     SelectPrevious "select-previous" [List] "Select the previous row";
@@ -194,98 +181,73 @@ actions! {
     SelectLast "select-last" [List] "Select the last row";
     PageDown "page-down" [List] "Scroll down one page";
     PageUp "page-up" [List] "Scroll up one page";
-    ScrollLeft "scroll-left" [List] "Scroll left";
-    ScrollRight "scroll-right" [List] "Scroll right";
-    Open "open" [List] hint 7 "open" "Open the selected item";
-    NextSection "next-section" [List] "Go to the next section of the pane";
-    PreviousSection "previous-section" [List] "Go to the previous section";
-    Fold "fold" [Cycle Matrix Nodes] "Fold the selected row, or go to its parent";
-    Unfold "unfold" [Cycle Matrix Nodes] "Unfold the selected row";
-    ToggleFold "toggle-fold" [Cycle Matrix Nodes] hint 11 "fold" "Fold or unfold the selected row";
-    FoldAll "fold-all" [Cycle Matrix Nodes] "Fold everything";
-    UnfoldAll "unfold-all" [Cycle Matrix Nodes] "Unfold everything";
-    NextMode "next-mode" [Matrix Nodes Details Log Timeline Agreement] hint 10 "mode" "Show the pane's next mode";
-    PreviousMode "previous-mode" [Matrix Nodes Details Log Timeline Agreement] "Show the pane's previous mode";
-    NextSort "next-sort" [Matrix Nodes] "Switch to the next sort order";
-    SortByColumn "sort-by-column" [Matrix] hint 17 "sort" "Sort by the selected column, or reverse the order";
-    ReverseSort "reverse-sort" [Matrix] "Reverse the sort order";
-    DecidingFirst "deciding-first" [Matrix] "Show the deciding columns first, or use the profile's order";
-    NextLink "next-link" [Details] hint 12 "name" "Select the next link";
-    PreviousLink "previous-link" [Details] "Select the previous link";
-    AllowWaiting "allow-waiting" [Waiting] hint 17 "allow" "Allow the selected pod waiting at Permit, after confirmation";
-    RejectWaiting "reject-waiting" [Waiting] hint 18 "reject" "Reject the selected pod waiting at Permit, after confirmation";
-    ToggleFollow "toggle-follow" [Log Details] hint 12 "follow" "Toggle following the newest entry";
+    ScrollLeft "left" [List] "Move left, fold the row, or select the previous link";
+    ScrollRight "right" [List] "Move right, unfold the row, or select the next link";
+    Open "open" [List] hint 10 "open" "Open the selected item";
+    NextSection "next-queue" [Queues] palette true "Select the first pod of the next queue";
+    PreviousSection "previous-queue" [Queues] palette true "Select the first pod of this or the previous queue";
+    FoldAll "fold" [Cycle Matrix Nodes] palette true "Fold all rows of the pane";
+    UnfoldAll "unfold" [Cycle Matrix Nodes] palette true "Unfold all rows of the pane";
+    NextMode "mode" [Matrix Nodes Details Log Timeline Agreement] hint 11 "mode" "Show the pane's next mode";
+    NextSort "sort" [Matrix Nodes] palette true "Switch to the pane's next sort order";
+    SortByColumn "sort-by-column" [Matrix] palette true "Sort the matrix by the selected column, or reverse it";
+    ToggleFollow "follow" [Log Details] palette true "Toggle following the newest entry or the selection";
 
-    AddPod "add-pod" [Global] hint 14 "add" "Add a pod from a template";
-    Delete "delete" [Global] hint 15 "delete" "Delete the selected pod or node, after confirmation";
-    ToggleCordon "toggle-cordon" [Global] "Cordon or uncordon the selected node";
-    FindFix "find-fix" [Global] "Find fixes for the selected pod, each verified by simulation";
-    CopyName "copy-name" [Global] "Copy the name of the selected item";
-    CopyText "copy-text" [Global] "Copy the details of the selected item";
+    Explain "explain" [Global] hint 6 "explain" "Explain why the selected pod fits or does not fit each node";
+    Fix "fix" [Global] hint 8 "fix" "Find fixes for the selected pod, each verified by simulation";
+    Describe "describe" [Global] "Describe the selected item";
+    Yaml "yaml" [Global] hint 15 "yaml" "Show the selected object as YAML";
+    CopyName "copy" [Global] "Copy the name of the selected item";
+    CopyText "copy-details" [Global] palette true "Copy the details of the selected item";
+    Delete "delete" [Global] "Delete the selected pod or node, after confirmation";
+    AddPod "add-pod" [Global] palette true "Add a pod from a template";
 
-    FocusNext "focus-next" [Global] "Go to the next pane";
-    FocusPrevious "focus-previous" [Global] "Go to the previous pane";
-    FocusQueues "focus-queues" [Global] "Go to the queues";
-    FocusCycle "focus-cycle" [Global] "Go to the current attempt";
-    FocusMatrix "focus-matrix" [Global] "Go to the matrix of nodes and plugins";
-    FocusWaiting "focus-waiting" [Global] "Go to the waiting pods and binding cycles";
-    FocusNodes "focus-nodes" [Global] "Go to the nodes";
-    FocusDetails "focus-details" [Global] "Go to the details of the selected item";
-    FocusLog "focus-log" [Global] "Go to the events and log lines";
-    FocusTimeline "focus-timeline" [Global] "Go to the timeline";
-    FocusAgreement "focus-agreement" [Global] "On a live cluster: go to predictions, actual decisions and writes";
-    FocusKinds "focus-kinds" [Global] "On a live cluster: go to the watch status of each resource kind";
-    Arm "arm-disarm" [Global] "On a live cluster: arm after confirmation, or disarm immediately";
-    ToggleConfirming "toggle-confirming" [Global] "On a live cluster: toggle confirmation of each bind";
-    ReviewBinds "review-binds" [Global] "On a live cluster: confirm or reject the waiting binds";
-    JumpBack "jump-back" [Global] "Go back to the previous pane and selection";
-    JumpForward "jump-forward" [Global] "Go forward again after going back";
-    ToggleBookmark "toggle-bookmark" [Global] "Toggle a bookmark on the selected item";
-    NextBookmark "next-bookmark" [Global] "Go to the next bookmark; the finder lists bookmarks first";
-    OpenFinder "open-finder" [Global] "Find a pod, node, plugin, action or glossary term by name";
-    NextLayout "next-layout" [Global] "Switch to the next layout: operate, teach, debug";
-    Wider "wider" [Global] "Make the focused pane wider";
-    Narrower "narrower" [Global] "Make the focused pane narrower";
-    Taller "taller" [Global] "Make the focused pane taller";
-    Shorter "shorter" [Global] "Make the focused pane shorter";
-    ResetSizes "reset-sizes" [Global] palette true "Reset all panes to their default size";
-    Zoom "zoom" [Global] hint 13 "zoom" "Zoom the focused pane to full screen, or restore it";
-    Split "split" [Global] "Split the screen between this pane and the next one focused, or unsplit";
-    StartFilter "start-filter" [Global] hint 5 "find" "Find in the focused pane";
-    OpenPalette "open-palette" [Global] hint 6 "command" "Type a command";
-    OpenHelp "open-help" [Global] hint 1 "help" "Show the keys of the focused pane";
-    Back "back" [Global] "Clear the filter, leave zoom, cancel the running operation, or leave the details";
+    FocusNext "next-pane" [Global] hint 12 "pane" "Go to the next pane";
+    FocusPrevious "previous-pane" [Global] "Go to the previous pane";
+    FocusQueues "show queues" [Global] "Go to the queues";
+    FocusCycle "show cycle" [Global] "Go to the scheduling cycle";
+    FocusMatrix "show matrix" [Global] "Go to the matrix of nodes and plugins";
+    FocusWaiting "show waiting" [Global] "Go to the waiting pods and binding cycles";
+    FocusNodes "show nodes" [Global] "Go to the nodes";
+    FocusDetails "show details" [Global] "Go to the details of the selected item";
+    FocusLog "show log" [Global] "Go to the events and log lines";
+    FocusTimeline "show timeline" [Global] "Go to the timeline";
+    FocusAgreement "show agree" [Global] "On a live cluster: go to predictions, actual decisions and writes";
+    ReviewBinds "review-binds" [Global] palette true "On a live cluster: confirm or reject the waiting binds";
+    OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
+    Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";
+    StartFilter "filter" [Global] hint 14 "filter" "Filter the focused pane";
+    Back "escape" [Global] hint 1 "close" "Clear the filter, leave zoom or the details, or cancel an operation";
+    OpenPalette "palette" [Global] hint 9 "command" "Type a command";
+    OpenHelp "help" [Global] hint 0 "help" "Show the keys, and search commands and terms";
     LessonAnswer "lesson-answer" [Global] "In a lesson: answer the question, or continue";
-    LessonText "lesson-text" [Global] "In a lesson: read the whole text";
+    LessonText "lesson-text" [Global] palette true "In a lesson: read the whole text";
     LessonMore "lesson-more" [Global] "In a lesson: show more of the text in its panel";
-    LessonHint "lesson-hint" [Global] "In a lesson: get a hint";
-    LessonReveal "lesson-reveal" [Global] "In a lesson: reveal the answer";
-    LessonNext "lesson-next" [Global] "In a lesson: go to the next lesson";
-    LessonPrevious "lesson-previous" [Global] "In a lesson: go to the previous lesson";
-    LessonRestart "lesson-restart" [Global] "In a lesson: restart it";
-    LessonList "lesson-list" [Global] "In a lesson: list the lessons";
-    LessonPanel "lesson-panel" [Global] "In a lesson: hide or show its panel";
-    ThemeDark "theme-dark" [Global] palette true "Use the dark theme";
-    ThemeLight "theme-light" [Global] palette true "Use the light theme";
-    NextTheme "next-theme" [Global] palette true "Switch to the next theme";
+    LessonHint "lesson-hint" [Global] palette true "In a lesson: get a hint";
+    LessonReveal "lesson-reveal" [Global] palette true "In a lesson: reveal the answer";
+    LessonNext "lesson-next" [Global] palette true "In a lesson: go to the next lesson";
+    LessonPrevious "lesson-previous" [Global] palette true "In a lesson: go to the previous lesson";
+    LessonRestart "lesson-restart" [Global] palette true "In a lesson: restart it";
+    LessonList "lesson-list" [Global] palette true "In a lesson: list the lessons";
+    LessonPanel "lesson-panel" [Global] palette true "In a lesson: hide or show its panel";
     Redraw "redraw" [Global] "Redraw the screen";
     Suspend "suspend" [Global] "Suspend to the shell; resume with `fg`";
-    Quit "quit" [Global] "Quit";
+    Quit "quit" [Global] hint 0 "quit" "Quit";
 
     ConfirmBind "confirm-bind" [BindPrompt] hint 1 "bind" "Bind the pod";
     DeclineBind "decline-bind" [BindPrompt] hint 2 "decline" "Reject the bind: the pod is retried after its backoff";
     ConfirmAllBinds "confirm-all-binds" [BindPrompt] hint 3 "bind all" "Bind all waiting pods";
     DeclineAllBinds "decline-all-binds" [BindPrompt] "Reject all waiting binds";
     DeferBinds "defer-binds" [BindPrompt] hint 4 "later" "Leave the binds waiting";
-    Close "close" [Overlay] hint 2 "close" "Close the overlay";
+    Close "close" [Overlay] hint 0 "close" "Close the overlay";
     CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
-    Accept "accept" [Overlay Confirm TextInput] hint 1 "accept" "Confirm the action";
-    Decline "decline" [Confirm] hint 2 "no" "Decline the action";
-    Cancel "cancel" [TextInput] hint 2 "cancel" "Cancel and close";
-    Complete "complete" [TextInput] hint 3 "complete" "Complete the input";
+    Accept "accept" [Overlay Confirm TextInput] "Confirm the action";
+    Decline "decline" [Confirm] hint 0 "cancel" "Decline the action";
+    Cancel "cancel" [TextInput] hint 0 "cancel" "Cancel and close";
+    Complete "complete" [TextInput] "Complete the input";
     HistoryPrevious "history-previous" [TextInput] "Select the previous suggestion or history entry";
     HistoryNext "history-next" [TextInput] "Select the next suggestion or history entry";
     CursorLeft "cursor-left" [TextInput] "Move the cursor left";
@@ -304,11 +266,41 @@ actions! {
 impl Action {
     /// Returns whether only the focused pane handles the action.
     pub fn is_pane_action(self) -> bool {
-        use Context::{Cycle, Details, List, Log, Matrix, Nodes};
+        use Context::{Cycle, Details, List, Log, Matrix, Nodes, Queues};
         self.info()
             .contexts
             .iter()
-            .any(|context| matches!(context, List | Cycle | Matrix | Nodes | Details | Log))
+            .any(|context| matches!(context, List | Queues | Cycle | Matrix | Nodes | Details | Log))
+    }
+
+    /// Returns whether the action applies outside overlays and text input.
+    pub fn is_runnable(self) -> bool {
+        use Context::{BindPrompt, Confirm, Overlay, TextInput};
+        !self
+            .info()
+            .contexts
+            .iter()
+            .all(|context| matches!(context, BindPrompt | Overlay | Confirm | TextInput))
+    }
+
+    /// Returns whether the action is of use only as a key, like cursor movement, so that the palette omits it.
+    pub fn is_key_only(self) -> bool {
+        use Action::{
+            Back, Faster, FocusNext, FocusPrevious, OpenPalette, Redraw, Slower, StartFilter, ToggleRun,
+        };
+        !self.is_runnable()
+            || self.info().contexts == [Context::List]
+            || matches!(
+                self,
+                Back | Faster
+                    | FocusNext
+                    | FocusPrevious
+                    | OpenPalette
+                    | Redraw
+                    | Slower
+                    | StartFilter
+                    | ToggleRun
+            )
     }
 
     /// Returns the action's row in the table.
@@ -349,11 +341,11 @@ mod tests {
     }
 
     #[test]
-    fn names_are_kebab_case_and_unique() {
+    fn names_are_lowercase_and_unique() {
         let names: BTreeSet<_> = Action::TABLE.iter().map(|info| info.name).collect();
         assert_eq!(names.len(), Action::TABLE.len());
         for name in names {
-            assert!(name.chars().all(|c| c.is_ascii_lowercase() || c == '-'), "{name}");
+            assert!(name.chars().all(|c| c.is_ascii_lowercase() || c == '-' || c == ' '), "{name}");
         }
     }
 

@@ -1,24 +1,19 @@
-//! The chrome around the panes: the status bar, the tabs and the footer.
+//! The chrome around the panes: the status bar and the tabs.
 //!
 //! If space is short, each drops its least important parts first instead of truncating them.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{Clear, Widget as _};
 
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind};
 use schedscope_cluster::engine::Mode;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_recording::recorder::RecorderStats;
-use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView};
+use schedscope_session::{ForkView, RunState, SessionView};
 
-use crate::action::{Action, Context};
 use crate::input;
-use crate::keymap::key::chord_to_string;
-use crate::keymap::{Key, Keymap};
 use crate::panes::PaneId;
 use crate::theme::{Role, Theme};
 use crate::widgets::glyphs::Glyphs;
@@ -366,110 +361,4 @@ pub fn tabs(
         x = end.saturating_add(gap as u16);
     }
     areas
-}
-
-/// The content of the footer.
-#[derive(Clone, Copy)]
-pub struct Footer<'a> {
-    /// The active keymap.
-    pub keymap: &'a Keymap,
-    /// The contexts in which keys are looked up.
-    pub contexts: &'a [Context],
-    /// The keys of an incomplete chord.
-    pub pending: &'a [Key],
-    /// The last notice.
-    pub notice: Option<(NoticeLevel, &'a str)>,
-    /// The running, cancelable job, if any. It replaces the notice.
-    pub job: Option<&'a JobProgress>,
-}
-
-/// Draws the footer: hints at the left, the notice at the right.
-pub fn footer(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'_>) {
-    let style = |role| cx.theme.style(role);
-    buf.set_style(area, style(Role::Footer));
-    let notice = footer.notice.map(|(level, sentence)| {
-        let (glyph, role) = match level {
-            NoticeLevel::Info => (cx.glyphs.success, Role::Info),
-            NoticeLevel::Warning => (cx.glyphs.error, Role::Warning),
-            NoticeLevel::Error => (cx.glyphs.failure, Role::Error),
-        };
-        let first_line = sentence.lines().next().unwrap_or_default();
-        (format!("{glyph} {}", text::clean(first_line)), role)
-    });
-    let notice = footer.job.map(|job| (job_line(job, footer, cx), Role::Warning)).or(notice);
-    let available = usize::from(area.width).saturating_sub(2);
-    // A notice takes precedence over all hints except the help key.
-    let help_room = 8.min(available / 3);
-    let notice_width = notice.as_ref().map_or(0, |(line, _)| text::width(line).min(available - help_room));
-    let mut hint_room = available.saturating_sub(if notice_width > 0 { notice_width + 2 } else { 0 });
-    let mut x = area.x + 1;
-    if !footer.pending.is_empty() {
-        let pending = format!("{}{}", chord_to_string(footer.pending), cx.glyphs.ellipsis);
-        x = cx.put(buf, x, area.y, area.width, &pending, Role::Accent) + 2;
-        hint_room = hint_room.saturating_sub(text::width(&pending) + 2);
-    }
-    for (key, label) in hints(footer.keymap, footer.contexts, hint_room) {
-        x = cx.put(buf, x, area.y, area.right().saturating_sub(x), &key, Role::Key) + 1;
-        x = cx.put(buf, x, area.y, area.right().saturating_sub(x), label, Role::KeyLabel) + 2;
-    }
-    if let Some((line, role)) = notice {
-        let width = u16::try_from(notice_width).unwrap_or(0);
-        let x = area.right().saturating_sub(width + 1);
-        // An error ends with its remedy, so wrap it onto the lines above instead of truncating it.
-        let is_whole = footer.job.is_none() && role != Role::Info && text::width(&line) > notice_width;
-        let lines = if is_whole { text::wrap(&line, notice_width) } else { vec![line] };
-        let lines = &lines[..lines.len().min(usize::from(area.bottom() / 2))];
-        for (line, y) in lines.iter().rev().zip((0..=area.y).rev()) {
-            if y < area.y {
-                Clear.render(Rect { y, ..area }, buf);
-                buf.set_style(Rect { y, ..area }, style(Role::Screen).patch(style(Role::Footer)));
-            }
-            cx.put(buf, x, y, width, line, role);
-        }
-    }
-}
-
-/// Formats a running job with its progress and the key that cancels it.
-fn job_line(job: &JobProgress, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> String {
-    /// Width of the progress bar in cells.
-    const CELLS: u8 = 10;
-    let progress = match job.percent() {
-        Some(percent) => {
-            let full = usize::from(percent / (100 / CELLS));
-            let bar = cx.glyphs.bar_used.repeat(full) + &cx.glyphs.bar_free.repeat(usize::from(CELLS) - full);
-            format!("{bar} {percent} %")
-        }
-        None if job.done > 0 => format!("{} steps", job.done),
-        None => cx.glyphs.ellipsis.to_owned(),
-    };
-    let mut leaving = [Action::Back, Action::Close, Action::Cancel].into_iter();
-    let key = leaving.find_map(|action| footer.keymap.key_for(action, footer.contexts));
-    let stop = key.map(|key| format!("  {key} to cancel")).unwrap_or_default();
-    format!("{}  {progress}{stop}", text::clean(&job.label))
-}
-
-/// Returns the most important hints that fit in `available` columns, in table order.
-fn hints(keymap: &Keymap, contexts: &[Context], available: usize) -> Vec<(String, &'static str)> {
-    let mut all: Vec<(usize, u8, String, &'static str)> = Vec::new();
-    for (index, info) in Action::TABLE.iter().enumerate() {
-        let Some(hint) = info.hint else { continue };
-        if let Some(key) = keymap.key_for(info.action, contexts) {
-            all.push((index, hint.rank, key, hint.label));
-        }
-    }
-    all.sort_by_key(|(_, rank, _, _)| *rank);
-    let mut used = 0;
-    let mut fitting = Vec::new();
-    for hint in all {
-        let needed = text::width(&hint.2) + 1 + text::width(hint.3);
-        let gap = if fitting.is_empty() { 0 } else { 2 };
-        // Stop at the first hint that does not fit, so that a less important one never replaces it.
-        if used + gap + needed > available {
-            break;
-        }
-        used += gap + needed;
-        fitting.push(hint);
-    }
-    fitting.sort_by_key(|(index, ..)| *index);
-    fitting.into_iter().map(|(_, _, key, label)| (key, label)).collect()
 }

@@ -1,11 +1,10 @@
 //! The commands of the `:` command line.
 //!
-//! One table drives the parser, the palette's list and completion. Parsing has no side effects: it returns a
-//! [`ParsedCommand`], which the shell executes.
+//! The table in this file has the commands that take arguments; the others are [`Action`]s. It drives the
+//! parser, the palette and completion. Parsing has no side effects: it returns a [`ParsedCommand`], which the
+//! shell executes.
 
-use schedscope_debugger::search::SeekTo;
-use schedscope_sandbox::edit::Edit;
-use schedscope_session::{LiveCommand, NavigateCommand, RecordCommand, RunCommand};
+use schedscope_session::{LiveCommand, RecordCommand};
 
 use crate::action::Action;
 use crate::panes::Subject;
@@ -18,6 +17,7 @@ mod console;
 mod controllers;
 mod edit;
 mod error;
+mod former;
 mod history;
 mod invocation;
 mod live;
@@ -28,7 +28,7 @@ mod parsed;
 mod tests;
 
 pub(crate) use complete::{
-    Candidate, MAX_COMPLETIONS, can_auto_accept, complete, contains_subsequence, is_command,
+    Candidate, MAX_COMPLETIONS, command_names, complete, contains_subsequence, is_partial_name,
 };
 pub use error::{CommandLineError, DurationError};
 pub use history::parse_duration;
@@ -64,6 +64,7 @@ enum Arg {
     Marker,
     Change,
     Setting,
+    Pane,
 }
 
 /// A row of the command table.
@@ -101,27 +102,24 @@ macro_rules! commands {
 
 /// Every command, in the order of the palette.
 pub const COMMANDS: &[CommandInfo] = commands! {
-    "step" "" [] "Run the next phase of the scheduling cycle" => |_| session(RunCommand::StepPhase);
-    "cycle" "" [] "Finish the current scheduling cycle, or run the next one"
-        => |_| session(RunCommand::StepCycle);
+    "explain" "[POD [NODE]]" [Pod Node] "Explain why a pod fits or does not fit each node" => analysis::explain;
+    "describe" "[KIND [NS/]NAME]" [Kind]
+        "Describe a pod, node, pvc, pv, sc, pdb, podgroup, profile or other object" => analysis::describe;
+    "show" "PANE" [Pane] "Go to a pane" => console::show;
     "back" "[phase|cycle|start|DURATION]" [Back] "Step back, or rewind to a time since the start"
         => history::back;
-    "end" "" [] "Go to the end of the history" => |_| session(NavigateCommand::ToEnd);
     "changed" "[pod NS/NAME | node NAME]" [Kind] "Go back to the last change of a pod or a node"
         => history::changed;
-    "branch" "[N]" [Branch] "Go to the end of branch N (0 is the first); without N, create a branch"
-        => history::branch;
+    "branch" "N" [Branch] "Go to the end of branch N (0 is the first)" => history::branch;
     "goto" "DURATION|N%|MARKER" [Marker] "Go to a time since the start, or to a marker" => history::goto;
-    "next" "marker|failure|preemption|pod [NS/NAME]" [Occurrence] "Go to the next occurrence"
-        => |call| history::seek(call, SeekTo::Next);
-    "previous" "marker|failure|preemption|pod [NS/NAME]" [Occurrence] "Go to the previous occurrence"
-        => |call| history::seek(call, SeekTo::Previous);
-    "search" "[TEXT]" [] "Search the history for this text" => history::search;
-    "leave" "" [] "Fork the recording into a sandbox at this position"
-        => |_| session(NavigateCommand::ForkReplay);
+    "next" "marker|failure|preemption|match|pod [NS/NAME]" [Occurrence] "Go to the next occurrence"
+        => history::next;
+    "previous" "marker|failure|preemption|match|pod [NS/NAME]" [Occurrence] "Go to the previous occurrence"
+        => history::previous;
+    "search" "TEXT" [] "Search the history for a pod, node, plugin or message" => history::search;
     "mark" "NAME" [] "Add a marker at this position" => |call| session(RecordCommand::Mark(call.text()?));
     "note" "TEXT" [] "Add a note at this position" => |call| session(RecordCommand::Note(call.text()?));
-    "record" "[FILE|stop]" [] "Record the session from its start" => history::record;
+    "record" "[FILE|stop]" [] "Record the session from its start, or stop recording" => history::record;
     "take" "" [] "Take control of a shared session" => |_| session(LiveCommand::TakeControl);
     "release" "" [] "Release control of a shared session" => |_| session(LiveCommand::ReleaseControl);
     "save-last" "[FILE]" [] "Save the session as a recording" => history::save_last;
@@ -140,26 +138,21 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "weight" "PLUGIN N" [Plugin Weight] "Change the weight of a Score plugin" => edit::weight;
     "config" "FILE" [File] "Restart the scheduler with another configuration"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
-    "outcome" "" [] "Run until a pod is bound or rejected" => |_| session(RunCommand::ToOutcome);
-    "run" "" [] "Run continuously" => |_| session(RunCommand::Continue);
-    "pause" "" [] "Pause the scheduler" => |_| session(RunCommand::Pause);
     "speed" "N|max" [Speed] "Run at N times wall-clock speed" => history::speed;
-    "advance" "[DURATION]" [Duration] "Advance simulated time, or go to the next timeout" => history::advance;
+    "advance" "[DURATION]" [Duration] "Advance simulated time, by default to the next timer" => history::advance;
     "add-pod" "[FILE | NAME cpu=.. memory=.. priority=.. count=..]" [] "Add a pod" => edit::add_pod;
     "add-node" "NAME cpu=.. memory=.. zone=.." [] "Add a node" => edit::add_node;
     "apply" "FILE" [File] "Add the objects of a manifest"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Manifest, call.text()?));
     "delete" "[pod NS/NAME | node NAME | KIND NS/NAME]" [Kind]
         "Delete a pod, a node or another object, after confirmation" => edit::delete;
-    "cordon" "[NODE]" [Node] "Mark a node as unschedulable"
-        => |call| session(Edit::Cordon(call.node(call.args)?));
-    "uncordon" "[NODE]" [Node] "Mark a node as schedulable"
-        => |call| session(Edit::Uncordon(call.node(call.args)?));
+    "cordon" "[NODE]" [Node] "Mark a node as unschedulable" => edit::cordon;
+    "uncordon" "[NODE]" [Node] "Mark a node as schedulable" => edit::uncordon;
     "taint" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => edit::taint;
     "label" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => edit::label;
-    "controllers" "[on|off | NAME on|off]" [] "Show, enable or disable the simulated controllers"
+    "controllers" "on|off | NAME on|off" [] "Enable or disable the simulated controllers"
         => controllers::controllers;
-    "workloads" "" [] "List the workloads and their status" => controllers::controllers;
+    "workloads" "" [] "List the workloads and their status" => controllers::workloads;
     "scale" "KIND NAME N" [Workload] "Scale a workload" => controllers::scale;
     "rollout" "restart KIND NAME" [] "Restart all pods of a workload" => controllers::rollout;
     "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => controllers::drain;
@@ -170,13 +163,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "try-fix" "N" [] "Apply a fix from the last search, on a new branch if needed" => analysis::try_fix;
     "capacity" "[POD] [preempt]" [Pod]
         "Count how many more replicas of a pod fit, and show the limiting factor" => analysis::capacity;
-    "why" "[POD [NODE]]" [Pod Node]
-        "Evaluate every plugin for a pod on all nodes or one: rejections and scores" => analysis::why;
     "plugin" "NAME" [Plugin] "Show the pods a plugin rejects, and the events that requeue them"
         => analysis::plugin;
-    "open" "KIND [NS/]NAME" [Kind]
-        "Describe an object: pod, node, pvc, pv, sc, pdb, podgroup, resourceclaim, profile, ..."
-        => analysis::open;
     "input" "" [] "Show the load summary and the warnings about the input" => |_| Ok(ParsedCommand::Input);
     "internals" "" [] "Show the scheduler's internal state" => |_| Ok(ParsedCommand::Open(Subject::Internals));
     "allow" "[POD]" [WaitingPod] "Allow a pod waiting at Permit, after confirmation" => edit::allow;
@@ -187,28 +175,67 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "theme" "NAME" [Theme] "Change the theme" => |call| Ok(ParsedCommand::Theme(call.single()?.to_owned()));
     "layout" "operate|teach|debug|own|save" [Layout] "Change the pane layout, or save it as your own"
         => console::layout;
-    "explain" "[WORD]" [Term] "Explain a plugin, extension point, status code, queue or field"
-        => |call| Ok(ParsedCommand::Explain(call.optional_text()));
-    "set" "SETTING VALUE" [Setting Setting] "Set ascii, mouse, reduced-motion or keys for this session"
+    "set" "SETTING VALUE" [Setting Setting] "Set ascii, mouse or reduced-motion for this session"
         => console::set;
     "answer" "[ANSWER]" [] "In a lesson: answer the question, or continue" => console::answer;
     "lesson" "[N|NAME|text|hint|reveal|next|previous|restart|list]" []
         "In a lesson: read it, or go to another one" => console::lesson;
-    "help" "" [] "Show the keys of the focused pane" => |_| Ok(ParsedCommand::Action(Action::OpenHelp));
-    "quit" "" [] "Quit" => |_| Ok(ParsedCommand::Action(Action::Quit));
+    "help" "[WORD]" [Term] "Show the keys, or define a plugin, extension point, status code or field"
+        => console::help;
 };
 
-/// Returns the name of the command or action that an alias stands for.
+/// Returns the command line that an alias stands for. The resource names are those of k9s.
 fn resolve_alias(alias: &str) -> Option<&'static str> {
     Some(match alias {
-        "phase" | "s" => "step",
+        "s" => "phase",
         "n" => "cycle",
         "q" | "q!" | "exit" => "quit",
         "h" => "help",
-        "pods" | "po" => "focus-queues",
-        "no" => "focus-nodes",
+        "pods" | "pod" | "po" => "show queues",
+        "nodes" | "node" | "no" => "show nodes",
         _ => return None,
     })
+}
+
+/// Returns the command that implements an action, if any.
+pub fn implementation(action: Action) -> Option<&'static CommandInfo> {
+    CommandInfo::find(action.name().split(' ').next()?)
+}
+
+/// A command line whose name has been looked up.
+enum Resolved<'a> {
+    Command(&'static CommandInfo, Vec<&'a str>),
+    Action(Action),
+}
+
+fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
+    let mut words = line.split_whitespace();
+    let typed = words.next().ok_or(CommandLineError::Empty)?;
+    let mut head = resolve_alias(typed).unwrap_or(typed).split(' ');
+    let name = head.next().unwrap_or(typed);
+    let args: Vec<&str> = head.chain(words).collect();
+    match (CommandInfo::find(name), Action::parse(name).filter(|action| action.is_runnable())) {
+        (Some(info), _) if args.is_empty() || !info.arguments.is_empty() => Ok(Resolved::Command(info, args)),
+        (None, Some(action)) if args.is_empty() => Ok(Resolved::Action(action)),
+        // The former `open KIND NAME` shares its name with an action.
+        (None, Some(Action::Open)) => {
+            Err(CommandLineError::Renamed { name: name.to_owned(), replacement: "describe".to_owned() })
+        }
+        (None, None) => Err(former::error(name).unwrap_or_else(|| {
+            let actions = Action::TABLE.iter().filter(|info| info.action.is_runnable());
+            let names = COMMANDS.iter().map(|info| info.name).chain(actions.map(|info| info.name));
+            CommandLineError::UnknownCommand { name: name.to_owned(), hint: nearest(name, names) }
+        })),
+        _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),
+    }
+}
+
+/// Checks the part of a command line that does not depend on a session.
+///
+/// # Errors
+/// Returns an error if the command is unknown, or has arguments although it takes none.
+pub fn check_name(line: &str) -> Result<(), CommandLineError> {
+    resolve(line).map(drop)
 }
 
 /// Parses a command line: a command of [`COMMANDS`] with its arguments, or the name of an [`Action`].
@@ -216,20 +243,17 @@ fn resolve_alias(alias: &str) -> Option<&'static str> {
 /// # Errors
 /// Returns an error if the command is unknown, its arguments are invalid, or it does not apply to the session.
 pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLineError> {
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let (name, args) = words.split_first().ok_or(CommandLineError::Empty)?;
-    let name = resolve_alias(name).unwrap_or(name);
-    match (CommandInfo::find(name), Action::parse(name)) {
-        (Some(info), _) if args.is_empty() || !info.arguments.is_empty() => {
+    match resolve(line)? {
+        Resolved::Action(action) => Ok(ParsedCommand::Action(action)),
+        Resolved::Command(info, args) => {
             let (view, selected) = (cx.view, cx.selected);
-            (info.parse)(&Invocation { name: info.name, synopsis: info.arguments, args, view, selected })
+            (info.parse)(&Invocation {
+                name: info.name,
+                synopsis: info.arguments,
+                args: &args,
+                view,
+                selected,
+            })
         }
-        (None, Some(action)) if args.is_empty() => Ok(ParsedCommand::Action(action)),
-        (None, None) => {
-            let names =
-                COMMANDS.iter().map(|info| info.name).chain(Action::TABLE.iter().map(|info| info.name));
-            Err(CommandLineError::UnknownCommand { name: name.to_owned(), hint: nearest(name, names) })
-        }
-        _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),
     }
 }

@@ -26,6 +26,7 @@ pub mod event_loop;
 mod exit;
 pub mod export;
 pub mod file_error;
+mod footer;
 mod glossary;
 pub mod input;
 pub mod keymap;

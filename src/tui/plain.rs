@@ -17,7 +17,7 @@ use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{Command, RunState, SessionHandle, SessionView, WhatIfStatus};
 
 use crate::action::{Action, Context};
-use crate::commands::{COMMANDS, is_command};
+use crate::commands::command_names;
 use crate::event_loop::files;
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
@@ -29,7 +29,7 @@ use crate::signals::{Signal, Signals};
 use crate::suggest::nearest;
 use crate::widgets::glyphs::ASCII;
 use crate::widgets::text::clean;
-use crate::{chrome, input};
+use crate::{chrome, glossary, input};
 
 /// Width at which panes are rendered, large enough that sentences do not wrap.
 const WIDTH: u16 = 800;
@@ -42,8 +42,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Usage and description of the commands specific to plain mode.
 const PLAIN_COMMANDS: [(&str, &str); 6] = [
-    ("help [WORD]", "List the commands that match a word"),
-    ("next-mode, next-sort, select-next, open, ...", "Run a key action in the last pane shown"),
+    ("help [WORD]", "Define a term, or list the commands that match a word"),
+    ("select-next, select-previous, left, right, open", "Move in the last pane shown"),
     ("show [PANE] [TEXT]", "Print a pane, or only its lines that contain the text"),
     ("select pod NS/NAME", "Select a pod for `show details`"),
     ("select node NAME", "Select a node"),
@@ -189,15 +189,21 @@ impl Plain {
             }
             (Some(ExpectedInput::Text), _) => return Ok(Some(self.shell.submit_text(line))),
             (_, []) => {}
+            (_, ["help" | "h", term]) if glossary::meaning(&self.shell.view().scheduler, term).is_some() => {
+                if let Some(commands) = matching_commands(term) {
+                    print(&commands)?;
+                }
+                return Ok(Some(self.shell.run_line(command)));
+            }
             (_, ["help" | "h" | "?", query @ ..]) => print(&help(&query.join(" ")))?,
             (_, ["where"]) => print(&status_summary(self.shell.view()))?,
             (_, ["show", rest @ ..]) => self.show(rest)?,
             (_, ["select", kind @ ("pod" | "node"), name]) => {
-                return Ok(Some(self.shell.run_line(&format!("open {kind} {name}"))));
+                return Ok(Some(self.shell.run_line(&format!("describe {kind} {name}"))));
             }
             (_, ["select", ..]) => print("Usage: select pod NS/NAME, or select node NAME.")?,
-            (_, ["set", "keys" | "mouse", ..]) => {
-                print("Plain mode has no key bindings or mouse. Type help for the commands.")?;
+            (_, ["set", "mouse", ..]) => {
+                print("Plain mode has no mouse. Type help for the commands.")?;
             }
             _ => return Ok(Some(self.shell.run_line(command))),
         }
@@ -334,22 +340,23 @@ impl Plain {
     }
 }
 
-/// Returns the help for the commands that mention `query`.
 fn help(query: &str) -> String {
+    matching_commands(query)
+        .unwrap_or_else(|| format!("No command matches {query:?}. Type help to list all commands."))
+}
+
+/// Returns the help for the commands that mention `query`, if there are any.
+fn matching_commands(query: &str) -> Option<String> {
     let plain = PLAIN_COMMANDS.iter().map(|(usage, description)| ((*usage).to_owned(), *description));
-    let commands =
-        COMMANDS.iter().map(|info| (format!("{} {}", info.name, info.arguments), info.description));
-    let actions = Action::TABLE.iter().filter(|info| is_command(info.action));
+    let commands = command_names()
+        .filter(|command| !matches!(command.line.as_str(), "help" | "show"))
+        .map(|command| (format!("{} {}", command.line, command.arguments), command.description));
     let lines: Vec<String> = plain
         .chain(commands)
-        .chain(actions.map(|info| (info.name.to_owned(), info.description)))
         .map(|(usage, description)| format!("{}: {description}.", usage.trim()))
         .filter(|line| line.to_lowercase().contains(&query.to_lowercase()))
         .collect();
-    if lines.is_empty() {
-        return format!("No command matches {query:?}. Type help to list all commands.");
-    }
-    lines.join("\n")
+    (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
 /// Prints lines of text, sanitized because they may quote cluster data.

@@ -10,7 +10,7 @@ use thiserror::Error;
 
 use crate::file_error::{FileError, position};
 use crate::keymap::Keymap;
-use crate::keymap::load::{KeymapSource, Preset, built_in};
+use crate::keymap::load::{KeymapSource, built_in};
 use crate::layout::{Preset as LayoutPreset, SavedLayout};
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
@@ -22,8 +22,6 @@ use crate::theme::{ColorDepth, Theme};
 pub struct Settings {
     /// The theme's name.
     pub theme: Option<String>,
-    /// The name of a keymap preset.
-    pub keys: Option<String>,
     /// The terminal's color depth, as for `--color`.
     pub color: Option<String>,
     /// Whether only ASCII is drawn.
@@ -41,9 +39,6 @@ pub struct Settings {
 /// An invalid value in `settings.toml`.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SettingError {
-    /// `keys` names no preset.
-    #[error("unknown keymap preset {0:?}{hint}", hint = nearest_or_all(.0, Preset::ALL.map(Preset::as_str)))]
-    UnknownPreset(String),
     /// `layout` names no layout.
     #[error("unknown layout {0:?}{hint}", hint = nearest_or_all(.0, layout_names()))]
     UnknownLayout(String),
@@ -72,15 +67,6 @@ impl Settings {
     pub fn line_of(key: &str, text: &str) -> Option<usize> {
         let table = toml::de::DeTable::parse(text).ok()?;
         Some(position(text, &table.get_ref().get(key)?.span()).0)
-    }
-
-    /// Returns the configured keymap preset.
-    ///
-    /// # Errors
-    /// Returns an error if the name is unknown.
-    pub fn preset(&self) -> Result<Preset, SettingError> {
-        let Some(name) = &self.keys else { return Ok(Preset::Default) };
-        Preset::parse(name).ok_or_else(|| SettingError::UnknownPreset(name.clone()))
     }
 
     /// Returns the configured layout with its name. `saved` is the user's saved layout.
@@ -199,12 +185,5 @@ mod tests {
         );
         assert!(error("\nmouse = \"yes\"\n").starts_with("settings.toml:2:9: invalid type: string \"yes\""));
         assert!(error("theme = \n").starts_with("settings.toml:1:"));
-    }
-
-    #[test]
-    fn unknown_preset_error_suggests_the_nearest_name() {
-        let settings = Settings { keys: Some("arrow".to_owned()), ..Settings::default() };
-        let error = settings.preset().unwrap_err().to_string();
-        assert_eq!(error, "unknown keymap preset \"arrow\"; did you mean \"arrows\"?");
     }
 }

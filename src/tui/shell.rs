@@ -16,18 +16,17 @@ use ratatui::layout::{Position, Rect};
 
 use schedscope_analysis::explain::glossary::session_entries;
 use schedscope_debugger::inspect::Inspect;
-use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    AnalysisCommand, Command, LiveCommand, NavigateCommand, NoticeLevel, RunCommand, RunState, SessionView,
+    AnalysisCommand, Command, LiveCommand, NoticeLevel, RunCommand, RunState, SessionView,
 };
 
 use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, FileKind, LayoutCommand, LessonCommand, ParsedCommand, Setting};
-use crate::keymap::{Key, Keymap};
-use crate::layout::{Axis, SavedLayout, Splits};
+use crate::keymap::{Key, Keymap, Target};
+use crate::layout::{SavedLayout, Splits};
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
@@ -46,12 +45,11 @@ use crate::prepared::{Job, Jobs};
 use crate::settings::Appearance;
 use crate::suggest::nearest;
 use crate::widgets::text::clean;
-use crate::{commands, file_error, glossary, input, panes};
+use crate::{commands, glossary, input, panes};
 
 mod actions;
 mod appearance;
 mod buffer_text;
-mod chord;
 mod draw;
 mod history;
 mod lesson;
@@ -62,7 +60,6 @@ mod overlay_stack;
 mod watches;
 mod workspace;
 
-use chord::KeyInput;
 use history::Direction;
 use lesson::{LessonOutcome, LessonPanel};
 use model::Model;
@@ -74,8 +71,6 @@ use workspace::Workspace;
 
 /// Rows scrolled per mouse wheel step.
 const WHEEL_ROWS: usize = 3;
-/// Percentage points by which a key press moves a border.
-const RESIZE_STEP: i8 = 4;
 /// The area in which the details page is rendered for copying.
 const COPY_AREA: Rect = Rect::new(0, 0, 110, 400);
 /// The title of the dialog that reports settings errors.
@@ -166,8 +161,7 @@ impl Shell {
         is_due
     }
 
-    /// Returns when the screen next changes without input: a highlight or notice expires, or the chord popup
-    /// appears.
+    /// Returns when the screen next changes without input: a highlight or notice expires.
     pub fn deadline(&self) -> Option<Duration> {
         self.model.deadline()
     }
@@ -252,10 +246,6 @@ impl Shell {
         if let Some(layout) = self.model.appearance.reload(appearance) {
             self.workspace.apply_layout(layout, &self.model);
         }
-        if let Err(errors) = self.model.appearance.apply_overrides() {
-            self.report_settings_errors(&file_error::lines(&errors));
-        }
-        self.model.chord.clear();
         match warnings.first() {
             None => self.notify(NoticeLevel::Info, "Reloaded settings, keys and themes."),
             Some(first) => self.notify(NoticeLevel::Warning, first),
@@ -297,18 +287,20 @@ impl Shell {
     pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
         self.model.dismiss_notice();
         let contexts = self.overlays.contexts().map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
-        let model = &mut self.model;
-        match model.chord.press(key, model.now, &model.appearance.keymap, &contexts) {
-            Some(KeyInput::Action(action)) => self.dispatch(action),
-            Some(KeyInput::Text(c)) => self.insert_text(c.encode_utf8(&mut [0; 4])),
-            None => {}
+        match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
+            (Some(Target::Action(action)), _) => self.dispatch(action),
+            // Overlays share the list context with the panes, but commands apply only to the panes.
+            (Some(Target::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),
+            (None, Some(c)) if contexts.first() == Some(&Context::TextInput) => {
+                self.insert_text(c.encode_utf8(&mut [0; 4]));
+            }
+            _ => {}
         }
         mem::take(&mut self.effects)
     }
 
     /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
     pub fn on_paste(&mut self, text: &str) -> Vec<Effect> {
-        self.model.chord.clear();
         if self.overlays.expected_input() == Some(ExpectedInput::Text) {
             self.insert_text(text);
         } else if self.overlays.is_empty() && text.contains("kind") && text.contains("apiVersion") {
@@ -501,10 +493,6 @@ impl Shell {
                 self.overlays.close();
                 self.send(command);
             }
-            OverlayOutcome::Type(line) => {
-                self.overlays.close();
-                self.overlays.open(Palette::new(&line));
-            }
             OverlayOutcome::GoTo(subject) => {
                 self.overlays.close();
                 self.go_to(subject);
@@ -527,8 +515,9 @@ impl Shell {
     }
 
     fn execute(&mut self, line: &str) {
-        let themes = &self.model.appearance.themes;
-        let cx = CommandCx { view: &self.model.view, selected: self.selected(), themes };
+        let is_hidden = self.workspace.is_selection_filtered_out(&self.model);
+        let selected = self.selected().filter(|_| !is_hidden);
+        let cx = CommandCx { view: &self.model.view, selected, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
             Err(text) if text.contains('\n') => return self.overlays.open_message("command failed", text),
@@ -549,12 +538,13 @@ impl Shell {
             }
             ParsedCommand::LoadFile(kind, path) => self.effects.push(Effect::LoadFile(kind, path)),
             ParsedCommand::Open(subject) => self.open_details(subject),
+            ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Theme(name) => self.use_theme(&name),
             ParsedCommand::Set(setting) => self.change_setting(setting),
             ParsedCommand::Layout(command) => self.change_layout(command),
             ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
-            ParsedCommand::Explain(Some(term)) => self.explain_term(&term),
-            ParsedCommand::Explain(None) => self.explain_selection(),
+            ParsedCommand::Glossary(Some(term)) => self.explain_term(&term),
+            ParsedCommand::Glossary(None) => self.explain_selection(),
             ParsedCommand::Input => self.overlays.open_message("input", input::report(&self.model.view)),
             ParsedCommand::Workloads => self.overlays.open(WorkloadsOverlay::default()),
         }
@@ -562,17 +552,8 @@ impl Shell {
 
     /// Performs an action that no pane handled.
     fn perform(&mut self, action: Action) {
-        if actions::requires_live_cluster(action) && self.model.view.live.is_none() {
-            return self.notify(NoticeLevel::Info, "This requires a live cluster: run schedscope live.");
-        }
         if let Some(command) = actions::session_command(action) {
             return self.send(command);
-        }
-        if let Some(id) = actions::focus_target(action) {
-            return self.go_to_pane(id);
-        }
-        if let Some(prompt) = actions::prompt(action, &self.model.view) {
-            return self.overlays.open(prompt);
         }
         if let Some(command) = actions::lesson_command(action) {
             return self.execute_lesson_command(command);
@@ -582,26 +563,8 @@ impl Shell {
                 let command = self.model.run_request.request(action, self.model.view.run_state);
                 self.send(command);
             }
-            Action::Delete | Action::ToggleCordon
-                if self.workspace.is_selection_filtered_out(&self.model) =>
-            {
-                self.notify(
-                    NoticeLevel::Warning,
-                    "Nothing is selected here: select a row, or clear the filter.",
-                );
-            }
-            Action::NextCycleOfPod => self.seek_selected_pod(SeekTo::Next),
-            Action::PreviousCycleOfPod => self.seek_selected_pod(SeekTo::Previous),
-            Action::ToggleCordon => self.toggle_cordon(),
-            Action::Delete => self.execute("delete"),
-            Action::BackToChange => self.execute("changed"),
-            Action::BreakHere => self.execute("break"),
-            Action::FindFix => self.execute("fix"),
-            Action::ToggleRecording if self.model.view.recorder.is_some() => self.execute("record stop"),
-            Action::ToggleRecording => self.execute("record"),
-            Action::Arm if live::may_write(&self.model.view) => self.execute("disarm"),
-            Action::Arm => self.execute("arm"),
-            Action::ToggleConfirming => self.execute("confirm"),
+            Action::Describe | Action::Yaml => self.show_selected_object(action),
+            Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
             Action::ReviewBinds => self.review_binds(),
             Action::CopyName => self.copy_name(),
             Action::CopyText => self.copy_details(),
@@ -611,36 +574,12 @@ impl Shell {
             // If the pane does not handle `Open`, show the selection in the details pane.
             Action::Open if self.selected().is_some() => self.go_to_pane(PaneId::Details),
             Action::Back => self.back(),
-            Action::JumpBack => self.jump_or_notify(Direction::Back, "There is nothing to go back to."),
-            Action::JumpForward => {
-                self.jump_or_notify(Direction::Forward, "There is nothing to go forward to.")
-            }
-            Action::ToggleBookmark => self.toggle_bookmark(),
-            Action::NextBookmark => self.go_to_next_bookmark(),
-
             Action::Zoom => self.workspace.arrangement.is_zoomed ^= true,
-            Action::Split => self.workspace.toggle_split(),
-            Action::NextLayout => {
-                self.change_layout(LayoutCommand::Preset(self.workspace.arrangement.preset.next()));
-            }
-            Action::Wider => self.resize(Axis::Width, RESIZE_STEP),
-            Action::Narrower => self.resize(Axis::Width, -RESIZE_STEP),
-            Action::Taller => self.resize(Axis::Height, RESIZE_STEP),
-            Action::Shorter => self.resize(Axis::Height, -RESIZE_STEP),
-            Action::ResetSizes => self.workspace.arrangement.splits = Splits::NONE,
-            Action::ThemeDark => self.use_theme("dark"),
-            Action::ThemeLight => self.use_theme("light"),
-            Action::NextTheme => {
-                if let Some(name) = self.model.appearance.next_theme_name() {
-                    self.use_theme(&name);
-                    self.notify(NoticeLevel::Info, format!("theme {name}"));
-                }
-            }
 
             Action::Branches => self.overlays.open(BranchesOverlay::default()),
             Action::Breakpoints => self.overlays.open(BreakpointsOverlay::default()),
             Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
-            Action::OpenPalette => self.overlays.open(Palette::new("")),
+            Action::OpenPalette => self.overlays.open(Palette::default()),
             Action::OpenFinder => {
                 self.overlays.open(self.workspace.with_overlay_cx(&self.model, Finder::new))
             }
@@ -648,7 +587,12 @@ impl Shell {
             Action::Redraw => self.effects.push(Effect::Redraw),
             Action::Suspend => self.effects.push(Effect::Suspend),
             Action::Quit => self.effects.push(Effect::Quit),
-            // The remaining actions belong to a pane or an overlay that does not have the focus.
+            _ if commands::implementation(action).is_some() => self.execute(action.name()),
+            _ if action.is_pane_action() && !action.is_key_only() => {
+                let pane = self.focused().as_str();
+                self.notify(NoticeLevel::Info, format!(":{action} has no effect in the {pane} pane."));
+            }
+            // The remaining actions move a cursor that the focused pane does not have.
             _ => {}
         }
     }
@@ -663,69 +607,30 @@ impl Shell {
             // A run to the next outcome can take long, so Esc pauses it.
             self.send(RunCommand::Pause);
         } else if self.focused() == PaneId::Details {
-            self.jump(Direction::Back);
+            self.jump_back();
         } else {
             self.workspace.arrangement.halves = None;
         }
     }
 
-    /// Moves through the jump history and repeats the query of a details page. Returns false at its end.
-    fn jump(&mut self, direction: Direction) -> bool {
-        let Some(target) = self.workspace.jump(direction, &self.model) else { return false };
-        if target.pane == PaneId::Details {
+    /// Returns to the previous location and repeats the query of a details page.
+    fn jump_back(&mut self) {
+        if let Some(target) = self.workspace.jump_back(&self.model)
+            && target.pane == PaneId::Details
+        {
             self.inspect(target.selected.and_then(|subject| subject.inspect()));
         }
-        true
     }
 
-    fn jump_or_notify(&mut self, direction: Direction, notice: &str) {
-        if !self.jump(direction) {
-            self.notify(NoticeLevel::Info, notice);
-        }
-    }
-
-    /// Returns the key bound to an action, or its command if it is unbound.
-    fn key_hint(&self, action: Action) -> String {
-        let key = self.model.appearance.keymap.key_for(action, &self.workspace.contexts());
-        key.unwrap_or_else(|| format!(":{action}"))
-    }
-
-    fn toggle_bookmark(&mut self) {
-        let Some(subject) = self.selected().cloned() else {
-            return self.notify(NoticeLevel::Warning, "Nothing is selected: select an item to mark.");
+    /// Opens the details of the selection in the mode that `action` stands for.
+    fn show_selected_object(&mut self, action: Action) {
+        let subject = match self.selected().cloned() {
+            Some(Subject::Evaluation(pod, _)) => Subject::Pod(pod),
+            Some(subject) => subject,
+            None => return self.notify(NoticeLevel::Warning, "Nothing is selected."),
         };
-        let title = subject.title(&self.model.appearance.glyphs);
-        let notice = if self.model.bookmarks.toggle(subject) {
-            format!("marked {title}: {} returns to it", self.key_hint(Action::NextBookmark))
-        } else {
-            format!("unmarked {title}")
-        };
-        self.notify(NoticeLevel::Info, notice);
-    }
-
-    fn go_to_next_bookmark(&mut self) {
-        if let Some(subject) = self.model.bookmarks.after(self.selected()).cloned() {
-            return self.go_to(subject);
-        }
-        let key = self.key_hint(Action::ToggleBookmark);
-        self.notify(NoticeLevel::Info, format!("Nothing is marked: {key} marks the selected item."));
-    }
-
-    fn seek_selected_pod(&mut self, seek: fn(SearchQuery) -> SeekTo) {
-        match self.selected().and_then(Subject::pod).cloned() {
-            Some(pod) => self.send(NavigateCommand::Seek(seek(SearchQuery::CycleOf(pod)))),
-            None => self.notify(NoticeLevel::Warning, "No pod is selected."),
-        }
-    }
-
-    fn toggle_cordon(&mut self) {
-        let Some(name) = self.selected().and_then(Subject::node).cloned() else {
-            return self
-                .notify(NoticeLevel::Warning, "No node is selected: select one, or use :cordon NAME.");
-        };
-        let node = self.model.view.scheduler.nodes.iter().find(|node| *node.name() == name);
-        let is_cordoned = node.and_then(|node| node.node()).is_some_and(|node| node.spec.unschedulable);
-        self.send(if is_cordoned { Edit::Uncordon(name) } else { Edit::Cordon(name) });
+        self.open_details(subject);
+        self.send_to_pane(PaneId::Details, action);
     }
 
     fn review_binds(&mut self) {
@@ -770,7 +675,7 @@ impl Shell {
     fn explain_selection(&mut self) {
         let terms = glossary::of_subject(&self.model.view.scheduler, self.selected());
         if terms.is_empty() {
-            return self.notify(NoticeLevel::Info, "No glossary entry for the selection: use :explain WORD.");
+            return self.notify(NoticeLevel::Info, "No glossary entry for the selection: use :help WORD.");
         }
         let entries: Vec<String> = terms.iter().map(|(term, body)| format!("{term}\n{body}")).collect();
         self.overlays.open_message("glossary", entries.join("\n\n"));
@@ -784,9 +689,7 @@ impl Shell {
 
     fn change_setting(&mut self, setting: Setting) {
         self.notify(NoticeLevel::Info, format!("{setting} (to persist it, edit settings.toml)"));
-        if let Err(errors) = self.model.appearance.add_override(setting) {
-            self.report_settings_errors(&file_error::lines(&errors));
-        }
+        self.model.appearance.add_override(setting);
         if let Setting::Mouse(is_on) = setting {
             self.effects.push(Effect::Mouse(is_on));
         }
@@ -815,14 +718,6 @@ impl Shell {
                 self.model.appearance.saved_layout = Some(layout);
                 self.effects.push(Effect::SaveLayout(layout.to_text()));
             }
-        }
-    }
-
-    /// Grows or shrinks the focused pane.
-    fn resize(&mut self, axis: Axis, by: i8) {
-        let focused = self.focused();
-        if !self.workspace.arrangement.splits.grow(&self.screen.places, focused, axis, by) {
-            self.notify(NoticeLevel::Info, "The pane has no neighbour in that direction.");
         }
     }
 

@@ -35,7 +35,7 @@ use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::view::View;
 use schedscope::session::SessionView;
-use schedscope::tui::keymap::Key;
+use schedscope::tui::keymap::{Key, load as keymaps};
 use schedscope::tui::settings::Appearance;
 use schedscope::tui::shell::Shell;
 use schedscope::tui::theme::{ColorDepth, Theme};
@@ -182,7 +182,10 @@ impl Console {
     fn new(view: &Arc<SessionView>, (width, height): (u16, u16)) -> Self {
         let theme = Theme::dark(ColorDepth::TrueColor);
         // Include the cost of computing and highlighting changes.
-        let appearance = Appearance { is_motion_reduced: false, ..Appearance::with_theme(theme, false) };
+        let keymap =
+            keymaps::with_overrides(keymaps::built_in(), "keys.toml", include_str!("keys.toml")).unwrap();
+        let appearance =
+            Appearance { keymap, is_motion_reduced: false, ..Appearance::with_theme(theme, false) };
         let mut shell = Shell::new(Arc::clone(view), appearance);
         shell.enable_background_jobs();
         let area = Rect::new(0, 0, width, height);
@@ -273,11 +276,11 @@ fn cases() -> Vec<Case> {
             FrameInput::Keys("s s d backspace backspace backspace"),
         ),
         case("matrix, columns", "3", FrameInput::Keys("right right left")),
-        case("matrix, sorting", "3", FrameInput::Keys("S S S S O I")),
+        case("matrix, sorting", "3", FrameInput::Keys("S S S S O O")),
         case("matrix, by zone, newer views", "3 S S S", FrameInput::View),
-        case("matrix verdicts, moving", "3 M }", DOWN),
-        case("matrix verdicts, sorting", "3 M }", FrameInput::Keys("S S S S O I")),
-        case("matrix verdicts, newer views", "3 M", FrameInput::ViewsAndKeys("M")),
+        case("matrix verdicts, moving", "3 m m m }", DOWN),
+        case("matrix verdicts, sorting", "3 m m m }", FrameInput::Keys("S S S S O O")),
+        case("matrix verdicts, newer views", "3 m m m", FrameInput::ViewsAndKeys("m")),
         case("nodes, filtered, moving", "5 / 7 enter", DOWN),
         case("nodes, typing a filter", "5 /", FrameInput::Keys("z o n backspace backspace backspace")),
         case("nodes packed, newer views", "5 m m", FrameInput::View),
@@ -286,13 +289,17 @@ fn cases() -> Vec<Case> {
         case("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", FrameInput::View),
         case(
             "details of a pod, newer views",
-            ": =open_pod_running-004999-checkout-api-24366b47-x2k4q enter",
+            ": =describe_pod_running-004999-checkout-api-24366b47-x2k4q enter",
             FrameInput::View,
         ),
         case("details of spread, newer views", "j enter m", FrameInput::View),
         case("finder, opening", "", FrameInput::Keys("ctrl-p esc")),
         case("finder, typing", "ctrl-p", FrameInput::Keys("r u n 4 9 backspace backspace ctrl-u")),
-        case("command, completing a pod", ": =why_", FrameInput::Keys("r 4 9 backspace backspace backspace")),
+        case(
+            "command, completing a pod",
+            ": =explain_",
+            FrameInput::Keys("r 4 9 backspace backspace backspace"),
+        ),
         case("help, moving", "?", DOWN),
         case("every pane by turns", "", FrameInput::ViewsAndKeys("tab")),
     ];

@@ -27,14 +27,16 @@ use pty::PtyCommand;
 /// The key latency target at the 99th percentile.
 const TARGET: Duration = Duration::from_millis(30);
 
-const OPEN_RUNNING: &str = ":open pod running-004999-checkout-api-24366b47-x2k4q\r";
-const OPEN_PENDING: &str = ":open pod pending-019999-checkout-api-ad7b0aad-x2k4q\r";
+const KEYMAP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bench/keys.toml");
+
+const OPEN_RUNNING: &str = ":describe pod running-004999-checkout-api-24366b47-x2k4q\r";
+const OPEN_PENDING: &str = ":describe pod pending-019999-checkout-api-ad7b0aad-x2k4q\r";
 
 /// Each case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
 const CASES: &[(&str, &str, &str, &str, &str)] = &[
-    ("help", "1", "?", "help · queues", "?"),
-    ("sorting the matrix", "3", "I", "reversed", "I"),
-    ("the packing view", "5", "M", "packing", "m"),
+    ("help", "1", "?", "STEP AND RUN", "?"),
+    ("sorting the matrix", "3lO", "O", "reversed", "O"),
+    ("the packing view", "5m", "m", "packing", "mm"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("a filter's first letter", "1/", "z", "unschedulable 0 of", "\x7f"),
     ("filtering the nodes", "5z/-04", "9", "node-04990", "\x7f"),
@@ -42,11 +44,11 @@ const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("finder, a common letter", "5z\x10", "u", "default/urgent", "\x7f"),
     ("finder, a name", "5z\x10running-05", "9", "running-059000", "\x7f"),
     ("finder, with signs", "5z\x10!gated ^default/", "r", "default/running", "\x7f"),
-    ("completion, all pods", "1:why", " ", "why default/gated", "\x7f"),
-    ("completion, a letter", "1:why ", "r", "why default/running", "\x7f"),
-    ("completion, a name", "1:why running-05", "9", "why default/running-059000", "\x7f"),
-    ("page of spread", OPEN_PENDING, "m", ", maxSkew ", "M"),
-    ("a cell and back", "3z}", "\r", "details ·", "["),
+    ("completion, all pods", "1:explain", " ", "explain default/gated", "\x7f"),
+    ("completion, a letter", "1:explain ", "r", "explain default/running", "\x7f"),
+    ("completion, a name", "1:explain running-05", "9", "explain default/running-059000", "\x7f"),
+    ("page of spread", OPEN_PENDING, "m", ", maxSkew ", "d"),
+    ("a cell and back", "3z}", "\r", "details ·", "3"),
     ("hidden matrix, shown", "1z", "3", "matrix of", "1"),
     ("hidden nodes, shown", "1z", "5", "node-00000", "1"),
     ("hidden queues, filtered", "4z", "1/\x15gated-017\r", "unschedulable 1000 of", "4"),
@@ -56,10 +58,16 @@ const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("at once: finder", "5z\x10", "run059999", "running-059999", "\x15"),
     ("at once: finder, signs", "5z\x10", "!gated 59999 q$", "running-059999", "\x15"),
     ("at once: finder, enter", "6z", "\x10run 054999\r", "node-04999", "\x10urgent\r"),
-    ("at once: completion", "1:", "why running-059", "why default/running-059000", "\x15"),
-    ("at once: tab", "1:", "why g-059999\t", "why default/running-059999", "\x15"),
+    ("at once: completion", "1:", "explain running-059", "explain default/running-059000", "\x15"),
+    ("at once: tab", "1:", "explain g-059999\t", "explain default/running-059999", "\x15"),
     ("at once: page of a pod", "6z", OPEN_RUNNING, "node-04999", OPEN_PENDING),
-    ("at once: page of a node", "6z", ":open node node-04999\r", "running-054999", ":open node node-00001\r"),
+    (
+        "at once: page of a node",
+        "6z",
+        ":describe node node-04999\r",
+        "running-054999",
+        ":describe node node-00001\r",
+    ),
     ("at once: finder, words", "5z\x10", "api checkout run", "default/running", "\x15"),
     ("at once: finder, nothing", "5z\x10", "api checkout 0 k4$", "No matches", "\x15"),
     ("at once: go to a pod", "1", "\x10gated-017000\r", "│ pod default/gated-017000", "\x10gated-003000\r"),
@@ -89,13 +97,15 @@ fn main() {
     println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "case", "p50", "p99", "most", "attempts/s");
     for (name, setup, on, text, off) in CASES.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
         let mut terminal =
-            PtyCommand::new(&["sandbox", "-f", &path.display().to_string()]).size(200, 60).start();
+            PtyCommand::new(&["sandbox", "-f", &path.display().to_string(), "--keymap", KEYMAP])
+                .size(200, 60)
+                .start();
         terminal.wait_console();
         // Verdicts and scores have separate sort orders, so set both while paused. The first cycle fails,
         // which shows verdicts.
         terminal.send(":speed max\rn").wait_text("matrix · filter");
         terminal.send("3SSn").wait_text("matrix · score");
-        terminal.send("SSr").wait_text("▶ running");
+        terminal.send("SS ").wait_text("▶ running");
         terminal.send(setup);
         std::thread::sleep(Duration::from_millis(500));
         let began = Instant::now();

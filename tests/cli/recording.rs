@@ -194,5 +194,5 @@ fn diff_with_the_recorded_configuration_finds_no_differences() {
 fn replay_rejects_the_record_flag_and_explains_how_to_record() {
     let done = TestDir::with(&[]).run(&["replay", "preemption-pdb", "--record", "x.rec"]);
     assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{done:?}");
-    assert!(done.stderr.contains(":record in the console after :leave"), "{done:?}");
+    assert!(done.stderr.contains(":record in the console after :fork"), "{done:?}");
 }

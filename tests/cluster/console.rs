@@ -71,7 +71,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.send("9").wait_text("agree").wait_text("open 1");
 
     // The arming dialog shows the target and requires the context name.
-    terminal.send("A").wait_text("Type test to arm.").wait_text("admin (reported by the API server)");
+    terminal.send(":arm\r").wait_text("Type test to arm.").wait_text("admin (reported by the API server)");
     terminal.wait_text("no other scheduler holds a lease for these names");
     let text = terminal.text();
     for expected in ["context  test", "serves   ours", "kube-system/kube-scheduler"] {
@@ -90,10 +90,10 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert_eq!(bound(&cluster), 1, "one cycle binds one pod");
 
     // Each binding requires confirmation.
-    terminal.send("Y").wait_text("confirm binds");
+    terminal.send(":confirm\r").wait_text("confirm binds");
     one_cycle(&mut terminal);
     terminal.wait_text("1 bind pending, ");
-    terminal.send("C").wait_text("bind? 1 of 1").wait_text("matrix");
+    terminal.send(":review-binds\r").wait_text("bind? 1 of 1").wait_text("matrix");
     assert_eq!(bound(&cluster), 1, "nothing is bound before the confirmation");
     terminal.send("n").wait_gone("bind? 1 of 1");
     let last = ["one", "two"].into_iter().find(|pod| node_of(&cluster, pod).is_none()).unwrap();
@@ -106,25 +106,25 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert_eq!(bound(&cluster), 1, "a declined binding is not sent");
     one_cycle(&mut terminal);
     terminal.wait_text("1 bind pending, ");
-    terminal.send("C").wait_text("bind? 1 of 1");
+    terminal.send(":review-binds\r").wait_text("bind? 1 of 1");
     terminal.send("y").wait_gone("bind? 1 of 1");
     wait_for("the confirmed pod is bound", || node_of(&cluster, last).is_some());
 
     // Pods are bound only while the session is running.
-    terminal.send("Y").wait_gone("confirm binds");
+    terminal.send(":confirm\r").wait_gone("confirm binds");
     cluster.create_pod("three", "ours", "10m");
     terminal.wait_text("activeQ 1");
     sentinel_node(&cluster, &terminal, 3);
     assert!(terminal.text().contains("activeQ 1"), "{}", terminal.text());
     assert_eq!(node_of(&cluster, "three"), None);
-    terminal.send("r").wait_text("\u{25b6} running");
+    terminal.send(":run\r").wait_text("\u{25b6} running");
     wait_for("it runs", || node_of(&cluster, "three").is_some());
     terminal.send(":pause\r").wait_text("\u{2016} paused");
     cluster.create_pod("four", "ours", "10m");
     terminal.wait_text("activeQ 1");
 
     // After disarming, cycles are predictions again.
-    terminal.send("A").wait_text("observes only").wait_gone(" ARMED ");
+    terminal.send(":disarm\r").wait_text("observes only").wait_gone(" ARMED ");
     one_cycle(&mut terminal);
     wait_for_withheld_binding(&audit, "four");
     assert_eq!(node_of(&cluster, "four"), None);
@@ -161,7 +161,7 @@ fn pods_of_a_preset_are_predicted_but_the_session_cannot_be_armed() {
     terminal.wait_text("observes only").wait_text("pending 1");
     one_cycle(&mut terminal);
     terminal.wait_text("would bind to n0");
-    terminal.send("A").wait_text("Type test to arm.");
+    terminal.send(":arm\r").wait_text("Type test to arm.");
     terminal.send("test\r").wait_text("cannot arm: this session uses a preset");
     assert_eq!(node_of(&cluster, "one"), None);
 }

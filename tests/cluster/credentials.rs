@@ -54,7 +54,7 @@ fn exec_plugin_prompts_before_console_opens_and_never_writes_to_screen() {
     assert_eq!(invocations(directory.path()), ["asks sesame"]);
     // Requests, such as the lookup of other schedulers, still succeed after the token has expired.
     wait_for("the plugin runs again", || {
-        terminal.send("A").wait_text("reported by the API server");
+        terminal.send(":arm\r").wait_text("reported by the API server");
         terminal.escape().wait_gone("reported by the API server");
         assert!(!terminal.text().contains("noise"), "{}", terminal.text());
         invocations(directory.path()).len() >= 3
@@ -96,7 +96,7 @@ fn interactive_exec_plugin_is_refused_while_console_owns_terminal() {
     // Once the token has expired, the lookup of other schedulers fails with a message about the plugin.
     let error_text = "requires input";
     wait_for("the token expires", || {
-        terminal.send("A").wait("the result of the lookup", |screen| {
+        terminal.send(":arm\r").wait("the result of the lookup", |screen| {
             ["reported by the API server", error_text].iter().any(|text| screen.contents().contains(text))
         });
         let is_rejected = terminal.text().contains(error_text);

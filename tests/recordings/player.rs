@@ -92,7 +92,7 @@ fn replay_opens_with_the_cluster_loaded_and_steps_to_its_end() {
     assert_eq!((counts.cycles, counts.bound, counts.failed), (3, 2, 1));
     backend.command(NavigateCommand::ToEnd);
     backend.command(RunCommand::StepCycle);
-    assert_eq!(notice(&backend), "the recording ends here (finished); :leave continues in a sandbox");
+    assert_eq!(notice(&backend), "the recording ends here (finished); :fork continues in a sandbox");
     assert!(!backend.position().is_past());
 }
 
@@ -242,7 +242,7 @@ fn recording_with_a_rewind_replays_as_branches() {
 fn fork_of_a_replay_is_a_sandbox_and_leaves_the_recording_unchanged() {
     let mut backend = open_replay(&three_pod_recording(), true);
     backend.command(RunCommand::StepCycle);
-    backend.command(NavigateCommand::ForkReplay);
+    backend.command(NavigateCommand::Fork);
     assert!(!backend.position().is_recorded && backend.position().branch == 1);
     backend.command(Edit::DeletePod(NamespacedName::new("default", "two")));
     backend.command(RunCommand::StepCycle);
@@ -523,7 +523,7 @@ fn fork_of_a_replay_is_recorded_with_the_history_leading_to_it() {
     backend.command(NavigateCommand::Back(BackTo::Start));
     backend.command(RunCommand::StepCycle);
     backend.command(RunCommand::StepCycle);
-    backend.command(NavigateCommand::ForkReplay);
+    backend.command(NavigateCommand::Fork);
     let start = digest(&backend);
     backend.command(RecordCommand::Start(file("fork.rec")));
     assert!(notice(&backend).starts_with("recording to "), "{}", notice(&backend));

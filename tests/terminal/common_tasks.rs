@@ -56,7 +56,7 @@ fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
     let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
     // Seek to the next failure, focus the queues and open the pod.
-    terminal.send(">").wait_text("cycle 1");
+    terminal.send(":next failure\r").wait_text("cycle 1");
     let n = 1 + press(&mut terminal, &["1", "\r"]);
     assert!(n <= 4);
     terminal.wait_text("none of 3 nodes fits: 3 Insufficient cpu");
@@ -66,7 +66,7 @@ fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
 fn seek_to_a_preemption_and_step_through_it() {
     let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
-    terminal.send(")").wait_text("cycle 1");
+    terminal.send(":next preemption\r").wait_text("cycle 1");
     press(&mut terminal, &["2"]);
     terminal.wait_text("DefaultPreemption");
     // Rewind to before the preemption and step through it phase by phase.
@@ -92,9 +92,9 @@ fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
     // Clear the filter, then find a node by name without using the pane.
     terminal.escape().escape();
     terminal.wait_text("nodes 5000").wait_gone("/4321");
-    terminal.send("\x10node-1234").wait_text("of 5");
+    terminal.send(":find\rnode-1234").wait_text("of 5");
     terminal.send("\r").wait_text("node node-1234");
-    terminal.send("[").wait_gone("node node-1234");
+    terminal.escape().wait_gone("node node-1234");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
     terminal.assert_restored();
@@ -106,7 +106,7 @@ fn term_is_looked_up_and_a_saved_layout_is_restored() {
     let path = directory.path().display().to_string();
     let mut terminal = PtyCommand::new(&["--settings", &path]).start();
     terminal.wait_console();
-    terminal.send(":explain backoffQ\r").wait_text("podInitialBackoffSeconds");
+    terminal.send(":help backoffQ\r").wait_text("podInitialBackoffSeconds");
     terminal.send("\x1b").wait_gone("podInitialBackoffSeconds");
     terminal.send(":layout debug\r").wait_gone("backoffQ is empty");
     terminal.send(":layout save\r").wait_text("layout.toml");
@@ -152,7 +152,7 @@ fn long_operation_shows_progress_and_esc_cancels_it() {
     for (round, count) in [60, 150, 300, 600].into_iter().enumerate() {
         n_bound += count;
         terminal.send(format!(":add-pod shop/w{round} cpu=1m count={count}\r"));
-        terminal.send("r").wait_text(&format!("bound {n_bound} "));
+        terminal.send(":run\r").wait_text(&format!("bound {n_bound} "));
         terminal.wait_text("paused").wait_gone(NOT_FOUND);
         let end = terminal.text();
         cycle = end.split("cycle ").nth(1).unwrap().split_whitespace().next().unwrap().to_owned();

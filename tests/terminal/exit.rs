@@ -54,7 +54,7 @@ fn quitting_at_full_speed_restores_the_terminal() {
     ends(
         |terminal| {
             terminal.send(":speed max\r").wait_text("max");
-            terminal.send("r").send("q");
+            terminal.send(":run\r").send("q");
         },
         0,
     );
@@ -119,7 +119,7 @@ fn console_exits_when_the_terminal_is_closed() {
 fn running_console_exits_when_the_terminal_is_closed() {
     let mut terminal = console();
     let pid = terminal.pid();
-    terminal.send("r").wait_text("running");
+    terminal.send(":run\r").wait_text("running");
     terminal.close();
     terminal.wait_until("the program to end", || !is_running(pid));
 }

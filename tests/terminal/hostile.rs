@@ -113,7 +113,7 @@ fn console_sanitizes_hostile_manifests() {
     terminal.wait_console();
     visit_panes(&mut terminal);
     terminal.send(":speed max\r").wait_text("max");
-    terminal.send("r").wait_text("idle: nothing");
+    terminal.send(":run\r").wait_text("idle: nothing");
     visit_panes(&mut terminal);
     // Check each pane zoomed to the full screen.
     for pane in ["1", "2", "3", "4", "5", "6", "7"] {
@@ -122,7 +122,7 @@ fn console_sanitizes_hostile_manifests() {
         terminal.send("z").redraw();
     }
     // Confirmation prompts, completions and notices also quote names.
-    terminal.send("1").send("x").wait_text("Delete ");
+    terminal.send("1").send("\x04").wait_text("Delete ");
     check(&terminal);
     terminal.escape().send(":delete pod ns").wait_text("delete pod ns");
     check(&terminal);

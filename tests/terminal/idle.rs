@@ -37,10 +37,7 @@ fn console_is_idle_after_a_step_and_with_an_overlay() {
     let mut terminal = PtyCommand::new(&[]).start();
     terminal.wait_console();
     terminal.send("n").wait_text("cycle 1");
-    // An incomplete chord shows its continuations after a delay and then waits.
-    terminal.send("g").wait_text("Select the last row");
-    terminal.send("\x1b").wait_gone("Select the last row");
-    terminal.send("?").wait_text("help · queues");
+    terminal.send("?").wait_text("STEP AND RUN");
     assert_idle(&terminal);
 }
 

@@ -24,7 +24,7 @@ fn malformed_input_is_tolerated() {
         b"\x00\x01\x02\x05\x06\x07\x0b\x0e\x0f\x10\x12\x13\x14\x16\x18\x19\x1c\x1d\x1e\x1f",
     ] {
         terminal.send(garbage);
-        // Unsolicited terminal responses are parsed as keys, and one of them may have started the scheduler.
+        // Unsolicited terminal responses are parsed as keys, and one of them may have opened an overlay.
         terminal.press("\x1b\x1bp");
         terminal.assert_taken();
     }
@@ -94,7 +94,7 @@ fn a_click_selects_and_the_wheel_scrolls() {
     let before = terminal.text();
     let row = before.lines().position(|line| line.contains("db/redis-1")).unwrap();
     terminal.send(format!("\x1b[<0;6;{}M\x1b[<0;6;{}m", row + 1, row + 1)).redraw();
-    terminal.send("y").wait_until_copied();
+    terminal.send("c").wait_until_copied();
     assert_eq!(terminal.requests().copied, ["ZGIvcmVkaXMtMQ=="]);
     terminal.send("\x1b[<65;6;5M").redraw();
     terminal.assert_taken();
@@ -113,7 +113,7 @@ fn stalled_terminal_eventually_gets_the_latest_frame() {
     let mut terminal = console();
     terminal.hold(true);
     // The terminal's buffer fills up, but the scheduler is not blocked.
-    terminal.send(":speed max\r").send("r");
+    terminal.send(":speed max\r").send(":run\r");
     for _ in 0..200 {
         terminal.send("\x0c");
     }

@@ -76,7 +76,7 @@ fn prompts_and_results_are_printed_in_full() {
 
 #[test]
 fn opened_page_is_printed() {
-    let (printed, _) = plain(&["sandbox"], &["internals", "why db/redis-1", "why db/redis-1"]);
+    let (printed, _) = plain(&["sandbox"], &["internals", "explain db/redis-1", "explain db/redis-1"]);
     assert!(printed.contains("cache, snapshot, API"), "{printed}");
     assert_eq!(printed.matches("pod db/redis-1, every plugin, each node").count(), 2, "{printed}");
 }
@@ -121,7 +121,7 @@ fn output_is_suitable_for_screen_readers() {
         "show queues",
         "show log",
         "show matrix",
-        "next-sort",
+        "sort",
         "select pod web-5",
     ];
     let (printed, _) = plain(&["sandbox"], &lines);
@@ -131,7 +131,7 @@ fn output_is_suitable_for_screen_readers() {
         "c-2: Unschedulable by NodePorts: ",
         "by name\n",
         "pod shop/web-5",
-        ":find-fix suggests",
+        ":fix suggests",
     ] {
         assert!(printed.contains(expected_text), "{expected_text}: {printed}");
     }
@@ -144,6 +144,6 @@ fn default_command_behaves_like_sandbox() {
 
 #[test]
 fn pane_actions_apply_to_the_printed_rows() {
-    let (printed, _) = plain(&["sandbox"], &["show nodes c-3", "select-next", "toggle-cordon"]);
+    let (printed, _) = plain(&["sandbox"], &["show nodes c-3", "select-next", "cordon", "yes"]);
     assert!(printed.contains("c-3 cordoned"), "{printed}");
 }

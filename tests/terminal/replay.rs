@@ -15,12 +15,12 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
     terminal.wait_text("three full nodes");
     terminal.send("\'").wait_text("victim selected").wait_text("cycle 1");
     terminal.send("b").wait_text("cycle 0");
-    terminal.send(")").wait_text("cycle 1").wait_text("evicted 1");
+    terminal.send(":next preemption\r").wait_text("cycle 1").wait_text("evicted 1");
     terminal.send(":goto final state\r").wait_text("evicted 3");
     terminal.send("n").wait_text("the recording ends here");
-    terminal.send("0").wait_text("at 0/");
+    terminal.send(":back start\r").wait_text("at 0/");
     terminal.send(":search critical-2\r").wait_text("critical-2");
-    terminal.send(":leave\r").wait_text("branch 1");
+    terminal.send(":fork\r").wait_text("branch 1");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
     terminal.assert_restored();
@@ -29,10 +29,11 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
 #[test]
 fn on_a_small_screen_the_timeline_is_a_tab() {
     let mut terminal = replay("flush-only", 80, 24);
+    terminal.wait_text("' next marker").wait_text("q quit");
     terminal.send("8").wait_text("timeline").wait_text("affinity rule");
     terminal.send("jj\r").wait_text("cycle 1");
     terminal.send(":speed max\r").wait_text("max");
-    terminal.send("r").wait_text("the recording ends here");
+    terminal.send(":run\r").wait_text("the recording ends here");
 }
 
 #[test]

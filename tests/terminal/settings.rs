@@ -53,15 +53,15 @@ fn a_theme_that_changes_on_disk_changes_on_the_screen() {
 
 #[test]
 fn keymap_is_reloaded_and_an_invalid_one_is_ignored() {
-    let directory = settings(&[("keys.toml", "[[stepper]]\non = \"Y\"\nrun = \"step-cycle\"\n")]);
+    let directory = settings(&[("keys.toml", "[[stepper]]\non = \"Y\"\nrun = \"cycle\"\n")]);
     let mut terminal = console(&directory);
     terminal.wait_console();
     terminal.send("Y").wait_text("cycle 1");
-    fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"stp-cycle\"\n").unwrap();
-    terminal.wait_text("keys.toml:3:7: unknown action \"stp-cycle\"");
-    terminal.send("\x1b").wait_gone("unknown action");
+    fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"cylce\"\n").unwrap();
+    terminal.wait_text("keys.toml:3:7: unknown command \"cylce\"");
+    terminal.send("\x1b").wait_gone("unknown command");
     terminal.send("Y").wait_text("cycle 2");
-    fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"K\"\nrun = \"step-cycle\"\n").unwrap();
+    fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"K\"\nrun = \"cycle\"\n").unwrap();
     terminal.wait_text("Reloaded settings");
     terminal.send("YK").wait_text("cycle 3");
 }
@@ -75,9 +75,9 @@ fn settings_directory_created_after_startup_is_picked_up() {
     terminal.wait_console();
     fs::create_dir_all(config.join("schedscope")).unwrap();
     terminal.wait_text("Reloaded settings");
-    fs::write(config.join("schedscope/keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"stp-cycle\"\n").unwrap();
-    terminal.wait_text("unknown action");
-    terminal.send("\x1b").wait_gone("unknown action");
+    fs::write(config.join("schedscope/keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"cylce\"\n").unwrap();
+    terminal.wait_text("unknown command");
+    terminal.send("\x1b").wait_gone("unknown command");
 }
 
 #[test]
@@ -93,16 +93,8 @@ fn settings_are_watched_through_symlinks() {
     symlink(second.path(), home.path().join("next")).unwrap();
     fs::rename(home.path().join("next"), &link).unwrap();
     terminal.wait_text("Reloaded settings");
-    fs::write(dotfiles.path().join("mine.toml"), "[[stepper]]\non = \"Y\"\nrun = \"stp-cycle\"\n").unwrap();
-    terminal.wait_text("stp-cycle");
-}
-
-#[test]
-fn the_arrows_preset_steps_by_function_keys() {
-    let directory = settings(&[("settings.toml", "keys = \"arrows\"\nreduced-motion = true\n")]);
-    let mut terminal = console(&directory);
-    terminal.wait_console();
-    terminal.send("\x1b[17~").wait_text("cycle 1");
+    fs::write(dotfiles.path().join("mine.toml"), "[[stepper]]\non = \"Y\"\nrun = \"cylce\"\n").unwrap();
+    terminal.wait_text("cylce");
 }
 
 #[test]
@@ -110,12 +102,12 @@ fn settings_errors_are_reported_before_terminal_setup() {
     let cases = [
         (("settings.toml", "\ntheem = \"dark\"\n"), "settings.toml:2:1: unknown field `theem`"),
         (("settings.toml", "theme = \"drak\"\n"), "theme: unknown theme \"drak\"; did you mean \"dark\"?"),
-        (("settings.toml", "keys = \"emacs\"\n"), "keys: unknown keymap preset \"emacs\""),
+        (("settings.toml", "keys = \"vim\"\n"), "settings.toml:1:1: unknown field `keys`"),
         (
             ("settings.toml", "color = \"17\"\n"),
             "color: \"17\" is not one of auto, never, 16, 256, truecolor",
         ),
-        (("keys.toml", "[[list]]\non = \"j\"\nrun = \"opne\"\n"), "keys.toml:3:7: unknown action \"opne\""),
+        (("keys.toml", "[[list]]\non = \"j\"\nrun = \"opne\"\n"), "keys.toml:3:7: unknown command \"opne\""),
     ];
     for (file, expected) in cases {
         let (stderr, code) = startup_error(&settings(&[file]));

@@ -30,10 +30,10 @@ fn keys_are_handled_while_the_scheduler_runs_at_full_speed() {
     let mut terminal = PtyCommand::new(&["sandbox", "-f", &path.display().to_string()]).start();
     terminal.wait_console().wait_text("pending 6000");
     terminal.send(":speed max\r").wait_text("max");
-    terminal.send("r").wait_text("running");
+    terminal.send(":run\r").wait_text("running");
     for _ in 0..15 {
-        terminal.send("?").wait_text("help · queues");
-        terminal.send("\x1b").wait_gone("help · queues");
+        terminal.send("?").wait_text("STEP AND RUN");
+        terminal.send("\x1b").wait_gone("STEP AND RUN");
     }
     assert!(terminal.text().contains("running"), "it was running all the while:\n{}", terminal.text());
     terminal.send("q");
@@ -54,7 +54,7 @@ fn a_frame_writes_what_has_changed_and_nothing_else() {
         assert!(n < whole / 2, "{n} bytes for a step of the selection, {whole} for the first frame");
     }
     // In the first row, the same key changes nothing.
-    terminal.send("gg").redraw();
+    terminal.send("g").redraw();
     let before = terminal.n_bytes();
     terminal.press("k");
     assert!(terminal.n_bytes() - before < 64, "a frame that shows the same is all but empty");

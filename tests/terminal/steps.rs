@@ -50,7 +50,7 @@ fn n_steps_one_cycle_and_s_one_phase() {
 fn run_pauses_when_the_scheduler_is_idle() {
     let mut terminal = console();
     terminal.send(":speed max\r").wait_text("max");
-    terminal.send("r").wait_text("idle: nothing");
+    terminal.send(":run\r").wait_text("idle: nothing");
     terminal.wait_text("paused").wait_text("bound 9");
 }
 
@@ -72,7 +72,7 @@ fn the_cluster_is_changed_by_commands() {
 #[test]
 fn a_name_is_copied_through_the_terminal() {
     let mut terminal = console();
-    terminal.send("y").wait_until_copied();
+    terminal.send("c").wait_until_copied();
     let copied = &terminal.requests().copied;
     // kube-system/log-agent-b-4 is the first in the queue.
     assert_eq!(copied, &["a3ViZS1zeXN0ZW0vbG9nLWFnZW50LWItNA=="]);
@@ -100,8 +100,8 @@ fn a_manifest_is_read_from_standard_input_and_keys_from_the_terminal() {
 fn run_at_an_unreachable_speed_can_be_paused() {
     let mut terminal = console();
     terminal.send(":speed 4294967295\r").wait_text("×4294967295");
-    terminal.send("r").wait_text("running").wait_text("bound 9");
-    terminal.send("p").wait_text("paused");
+    terminal.send(":run\r").wait_text("running").wait_text("bound 9");
+    terminal.send(":pause\r").wait_text("paused");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }

@@ -48,9 +48,9 @@ fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     terminal.wait_text("didn't match Pod's node affinity/selector");
     terminal.send("\r").wait_text("None of 5000 nodes fits").wait_text(" more like it: ");
     // List the fixes and copy the kubectl command.
-    terminal.send("i").wait_text("fixes for shop/checkout-0").wait_text("disk=nvme");
+    terminal.send("f").wait_text("fixes for shop/checkout-0").wait_text("disk=nvme");
     terminal.wait_text("kubectl label node");
-    terminal.send("y").wait_text("copied kubectl label node").wait_until_copied();
+    terminal.send("c").wait_text("copied kubectl label node").wait_until_copied();
     let copied = text(terminal.requests().copied.last().unwrap());
     assert!(copied.starts_with("kubectl label node ") && copied.ends_with(" disk=nvme"), "{copied}");
     // Apply the fix in the sandbox, which binds the pod.
@@ -98,7 +98,7 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
         // Stepping backward keeps the lesson open.
         terminal.send("\x7f").wait_text("lesson 4/").wait_text("past");
         terminal.send("Q").wait_text("2/2");
-        terminal.send("El").wait_text("Host port conflicts");
+        terminal.send(":lesson list\r").wait_text("Host port conflicts");
         terminal.escape().wait_gone("Host port conflicts");
         terminal.send("q");
         assert_eq!(terminal.wait_exit(), 0);
@@ -206,7 +206,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     terminal.send(":break plugin == EvenNumbers && code == UnschedulableAndUnresolvable\r");
     terminal.wait_text("breakpoint 1: plugin");
     terminal
-        .send("r")
+        .send(":run\r")
         .wait_text("stopped: breakpoint 1 at Filter")
         .wait_text("paused")
         .wait_text("2 of 4 fit");
@@ -221,7 +221,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     // The cell selected by the breakpoint shows the plugin's message.
     terminal.send("3\r").wait_text("node-1 × EvenNumbers").wait_text("node(s) had an odd number");
     terminal.send(":plugin EvenNumbers\r").wait_text("EvenNumbers at Filter").wait_text("n_nodes: 4");
-    terminal.send("\x02").wait_text("EvenNumbers && code");
+    terminal.send(":breakpoints\r").wait_text("EvenNumbers && code");
     terminal.escape().wait_gone("EvenNumbers && code");
     // The plugin also rejects the node for the other pod.
     terminal.send("n").wait_text("cycle 1");
@@ -232,7 +232,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     assert_eq!(terminal.wait_exit(), 0);
 
     let mut terminal = custom_program(&["replay", &recording]);
-    terminal.send(">");
+    terminal.send(":next failure\r");
     terminal.wait_text("cycle 2").wait_text("odd number");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
@@ -244,6 +244,6 @@ fn an_earlier_filter_does_not_hide_the_cell_at_which_a_breakpoint_stops() {
     terminal.wait_console();
     terminal.send("n").wait_text("matrix · ");
     terminal.send("3/no-such-node\r").wait_text("No node matches");
-    terminal.send("1:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\rr");
+    terminal.send("1:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\r ");
     terminal.wait_text("× TaintToleration").wait_gone("no-such-node");
 }

@@ -373,7 +373,7 @@ impl Backend for LiveBackend {
     const BATCH_SIZE: usize = 1;
 
     fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
-        use NavigateCommand::{ForkReplay, ToBranch, ToEnd};
+        use NavigateCommand::{ToBranch, ToEnd};
         match (command, self.displayed()) {
             (Command::Live(command), _) => self.control(command),
             (Command::LoadPreset(_) | Command::CancelJob(_) | Command::Quit, _) => {
@@ -384,7 +384,6 @@ impl Backend for LiveBackend {
             (Command::Navigate(ToEnd), Displayed::Past) | (Command::Navigate(ToBranch(0)), _) => {
                 self.forward(HistoryCommand::ShowLive)
             }
-            (Command::Navigate(ForkReplay), Displayed::Cluster) => Err(CommandError::LiveForkReplay),
 
             (Command::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
                 self.stepping.breakpoints.run_to(Some(condition));

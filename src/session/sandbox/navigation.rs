@@ -30,11 +30,6 @@ pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Resu
             last_search(debugger).map(|query| seek(debugger, SeekTo::Previous(query)))
         }
         NavigateCommand::Fork => fork(debugger),
-        NavigateCommand::ForkReplay if debugger.position().is_recorded => {
-            debugger.fork();
-            Ok(Reply::ForkedReplay { branch: debugger.position().branch })
-        }
-        NavigateCommand::ForkReplay => Err(CommandError::NotAReplay),
     }
 }
 
@@ -121,6 +116,6 @@ pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
         NavigateCommand::Seek(SeekTo::Previous(_)) | NavigateCommand::SearchPrevious => {
             "searching backward".to_owned()
         }
-        NavigateCommand::Fork | NavigateCommand::ForkReplay => return None,
+        NavigateCommand::Fork => return None,
     })
 }

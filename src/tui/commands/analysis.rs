@@ -13,6 +13,7 @@ use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, object_key, parse_kind, session};
 use super::parsed::ParsedCommand;
 use crate::action::Action;
+use crate::glossary;
 use crate::panes::Subject;
 use crate::suggest::nearest;
 
@@ -60,8 +61,18 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
     }))
 }
 
-pub(super) fn why(call: &Invocation<'_>) -> ParseResult {
+/// A selected plugin or phase is explained by its glossary entry.
+pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
+    if let ([], Some(Subject::Plugin { .. } | Subject::Phase(_))) = (call.args, call.selected) {
+        return Ok(ParsedCommand::Glossary(None));
+    }
     let (pod, node) = pod_and_node(call)?;
+    if let [word] = call.args
+        && !call.view.scheduler.pods.contains_key(&pod)
+        && glossary::meaning(&call.view.scheduler, word).is_some()
+    {
+        return Ok(ParsedCommand::Glossary(Some((*word).to_owned())));
+    }
     let node = if call.args.is_empty() { call.selected.and_then(Subject::node).cloned() } else { node };
     Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)))
 }
@@ -92,9 +103,9 @@ pub(super) fn plugin_names(view: &View) -> Vec<String> {
     names.into_iter().collect()
 }
 
-pub(super) fn open(call: &Invocation<'_>) -> ParseResult {
+pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
     Ok(ParsedCommand::Open(match call.args {
-        [] => return Ok(ParsedCommand::Action(Action::Open)),
+        [] => return Ok(ParsedCommand::Action(Action::Describe)),
         ["profile", name] => Subject::Profile(Str::from(*name)),
         [kind, name] => match parse_kind(kind) {
             Some(Kind::Pod) => Subject::Pod(call.pod(name)),

@@ -13,9 +13,13 @@ use schedscope_sandbox::edit::parse::FORMS;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
-use super::{Arg, COMMANDS, CommandCx, CommandInfo, Setting, analysis, controllers, resolve_alias};
-use crate::action::{Action, Context};
+use super::{
+    Arg, COMMANDS, CommandCx, CommandInfo, Setting, analysis, controllers, former, implementation,
+    resolve_alias,
+};
+use crate::action::Action;
 use crate::event_loop::files::expand_home;
+use crate::panes::PaneId;
 
 /// Maximum number of candidates. The best matches are kept.
 pub const MAX_COMPLETIONS: usize = 200;
@@ -47,53 +51,40 @@ pub struct Candidate {
     pub is_complete: bool,
 }
 
-pub(super) fn complete_name(typed: &str) -> Vec<Candidate> {
+/// Returns every command that the palette lists, each once.
+pub fn command_names() -> impl Iterator<Item = Candidate> {
     let commands = COMMANDS.iter().map(|info| Candidate {
         line: info.name.to_owned(),
         arguments: info.arguments,
         description: info.description,
-        action: equivalent_action(info.name),
+        action: Action::parse(info.name),
         is_complete: info.arguments.is_empty() || info.arguments.starts_with('['),
     });
-    let actions = Action::TABLE.iter().filter(|info| is_command(info.action)).map(|info| Candidate {
-        line: info.name.to_owned(),
-        arguments: "",
-        description: info.description,
-        action: Some(info.action),
-        is_complete: true,
-    });
-    let alias = resolve_alias(typed);
-    let mut ranked: Vec<(u32, Candidate)> = commands
-        .chain(actions)
-        .filter_map(|candidate| {
-            let rank =
-                if alias == Some(candidate.line.as_str()) { Some(0) } else { rank(&candidate.line, typed) };
-            Some((rank?, candidate))
-        })
-        .collect();
+    let actions = Action::TABLE
+        .iter()
+        .filter(|info| !info.action.is_key_only() && implementation(info.action).is_none())
+        .map(|info| action_candidate(info.action));
+    commands.chain(actions)
+}
+
+fn action_candidate(action: Action) -> Candidate {
+    let (line, description) = (action.name().to_owned(), action.info().description);
+    Candidate { line, arguments: "", description, action: Some(action), is_complete: true }
+}
+
+/// The first candidate of an alias or a full name is what that text runs.
+fn complete_name(typed: &str) -> Vec<Candidate> {
+    let mut ranked: Vec<(u32, Candidate)> =
+        command_names().filter_map(|candidate| Some((rank(&candidate.line, typed)?, candidate))).collect();
+    let exact = Action::parse(resolve_alias(typed).unwrap_or(typed)).filter(|action| action.is_runnable());
+    if let Some(action) = exact {
+        match ranked.iter_mut().find(|(_, candidate)| candidate.action == Some(action)) {
+            Some((rank, _)) => *rank = 0,
+            None => ranked.push((0, action_candidate(action))),
+        }
+    }
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, candidate)| candidate).collect()
-}
-
-/// Returns the action that is equivalent to a command without arguments.
-fn equivalent_action(command: &str) -> Option<Action> {
-    match command {
-        "step" => Some(Action::StepPhase),
-        "cycle" => Some(Action::StepCycle),
-        "outcome" => Some(Action::RunToOutcome),
-        "advance" => Some(Action::AdvanceToTimeout),
-        "help" => Some(Action::OpenHelp),
-        name => Action::parse(name),
-    }
-}
-
-/// Returns whether an action is offered as a command: it works outside overlays and text input, and no
-/// command has its name.
-pub fn is_command(action: Action) -> bool {
-    let modal = [Context::Overlay, Context::Confirm, Context::TextInput];
-    !matches!(action, Action::OpenPalette | Action::OpenFinder)
-        && CommandInfo::find(action.name()).is_none()
-        && action.info().contexts.iter().any(|context| !modal.contains(context))
 }
 
 fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
@@ -103,8 +94,8 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     let given: Vec<&str> = previous.split_whitespace().collect();
     let n_previous = given.len();
     let kind = match (info.name, n_previous, previous) {
-        ("delete" | "changed" | "open", 1, "pod") => Some(Arg::Pod),
-        ("delete" | "changed" | "open", 1, "node") => Some(Arg::Node),
+        ("delete" | "changed" | "describe", 1, "pod") => Some(Arg::Pod),
+        ("delete" | "changed" | "describe", 1, "node") => Some(Arg::Node),
         ("delete" | "changed", 1.., _) => None,
         ("break" | "watch" | "run-to" | "run-back-to", ..) => Some(Arg::Condition),
         ("whatif", 1, "drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up") => {
@@ -131,14 +122,18 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_COMPLETIONS);
     let is_last = n_previous + 1
-        >= info.completions.len().max(if matches!(info.name, "delete" | "changed" | "open") { 2 } else { 1 });
+        >= info.completions.len().max(if matches!(info.name, "delete" | "changed" | "describe") {
+            2
+        } else {
+            1
+        });
     ranked
         .into_iter()
         .map(|(_, word)| Candidate {
             line: format!("{prefix} {word}"),
             arguments: "",
             description: "",
-            action: None,
+            action: Action::parse(&format!("{prefix} {word}")),
             is_complete: is_last && !is_template(kind) && !word.ends_with('/'),
         })
         .collect()
@@ -156,7 +151,7 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
         Arg::Kind => {
             let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
             let others = others
-                .filter(|_| matches!(command, "delete" | "open"))
+                .filter(|_| matches!(command, "delete" | "describe"))
                 .map(|kind| kind.as_str().to_lowercase());
             ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
         }
@@ -167,11 +162,12 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
             owned(&["cpu=", "memory=", "priority=", "count=", "image=", "label:app=", "select:disk="])
         }
         Arg::NodeSetting => owned(&["cpu=", "memory=", "zone=", "pods="]),
-        Arg::Occurrence => owned(&["marker", "failure", "preemption", "pod"]),
+        Arg::Occurrence => owned(&["marker", "failure", "preemption", "match", "pod"]),
         Arg::Layout => owned(&["operate", "teach", "debug", "own", "save"]),
         Arg::Term => {
             glossary::session_entries(&cx.view.scheduler).map(|entry| entry.term.to_owned()).collect()
         }
+        Arg::Pane => PaneId::of(cx.view.live.is_some()).iter().map(|id| id.as_str().to_owned()).collect(),
         Arg::Back => owned(&["phase", "cycle", "start"]),
         Arg::Theme => cx.themes.names().map(str::to_owned).collect(),
         Arg::Speed => owned(&["1", "2", "10", "60", "600", "max"]),
@@ -331,11 +327,11 @@ pub fn contains_subsequence(name: &str, word: &str) -> bool {
     rest.is_some()
 }
 
-/// Returns whether submitting the partial name `typed` may run a candidate that the user did not select. A
-/// subsequence match is not enough, because it could run an unintended command.
-pub fn can_auto_accept(candidate: &Candidate, typed: &str) -> bool {
-    let is_alias = resolve_alias(typed) == Some(candidate.line.as_str());
-    is_alias || rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)
+/// Returns whether `typed` is a part of the candidate's name, and has no meaning of its own.
+pub fn is_partial_name(typed: &str, candidate: &Candidate) -> bool {
+    resolve_alias(typed).is_none()
+        && former::error(typed).is_none()
+        && rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)
 }
 
 /// Lowercases a string, without allocating if it is already lowercase, as object names are.

@@ -1,9 +1,11 @@
-//! Commands that affect only the console: layouts, settings and lessons.
+//! Commands that affect only the console: panes, help, layouts, settings and lessons.
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult};
 use super::parsed::{LayoutCommand, LessonCommand, ParsedCommand, Setting};
+use crate::action::Action;
 use crate::layout::Preset;
+use crate::panes::PaneId;
 use crate::suggest::nearest;
 
 pub(super) fn layout(call: &Invocation<'_>) -> ParseResult {
@@ -18,9 +20,29 @@ pub(super) fn layout(call: &Invocation<'_>) -> ParseResult {
     }))
 }
 
+pub(super) fn show(call: &Invocation<'_>) -> ParseResult {
+    let name = call.single()?;
+    let available = PaneId::of(call.view.live.is_some());
+    match PaneId::ALL.into_iter().find(|id| id.as_str() == name) {
+        Some(id) if available.contains(&id) => Ok(ParsedCommand::Show(id)),
+        Some(_) => Err(CommandLineError::NotLive),
+        None => Err(CommandLineError::InvalidChoice {
+            argument: name.to_owned(),
+            valid: available.iter().map(|id| id.as_str().to_owned()).collect(),
+        }),
+    }
+}
+
+pub(super) fn help(call: &Invocation<'_>) -> ParseResult {
+    Ok(match call.optional_text() {
+        Some(term) => ParsedCommand::Glossary(Some(term)),
+        None => ParsedCommand::Action(Action::OpenHelp),
+    })
+}
+
 pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
     let setting = Setting::all().find(|setting| setting.to_string() == call.args.join(" "));
-    let usage = call.usage_with("ascii|mouse|reduced-motion on|off, or :set keys default|vim|arrows");
+    let usage = call.usage_with("ascii|mouse|reduced-motion on|off");
     setting.map(ParsedCommand::Set).ok_or(usage)
 }
 

@@ -21,9 +21,12 @@ fn with_controllers(call: &Invocation<'_>, edit: Edit) -> ParseResult {
     session(edit)
 }
 
+pub(super) fn workloads(call: &Invocation<'_>) -> ParseResult {
+    require_controllers(call).map(|_| ParsedCommand::Workloads)
+}
+
 pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
     match call.args {
-        [] => require_controllers(call).map(|_| ParsedCommand::Workloads),
         ["on"] => session(Edit::SetControllers("all".to_owned())),
         ["off"] => with_controllers(call, Edit::SetControllers("none".to_owned())),
         [name, state] => {
@@ -60,15 +63,17 @@ pub(super) fn rollout(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn drain(call: &Invocation<'_>) -> ParseResult {
     let mode = if call.args.contains(&"--force") { DrainMode::Force } else { DrainMode::Default };
     let names: Vec<&str> = call.args.iter().copied().filter(|argument| *argument != "--force").collect();
-    session(Edit::Drain { nodes: NodeSelection::Names(vec![call.node(&names)?]), mode })
+    call.edit_node(&names, |node| Edit::Drain { nodes: NodeSelection::Names(vec![node]), mode })
 }
 
 pub(super) fn node_down(call: &Invocation<'_>) -> ParseResult {
-    with_controllers(call, Edit::NodeDown(call.node(call.args)?))
+    require_controllers(call)?;
+    call.edit_node(call.args, Edit::NodeDown)
 }
 
 pub(super) fn node_up(call: &Invocation<'_>) -> ParseResult {
-    with_controllers(call, Edit::NodeUp(call.node(call.args)?))
+    require_controllers(call)?;
+    call.edit_node(call.args, Edit::NodeUp)
 }
 
 /// Returns the command that deletes a workload, or `None` if `kind` is not a workload kind or no controllers

@@ -36,22 +36,28 @@ pub(super) fn add_node(call: &Invocation<'_>) -> ParseResult {
     session(Edit::Apply { source: format!("add-node {name}"), text })
 }
 
+pub(super) fn cordon(call: &Invocation<'_>) -> ParseResult {
+    call.edit_node(call.args, Edit::Cordon)
+}
+
+pub(super) fn uncordon(call: &Invocation<'_>) -> ParseResult {
+    call.edit_node(call.args, Edit::Uncordon)
+}
+
 pub(super) fn taint(call: &Invocation<'_>) -> ParseResult {
     let (node, taint) = node_and_value(call, "KEY=VALUE:EFFECT")?;
-    session(Edit::Taint { node, taint })
+    call.edit_node(node, |node| Edit::Taint { node, taint })
 }
 
 pub(super) fn label(call: &Invocation<'_>) -> ParseResult {
     let (node, label) = node_and_value(call, "KEY=VALUE")?;
-    session(Edit::Label { node, label })
+    call.edit_node(node, |node| Edit::Label { node, label })
 }
 
-fn node_and_value(call: &Invocation<'_>, form: &'static str) -> ParseResult<(Str, String)> {
-    match call.args {
-        [value] => Ok((call.node(&[])?, (*value).to_owned())),
-        ["node", node, value] | [node, value] => Ok((Str::from(*node), (*value).to_owned())),
-        _ => Err(CommandLineError::MissingNodeArgument { form }),
-    }
+/// Splits the arguments into those that name the node, if any, and the value.
+fn node_and_value<'a>(call: &Invocation<'a>, form: &'static str) -> ParseResult<(&'a [&'a str], String)> {
+    let (value, node) = call.args.split_last().ok_or(CommandLineError::MissingNodeArgument { form })?;
+    Ok((node, (*value).to_owned()))
 }
 
 pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {

@@ -25,6 +25,10 @@ pub enum CommandLineError {
     Empty,
     #[error("unknown command {name:?}{hint}")]
     UnknownCommand { name: String, hint: String },
+    #[error("{name:?} was replaced by {replacement:?}")]
+    Renamed { name: String, replacement: String },
+    #[error("{name:?} was removed and has no replacement")]
+    Removed { name: String },
     #[error(":{command} takes no arguments")]
     UnexpectedArguments { command: String },
     #[error("usage: :{command} {synopsis}")]
@@ -45,7 +49,7 @@ pub enum CommandLineError {
     InvalidChoice { argument: String, valid: Vec<String> },
     #[error("specify a fix number, starting at 1")]
     InvalidFixNumber,
-    #[error("{kind:?} is not a kind that the scheduler reads; usage: :open {synopsis}")]
+    #[error("{kind:?} is not a kind that the scheduler reads; usage: :describe {synopsis}")]
     UnknownKind { kind: String, synopsis: &'static str },
     #[error("there is no layout {name:?}{hint}")]
     UnknownLayout { name: String, hint: String },
@@ -71,7 +75,7 @@ pub enum CommandLineError {
     SingleBranch,
     #[error("no simulated controllers are running; start them with `:controllers on`")]
     NoControllers,
-    #[error("this command requires a live cluster: schedscope live")]
+    #[error("this requires a live cluster: run schedscope live")]
     NotLive,
     #[error(transparent)]
     Duration(#[from] DurationError),

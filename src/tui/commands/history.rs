@@ -10,7 +10,7 @@ use schedscope_session::{
 };
 
 use super::error::{CommandLineError, DurationError};
-use super::invocation::{Invocation, ParseResult, invalid, namespaced_name, number, session};
+use super::invocation::{Invocation, ParseResult, invalid, number, session};
 use crate::panes::Subject;
 
 const BRANCH_NUMBER: &str = "a branch number";
@@ -67,10 +67,7 @@ pub(super) fn changed(call: &Invocation<'_>) -> ParseResult {
 }
 
 pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
-    session(match call.args {
-        [] => NavigateCommand::Fork,
-        _ => NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?),
-    })
+    session(NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?))
 }
 
 /// Without arguments, compares the current branch with its parent.
@@ -96,27 +93,37 @@ pub(super) fn goto(call: &Invocation<'_>) -> ParseResult {
     })
 }
 
-/// Parses `:next` or `:previous`.
-pub(super) fn seek(call: &Invocation<'_>, direction: fn(SearchQuery) -> SeekTo) -> ParseResult {
+pub(super) fn next(call: &Invocation<'_>) -> ParseResult {
+    seek(call, SeekTo::Next, NavigateCommand::SearchNext)
+}
+
+pub(super) fn previous(call: &Invocation<'_>) -> ParseResult {
+    seek(call, SeekTo::Previous, NavigateCommand::SearchPrevious)
+}
+
+fn seek(
+    call: &Invocation<'_>,
+    direction: fn(SearchQuery) -> SeekTo,
+    repeat_search: NavigateCommand,
+) -> ParseResult {
     session(NavigateCommand::Seek(direction(match call.args {
+        ["match"] => return session(repeat_search),
         ["marker" | "mark"] => SearchQuery::Mark,
         ["failure" | "failed"] => SearchQuery::Failure,
         ["preemption" | "preempted"] => SearchQuery::Preemption,
         ["pod"] => SearchQuery::CycleOf(call.selected_pod()?),
-        ["pod", name] => SearchQuery::CycleOf(namespaced_name(name)),
-        _ => return Err(call.usage_with("marker, failure, preemption, or pod [NS/NAME]")),
+        ["pod", name] => SearchQuery::CycleOf(call.pod(name)),
+        _ => return Err(call.usage()),
     })))
 }
 
 pub(super) fn search(call: &Invocation<'_>) -> ParseResult {
-    session(match call.optional_text() {
-        Some(text) => NavigateCommand::Seek(SeekTo::Next(SearchQuery::Text(text))),
-        None => NavigateCommand::SearchNext,
-    })
+    session(NavigateCommand::Seek(SeekTo::Next(SearchQuery::Text(call.text()?))))
 }
 
 pub(super) fn record(call: &Invocation<'_>) -> ParseResult {
-    session(if call.args == ["stop"] { RecordCommand::Stop } else { RecordCommand::Start(destination(call)) })
+    let stops = call.args == ["stop"] || (call.args.is_empty() && call.view.recorder.is_some());
+    session(if stops { RecordCommand::Stop } else { RecordCommand::Start(destination(call)) })
 }
 
 pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {

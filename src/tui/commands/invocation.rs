@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_sandbox::edit::Edit;
 use schedscope_session::{Command, SessionView};
 
 use super::error::CommandLineError;
@@ -72,8 +73,24 @@ impl Invocation<'_> {
         unique_or_default(name, pods.filter(|pod| pod.bare() == name).map(|pod| pod.key()))
     }
 
-    /// Returns the node that `args` name, or the selected node if they are empty.
-    pub(super) fn node(&self, args: &[&str]) -> ParseResult<Str> {
+    /// Returns the command for an edit of the node that `args` name. Without a name, the edit applies to the
+    /// selected node after confirmation, because the selection may not be on the screen.
+    pub(super) fn edit_node(&self, args: &[&str], edit: impl FnOnce(Str) -> Edit) -> ParseResult {
+        let node = self.node(args)?;
+        let command = Command::Edit(edit(node.clone()));
+        if !args.is_empty() {
+            return Ok(ParsedCommand::Session(command));
+        }
+        let line = [&[self.name], self.args].concat().join(" ");
+        Ok(ParsedCommand::Confirm {
+            prompt: format!("Run :{line} on node {node}?"),
+            detail: "The command names no node, so it applies to the selected one. Undo with :back."
+                .to_owned(),
+            command,
+        })
+    }
+
+    fn node(&self, args: &[&str]) -> ParseResult<Str> {
         match args {
             [] => self
                 .selected

@@ -5,15 +5,16 @@ use std::fmt;
 use schedscope_session::Command;
 
 use crate::action::Action;
-use crate::keymap::load::Preset;
 use crate::layout;
-use crate::panes::Subject;
+use crate::panes::{PaneId, Subject};
 
 /// A parsed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ParsedCommand {
     /// Shows an object in the details pane.
     Open(Subject),
+    /// Focuses a pane.
+    Show(PaneId),
     /// Runs an action.
     Action(Action),
     /// Sends a command to the session.
@@ -42,8 +43,8 @@ pub enum ParsedCommand {
     Layout(LayoutCommand),
     /// Runs a lesson command.
     Lesson(LessonCommand),
-    /// Explains a term, or the selection if no term is given.
-    Explain(Option<String>),
+    /// Defines a term, or the terms of the selection if none is given.
+    Glossary(Option<String>),
     /// Shows the workloads of a cluster with simulated controllers.
     Workloads,
     /// Shows the load summary and the warnings about the input.
@@ -108,25 +109,13 @@ pub enum Setting {
     Mouse(bool),
     /// Whether change highlights are disabled.
     ReducedMotion(bool),
-    /// The keymap preset that the user's own bindings override.
-    Keys(Preset),
 }
 
 impl Setting {
     /// Returns every setting with every value.
     pub fn all() -> impl Iterator<Item = Self> {
         let switches = [Self::Ascii, Self::Mouse, Self::ReducedMotion].into_iter();
-        switches.flat_map(|switch| [true, false].map(switch)).chain(Preset::ALL.map(Self::Keys))
-    }
-
-    /// Returns the description of the setting.
-    pub const fn description(self) -> &'static str {
-        match self {
-            Self::Ascii(_) => "Draw only ASCII characters",
-            Self::Mouse(_) => "Capture the mouse; when off, the terminal selects text",
-            Self::ReducedMotion(_) => "Do not highlight changes",
-            Self::Keys(_) => "Select the key binding preset",
-        }
+        switches.flat_map(|switch| [true, false].map(switch))
     }
 }
 
@@ -136,7 +125,6 @@ impl fmt::Display for Setting {
             Self::Ascii(is_on) => ("ascii", is_on),
             Self::Mouse(is_on) => ("mouse", is_on),
             Self::ReducedMotion(is_on) => ("reduced-motion", is_on),
-            Self::Keys(preset) => return write!(f, "keys {}", preset.as_str()),
         };
         write!(f, "{name} {}", if is_on { "on" } else { "off" })
     }

@@ -1,9 +1,11 @@
 //! Tests of command line parsing and completion.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::View;
 use schedscope_session::{Command, SessionView};
@@ -92,15 +94,62 @@ fn add_pod_distinguishes_a_file_from_a_name() {
 }
 
 #[test]
-fn every_action_that_works_in_a_pane_is_a_command() {
+fn the_name_of_an_action_is_a_command_line() {
+    for info in Action::TABLE.iter().filter(|info| info.action.is_runnable()) {
+        assert_eq!(check_name(info.name), Ok(()), "{}", info.name);
+    }
     assert_eq!(parse_line("select-last", None), Ok(ParsedCommand::Action(Action::SelectLast)));
-    assert!(complete::complete_name("").iter().all(|candidate| candidate.line != "delete-backward"));
-    for info in Action::TABLE.iter().filter(|info| is_command(info.action)) {
+    assert!(parse_line("delete-backward", None).is_err());
+}
+
+#[test]
+fn palette_lists_each_name_and_description_once_and_no_cursor_movement() {
+    let names: BTreeSet<_> = command_names().map(|candidate| candidate.line).collect();
+    let descriptions: BTreeSet<_> = command_names().map(|candidate| candidate.description).collect();
+    assert_eq!((names.len(), descriptions.len()), (command_names().count(), command_names().count()));
+    assert!(names.contains("cycle") && !names.contains("select-next") && !names.contains("accept"));
+    for info in Action::TABLE.iter().filter(|info| info.is_palette_only) {
+        assert!(names.contains(info.name), "{} has no key and is not in the palette", info.name);
+    }
+}
+
+#[test]
+fn former_commands_name_a_replacement_that_exists() {
+    for (line, expected) in [
+        ("why web", "explain"),
+        ("step", "phase"),
+        ("go-to-end", "end"),
+        ("leave", "fork"),
+        ("open pod a", "describe"),
+    ] {
+        let Err(CommandLineError::Renamed { replacement, .. }) = check_name(line) else {
+            unreachable!("{line}")
+        };
+        assert_eq!(replacement, expected);
+        assert_eq!(check_name(&replacement), Ok(()));
+    }
+}
+
+#[test]
+fn a_change_of_the_selected_node_names_it_and_requires_confirmation() {
+    let node = Subject::Node(Str::from("a-2"));
+    for line in ["cordon", "uncordon", "drain", "drain --force", "taint a=b:NoSchedule", "label a=b"] {
+        let parsed = parse_line(line, Some(&node)).unwrap();
+        let expected = format!("Run :{line} on node a-2?");
         assert!(
-            complete::complete_name("").iter().any(|candidate| candidate.line == info.name),
-            "{}",
-            info.name
+            matches!(&parsed, ParsedCommand::Confirm { prompt, .. } if *prompt == expected),
+            "{parsed:?}"
         );
+    }
+    assert!(matches!(parse_line("cordon a-1", Some(&node)), Ok(ParsedCommand::Session(_))));
+}
+
+#[test]
+fn explain_evaluates_a_pod_and_help_defines_a_term() {
+    let evaluation = Subject::Evaluation(NamespacedName::new("shop", "web"), None);
+    assert_eq!(parse_line("explain shop/web", None), Ok(ParsedCommand::Open(evaluation)));
+    for line in ["help backoffQ", "explain backoffQ"] {
+        assert_eq!(parse_line(line, None), Ok(ParsedCommand::Glossary(Some("backoffQ".to_owned()))));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Keys: their keymap file syntax and their conversion from terminal events.
 //!
-//! Examples are `j`, `G`, `space`, `ctrl-c`, `alt-enter`, `shift-up` and `f5`. A chord is a space-separated
-//! sequence of keys. Formatting and parsing round-trip.
+//! Examples are `j`, `G`, `space`, `ctrl-c`, `alt-enter`, `shift-up` and `f5`. Formatting
+//! and parsing round-trip.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use crate::suggest::nearest;
 
-/// An invalid key or chord.
+/// An invalid key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// The modifier is unknown.
@@ -21,7 +21,7 @@ pub enum KeyError {
     /// A space or control character was used instead of its name.
     #[error("{0:?} is not a valid key name; use \"space\", \"tab\" or \"enter\"")]
     Unprintable(char),
-    /// The chord has no keys.
+    /// The sequence has no keys.
     #[error("expected a key")]
     Empty,
 }
@@ -231,15 +231,10 @@ impl fmt::Display for Key {
     }
 }
 
-/// Parses a chord: a space-separated sequence of keys.
+/// Parses a space-separated sequence of keys.
 pub fn parse_chord(text: &str) -> Result<Vec<Key>, KeyError> {
     let keys = text.split_whitespace().map(Key::parse).collect::<Result<Vec<_>, _>>()?;
     if keys.is_empty() { Err(KeyError::Empty) } else { Ok(keys) }
-}
-
-/// Formats a chord.
-pub fn chord_to_string(keys: &[Key]) -> String {
-    keys.iter().map(Key::to_string).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
@@ -294,8 +289,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn chords_round_trip_through_formatting_and_parsing(keys in proptest::collection::vec(any_key(), 1..4)) {
-            prop_assert_eq!(parse_chord(&chord_to_string(&keys)).unwrap(), keys);
+        fn keys_round_trip_through_formatting_and_parsing(key in any_key()) {
+            prop_assert_eq!(Key::parse(&key.to_string()).unwrap(), key);
         }
     }
 }

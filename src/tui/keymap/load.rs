@@ -10,72 +10,28 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::key::{chord_to_string, parse_chord};
-use super::{Binding, Keymap};
+use super::{Binding, Key, Keymap, Target};
 use crate::action::{Action, Context};
+use crate::commands::check_name;
 use crate::file_error::{FileError, position};
 use crate::suggest::nearest;
 
 const DEFAULT: &str = include_str!("default.toml");
-const VIM: &str = include_str!("vim.toml");
-const ARROWS: &str = include_str!("arrows.toml");
 
-/// A built-in set of key bindings.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Preset {
-    /// Both letter and arrow keys.
-    #[default]
-    Default,
-    /// Additional vim keys for windows, jumps and half-page scrolling.
-    Vim,
-    /// Navigation without letter keys: arrows, page keys and function keys.
-    Arrows,
-}
-
-impl Preset {
-    /// All presets.
-    pub const ALL: [Self; 3] = [Self::Default, Self::Vim, Self::Arrows];
-
-    /// Returns the preset's name.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Default => "default",
-            Self::Vim => "vim",
-            Self::Arrows => "arrows",
-        }
-    }
-
-    /// Parses a preset name.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|preset| preset.as_str() == name)
-    }
-
-    /// Returns the TOML that overrides the built-in bindings, if any.
-    const fn text(self) -> Option<&'static str> {
-        match self {
-            Self::Default => None,
-            Self::Vim => Some(VIM),
-            Self::Arrows => Some(ARROWS),
-        }
-    }
-}
-
-/// The sources of a keymap: a preset and the files that override it.
+/// The files that override the built-in keymap.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeymapSource {
-    /// The preset's name. Empty means the default preset.
-    pub preset: String,
     /// File names and contents. Later files override earlier ones.
     pub files: Vec<(String, String)>,
 }
 
 impl KeymapSource {
-    /// Builds the keymap. An unknown preset falls back to the default.
+    /// Builds the keymap.
     ///
     /// # Errors
     /// Returns the errors of the first invalid file.
     pub fn read(&self) -> Result<Keymap, Vec<FileError>> {
-        let mut keymap = preset(Preset::parse(&self.preset).unwrap_or_default());
+        let mut keymap = built_in();
         for (file, text) in &self.files {
             keymap = with_overrides(keymap, file, text)?;
         }
@@ -90,16 +46,6 @@ pub fn built_in() -> Keymap {
     Keymap { bindings: Arc::new(bindings.into_iter().map(|(binding, _)| binding).collect()) }
 }
 
-/// Returns the keymap of a preset. A test checks that every preset parses without errors.
-pub fn preset(preset: Preset) -> Keymap {
-    let mut keymap = built_in();
-    if let Some(text) = preset.text() {
-        let bindings = Reader { file: preset.as_str(), text, errors: Vec::new() }.read();
-        merge_bindings(&mut keymap, bindings);
-    }
-    keymap
-}
-
 /// Applies the user's bindings in `text` to `keymap`. `file` is used in error messages.
 pub fn with_overrides(mut keymap: Keymap, file: &str, text: &str) -> Result<Keymap, Vec<FileError>> {
     let mut reader = Reader { file, text, errors: Vec::new() };
@@ -110,7 +56,7 @@ pub fn with_overrides(mut keymap: Keymap, file: &str, text: &str) -> Result<Keym
     }
     // A user's global binding must not be shadowed by a stepper binding, which is also active everywhere.
     let is_taken =
-        |old: &Binding| bindings.iter().any(|(new, _)| new.context == Context::Global && overlaps(old, new));
+        |old: &Binding| bindings.iter().any(|(new, _)| new.context == Context::Global && old.key == new.key);
     Arc::make_mut(&mut keymap.bindings).retain(|old| old.context != Context::Stepper || !is_taken(old));
     merge_bindings(&mut keymap, bindings);
     Ok(keymap)
@@ -119,17 +65,11 @@ pub fn with_overrides(mut keymap: Keymap, file: &str, text: &str) -> Result<Keym
 fn merge_bindings(keymap: &mut Keymap, bindings: Vec<(Binding, Range<usize>)>) {
     let all = Arc::make_mut(&mut keymap.bindings);
     for (binding, _) in bindings.into_iter().rev() {
-        // Remove bindings that the new one makes unreachable.
-        all.retain(|old| old.context != binding.context || !overlaps(old, &binding));
+        all.retain(|old| old.context != binding.context || old.key != binding.key);
         // Hints show the first key of an action, which should be the one from the override.
-        let first = all.iter().position(|old| old.action == binding.action);
+        let first = all.iter().position(|old| old.target == binding.target);
         all.insert(first.unwrap_or(all.len()), binding);
     }
-}
-
-/// Returns whether one chord is a prefix of the other, which makes them ambiguous.
-fn overlaps(a: &Binding, b: &Binding) -> bool {
-    a.keys.starts_with(&b.keys) || b.keys.starts_with(&a.keys)
 }
 
 struct Reader<'a> {
@@ -175,8 +115,8 @@ impl Reader<'_> {
         let Some(table) = entry.get_ref().as_table() else {
             return self.fail(entry.span(), "expected a table with \"on\" and \"run\"".to_owned());
         };
-        let mut keys = None;
-        let mut action = None;
+        let mut bound_key = None;
+        let mut target = None;
         let mut description = None;
         for (key, value) in table {
             let Some(text) = value.get_ref().as_str() else {
@@ -184,11 +124,14 @@ impl Reader<'_> {
                     .fail(value.span(), format!("expected a string, found {}", value.get_ref().type_str()));
             };
             match key.get_ref().as_ref() {
-                "on" => match parse_chord(text) {
-                    Ok(chord) => keys = Some((chord, value.span())),
+                "on" if text.split_whitespace().count() > 1 => {
+                    return self.fail(value.span(), format!("{text:?} is a key sequence; bind a single key"));
+                }
+                "on" => match Key::parse(text) {
+                    Ok(parsed) => bound_key = Some((parsed, value.span())),
                     Err(error) => return self.fail(value.span(), error.to_string()),
                 },
-                "run" => action = Some(self.read_action(context, text, value.span())?),
+                "run" => target = Some(self.read_target(context, text, value.span())?),
                 "desc" => description = Some(text.to_owned()),
                 other => {
                     let hint = nearest(other, ["on", "run", "desc"]);
@@ -196,51 +139,43 @@ impl Reader<'_> {
                 }
             }
         }
-        match (keys, action) {
-            (Some((keys, span)), Some(action)) => {
-                Some((Binding { context, keys, action, description }, span))
-            }
+        match (bound_key, target) {
+            (Some((key, span)), Some(target)) => Some((Binding { context, key, target, description }, span)),
             (None, _) => self.fail(entry.span(), "missing field \"on\" (the key to bind)".to_owned()),
-            (_, None) => self.fail(entry.span(), "missing field \"run\" (the action to run)".to_owned()),
+            (_, None) => self.fail(entry.span(), "missing field \"run\" (the command to run)".to_owned()),
         }
     }
 
-    /// Parses an action name. Returns `Some(None)` for `none`, and `None` after an error.
-    fn read_action(&mut self, context: Context, name: &str, span: Range<usize>) -> Option<Option<Action>> {
-        if name == "none" {
+    /// Parses a command line. Returns `Some(None)` for `none`, and `None` after an error.
+    fn read_target(&mut self, context: Context, text: &str, span: Range<usize>) -> Option<Option<Target>> {
+        let line = text.trim().trim_start_matches(':');
+        if line == "none" {
             return Some(None);
         }
-        let Some(action) = Action::parse(name) else {
-            let hint = nearest(name, Action::TABLE.iter().map(|info| info.name));
-            return self.fail(span, format!("unknown action {name:?}{hint}"));
+        let (target, contexts) = match Action::parse(line) {
+            Some(action) => (Target::Action(action), action.info().contexts),
+            None => match check_name(line) {
+                Ok(()) => (Target::Command(line.to_owned()), &[Context::Global][..]),
+                Err(error) => return self.fail(span, error.to_string()),
+            },
         };
-        if !can_be_bound(action, context) {
-            let valid_contexts: Vec<_> =
-                action.info().contexts.iter().map(|context| context.as_str()).collect();
-            return self.fail(
-                span,
-                format!(
-                    "{name:?} has no effect in {context}; it can be bound in {}",
-                    valid_contexts.join(", ")
-                ),
-            );
+        if !can_be_bound(contexts, context) {
+            let valid = contexts.iter().map(|context| context.as_str()).collect::<Vec<_>>().join(", ");
+            return self
+                .fail(span, format!("{line:?} has no effect in {context}; it can be bound in {valid}"));
         }
-        Some(Some(action))
+        Some(Some(target))
     }
 
-    /// Reports ambiguous bindings within one context of one file.
+    /// Reports keys that are bound twice within one context of one file.
     fn check_conflicts(&mut self, bindings: &[(Binding, Range<usize>)]) {
         for (index, (binding, span)) in bindings.iter().enumerate() {
             let before = &bindings[..index];
             let other =
-                before.iter().find(|(old, _)| old.context == binding.context && overlaps(old, binding));
-            if let Some((old, old_span)) = other {
+                before.iter().find(|(old, _)| old.context == binding.context && old.key == binding.key);
+            if let Some((_, old_span)) = other {
                 let (line, _) = position(self.text, old_span);
-                let message = format!(
-                    "{:?} conflicts with {:?} in line {line}",
-                    chord_to_string(&binding.keys),
-                    chord_to_string(&old.keys)
-                );
+                let message = format!("\"{}\" is already bound in line {line}", binding.key);
                 self.error(span.clone(), message);
             }
         }
@@ -257,11 +192,11 @@ impl Reader<'_> {
     }
 }
 
-/// Returns whether the action has an effect in the context. Global actions can also be bound in a single
-/// pane.
-fn can_be_bound(action: Action, context: Context) -> bool {
-    let contexts = action.info().contexts;
-    let is_pane = !matches!(context, Context::Overlay | Context::Confirm | Context::TextInput);
+/// Returns whether a control of `contexts` has an effect in `context`. Global ones can also be bound in a
+/// single pane.
+fn can_be_bound(contexts: &[Context], context: Context) -> bool {
+    let is_pane =
+        !matches!(context, Context::BindPrompt | Context::Overlay | Context::Confirm | Context::TextInput);
     let is_wide =
         contexts.iter().any(|context| matches!(context, Context::Global | Context::Stepper | Context::List));
     contexts.contains(&context) || (is_pane && is_wide)
@@ -270,7 +205,6 @@ fn can_be_bound(action: Action, context: Context) -> bool {
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a keymap that cannot be read is a failure of the test")]
 mod tests {
-    use super::super::Lookup;
     use super::*;
 
     const PANE: [Context; 4] = [Context::Queues, Context::List, Context::Stepper, Context::Global];
@@ -288,58 +222,39 @@ mod tests {
     }
 
     #[test]
-    fn presets_are_valid_and_bind_every_action() {
-        for name in Preset::ALL {
-            let mut reader =
-                Reader { file: name.as_str(), text: name.text().unwrap_or_default(), errors: Vec::new() };
-            let bindings = reader.read();
-            reader.check_conflicts(&bindings);
-            assert_eq!(reader.errors, []);
-            let keymap = preset(name);
-            for info in Action::TABLE.iter().filter(|info| !info.is_palette_only) {
-                let is_bound = keymap.bindings().iter().any(|binding| binding.action == Some(info.action));
-                assert!(is_bound, "{}: {} has no key", name.as_str(), info.name);
-            }
-        }
-    }
-
-    #[test]
-    fn arrows_preset_uses_no_letters_for_navigation() {
-        use Action as A;
-        let moves =
-            [A::SelectNext, A::SelectPrevious, A::SelectFirst, A::SelectLast, A::ScrollLeft, A::ScrollRight];
-        let keymap = preset(Preset::Arrows);
-        for action in moves {
-            let keys: Vec<String> = keymap.keys_for(action, &PANE).collect();
-            assert!(!keys.is_empty(), "{action:?}");
-            assert!(keys.iter().all(|key| key.len() > 1 && !key.contains(' ')), "{action:?}: {keys:?}");
-        }
-    }
-
-    #[test]
     fn user_bindings_override_defaults_and_none_unbinds() {
-        let text = "[[stepper]]\non = 'N'\nrun = 'step-cycle'\n[[queues]]\non = 'n'\nrun = 'none'\n";
+        let text = "[[stepper]]\non = 'N'\nrun = 'cycle'\n[[queues]]\non = 'n'\nrun = 'none'\n";
         let keymap = with_overrides(built_in(), "keys.toml", text).unwrap();
-        let key = |text: &str| parse_chord(text).unwrap();
-        assert_eq!(keymap.lookup(&PANE, &key("N")), Lookup::Action(Action::StepCycle));
-        assert_eq!(keymap.lookup(&PANE, &key("n")), Lookup::Nothing);
-        assert_eq!(keymap.lookup(&PANE[1..], &key("n")), Lookup::Action(Action::StepCycle));
+        let key = |text: &str| Key::parse(text).unwrap();
+        assert_eq!(keymap.lookup(&PANE, key("N")), Some(&Target::Action(Action::StepCycle)));
+        assert_eq!(keymap.lookup(&PANE, key("n")), None);
+        assert_eq!(keymap.lookup(&PANE[1..], key("n")), Some(&Target::Action(Action::StepCycle)));
     }
 
     #[test]
-    fn binding_a_chord_prefix_replaces_the_chord() {
-        let keymap =
-            with_overrides(built_in(), "keys.toml", "[[list]]\non = 'g'\nrun = 'select-first'\n").unwrap();
-        let key = |text: &str| parse_chord(text).unwrap();
-        assert_eq!(keymap.lookup(&PANE, &key("g")), Lookup::Action(Action::SelectFirst));
-        assert!(keymap.keys_for(Action::SelectLast, &PANE).all(|keys| keys != "g e"));
+    fn any_command_line_can_be_bound() {
+        let keymap = with_overrides(built_in(), "keys.toml", "[[global]]\non = 'n'\nrun = ':next failure'\n");
+        let command = Target::Command("next failure".to_owned());
+        assert_eq!(keymap.unwrap().lookup(&PANE, Key::parse("n").unwrap()), Some(&command));
+        assert_eq!(
+            errors("[[overlay]]\non = 'n'\nrun = 'next failure'\n"),
+            ["keys.toml:3:7: \"next failure\" has no effect in overlay; it can be bound in global"]
+        );
+    }
+
+    #[test]
+    fn former_names_are_errors_that_name_the_replacement() {
+        let error = |name: &str| errors(&format!("[[global]]\non = 'N'\nrun = '{name}'\n")).concat();
+        assert_eq!(error("step-cycle"), "keys.toml:3:7: \"step-cycle\" was replaced by \"cycle\"");
+        assert_eq!(error("focus-log"), "keys.toml:3:7: \"focus-log\" was replaced by \"show log\"");
+        assert_eq!(error("split"), "keys.toml:3:7: \"split\" was removed and has no replacement");
     }
 
     #[test]
     fn errors_include_line_and_column() {
         assert_eq!(
             errors("[[list]]\non = \"j\"\nrun = \"select-nxt\"\n"),
-            ["keys.toml:3:7: unknown action \"select-nxt\"; did you mean \"select-next\"?"]
+            ["keys.toml:3:7: unknown command \"select-nxt\"; did you mean \"select-next\"?"]
         );
         assert_eq!(
             errors("[[lists]]\non = \"j\"\nrun = \"select-next\"\n"),
@@ -355,7 +270,11 @@ mod tests {
         );
         assert_eq!(
             errors("[[list]]\non = 'g'\nrun = 'open'\n[[list]]\non = 'g g'\nrun = 'open'\n"),
-            ["keys.toml:5:6: \"g g\" conflicts with \"g\" in line 2"]
+            ["keys.toml:5:6: \"g g\" is a key sequence; bind a single key"]
+        );
+        assert_eq!(
+            errors("[[list]]\non = 'g'\nrun = 'open'\n[[list]]\non = 'g'\nrun = 'open'\n"),
+            ["keys.toml:5:6: \"g\" is already bound in line 2"]
         );
         assert_eq!(errors("[list]\non = 'g'\n").len(), 1);
         assert_eq!(errors("[[list]\n").len(), 1, "broken TOML is one error");

@@ -154,10 +154,9 @@ impl Overlay for Arm {
         }
         let expected_text = Self::expected_text(live);
         let instruction = match self.is_mismatch {
-            false => (
-                format!("Type {expected_text} to arm. Once armed, {} disarms immediately.", disarm_key(cx)),
-                Role::Text,
-            ),
+            false => {
+                (format!("Type {expected_text} to arm. Once armed, :disarm stops all writes."), Role::Text)
+            }
             true => (format!("Input does not match {expected_text}: not armed."), Role::Warning),
         };
         let n = put_wrapped(area, buf, &instruction.0, 0, instruction.1, cx);
@@ -171,8 +170,4 @@ impl Overlay for Arm {
             put_hints(area, buf, &[(Action::Accept, "arm"), (Action::Cancel, "cancel")], CONTEXTS, cx);
         }
     }
-}
-
-fn disarm_key(cx: &OverlayCx<'_>) -> String {
-    super::key(Action::Arm, &[Context::Global], cx)
 }

@@ -101,7 +101,7 @@ impl Overlay for BreakpointsOverlay {
         let Some(body_height) = inner.height.checked_sub(2) else { return };
         let body = Rect { height: body_height, ..inner };
         if entries.is_empty() {
-            let why = "No breakpoints are set. Enter :break CONDITION, such as :break node == a-1 && code == Unschedulable, or select an item and press the breakpoint key.";
+            let why = "No breakpoints are set. Enter :break CONDITION, such as :break node == a-1 && code == Unschedulable, or :break alone for the selected item.";
             put_wrapped(body, buf, why, 0, Role::Muted, cx);
         }
         self.cursor.set_height(usize::from(body.height / LINES));

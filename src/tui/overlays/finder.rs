@@ -1,5 +1,4 @@
-//! A fuzzy finder for actions, commands, pods, nodes, plugins, marks, layouts, themes, settings and glossary
-//! terms.
+//! A fuzzy finder for pods, nodes and plugins.
 //!
 //! It searches a snapshot of the cluster taken when it opens. The query syntax is fzf's: letters in order,
 //! words in any order, and the operators `^`, `$`, `'` and `!`. Only the best matches are kept and shown,
@@ -21,11 +20,9 @@ use schedscope_analysis::explain::glossary::{TermKind, first_phase};
 use schedscope_api::Str;
 use schedscope_scheduler::pod_names::{PodName, PodNames};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, key};
+use super::{Overlay, OverlayCx, OverlayOutcome, boxed};
 use crate::action::{Action, Context};
 use crate::commands;
-use crate::commands::CommandCx;
-use crate::layout::Preset;
 use crate::panes::Subject;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -39,28 +36,13 @@ const MAX_RESULTS: usize = 200;
 /// Maximum number of matches that are scored per [`MatchQuality`].
 const N_SCORED: usize = 2_000;
 const KIND_WIDTH: u16 = 9;
-/// The item kind of glossary terms.
-const WORD: &str = "word";
-
-/// The effect of accepting an item.
-#[derive(Clone, Debug, PartialEq)]
-enum Target {
-    /// Runs a complete command line.
-    Command(String),
-    /// Prefills a command line that requires arguments.
-    Incomplete(String),
-    /// Opens a subject's details page.
-    Page(Box<Subject>),
-}
 
 /// A selectable result.
 #[derive(Clone, Debug)]
 struct Item {
     kind: &'static str,
     name: String,
-    description: &'static str,
-    action: Option<Action>,
-    target: Target,
+    subject: Subject,
 }
 
 /// How closely a name matches the query.
@@ -79,7 +61,7 @@ enum MatchQuality {
 /// A search candidate. Only the best nodes and pods are converted to items.
 #[derive(Clone, Copy)]
 enum Entry<'a> {
-    Fixed(&'a Item),
+    Plugin(&'a Item),
     Node(&'a Str),
     Pod(PodName<'a>),
 }
@@ -87,30 +69,26 @@ enum Entry<'a> {
 impl<'a> Entry<'a> {
     fn name(self) -> &'a str {
         match self {
-            Self::Fixed(item) => &item.name,
+            Self::Plugin(item) => &item.name,
             Self::Node(name) => name,
             Self::Pod(pod) => pod.full,
         }
-    }
-
-    fn is_term(self) -> bool {
-        matches!(self, Self::Fixed(item) if item.kind == WORD)
     }
 
     /// Returns the name without the namespace.
     fn bare(self) -> &'a str {
         match self {
             Self::Pod(pod) => pod.bare(),
-            Self::Fixed(_) | Self::Node(_) => {
+            Self::Plugin(_) | Self::Node(_) => {
                 self.name().rsplit_once('/').map_or(self.name(), |(_, bare)| bare)
             }
         }
     }
 
     fn to_item(self) -> Item {
-        let page = |kind, subject| item(kind, self.name().to_owned(), "", Target::Page(Box::new(subject)));
+        let page = |kind, subject| Item { kind, name: self.name().to_owned(), subject };
         match self {
-            Self::Fixed(item) => item.clone(),
+            Self::Plugin(item) => item.clone(),
             Self::Node(name) => page("node", Subject::Node(name.clone())),
             Self::Pod(pod) => page("pod", Subject::Pod(pod.key())),
         }
@@ -119,7 +97,7 @@ impl<'a> Entry<'a> {
 
 /// All searchable items.
 struct Items {
-    fixed: Vec<Item>,
+    plugins: Vec<Item>,
     nodes: Vec<Str>,
     pods: PodNames,
     n_pods: usize,
@@ -127,13 +105,14 @@ struct Items {
 
 impl Items {
     fn len(&self) -> usize {
-        self.fixed.len() + self.nodes.len() + self.n_pods
+        self.plugins.len() + self.nodes.len() + self.n_pods
     }
 
     /// Returns all candidates except pods whose name lacks one of `letters`.
     fn with_letters(&self, letters: &str) -> impl Iterator<Item = Entry<'_>> + use<'_> {
-        let others = self.fixed.iter().map(Entry::Fixed).chain(self.nodes.iter().map(Entry::Node));
-        others.chain(self.pods.with_letters(letters).map(Entry::Pod))
+        let objects =
+            self.nodes.iter().map(Entry::Node).chain(self.pods.with_letters(letters).map(Entry::Pod));
+        objects.chain(self.plugins.iter().map(Entry::Plugin))
     }
 }
 
@@ -187,20 +166,19 @@ impl<'a> Prefilter<'a> {
         // Leave non-ASCII names to the matcher, which normalizes them.
         let has_letters =
             || self.words.iter().all(|word| commands::contains_subsequence(name, word)) || !name.is_ascii();
-        let quality =
-            match [entry.bare(), name].into_iter().find(|name| self.is_prefix_of(name) && !entry.is_term()) {
-                Some(name) if name.len() == self.typed.len() => MatchQuality::Exact,
-                Some(_) => MatchQuality::Prefix,
-                None if !beats_cutoff(MatchQuality::Substring)
-                    || self.lacks_prefix_or_suffix(name)
-                    || self.excluded.iter().any(has) =>
-                {
-                    return None;
-                }
-                None if self.parts.iter().all(has) => MatchQuality::Substring,
-                None if beats_cutoff(MatchQuality::Subsequence) && has_letters() => MatchQuality::Subsequence,
-                None => return None,
-            };
+        let quality = match [entry.bare(), name].into_iter().find(|name| self.is_prefix_of(name)) {
+            Some(name) if name.len() == self.typed.len() => MatchQuality::Exact,
+            Some(_) => MatchQuality::Prefix,
+            None if !beats_cutoff(MatchQuality::Substring)
+                || self.lacks_prefix_or_suffix(name)
+                || self.excluded.iter().any(has) =>
+            {
+                return None;
+            }
+            None if self.parts.iter().all(has) => MatchQuality::Substring,
+            None if beats_cutoff(MatchQuality::Subsequence) && has_letters() => MatchQuality::Subsequence,
+            None => return None,
+        };
         beats_cutoff(quality).then_some(quality)
     }
 }
@@ -239,15 +217,8 @@ impl Search {
                 }
             };
             let Some(score) = score else { continue };
-            // Exact and prefix matches rank first. Ties prefer navigable items over glossary terms, then the
-            // shorter name, then the earlier item.
-            let rank = (
-                quality.min(MatchQuality::Substring),
-                Reverse(score),
-                entry.is_term(),
-                name.len(),
-                ranked.len(),
-            );
+            // Exact and prefix matches rank first. Ties prefer the shorter name, then the earlier item.
+            let rank = (quality.min(MatchQuality::Substring), Reverse(score), name.len(), ranked.len());
             ranked.push((rank, entry));
             n_by_quality[quality as usize] += 1;
             // With this many matches at one level, the user will refine the query.
@@ -276,7 +247,7 @@ impl Finder {
         let view = &cx.view.scheduler;
         let nodes = view.nodes.iter().map(|node| node.name().clone()).collect();
         let items =
-            Items { fixed: fixed_items(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
+            Items { plugins: plugins(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
         Self {
             editor: LineEditor::default(),
             items: Arc::new(items),
@@ -302,98 +273,45 @@ impl Finder {
 
     fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let (typed, selected_row) = (self.editor.text().trim(), self.selected_row);
-        let target = |search: &Search| Some(search.best.get(selected_row)?.target.clone());
+        let target = |search: &Search| Some(search.best.get(selected_row)?.subject.clone());
         // If Enter arrives before the search finishes, do not wait: prefix matches rank first anyway.
         let is_stale = self.search.query().is_none_or(|query| query != typed);
         let prefix_matches = is_stale.then(|| Search::new(&self.items, typed, Some(MatchQuality::Substring)));
-        match prefix_matches
-            .as_ref()
-            .and_then(target)
-            .or_else(|| target(&*self.search(Freshness::SameQuery, cx)?))
-        {
-            None => OverlayOutcome::Changed,
-            Some(Target::Command(line)) => OverlayOutcome::Command(line),
-            Some(Target::Incomplete(line)) => OverlayOutcome::Type(format!("{line} ")),
-            Some(Target::Page(subject)) => OverlayOutcome::GoTo(*subject),
-        }
-    }
-
-    fn render_row(&self, row: Rect, buf: &mut Buffer, item: &Item, is_selected: bool, cx: &OverlayCx<'_>) {
-        let style = |role| cx.theme.style(role);
-        let keys = item.action.map(|action| key(action, cx.pane_contexts, cx)).unwrap_or_default();
-        let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
-        let kind_width = KIND_WIDTH.min(row.width / 4);
-        cx.put(buf, row.x + 1, row.y, kind_width, item.kind, Role::Label);
-        let x = row.x + 1 + kind_width + 1;
-        let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
-        let name_width = if item.description.is_empty() || available < 50 { available } else { 36 };
-        let end = cx.put(buf, x, row.y, name_width, &item.name, Role::Name);
-        let at = end.max(x + name_width.min(36)) + 1;
-        let rest = row.right().saturating_sub(at).saturating_sub(keys_width + 2);
-        cx.put(buf, at, row.y, rest, item.description, Role::Muted);
-        let at = row.right().saturating_sub(keys_width + 1);
-        cx.put(buf, at, row.y, keys_width, &keys, Role::Key);
-        if is_selected {
-            buf.set_style(row, style(Role::Selection));
-        }
+        let subject = prefix_matches.as_ref().and_then(target);
+        let subject = subject.or_else(|| target(&*self.search(Freshness::SameQuery, cx)?));
+        subject.map_or(OverlayOutcome::Changed, OverlayOutcome::GoTo)
     }
 }
 
-fn item(kind: &'static str, name: String, description: &'static str, target: Target) -> Item {
-    Item { kind, name, description, action: None, target }
+fn render_row(row: Rect, buf: &mut Buffer, item: &Item, is_selected: bool, cx: &OverlayCx<'_>) {
+    let kind_width = KIND_WIDTH.min(row.width / 4);
+    cx.put(buf, row.x + 1, row.y, kind_width, item.kind, Role::Label);
+    let x = row.x + 1 + kind_width + 1;
+    cx.put(buf, x, row.y, row.right().saturating_sub(x + 1), &item.name, Role::Name);
+    if is_selected {
+        buf.set_style(row, cx.theme.style(Role::Selection));
+    }
 }
 
-/// Returns the items other than nodes and pods, with the user's marks first.
-fn fixed_items(cx: &OverlayCx<'_>) -> Vec<Item> {
-    let command_cx = CommandCx { view: cx.view, selected: cx.selected, themes: cx.themes };
-    let mut items: Vec<Item> = commands::complete("", &command_cx)
-        .into_iter()
-        .map(|candidate| Item {
-            kind: if candidate.action.is_some() { "action" } else { "command" },
-            description: candidate.description,
-            action: candidate.action,
-            target: if candidate.is_complete {
-                Target::Command(candidate.line.clone())
-            } else {
-                Target::Incomplete(candidate.line.clone())
-            },
-            name: candidate.line,
-        })
-        .collect();
-    items.splice(
-        0..0,
-        cx.marks
-            .iter()
-            .map(|mark| item("mark", mark.title(cx.glyphs), "", Target::Page(Box::new(mark.clone())))),
-    );
-    items.extend(commands::Setting::all().map(|setting| {
-        let line = format!("set {setting}");
-        item("setting", line.clone(), setting.description(), Target::Command(line))
-    }));
-    items.extend(Preset::ALL.map(|preset| {
-        let line = format!("layout {}", preset.as_str());
-        item("layout", line.clone(), preset.description(), Target::Command(line))
-    }));
-    items.extend(cx.themes.names().map(|name| {
-        let line = format!("theme {name}");
-        item("theme", line.clone(), "", Target::Command(line))
-    }));
+fn plugins(cx: &OverlayCx<'_>) -> Vec<Item> {
     let view = &cx.view.scheduler;
-    for entry in glossary::session_entries(view) {
-        if matches!(entry.kind, TermKind::Plugin | TermKind::OutOfTreePlugin) {
-            let phase = first_phase(view, entry.term);
-            let target = Target::Page(Box::new(Subject::Plugin { plugin: Str::from(entry.term), phase }));
-            items.push(item("plugin", entry.term.to_owned(), "Show its results in this cycle", target));
-        }
-        let line = format!("explain {}", entry.term);
-        items.push(item(WORD, line.clone(), entry.kind.as_str(), Target::Command(line)));
-    }
-    items
+    glossary::session_entries(view)
+        .filter(|entry| matches!(entry.kind, TermKind::Plugin | TermKind::OutOfTreePlugin))
+        .map(|entry| Item {
+            kind: "plugin",
+            name: entry.term.to_owned(),
+            subject: Subject::Plugin { plugin: Str::from(entry.term), phase: first_phase(view, entry.term) },
+        })
+        .collect()
 }
 
 impl Overlay for Finder {
     fn contexts(&self) -> &'static [Context] {
         &[Context::TextInput, Context::List]
+    }
+
+    fn hints(&self) -> &'static [(Action, &'static str)] {
+        &[(Action::Accept, "open"), (Action::HistoryNext, "select")]
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
@@ -419,7 +337,7 @@ impl Overlay for Finder {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let inner = boxed(screen, (width, N_VISIBLE + 2), 30, &Line::from("go to"), buf, cx);
+        let inner = boxed(screen, (width, N_VISIBLE + 2), 30, &Line::from("find"), buf, cx);
         if inner.height == 0 {
             return;
         }
@@ -447,7 +365,7 @@ impl Overlay for Finder {
         let Some(search) = search else { return };
         for ((index, item), y) in search.best.iter().enumerate().skip(self.offset).zip(list.y..list.bottom())
         {
-            self.render_row(Rect { y, height: 1, ..list }, buf, item, index == self.selected_row, cx);
+            render_row(Rect { y, height: 1, ..list }, buf, item, index == self.selected_row, cx);
         }
         if search.best.is_empty() {
             let message = "No matches. Try a shorter query.";

@@ -1,5 +1,6 @@
-//! The help overlay, generated from the active keymap and the contexts of the focused pane.
+//! The help overlay, which shows the keys on one screen and searches keys, commands, symbols and terms.
 
+use std::mem;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
@@ -10,28 +11,97 @@ use schedscope_analysis::explain::glossary;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::view::View;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_prompt};
 use crate::action::{Action, Context};
-use crate::commands::COMMANDS;
-use crate::keymap::Binding;
-use crate::keymap::key::chord_to_string;
-use crate::panes::{PaneId, Subject, names};
+use crate::commands::command_names;
+use crate::keymap::{Binding, Target};
+use crate::panes::names;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::text;
 
-const WIDTH: u16 = 92;
-const KEYS_WIDTH: u16 = 18;
-/// Maximum number of glossary terms shown for the selection.
-const MAX_GLOSSARY_TERMS: usize = 3;
+/// The inner size, which fits a screen of 80x24.
+const SIZE: (u16, u16) = (76, 20);
+const KEYS_WIDTH: u16 = 13;
+/// The width of one of the two columns of the key overview.
+const COLUMN_WIDTH: u16 = 37;
+
+/// A heading, and rows of actions with a common label.
+type Group = (&'static str, &'static [(&'static [Action], &'static str)]);
+
+const LEFT: [Group; 2] = [
+    (
+        "STEP AND RUN",
+        &[
+            (&[Action::StepCycle, Action::BackCycle], "next, previous cycle"),
+            (&[Action::StepPhase, Action::BackPhase], "next, previous phase"),
+            (&[Action::ToggleRun], "run or pause"),
+            (&[Action::Faster, Action::Slower], "faster, slower"),
+            (&[Action::AdvanceToTimeout], "skip to the next timer"),
+            (&[Action::NextMarker], "go to the next marker"),
+            (&[Action::BreakHere], "break on the selection"),
+            (&[Action::ToggleRecording], "start, stop recording"),
+        ],
+    ),
+    (
+        "SELECTED ITEM",
+        &[
+            (&[Action::Open], "open"),
+            (&[Action::Explain], "explain"),
+            (&[Action::Fix], "find a fix"),
+            (&[Action::Describe, Action::Yaml], "describe, YAML"),
+            (&[Action::CopyName], "copy the name"),
+            (&[Action::Delete], "delete"),
+        ],
+    ),
+];
+
+const RIGHT: [Group; 2] = [
+    (
+        "NAVIGATE",
+        &[
+            (&[Action::SelectNext, Action::SelectPrevious], "down, up (or arrows)"),
+            (&[Action::ScrollLeft, Action::ScrollRight], "left, right; fold"),
+            (&[Action::SelectFirst, Action::SelectLast], "first, last row"),
+            (&[Action::PageDown, Action::PageUp], "page down, up"),
+            (&[Action::FocusNext, Action::FocusPrevious], "next, previous pane"),
+            (PANES, "go to a pane"),
+            (&[Action::Zoom], "zoom the pane"),
+            (&[Action::NextMode], "next mode of the pane"),
+            (&[Action::StartFilter], "filter the pane"),
+            (&[Action::Back], "go back, cancel"),
+        ],
+    ),
+    (
+        "GENERAL",
+        &[
+            (&[Action::OpenPalette], "all other commands"),
+            (&[Action::OpenHelp], "help"),
+            (&[Action::Quit], "quit"),
+            (&[Action::Suspend, Action::Redraw], "suspend, redraw"),
+        ],
+    ),
+];
+
+const PANES: &[Action] = &[
+    Action::FocusQueues,
+    Action::FocusCycle,
+    Action::FocusMatrix,
+    Action::FocusWaiting,
+    Action::FocusNodes,
+    Action::FocusDetails,
+    Action::FocusLog,
+    Action::FocusTimeline,
+    Action::FocusAgreement,
+];
 
 /// The help overlay.
 #[derive(Default)]
 pub struct Help {
     filter: LineEditor,
-    /// The lines, cached by query and width.
+    /// The search results, cached by query and width.
     lines: Prepared<(String, usize), Vec<HelpLine>>,
     offset: usize,
     height: usize,
@@ -48,93 +118,140 @@ struct HelpLine {
     is_prose: bool,
 }
 
+impl HelpLine {
+    fn heading(title: &str) -> Self {
+        Self { keys: title.to_owned(), is_heading: true, ..Self::default() }
+    }
+
+    fn prose(text: String) -> Self {
+        Self { text, is_prose: true, ..Self::default() }
+    }
+
+    fn render(&self, row: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        if self.is_heading {
+            cx.put(buf, row.x, row.y, row.width, &self.keys, Role::Heading);
+            return;
+        }
+        let end = cx.put(buf, row.x, row.y, row.width, &self.keys, Role::Key);
+        let x = if self.is_prose { row.x } else { end.saturating_add(2).max(row.x + KEYS_WIDTH + 2) };
+        cx.put(buf, x, row.y, row.right().saturating_sub(x), &self.text, Role::Text);
+    }
+}
+
 impl Help {
-    fn lines(&mut self, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
-        let query = self.filter.text().trim().to_lowercase();
-        let lines = self.lines.update(&(query.clone(), width), cx.job_request(Freshness::Any), |_| {
-            let (keys, view, selected) =
-                (Self::keys(&query, cx), Arc::clone(&cx.view.scheduler), cx.selected.cloned());
+    fn search(&mut self, query: &str, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
+        let lines = self.lines.update(&(query.to_owned(), width), cx.job_request(Freshness::Any), |_| {
+            let mut lines = matching_controls(query, width, cx);
+            let (query, view) = (query.to_owned(), Arc::clone(&cx.view.scheduler));
             move || {
-                let mut lines = glossary_lines(&query, width, &view, selected.as_ref());
-                lines.extend((!lines.is_empty() && !keys.is_empty()).then(HelpLine::default));
-                lines.extend(keys);
+                push_terms(&mut lines, &query, width, &view);
                 if lines.is_empty() {
-                    let text = "No matching key, command or term. Press esc to clear.".to_owned();
-                    lines.push(HelpLine { text, is_prose: true, ..HelpLine::default() });
+                    lines.push(HelpLine::prose("No matching key, command or term.".to_owned()));
                 }
                 lines
             }
         });
         lines.unwrap_or_default()
     }
+}
 
-    /// Returns the keys, symbols and commands that match the query.
-    fn keys(query: &str, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
-        let mut lines = Vec::new();
-        let mut section = |title: String, entries: Vec<(String, String)>| {
-            let entries: Vec<_> = entries
-                .into_iter()
-                .filter(|(keys, text)| keys.contains(query) || text.to_lowercase().contains(query))
-                .collect();
-            if entries.is_empty() {
-                return;
-            }
-            if !lines.is_empty() {
-                lines.push(HelpLine::default());
-            }
-            lines.push(HelpLine { keys: title, is_heading: true, ..HelpLine::default() });
-            lines.extend(entries.into_iter().map(|(keys, text)| HelpLine {
-                keys,
-                text,
-                ..HelpLine::default()
-            }));
-        };
-        let active = cx.keymap.active(cx.pane_contexts);
-        for context in cx.pane_contexts {
-            let here: Vec<&Binding> =
-                active.iter().copied().filter(|binding| binding.context == *context).collect();
-            section(context_title(*context, cx.pane), entries(&here));
-        }
-        section("symbols".to_owned(), symbols(cx.glyphs));
-        let commands = COMMANDS
-            .iter()
-            .map(|info| {
-                let line = format!(":{} {}", info.name, info.arguments);
-                (line.trim_end().to_owned(), info.description.to_owned())
-            })
-            .collect();
-        section("commands".to_owned(), commands);
-        section("conditions for breakpoints, watches and run-to".to_owned(), conditions());
-        for context in [Context::TextInput, Context::Overlay, Context::Confirm, Context::BindPrompt] {
-            section(context_title(context, cx.pane), entries(&cx.keymap.active(&[context])));
-        }
-        lines
+/// Appends a heading and its lines, unless there are none.
+fn push_section(lines: &mut Vec<HelpLine>, title: &str, section: Vec<HelpLine>) {
+    if !section.is_empty() {
+        lines.extend((!lines.is_empty()).then(HelpLine::default));
+        lines.push(HelpLine::heading(title));
+        lines.extend(section);
     }
 }
 
-/// Returns the glossary entries that match the query, or those for the selection if the query is empty.
-fn glossary_lines(query: &str, width: usize, view: &View, selected: Option<&Subject>) -> Vec<HelpLine> {
-    let found: Vec<(String, String)> = if query.is_empty() {
-        crate::glossary::of_subject(view, selected).into_iter().take(MAX_GLOSSARY_TERMS).collect()
-    } else {
-        let entries = glossary::session_entries(view);
-        let is_like = |entry: &glossary::GlossaryEntry| {
-            entry.term.to_lowercase().contains(query) || names::is_short_for(query, entry.term)
-        };
-        entries.filter(is_like).map(|entry| (entry.term.to_owned(), entry.body())).collect()
+fn entry((keys, text): (String, String)) -> HelpLine {
+    HelpLine { keys, text, ..HelpLine::default() }
+}
+
+/// Returns the key overview in one column, or in two if `width` allows it.
+fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
+    let key = |action: &Action| {
+        let in_pane = cx.keymap.key_for(*action, cx.pane_contexts);
+        // The keys of other panes are listed too, so that the overview is the same everywhere.
+        let of_other_pane = action.info().contexts.iter().all(|context| !cx.pane_contexts.contains(context));
+        in_pane.or_else(|| cx.keymap.key_for(*action, action.info().contexts).filter(|_| of_other_pane))
     };
-    let mut lines = Vec::new();
-    for (word, body) in found {
-        if !lines.is_empty() {
-            lines.push(HelpLine::default());
-        }
-        lines.push(HelpLine { keys: word, is_heading: true, ..HelpLine::default() });
-        let paragraphs = body.split('\n').filter(|paragraph| !paragraph.is_empty());
-        for line in paragraphs.flat_map(|paragraph| text::wrap(paragraph, width.saturating_sub(1))) {
-            lines.push(HelpLine { text: line, is_prose: true, ..HelpLine::default() });
+    let mut columns = vec![Vec::new()];
+    for (index, (title, rows)) in LEFT.iter().chain(&RIGHT).enumerate() {
+        columns.extend((index == LEFT.len() && width >= 2 * COLUMN_WIDTH).then(Vec::new));
+        let rows = rows.iter().filter_map(|(actions, label)| {
+            let keys: Vec<String> = actions.iter().filter_map(key).collect();
+            (!keys.is_empty()).then(|| entry((key_range(&keys), (*label).to_owned())))
+        });
+        if let Some(column) = columns.last_mut() {
+            push_section(column, title, rows.collect());
         }
     }
+    let is_listed = |action| {
+        LEFT.iter().chain(&RIGHT).flat_map(|(_, rows)| *rows).any(|(actions, _)| actions.contains(&action))
+    };
+    let mut others = cx.keymap.active(cx.pane_contexts);
+    others.retain(|binding| binding.description.is_some() || !binding.action().is_some_and(is_listed));
+    if let Some(column) = columns.last_mut() {
+        push_section(column, "OTHER", entries(&others).into_iter().map(entry).collect());
+    }
+    columns
+}
+
+/// Joins keys, and shortens a run of consecutive digits to a range such as `1-9`.
+fn key_range(keys: &[String]) -> String {
+    let digits: Option<Vec<u8>> = keys.iter().map(|key| key.parse().ok()).collect();
+    match digits.as_deref() {
+        Some(digits @ [first, _, .., last]) if digits.iter().copied().eq(*first..=*last) => {
+            format!("{first}-{last}")
+        }
+        _ => keys.join(" "),
+    }
+}
+
+/// Returns the keys, commands and symbols that match the query, and the sections whose title starts with it.
+fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpLine> {
+    let commands = command_names().map(|command| {
+        let usage = format!(":{} {}", command.line, command.arguments);
+        (usage.trim_end().to_owned(), command.description.to_owned())
+    });
+    let sections = [
+        ("KEYS", entries(&cx.keymap.active(cx.pane_contexts))),
+        ("COMMANDS", commands.collect()),
+        ("SYMBOLS", symbols(cx.glyphs)),
+        ("CONDITIONS", conditions()),
+    ];
+    let indent = usize::from(KEYS_WIDTH) + 2;
+    let mut lines = Vec::new();
+    for (title, mut entries) in sections {
+        if !title.to_lowercase().starts_with(query) {
+            entries.retain(|(keys, text)| {
+                keys.to_lowercase().contains(query) || text.to_lowercase().contains(query)
+            });
+        }
+        let mut section = Vec::new();
+        for (mut keys, description) in entries {
+            if text::width(&keys) > usize::from(KEYS_WIDTH) {
+                section.push(entry((mem::take(&mut keys), String::new())));
+            }
+            let wrapped = text::wrap(&description, width.saturating_sub(indent).max(1));
+            section.extend(wrapped.into_iter().map(|line| entry((mem::take(&mut keys), line))));
+        }
+        push_section(&mut lines, title, section);
+    }
     lines
+}
+
+/// Appends the glossary entries that match the query.
+fn push_terms(lines: &mut Vec<HelpLine>, query: &str, width: usize, view: &View) {
+    for entry in glossary::session_entries(view) {
+        if entry.term.to_lowercase().contains(query) || names::is_short_for(query, entry.term) {
+            let body = entry.body();
+            let paragraphs = body.split('\n').filter(|paragraph| !paragraph.is_empty());
+            let wrapped = paragraphs.flat_map(|paragraph| text::wrap(paragraph, width));
+            push_section(lines, entry.term, wrapped.map(HelpLine::prose).collect());
+        }
+    }
 }
 
 /// Returns the legend of symbols and abbreviations.
@@ -173,44 +290,22 @@ fn conditions() -> Vec<(String, String)> {
     lines
 }
 
-/// Returns one entry per action: all its keys and its description.
+/// Returns one entry per action or command line: all its keys and its description.
 fn entries(bindings: &[&Binding]) -> Vec<(String, String)> {
-    let mut entries: Vec<(Action, String, String)> = Vec::new();
+    let mut entries: Vec<(String, String)> = Vec::new();
     for binding in bindings {
-        let Some(action) = binding.action else { continue };
-        let keys = chord_to_string(&binding.keys);
-        let description =
-            || binding.description.clone().unwrap_or_else(|| action.info().description.to_owned());
-        match entries.iter_mut().find(|(candidate, _, _)| *candidate == action) {
-            Some((_, candidate, _)) => {
-                candidate.push_str("  ");
-                candidate.push_str(&keys);
-            }
-            None => entries.push((action, keys, description())),
+        let description = match (&binding.description, &binding.target) {
+            (Some(description), _) => description.clone(),
+            (None, Some(Target::Action(action))) => action.info().description.to_owned(),
+            (None, Some(Target::Command(line))) => format!(":{line}"),
+            (None, None) => continue,
+        };
+        match entries.iter_mut().find(|(_, other)| *other == description) {
+            Some((keys, _)) => *keys = format!("{keys} {}", binding.key),
+            None => entries.push((binding.key.to_string(), description)),
         }
     }
-    entries.into_iter().map(|(_, keys, text)| (keys, text)).collect()
-}
-
-fn context_title(context: Context, pane: PaneId) -> String {
-    match context {
-        Context::Global => "everywhere".to_owned(),
-        Context::Stepper => "stepping and time".to_owned(),
-        Context::List => "navigation".to_owned(),
-        Context::TextInput => "text input".to_owned(),
-        Context::Overlay => "overlays".to_owned(),
-        Context::Confirm => "confirmations".to_owned(),
-        Context::BindPrompt => "binds awaiting confirmation".to_owned(),
-        Context::Queues
-        | Context::Cycle
-        | Context::Matrix
-        | Context::Waiting
-        | Context::Nodes
-        | Context::Details
-        | Context::Log
-        | Context::Timeline
-        | Context::Agreement => format!("in the {} pane", pane.as_str()),
-    }
+    entries
 }
 
 impl Overlay for Help {
@@ -249,45 +344,43 @@ impl Overlay for Help {
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let title = Line::from(format!("help {} {}", cx.glyphs.dot, cx.pane.as_str()));
-        let size = (WIDTH.min(screen.width.saturating_sub(4)), screen.height.saturating_sub(4));
-        let inner = dialog(screen, size, 50, &title, buf, cx);
-        if inner.height < 4 || inner.width == 0 {
+        let inner = dialog(screen, SIZE, 50, &Line::from("help"), buf, cx);
+        if inner.height < 3 || inner.width == 0 {
             return;
         }
-        cx.put(buf, inner.x, inner.y, inner.width, cx.pane.description(), Role::Text);
-        let find = Rect { y: inner.y + 1, height: 1, ..inner };
-        let x = cx.put(buf, find.x, find.y, find.width, "find: ", Role::Label);
-        let field = Rect { x, width: find.right().saturating_sub(x), ..find };
-        self.filter.render(field, buf, cx.theme, cx.glyphs);
-
-        let body = Rect { y: inner.y + 3, height: inner.height - 3, ..inner };
-        let lines = self.lines(usize::from(body.width), cx);
+        let query = self.filter.text().trim().to_lowercase();
+        let body = below(inner, 2);
+        let (overview, results);
+        let columns: &[Vec<HelpLine>] = if query.is_empty() {
+            overview = self::overview(body.width, cx);
+            &overview
+        } else {
+            results = self.search(&query, usize::from(body.width), cx);
+            std::slice::from_ref(&*results)
+        };
         self.height = usize::from(body.height);
-        self.n_lines = lines.len();
+        self.n_lines = columns.iter().map(Vec::len).max().unwrap_or(0);
         self.offset = self.offset.min(self.n_lines.saturating_sub(self.height));
-        let keys_width = if body.width < 60 { KEYS_WIDTH.min(body.width / 2) } else { KEYS_WIDTH };
-        for (line, y) in lines.iter().skip(self.offset).zip(body.y..body.bottom()) {
-            if line.is_heading {
-                cx.put(buf, body.x, y, body.width, &line.keys, Role::Heading);
-                continue;
+        let width = if columns.len() > 1 { COLUMN_WIDTH } else { body.width };
+        for (lines, x) in columns.iter().zip([body.x, body.x + COLUMN_WIDTH + 1]) {
+            let width = width.min(body.right().saturating_sub(x));
+            for (line, y) in lines.iter().skip(self.offset).zip(body.y..body.bottom()) {
+                line.render(Rect { x, y, width, height: 1 }, buf, cx);
             }
-            if line.is_prose {
-                let available = body.width.saturating_sub(1);
-                cx.put(buf, body.x + 1, y, available, &line.text, Role::Text);
-                continue;
-            }
-            let end = cx.put(buf, body.x + 1, y, body.width.saturating_sub(1), &line.keys, Role::Key);
-            let x = end.saturating_add(2).max(body.x + keys_width);
-            cx.put(buf, x, y, body.right().saturating_sub(x), &line.text, Role::Text);
+        }
+
+        let find = Rect { height: 1, ..inner };
+        put_prompt(find, buf, &self.filter, cx);
+        if self.filter.is_empty() {
+            let x = find.x + 4;
+            let hint = "Type to search keys, commands, symbols and terms";
+            cx.put(buf, x, find.y, find.right().saturating_sub(x), hint, Role::Muted);
         }
         let n_below = self.n_lines.saturating_sub(self.offset + self.height);
-        let mark = match (self.offset, n_below) {
-            (0, 0) => String::new(),
-            (above, below) => format!("{above} above, {below} below"),
-        };
-        let width = u16::try_from(text::width(&mark)).unwrap_or(0);
-        let x = inner.right().saturating_sub(width);
-        cx.put(buf, x, find.y, width, &mark, Role::Muted);
+        if self.offset + n_below > 0 {
+            let mark = format!("{} above, {n_below} below", self.offset);
+            let width = u16::try_from(text::width(&mark)).unwrap_or(0).min(inner.width);
+            cx.put(buf, inner.right() - width, find.y + 1, width, &mark, Role::Muted);
+        }
     }
 }

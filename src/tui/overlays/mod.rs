@@ -36,7 +36,6 @@ pub mod lesson;
 pub mod message;
 pub mod palette;
 pub mod what_if;
-pub mod which_key;
 pub mod workloads;
 
 /// The context passed to an overlay.
@@ -60,8 +59,6 @@ pub struct OverlayCx<'a> {
     pub pane_contexts: &'a [Context],
     /// The command history, oldest first.
     pub history: &'a [String],
-    /// The subjects that the user has marked.
-    pub marks: &'a [Subject],
     /// The job queue for work that is too slow for a frame, or `None` to run it inline.
     pub jobs: Option<&'a Jobs>,
 }
@@ -91,8 +88,6 @@ pub enum OverlayOutcome {
     Command(String),
     /// Close the overlay and send a command to the session.
     Session(Command),
-    /// Close the overlay and prefill a command line.
-    Type(String),
     /// Close the overlay and navigate to a subject.
     GoTo(Subject),
     /// Send a command to the session and keep the overlay open.
@@ -119,6 +114,11 @@ pub trait Overlay {
     /// Inserts typed or pasted text.
     fn insert(&mut self, _text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         OverlayOutcome::Ignored
+    }
+
+    /// Returns the actions and labels for the footer, if the overlay draws no hints of its own.
+    fn hints(&self) -> &'static [(Action, &'static str)] {
+        &[]
     }
 
     /// Returns whether the overlay is obsolete and should close automatically.

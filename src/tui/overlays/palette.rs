@@ -6,7 +6,7 @@ use ratatui::text::{Line, Span};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, boxed, key};
 use crate::action::{Action, Context};
-use crate::commands::{Candidate, CommandCx, CommandInfo, MAX_COMPLETIONS, can_auto_accept, complete};
+use crate::commands::{Candidate, CommandCx, CommandInfo, MAX_COMPLETIONS, complete, is_partial_name};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -16,6 +16,7 @@ const WIDTH: u16 = 96;
 const N_VISIBLE: u16 = 12;
 
 /// The command palette.
+#[derive(Default)]
 pub struct Palette {
     editor: LineEditor,
     candidates: Prepared<String, Vec<Candidate>>,
@@ -26,17 +27,6 @@ pub struct Palette {
 }
 
 impl Palette {
-    /// Creates a palette prefilled with `typed`.
-    pub fn new(typed: &str) -> Self {
-        Self {
-            editor: LineEditor::new(typed),
-            candidates: Prepared::default(),
-            selected_row: 0,
-            offset: 0,
-            history_offset: 0,
-        }
-    }
-
     fn sync(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) {
         let typed = self.editor.text().to_owned();
         self.candidates.update(&typed, cx.job_request(freshness), |_| {
@@ -71,19 +61,18 @@ impl Palette {
         if typed.is_empty() && self.selected_row == 0 {
             return OverlayOutcome::Close;
         }
-        // A partial command name resolves to the candidate. Arguments are taken literally unless the user
-        // selected another candidate.
+        // Only what the user typed in full or selected is run: a partial name is completed, because its best
+        // match may be a different command that changes the cluster.
         let is_name = !self.editor.text().trim_start().contains(char::is_whitespace);
-        match self.candidate() {
-            Some(candidate) if self.selected_row > 0 || (is_name && can_auto_accept(candidate, typed)) => {
-                if candidate.is_complete {
-                    OverlayOutcome::Command(candidate.line.clone())
-                } else {
-                    self.insert_candidate();
-                    OverlayOutcome::Changed
-                }
-            }
-            _ => OverlayOutcome::Command(typed.to_owned()),
+        let Some(candidate) = self.candidate() else { return OverlayOutcome::Command(typed.to_owned()) };
+        let is_chosen = self.selected_row > 0 || (is_name && candidate.line == typed);
+        if is_chosen && candidate.is_complete {
+            OverlayOutcome::Command(candidate.line.clone())
+        } else if is_chosen || (is_name && is_partial_name(typed, candidate)) {
+            self.insert_candidate();
+            OverlayOutcome::Changed
+        } else {
+            OverlayOutcome::Command(typed.to_owned())
         }
     }
 
@@ -136,7 +125,7 @@ impl Palette {
         let name_width = if row.width < 60 || candidate.description.is_empty() {
             row.width.saturating_sub(keys_width + 3)
         } else {
-            38
+            38.min(row.width * 2 / 5)
         };
         let name = Line::from(vec![
             text::span(&candidate.line, style(Role::Name)),
@@ -160,6 +149,10 @@ impl Palette {
 impl Overlay for Palette {
     fn contexts(&self) -> &'static [Context] {
         &[Context::TextInput, Context::List]
+    }
+
+    fn hints(&self) -> &'static [(Action, &'static str)] {
+        &[(Action::Accept, "run"), (Action::Complete, "complete"), (Action::HistoryPrevious, "history")]
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {

@@ -37,9 +37,9 @@ enum Mode {
 impl Mode {
     const ALL: [Self; 4] = [Self::Compared, Self::Differing, Self::Open, Self::Mutations];
 
-    fn advanced(self, steps: usize) -> Self {
+    fn next(self) -> Self {
         let at = Self::ALL.iter().position(|mode| *mode == self).unwrap_or(0);
-        Self::ALL[(at + steps) % Self::ALL.len()]
+        Self::ALL[(at + 1) % Self::ALL.len()]
     }
 
     const fn as_str(self) -> &'static str {
@@ -290,8 +290,7 @@ impl Pane for AgreementPane {
         let Some(live) = &cx.view.live else { return Outcome::Ignored };
         let mode = self.mode(live);
         match action {
-            Action::NextMode => self.mode = Some(mode.advanced(1)),
-            Action::PreviousMode => self.mode = Some(mode.advanced(Mode::ALL.len() - 1)),
+            Action::NextMode => self.mode = Some(mode.next()),
             Action::Open => self.is_open = !self.is_open,
             Action::Back if self.is_open => self.is_open = false,
             action => {

@@ -206,9 +206,8 @@ impl Pane for CyclePane {
             Action::SelectLast => tree.select_last(),
             Action::PageDown => tree.select_relative(|at| at.map_or(0, |at| at.saturating_add(page))),
             Action::PageUp => tree.select_relative(|at| at.map_or(0, |at| at.saturating_sub(page))),
-            Action::Fold | Action::ScrollLeft => tree.key_left(),
-            Action::Unfold | Action::ScrollRight => tree.key_right(),
-            Action::ToggleFold => tree.toggle_selected(),
+            Action::ScrollLeft => tree.key_left(),
+            Action::ScrollRight => tree.key_right(),
             Action::FoldAll => {
                 tree.close_all();
                 let top: Vec<RowId> = tree.selected().iter().take(1).cloned().collect();
@@ -367,7 +366,7 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
     } else if cx.view.scheduler.active_q.is_empty() {
         let (add, advance) = (cx.key(Action::AddPod), cx.key(Action::AdvanceToTimeout));
         format!(
-            "No scheduling attempts yet, and activeQ is empty. Press {add} to add a pod, {advance} to advance the clock."
+            "No scheduling attempts yet, and activeQ is empty. {add} adds a pod, {advance} advances the clock."
         )
     } else {
         step_hint(cx)

@@ -75,9 +75,9 @@ impl Mode {
         }
     }
 
-    fn advanced(self, steps: usize) -> Self {
+    fn next(self) -> Self {
         let at = Self::ALL.iter().position(|mode| *mode == self).unwrap_or_default();
-        Self::ALL[(at + steps) % Self::ALL.len()]
+        Self::ALL[(at + 1) % Self::ALL.len()]
     }
 }
 
@@ -224,8 +224,7 @@ impl Pane for LogPane {
         self.sync(&entries);
         match action {
             Action::ToggleFollow => self.is_following = !self.is_following,
-            Action::NextMode => self.mode = self.mode.advanced(1),
-            Action::PreviousMode => self.mode = self.mode.advanced(Mode::ALL.len() - 1),
+            Action::NextMode => self.mode = self.mode.next(),
             Action::ScrollLeft => self.scroll_x = self.scroll_x.saturating_sub(SCROLL_STEP),
             Action::ScrollRight => self.scroll_x = self.scroll_x.saturating_add(SCROLL_STEP),
             Action::Open => {

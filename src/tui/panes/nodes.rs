@@ -353,20 +353,14 @@ impl Pane for NodesPane {
         self.sync(Freshness::SameQuery, cx);
         match action {
             Action::NextMode => self.next_mode(),
-            Action::PreviousMode => {
-                // With three modes, going back one equals going forward two.
-                self.next_mode();
-                self.next_mode();
-            }
             Action::ScrollLeft if self.options.is_block_map => self.step_by(Action::SelectPrevious, 1),
             Action::ScrollRight if self.options.is_block_map => self.step_by(Action::SelectNext, 1),
             Action::SelectNext | Action::SelectPrevious if self.options.is_block_map => {
                 self.step_by(action, self.block_map.per_line());
             }
             Action::NextSort => self.options.by_scarcity = !self.options.by_scarcity,
-            Action::Fold | Action::ScrollLeft => self.fold(|_| true),
-            Action::Unfold | Action::ScrollRight => self.fold(|_| false),
-            Action::ToggleFold => self.fold(|is_folded| !is_folded),
+            Action::ScrollLeft => self.fold(|_| true),
+            Action::ScrollRight => self.fold(|_| false),
             Action::FoldAll => {
                 let Some(model) = self.model.get() else { return Outcome::Ignored };
                 self.options.folded.extend(model.rows.iter().filter_map(|row| match row {
@@ -405,10 +399,7 @@ impl Pane for NodesPane {
             } else if let Some(why) = &unknown {
                 why
             } else {
-                &format!(
-                    "There are no nodes: no pod can be scheduled. Press {} to load nodes from a file.",
-                    cx.key(Action::AddPod)
-                )
+                "There are no nodes: no pod can be scheduled. Add one with :add-node or :apply FILE."
             };
             frame::empty(self.area, buf, why, cx);
             return;

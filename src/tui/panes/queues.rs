@@ -536,7 +536,7 @@ fn empty_message(section: Section, is_filtered: bool, cx: &Cx<'_>) -> String {
     String::from(match section {
         Section::Active => {
             let add = cx.key(Action::AddPod);
-            return format!("activeQ is empty: no pod is ready to schedule. Press {add} to add one.");
+            return format!("activeQ is empty: no pod is ready to schedule. {add} adds one.");
         }
         Section::Backoff => "backoffQ is empty: no pod is backing off.",
         Section::Unschedulable => "No pod is unschedulable.",

@@ -172,7 +172,7 @@ impl TimelinePane {
             cx.put(buf, area.x + 1, y, area.width.saturating_sub(2), line, role);
         }
         if marks.is_empty() {
-            let why = format!("No markers here; press {} to add one.", cx.key(Action::AddMarker));
+            let why = String::from("No markers here; :mark NAME adds one.");
             frame::empty(area, buf, &why, cx);
         }
     }
@@ -354,7 +354,7 @@ impl Pane for TimelinePane {
                 let mark = self.cursor.index().and_then(|index| marks.get(index));
                 return mark.map_or(Outcome::Ignored, |mark| seek(mark.position));
             }
-            Action::NextMode | Action::PreviousMode => {
+            Action::NextMode => {
                 self.axis = Some(match self.axis(&cx.view.timeline) {
                     Axis::Time => Axis::Order,
                     Axis::Order => Axis::Time,

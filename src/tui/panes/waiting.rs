@@ -10,10 +10,9 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_cluster::view::LiveView;
 use schedscope_scheduler::view::{Assumption, BindingRow, View, WaitingRow};
-use schedscope_session::NoticeLevel;
 
 use super::find::Find;
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names, predicted};
+use super::{Cx, Outcome, Pane, PaneId, Subject, names, predicted};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -190,13 +189,6 @@ impl Pane for WaitingPane {
         self.sync(&entries);
         if action == Action::Open {
             return Outcome::open(self.selected(cx));
-        }
-        if let Action::AllowWaiting | Action::RejectWaiting = action {
-            let verb = if action == Action::AllowWaiting { "allow" } else { "reject" };
-            return Outcome::Request(match self.cursor.key() {
-                Some(key) => Request::Command(format!("{verb} {key}")),
-                None => Request::Notice(NoticeLevel::Info, format!("No pod is waiting: nothing to {verb}.")),
-            });
         }
         Outcome::changed_if(self.cursor.handle(action, |index| key_at(&entries, index)))
     }

@@ -3,9 +3,7 @@
 use schedscope_session::NoticeLevel;
 
 use crate::commands::Setting;
-use crate::file_error::FileError;
 use crate::keymap::Keymap;
-use crate::keymap::load::KeymapSource;
 use crate::layout::SavedLayout;
 use crate::settings::Appearance;
 use crate::suggest::nearest_or_all;
@@ -21,8 +19,6 @@ pub(super) struct ActiveAppearance {
     pub(super) is_motion_reduced: bool,
     pub(super) saved_layout: Option<SavedLayout>,
     depth: ColorDepth,
-    /// Kept so that the user's key bindings survive a preset change.
-    keymap_source: KeymapSource,
     configured_theme: String,
     configured_layout: Option<(String, SavedLayout)>,
     /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
@@ -41,7 +37,6 @@ impl ActiveAppearance {
             is_motion_reduced: appearance.is_motion_reduced,
             saved_layout: appearance.saved_layout,
             depth: appearance.depth,
-            keymap_source: appearance.keymap_source,
             overrides: Vec::new(),
         }
     }
@@ -51,10 +46,12 @@ impl ActiveAppearance {
     }
 
     /// Replaces the configuration, keeping the current theme unless the configured name has changed. Returns
-    /// the configured layout if its name has changed. Call [`Self::apply_overrides`] afterward.
+    /// the configured layout if its name has changed.
     pub(super) fn reload(&mut self, appearance: Appearance) -> Option<SavedLayout> {
         let old = std::mem::replace(self, Self::new(appearance));
-        self.overrides = old.overrides;
+        for setting in old.overrides {
+            self.add_override(setting);
+        }
         if self.configured_theme == old.configured_theme
             && let Some((theme, _)) = self.themes.load(old.theme.name(), self.depth)
         {
@@ -64,33 +61,15 @@ impl ActiveAppearance {
         old.configured_layout.is_none_or(|(old_name, _)| old_name != *name).then_some(*layout)
     }
 
-    /// Changes a setting until the console exits. Fails if the user's keymap conflicts with a new preset.
-    pub(super) fn add_override(&mut self, setting: Setting) -> Result<(), Vec<FileError>> {
+    /// Changes a setting until the console exits.
+    pub(super) fn add_override(&mut self, setting: Setting) {
         self.overrides.push(setting);
-        self.apply(setting)
-    }
-
-    /// Applies all overrides again, and returns the errors of the last one that failed.
-    pub(super) fn apply_overrides(&mut self) -> Result<(), Vec<FileError>> {
-        let mut result = Ok(());
-        for setting in self.overrides.clone() {
-            result = self.apply(setting).and(result);
-        }
-        result
-    }
-
-    fn apply(&mut self, setting: Setting) -> Result<(), Vec<FileError>> {
         match setting {
             Setting::Ascii(is_on) => self.glyphs = Glyphs::new(is_on),
             // Mouse capture is terminal state and is set through an effect.
             Setting::Mouse(_) => {}
             Setting::ReducedMotion(is_on) => self.is_motion_reduced = is_on,
-            Setting::Keys(preset) => {
-                preset.as_str().clone_into(&mut self.keymap_source.preset);
-                self.keymap = self.keymap_source.read()?;
-            }
         }
-        Ok(())
     }
 
     /// Switches to the named theme. Returns the notice to show, if any.
@@ -104,11 +83,5 @@ impl ActiveAppearance {
         }
         self.theme = theme;
         warnings.first().map(|warning| (NoticeLevel::Warning, warning.to_string()))
-    }
-
-    /// Returns the name of the theme after the current one, wrapping around.
-    pub(super) fn next_theme_name(&self) -> Option<String> {
-        let next = self.themes.names().skip_while(|name| *name != self.theme.name()).nth(1);
-        next.or_else(|| self.themes.names().next()).map(str::to_owned)
     }
 }

@@ -11,9 +11,8 @@ use super::mouse::ScreenMap;
 use super::overlay_stack::OverlayStack;
 use super::workspace::Workspace;
 use super::{live, watches};
-use crate::chrome::Footer;
+use crate::footer::Footer;
 use crate::layout::{Arrangement, Layout, MIN_HEIGHT, MIN_WIDTH, Place, SHARED};
-use crate::overlays::which_key;
 use crate::panes::PaneId;
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
@@ -68,24 +67,22 @@ pub(super) fn draw(
         let contents = Footer {
             keymap: &appearance.keymap,
             contexts: &contexts,
-            pending: model.chord.keys(),
+            overlay_hints: overlays.hints(),
+            selected: workspace.selected.as_ref(),
+            can_escape: workspace.can_escape(),
+            may_write: live::may_write(view),
             notice: model.notice(),
             job: model.job_progress.as_ref(),
         };
         let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };
-        chrome::footer(footer, buf, &contents, &model.chrome_cx());
+        crate::footer::draw(footer, buf, &contents, &model.chrome_cx());
 
         if let Some(card) = lesson.and_then(|lesson| lesson.draw(lesson_area, buf, appearance))
             && overlays.is_empty()
         {
             overlays.open(card);
         }
-        workspace.with_overlay_cx(model, |cx| {
-            overlays.render(buf, cx);
-            if overlays.is_empty() && model.chord.popup_time().is_some_and(|at| at <= model.now) {
-                which_key::render(screen, buf, model.chord.keys(), cx);
-            }
-        });
+        workspace.with_overlay_cx(model, |cx| overlays.render(buf, cx));
     } else {
         draw_too_small(buf, appearance);
     }

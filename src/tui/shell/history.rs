@@ -1,4 +1,4 @@
-//! The command history, the jump history and bookmarks.
+//! The command history and the jump history.
 
 use crate::panes::{PaneId, Subject};
 
@@ -53,60 +53,21 @@ pub(super) struct Location {
     pub(super) selected: Option<Subject>,
 }
 
-/// The back and forward stacks of visited locations.
+/// The visited locations, oldest first.
 #[derive(Default)]
-pub(super) struct JumpHistory {
-    back: Vec<Location>,
-    forward: Vec<Location>,
-}
+pub(super) struct JumpHistory(Vec<Location>);
 
 impl JumpHistory {
     /// Records the location that a jump leaves.
     pub(super) fn record(&mut self, location: Location) {
-        self.forward.clear();
-        push_entry(&mut self.back, location);
+        push_entry(&mut self.0, location);
     }
 
-    /// Moves from `current` to the nearest different location in one of `panes`. A fork of a live session
+    /// Returns to the latest location in one of `panes` that differs from `current`. A fork of a live session
     /// lacks the live cluster panes.
-    pub(super) fn jump(
-        &mut self,
-        direction: Direction,
-        current: Location,
-        panes: &[PaneId],
-    ) -> Option<Location> {
-        let (from, to) = match direction {
-            Direction::Back => (&mut self.back, &mut self.forward),
-            Direction::Forward => (&mut self.forward, &mut self.back),
-        };
+    pub(super) fn back(&mut self, current: &Location, panes: &[PaneId]) -> Option<Location> {
         let index =
-            from.iter().rposition(|location| *location != current && panes.contains(&location.pane))?;
-        to.push(current);
-        from.drain(index..).next()
-    }
-}
-
-/// The bookmarked subjects, in the order they were added.
-#[derive(Default)]
-pub(super) struct Bookmarks(Vec<Subject>);
-
-impl Bookmarks {
-    pub(super) fn subjects(&self) -> &[Subject] {
-        &self.0
-    }
-
-    /// Adds or removes a bookmark. Returns true if it was added.
-    pub(super) fn toggle(&mut self, subject: Subject) -> bool {
-        let index = self.0.iter().position(|bookmark| *bookmark == subject);
-        match index {
-            Some(index) => _ = self.0.remove(index),
-            None => self.0.push(subject),
-        }
-        index.is_none()
-    }
-
-    /// Returns the bookmark after `current`, or else the first one.
-    pub(super) fn after(&self, current: Option<&Subject>) -> Option<&Subject> {
-        self.0.iter().skip_while(|bookmark| Some(*bookmark) != current).nth(1).or(self.0.first())
+            self.0.iter().rposition(|location| location != current && panes.contains(&location.pane))?;
+        self.0.drain(index..).next()
     }
 }

@@ -9,8 +9,7 @@ use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{Notice, NoticeLevel, RunCommand, RunState, SessionView};
 
 use super::appearance::ActiveAppearance;
-use super::chord::Chord;
-use super::history::{Bookmarks, CommandHistory};
+use super::history::CommandHistory;
 use crate::action::Action;
 use crate::changes::Changes;
 use crate::chrome::{ChromeCx, SessionRole};
@@ -30,9 +29,7 @@ pub(super) struct Model {
     pub(super) now: Duration,
     pub(super) log: LogLines,
     pub(super) appearance: ActiveAppearance,
-    pub(super) chord: Chord,
     pub(super) history: CommandHistory,
-    pub(super) bookmarks: Bookmarks,
     pub(super) run_request: RunRequest,
     pub(super) session_role: Option<SessionRole>,
     /// The session's long-running job.
@@ -65,9 +62,7 @@ impl Model {
             view,
             now: Duration::ZERO,
             appearance: ActiveAppearance::new(appearance),
-            chord: Chord::default(),
             history: CommandHistory::default(),
-            bookmarks: Bookmarks::default(),
             run_request: RunRequest::default(),
             session_role: None,
             job_progress: None,
@@ -97,7 +92,7 @@ impl Model {
     /// Returns when the screen next changes without input.
     pub(super) fn deadline(&self) -> Option<Duration> {
         let notice = self.notice.as_ref().map(|notice| notice.since.saturating_add(NOTICE_TIME));
-        let deadlines = [self.changes.highlighted_until(), notice, self.chord.popup_time()];
+        let deadlines = [self.changes.highlighted_until(), notice];
         deadlines.into_iter().flatten().filter(|at| *at > self.now).min()
     }
 

@@ -7,7 +7,7 @@ use schedscope_api::hidden::one_line;
 use schedscope_session::{AnalysisResult, NoticeLevel, SessionView};
 
 use super::model::new_notice;
-use crate::action::Context;
+use crate::action::{Action, Context};
 use crate::overlays::compare::CompareOverlay;
 use crate::overlays::fixes::FixesOverlay;
 use crate::overlays::message::Message;
@@ -40,6 +40,11 @@ impl OverlayStack {
     /// Returns the key contexts of the top overlay.
     pub(super) fn contexts(&self) -> Option<&'static [Context]> {
         self.0.last().map(|overlay| overlay.contexts())
+    }
+
+    /// Returns the footer hints of the top overlay.
+    pub(super) fn hints(&self) -> Option<&'static [(Action, &'static str)]> {
+        self.0.last().map(|overlay| overlay.hints())
     }
 
     pub(super) fn expected_input(&self) -> Option<ExpectedInput> {

@@ -8,8 +8,7 @@ use schedscope_scheduler::view::View;
 use schedscope_session::{Notice, Speed};
 
 use super::*;
-use crate::keymap::key;
-use crate::overlays::which_key;
+use crate::keymap::{key, load};
 use crate::panes::Cx;
 use crate::theme::{ColorDepth, Theme};
 
@@ -43,9 +42,7 @@ impl Pane for FakePane {
     fn handle(&mut self, action: Action, _cx: &Cx<'_>) -> Outcome {
         self.actions.borrow_mut().push((self.id, action));
         match action {
-            Action::SelectNext | Action::SelectPrevious | Action::SelectFirst | Action::Fold => {
-                Outcome::Changed
-            }
+            Action::SelectNext | Action::SelectPrevious | Action::SelectFirst => Outcome::Changed,
             Action::Open if self.id == PaneId::Queues => {
                 Outcome::Request(Request::OpenDetails(Subject::Node(Str::from("n"))))
             }
@@ -123,6 +120,15 @@ impl Console {
         self
     }
 
+    /// Types a command line and submits it.
+    fn command(&mut self, line: &str) -> &mut Self {
+        self.press(":").type_(line).press("enter")
+    }
+
+    fn footer(&mut self, width: u16) -> String {
+        self.screen(width, 24).lines().last().unwrap().to_owned()
+    }
+
     fn actions(&self) -> Vec<(PaneId, Action)> {
         self.actions.borrow().clone()
     }
@@ -147,26 +153,17 @@ fn key_goes_to_the_focused_pane_before_the_shell() {
 }
 
 #[test]
-fn key_meaning_depends_on_the_focused_pane() {
+fn user_key_runs_a_command_line_in_its_pane_only() {
     let mut console = Console::new();
-    console.press("h 2 h");
-    let actions = console.actions();
-    assert!(actions.contains(&(PaneId::Queues, Action::ScrollLeft)));
-    assert!(actions.contains(&(PaneId::Cycle, Action::Fold)));
-}
-
-#[test]
-fn pending_chord_shows_a_popup_after_a_delay() {
-    let mut console = Console::new();
-    console.press("g");
-    assert_eq!(console.actions(), []);
-    assert_eq!(console.shell.deadline(), Some(which_key::POPUP_DELAY));
-    assert!(!console.screen(80, 24).contains("Select the last row"));
-    console.shell.set_now(which_key::POPUP_DELAY);
-    assert!(console.screen(80, 24).contains("Select the last row"));
-    console.press("g");
-    assert_eq!(console.actions(), [(PaneId::Queues, Action::SelectFirst)]);
-    assert_eq!(console.shell.deadline(), None);
+    let text = "[[cycle]]\non = 'n'\nrun = 'speed 60'\n";
+    console.shell.model.appearance.keymap =
+        load::with_overrides(load::built_in(), "keys.toml", text).unwrap();
+    let expected = [RunCommand::StepCycle, RunCommand::SetSpeed(Speed::Times(60))];
+    assert_eq!(
+        console.press("n 2 n").take_effects(),
+        expected.map(|command| Effect::Session(command.into()))
+    );
+    assert!(console.press("?").screen(80, 24).contains(":speed 60"));
 }
 
 #[test]
@@ -209,11 +206,11 @@ fn filter_applies_while_typing_and_captures_keys() {
 #[test]
 fn delete_prompts_once_with_the_object_name() {
     let mut console = Console::new();
-    console.press("5 x");
+    console.press("5 ctrl-d");
     assert!(console.screen(80, 24).contains("Delete node node-1?"));
     console.press("n");
     assert_eq!(console.effects, []);
-    console.press("x y");
+    console.press("ctrl-d y");
     let edit = Edit::DeleteNode(Str::from("node-1"));
     assert_eq!(console.effects, [Effect::Session(Command::Edit(edit))]);
     assert!(!console.shell.has_overlay());
@@ -222,7 +219,7 @@ fn delete_prompts_once_with_the_object_name() {
 #[test]
 fn actions_without_a_selection_only_show_a_notice() {
     let mut console = Console::new();
-    console.press("x c y");
+    console.press("ctrl-d x f d y c");
     assert_eq!(console.effects, []);
     assert!(console.screen(80, 24).contains("The selection has no name."));
 }
@@ -238,9 +235,11 @@ fn command_line_is_executed_and_added_to_history() {
 }
 
 #[test]
-fn palette_runs_complete_commands_and_expands_incomplete_ones() {
+fn enter_completes_a_partial_name_and_runs_a_full_one() {
     let mut console = Console::new();
     console.press(":").type_("outc").press("enter");
+    assert_eq!(console.effects, []);
+    console.press("enter");
     assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::ToOutcome))]);
     console.press(":").type_("spe").press("enter").type_("max").press("enter");
     assert_eq!(
@@ -264,6 +263,26 @@ fn palette_does_not_run_fuzzy_matches() {
 }
 
 #[test]
+fn no_part_of_a_command_name_has_an_effect() {
+    for command in commands::command_names() {
+        let name = command.line;
+        for part in (1..name.len()).flat_map(|at| [&name[..at], &name[at..]]) {
+            if commands::check_name(part).is_err() {
+                let mut console = Console::new();
+                assert_eq!(console.press("5").command(part).take_effects(), [], "{part}");
+            }
+        }
+    }
+}
+
+#[test]
+fn node_command_shows_the_nodes_as_in_k9s() {
+    let mut console = Console::new();
+    assert_eq!(console.command("node").take_effects(), []);
+    assert_eq!(console.shell.focused(), PaneId::Nodes);
+}
+
+#[test]
 fn unknown_command_suggests_the_nearest_name() {
     let mut console = Console::new();
     console.press(":").type_("uncordn node-1").press("enter");
@@ -273,7 +292,7 @@ fn unknown_command_suggests_the_nearest_name() {
 #[test]
 fn a_pod_is_added_from_a_template() {
     let mut console = Console::new();
-    console.press("a enter");
+    console.command("add-pod").press("enter");
     let [Effect::Session(Command::Edit(Edit::Apply { source, text }))] = console.effects.as_slice() else {
         panic!("{:?}", console.effects);
     };
@@ -303,16 +322,18 @@ fn pasted_manifest_prompts_to_apply() {
 }
 
 #[test]
-fn help_lists_active_keys_and_is_searchable() {
-    let mut console = Console::new();
-    console.press("2 ?");
-    let help = console.screen(120, 40);
-    assert!(help.contains("in the cycle pane"), "{help}");
-    assert!(help.contains("h  left"), "{help}");
-    console.type_("cordon");
-    let help = console.screen(120, 40);
-    assert!(help.contains("Cordon or uncordon the selected node"), "{help}");
-    assert!(!help.contains("Select the next row"), "{help}");
+fn help_fits_one_screen_in_every_pane_and_is_searchable() {
+    let mut console = Console::with_view(session_view());
+    for pane in 1..=8 {
+        let help = console.press(&format!("{pane} ?")).screen(80, 24);
+        for part in ["next, previous cycle", "ctrl-d", "go to a pane", "all other commands", "suspend"] {
+            assert!(help.contains(part), "{part}: {help}");
+        }
+        assert!(!help.contains(" below"), "{help}");
+        console.press("esc");
+    }
+    let help = console.press("?").type_("cordon").screen(80, 24);
+    assert!(help.contains(":cordon [NODE]") && !help.contains("previous cycle"), "{help}");
     console.press("esc esc");
     assert!(!console.shell.has_overlay());
 }
@@ -320,7 +341,7 @@ fn help_lists_active_keys_and_is_searchable() {
 #[test]
 fn ctrl_c_and_q_quit_only_without_an_overlay() {
     let mut console = Console::new();
-    console.press(": ctrl-c ctrl-b q ? q u e u e ctrl-c ctrl-c");
+    console.command("breakpoints").press("q : ctrl-c ? q u e u e ctrl-c ctrl-c");
     assert_eq!(console.effects, []);
     console.press("ctrl-c");
     assert_eq!(console.effects, [Effect::Quit]);
@@ -403,12 +424,37 @@ fn too_small_screen_shows_the_required_size() {
 }
 
 #[test]
-fn footer_shows_the_help_key_at_every_width() {
+fn footer_shows_help_and_quit_at_every_width_even_with_a_notice() {
     let mut console = Console::new();
-    for width in [40, 60, 80, 120] {
-        let screen = console.screen(width, 12);
-        assert!(screen.lines().last().unwrap().contains("? help"), "{width}: {screen}");
+    for has_notice in [false, true] {
+        for width in 40..=120 {
+            if has_notice {
+                console.shell.notify(NoticeLevel::Info, "a long notice ".repeat(20));
+            }
+            let footer = console.footer(width);
+            assert!(footer.contains("? help  q quit"), "{width}: {footer}");
+        }
     }
+}
+
+#[test]
+fn footer_shows_only_keys_that_apply() {
+    let mut console = Console::new();
+    let footer = console.footer(200);
+    assert!(footer.contains("n cycle") && footer.contains("space run"), "{footer}");
+    for hint in ["b back", "t timer", "marker", "x explain", "f fix", "y yaml", "esc"] {
+        assert!(!footer.contains(hint), "{hint}: {footer}");
+    }
+    let footer = console.press("5 z").footer(200);
+    assert!(
+        footer.contains("y yaml") && footer.contains("esc close") && !footer.contains("f fix"),
+        "{footer}"
+    );
+    console.shell.on_view(Arc::new(SessionView { run_state: RunState::Running, ..session_view() }));
+    assert!(console.footer(80).contains("space pause"));
+    console.shell.set_session_role(SessionRole::Observer);
+    assert!(!console.footer(200).contains("n cycle"));
+    assert_eq!(console.press("?").footer(80).trim(), "esc cancel");
 }
 
 #[test]

@@ -72,7 +72,6 @@ impl Workspace {
             pane: self.focused(),
             pane_contexts: &self.contexts(),
             history: model.history.lines(),
-            marks: model.bookmarks.subjects(),
             jobs: model.jobs(),
         })
     }
@@ -104,6 +103,13 @@ impl Workspace {
         self.focused() != PaneId::Details
             && self.filter(self.focused()).is_some()
             && self.selection_of_focused_pane(model).is_none()
+    }
+
+    /// Returns whether there is a filter, a zoom or a details page to leave.
+    pub(super) fn can_escape(&self) -> bool {
+        self.filter(self.focused()).is_some()
+            || self.arrangement.is_zoomed
+            || self.focused() == PaneId::Details
     }
 
     pub(super) fn filter(&self, id: PaneId) -> Option<&str> {
@@ -152,9 +158,9 @@ impl Workspace {
         self.go_to_pane(panes[(self.focused().index() + offset) % panes.len()], model);
     }
 
-    /// Moves through the jump history. Returns the restored entry, or `None` if there is none.
-    pub(super) fn jump(&mut self, direction: Direction, model: &Model) -> Option<Location> {
-        let target = self.jumps.jump(direction, self.location(), model.available_panes())?;
+    /// Returns to the previous location. Returns that location, or `None` if there is none.
+    pub(super) fn jump_back(&mut self, model: &Model) -> Option<Location> {
+        let target = self.jumps.back(&self.location(), model.available_panes())?;
         self.focus(target.pane, model);
         if let Some(subject) = &target.selected {
             self.reveal(target.pane, subject, model);
@@ -211,13 +217,6 @@ impl Workspace {
             self.go_to_pane(id, model);
             self.follow_selection(model);
         }
-    }
-
-    pub(super) fn toggle_split(&mut self) {
-        let arrangement = &mut self.arrangement;
-        let other = if arrangement.focus == PaneId::Details { PaneId::Queues } else { PaneId::Details };
-        arrangement.halves = arrangement.halves.is_none().then_some([arrangement.focus, other]);
-        arrangement.is_zoomed = false;
     }
 
     pub(super) fn apply_layout(&mut self, layout: SavedLayout, model: &Model) {

@@ -12,7 +12,7 @@ use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::{Counts, QueueRow, View};
 use schedscope_session::SessionView;
-use schedscope_tui::keymap::key::{Code, parse_chord};
+use schedscope_tui::keymap::key::Code;
 use schedscope_tui::keymap::{Key, load};
 use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
@@ -69,9 +69,14 @@ pub fn session(n: usize) -> SessionView {
     }
 }
 
-/// Presses a sequence of keys, given in keymap file syntax.
+/// Presses a sequence of keys, given in keymap file syntax. A word such as `:show_log` is submitted as a command
+/// line, with spaces for its underscores.
 pub fn press(shell: &mut Shell, keys: &str) -> Vec<Effect> {
-    parse_chord(keys).unwrap().into_iter().flat_map(|key| shell.on_key(key)).collect()
+    let press = |word: &str| match word.strip_prefix(':').filter(|line| !line.is_empty()) {
+        Some(line) => type_command(shell, &line.replace('_', " ")),
+        None => shell.on_key(Key::parse(word).unwrap()),
+    };
+    keys.split_whitespace().flat_map(press).collect()
 }
 
 pub fn type_text(shell: &mut Shell, text: &str) {
@@ -135,8 +140,7 @@ enum Step {
 }
 
 fn any_step() -> impl Strategy<Value = Step> {
-    let bound: Vec<Key> =
-        load::built_in().bindings().iter().flat_map(|binding| binding.keys.clone()).collect();
+    let bound: Vec<Key> = load::built_in().bindings().iter().map(|binding| binding.key).collect();
     let mouse_event = prop_oneof![
         Just(MouseInput::Click),
         Just(MouseInput::ScrollUp),

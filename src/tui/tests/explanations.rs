@@ -15,10 +15,11 @@ use schedscope_tui::action::Action;
 use schedscope_tui::action::Action::*;
 use schedscope_tui::panes::details::DetailsPane;
 use schedscope_tui::panes::nodes::NodesPane;
-use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
+use schedscope_tui::shell::Effect;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
+use super::console::{dark_shell, press};
 use super::harness::{Screen, check};
 
 /// Pane sizes on screens of 80x24, 120x36 and 200x60.
@@ -107,7 +108,7 @@ fn packing_view_matches_snapshots() {
         check!(format!("packing_{size}"), screen);
     }
     let mut ascii = Screen::new(NodesPane::new(), simulator.scheduler().view(), 44, 16).ascii();
-    ascii.act(&[PreviousMode]);
+    ascii.act(&[NextMode, NextMode]);
     check!("packing_narrow_ascii", ascii);
     let outcome = ascii.act(&[SelectLast, Open]);
     assert_eq!(outcome, Outcome::Request(Request::OpenDetails(Subject::Node(Str::from("b-2")))));
@@ -141,11 +142,11 @@ fn a_waiting_pod_is_allowed_or_rejected_from_its_row() {
     let manifest = node("a", "4") + &pod("web", "1", &annotations(&[("permit-a", "wait=60s")]), "");
     let (mut simulator, _) = sandbox_with_test_plugins(&manifest);
     simulator.step_cycle();
-    let mut screen = Screen::new(WaitingPane::new(), simulator.scheduler().view(), 80, 21);
-    let request = |line: &str| Outcome::Request(Request::Command(line.to_owned()));
-    assert_eq!(screen.act(&[AllowWaiting]), request("allow default/web"));
-    assert_eq!(screen.act(&[RejectWaiting]), request("reject default/web"));
+    let mut shell = dark_shell(super::fixture::session(simulator.scheduler().view()));
+    let rejection = Effect::Session(Command::Edit(Edit::Reject(key("web"))));
+    assert_eq!(press(&mut shell, "4 :reject y"), [rejection]);
     let command = Command::Edit(Edit::Allow(key("web")));
+    assert_eq!(press(&mut shell, ":allow y"), [Effect::Session(command.clone())]);
     let mut backend = SandboxBackend::new(simulator);
     backend.command(command);
     let notice = backend.notice().map(|notice| notice.text.clone());

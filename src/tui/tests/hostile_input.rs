@@ -15,7 +15,6 @@ use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::view::View;
 use schedscope_session::{ForkView, SessionView};
-use schedscope_tui::keymap::key::parse_chord;
 use schedscope_tui::panes::{CellKind, PaneId, Subject, set};
 use schedscope_tui::shell::Shell;
 use schedscope_tui::theme::load::BUILT_IN;
@@ -72,30 +71,30 @@ fn assert_clean(buf: &Buffer, label: &str) {
 
 /// Key sequences that open every overlay and reach every state of a pane.
 const KEY_SEQUENCES: [&str; 24] = [
-    "",
+    "esc",
     ":",
     "?",
-    "ctrl-p",
-    "ctrl-b",
+    ":find",
+    ":breakpoints",
+    "ctrl-d",
     "x",
-    "T",
-    "a",
-    "@",
-    "ctrl-f",
+    ":add-pod",
+    "? a",
+    ":cordon",
     "/",
-    "L",
-    "L L",
+    ":layout_teach",
+    "y",
     "z",
     "enter",
     "enter l",
     "m",
     "m m",
-    "S",
-    "{",
-    "}",
+    ":sort",
+    ":fold",
+    ":unfold",
     "g",
     "d m",
-    "alt-right alt-down",
+    "G",
 ];
 
 fn draw(shell: &mut Shell, size: (u16, u16), label: &str) {
@@ -113,8 +112,8 @@ fn every_key_sequence_in_every_pane_draws_safely_at_common_sizes() {
             draw(&mut shell, (120, 36), keys);
             press(&mut shell, &pane.to_string());
             draw(&mut shell, (120, 36), keys);
-            for key in parse_chord(if keys.is_empty() { "esc" } else { keys }).unwrap() {
-                shell.on_key(key);
+            for key in keys.split(' ') {
+                press(&mut shell, key);
                 draw(&mut shell, (120, 36), keys);
             }
             type_text(&mut shell, "e");
@@ -172,15 +171,15 @@ const LINES: [&str; 18] = [
     "breakpoints",
     "delete pod a/b",
     "delete node n",
-    "open pvc a/b",
-    "open sc fast",
-    "open pdb a/b",
-    "open podgroup a/b",
-    "open profile default-scheduler",
+    "describe pvc a/b",
+    "describe sc fast",
+    "describe pdb a/b",
+    "describe podgroup a/b",
+    "describe profile default-scheduler",
     "internals",
-    "why a/b",
+    "explain a/b",
     "plugin NodeResourcesFit",
-    "explain backoffQ",
+    "help backoffQ",
     "nonsense",
 ];
 
@@ -274,7 +273,7 @@ proptest! {
             let label = Str::from(format!("going to {HOSTILE}").as_str());
             shell.set_job_progress(Some(JobProgress { number: 1, label, done: n_done, total: 2 * (n_done - 1) }));
         }
-        press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", "K"][pane]);
+        press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", ":show_kinds"][pane]);
         for line in lines {
             draw(&mut shell, sizes[0], LINES[line]);
             type_command(&mut shell, LINES[line]);

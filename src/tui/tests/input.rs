@@ -54,7 +54,7 @@ fn one_namespace() -> SandboxBackend {
 
 fn details(backend: &mut SandboxBackend, name: &str) -> String {
     let mut shell = dark_shell(backend.view(0));
-    type_command(&mut shell, "focus-details");
+    type_command(&mut shell, "show details");
     shell.select(Subject::Pod(key(name)));
     type_command(&mut shell, "zoom");
     screen(&mut shell, (240, 40))

@@ -72,27 +72,25 @@ fn rows_are_sorted_by_the_selected_column_and_can_be_reversed() {
     let mut round = nodes(&mut screen);
     round.reverse();
     assert_eq!(first, round);
-    screen.act(&[Action::NextSort, Action::NextSort, Action::ReverseSort]);
-    assert_eq!(nodes(&mut screen), ["c-2", "b-4", "b-1"]);
-    assert!(screen.text().contains("by name, reversed"));
+    screen.act(&[Action::NextSort, Action::NextSort]);
+    assert_eq!(nodes(&mut screen), ["b-1", "b-4", "c-2"]);
+    assert!(screen.text().contains("by name"));
 }
 
 #[test]
-fn deciding_columns_can_be_shown_first() {
+fn deciding_columns_come_first_if_not_all_columns_fit() {
     let mut screen = screen(Stage::Filtered);
     let head = |screen: &mut Screen| screen.text().lines().nth(2).unwrap_or_default().to_owned();
     let before = head(&mut screen);
     assert!(before.find("Unsch") < before.find("Fit"), "{before}");
-    screen.act(&[Action::DecidingFirst]);
+    let mut screen = Screen::new(MatrixPane::new(), fixture::scheduler(Stage::Filtered), 44, 20);
     let after = head(&mut screen);
-    assert!(after.find("Fit") < after.find("Unsch"), "{after}");
+    assert!(after.contains("Fit") && !after.split("Fit").next().unwrap().contains("Unsch"), "{after}");
     // Scrolling right selects the adjacent column on the screen.
     screen.act(&[Action::SelectFirst]);
     let subject = format!("{:?}", screen.subject());
     screen.act(&[Action::ScrollRight]);
     assert_ne!(subject, format!("{:?}", screen.subject()));
-    screen.act(&[Action::DecidingFirst]);
-    assert_eq!(head(&mut screen), before);
 }
 
 #[test]

@@ -22,26 +22,22 @@ fn console() -> Shell {
 }
 
 #[test]
-fn navigation_history_goes_back_and_forward() {
-    let mut shell = console();
-    press(&mut shell, "5 j enter");
-    let node = shell.selected().cloned();
-    assert_eq!(shell.focused(), PaneId::Details);
-    press(&mut shell, "7");
-    assert_eq!(shell.focused(), PaneId::Log);
-    press(&mut shell, "[");
-    assert_eq!((shell.focused(), shell.selected().cloned()), (PaneId::Details, node.clone()));
-    press(&mut shell, "[");
-    assert_eq!((shell.focused(), shell.selected().cloned()), (PaneId::Nodes, node));
-    press(&mut shell, "[");
-    assert_eq!(shell.focused(), PaneId::Queues);
-    press(&mut shell, "[");
-    assert!(screen(&mut shell, (120, 36)).contains("nothing to go back to"));
-    press(&mut shell, "] ] ]");
-    assert_eq!(shell.focused(), PaneId::Log);
-    // Navigating elsewhere clears the forward history.
-    press(&mut shell, "[ 1 ]");
-    assert_eq!(shell.focused(), PaneId::Queues);
+fn describe_yaml_and_explain_open_their_pages_of_the_selection() {
+    let mut shell = dark_shell(fixture::session(fixture::scheduler(fixture::Stage::Filtered)));
+    let pod = shell.selected().and_then(Subject::pod).cloned().unwrap();
+    let mut shows_yaml = |keys| {
+        press(&mut shell, keys);
+        assert_eq!(shell.focused(), PaneId::Details, "{keys}");
+        screen(&mut shell, (80, 24)).contains("kind: Pod")
+    };
+    assert_eq!(
+        ["y", "d", "y", "esc enter", "x", "y"].map(&mut shows_yaml),
+        [true, false, true, false, false, true]
+    );
+    press(&mut shell, "x");
+    assert_eq!(shell.selected(), Some(&Subject::Evaluation(pod.clone(), None)));
+    press(&mut shell, "d");
+    assert_eq!(shell.selected(), Some(&Subject::Pod(pod)));
 }
 
 #[test]
@@ -79,25 +75,24 @@ fn links_in_the_details_can_be_followed_and_navigated_back() {
     press(&mut shell, "enter");
     screen(&mut shell, (120, 40));
     assert_ne!(shell.selected().cloned(), node, "the last link was followed");
-    press(&mut shell, "[");
+    press(&mut shell, "esc esc");
     assert_eq!((shell.focused(), shell.selected().cloned()), (PaneId::Details, node));
 }
 
 #[test]
 fn layouts_are_switched_and_saved() {
     let mut shell = console();
-    press(&mut shell, "L");
+    press(&mut shell, ":layout_teach");
     let teach = screen(&mut shell, (120, 36));
     assert!(teach.contains("cycle") && teach.contains("matrix") && !teach.contains("╭ activeQ"), "{teach}");
-    press(&mut shell, "L");
+    press(&mut shell, ":layout_debug");
     let debug = screen(&mut shell, (120, 36));
     assert!(debug.contains("details") && !debug.contains("╭ activeQ"), "{debug}");
-    press(&mut shell, "alt-right");
     screen(&mut shell, (120, 36));
     let effects = type_command(&mut shell, "layout save");
     let [Effect::SaveLayout(text)] = effects.as_slice() else { panic!("{effects:?}") };
-    assert!(text.contains("preset = \"debug\"") && text.contains("cycle = 4"), "{text}");
-    press(&mut shell, "L");
+    assert!(text.contains("preset = \"debug\""), "{text}");
+    press(&mut shell, ":layout_operate");
     assert!(screen(&mut shell, (120, 36)).contains("╭ activeQ"));
     type_command(&mut shell, "layout own");
     assert!(!screen(&mut shell, (120, 36)).contains("╭ activeQ"));
@@ -126,23 +121,24 @@ fn a_border_is_dragged_by_the_mouse() {
 #[test]
 fn terms_are_explained_with_references() {
     let mut shell = console();
-    type_command(&mut shell, "explain podtopologyspread");
+    type_command(&mut shell, "help podtopologyspread");
     let text = screen(&mut shell, (120, 36));
     assert!(text.contains("PodTopologySpread: plugin") && text.contains("KEP-3022"), "{text}");
     press(&mut shell, "esc");
-    type_command(&mut shell, "explain NodeResourceFit");
+    type_command(&mut shell, "help NodeResourceFit");
     assert!(screen(&mut shell, (120, 36)).contains("did you mean \"NodeResourcesFit\"?"));
 }
 
 #[test]
-fn help_for_a_selected_plugin_starts_with_its_description() {
+fn explain_defines_a_selected_plugin_and_help_finds_terms() {
     let mut shell = console();
     let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
     press(&mut shell, "6");
     shell.select(plugin);
-    press(&mut shell, "?");
+    press(&mut shell, "x");
     let text = screen(&mut shell, (120, 50));
     assert!(text.contains("TaintToleration") && text.contains("Taints and Tolerations"), "{text}");
+    press(&mut shell, "esc ?");
     type_text(&mut shell, "backoffq");
     let text = screen(&mut shell, (120, 50));
     assert!(text.contains("podInitialBackoffSeconds"), "{text}");
@@ -151,18 +147,14 @@ fn help_for_a_selected_plugin_starts_with_its_description() {
 #[test]
 fn finder_matches_part_of_a_name() {
     let mut shell = console();
-    press(&mut shell, "ctrl-p");
+    press(&mut shell, ":find");
     type_text(&mut shell, "node-2");
     press(&mut shell, "enter");
     assert_eq!(shell.focused(), PaneId::Details);
     assert_eq!(shell.selected(), Some(&Subject::Node(Str::from("node-2"))));
-    press(&mut shell, "ctrl-p");
-    type_text(&mut shell, "themelight");
-    press(&mut shell, "enter");
-    assert!(!shell.has_overlay());
-    press(&mut shell, "ctrl-p");
-    type_text(&mut shell, "cordon");
-    assert!(screen(&mut shell, (120, 36)).contains("toggle-cordon"));
+    press(&mut shell, ":find");
+    type_text(&mut shell, "tainttol");
+    assert!(screen(&mut shell, (120, 36)).contains("TaintToleration"));
     type_text(&mut shell, "zzzzqqq");
     assert!(screen(&mut shell, (120, 36)).contains("Try a shorter query"));
     press(&mut shell, "esc");
@@ -196,7 +188,7 @@ fn benchmark_finder_by_number_of_pods() {
     assert_subquadratic("the finder", 100_000, |pods| {
         let mut shell = large_shell(pods);
         time(|| {
-            press(&mut shell, "ctrl-p");
+            press(&mut shell, ":find");
             type_text(&mut shell, "shopcheck99999");
         })
     });
@@ -205,7 +197,7 @@ fn benchmark_finder_by_number_of_pods() {
 #[test]
 fn the_finder_selects_one_of_a_hundred_thousand_pods() {
     let mut shell = large_shell(100_000);
-    press(&mut shell, "ctrl-p");
+    press(&mut shell, ":find");
     type_text(&mut shell, "shopcheck99999");
     let found = screen(&mut shell, (120, 36));
     assert!(found.contains("shop/checkout-99999"), "{found}");

@@ -124,11 +124,11 @@ fn console() -> Shell {
 fn breakpoints_are_listed_with_their_hits() {
     for (name, size) in [("80x24", (80, 24)), ("120x36", (120, 36)), ("200x60", (200, 60))] {
         let mut shell = console();
-        press(&mut shell, "ctrl-b");
+        press(&mut shell, ":breakpoints");
         snapshot(format!("breakpoints_{name}"), &screen(&mut shell, size));
     }
     let mut shell = shell(session(2), Theme::mono(), true);
-    press(&mut shell, "ctrl-b");
+    press(&mut shell, ":breakpoints");
     snapshot("breakpoints_none_ascii", &screen(&mut shell, (80, 24)));
 }
 
@@ -142,7 +142,7 @@ fn branches_are_shown_as_a_tree() {
     let mut shell = console();
     type_command(&mut shell, "branches");
     press(&mut shell, "j");
-    let to = press(&mut shell, "c");
+    let to = press(&mut shell, "d");
     assert_eq!(to, [Effect::Session(Command::Analyze(AnalysisCommand::Compare(0, 1)))]);
     press(&mut shell, "j");
     // In tree order, branch 3 directly follows its parent, branch 1.
@@ -169,11 +169,11 @@ fn two_branches_are_compared_pod_by_pod() {
 #[test]
 fn breakpoints_are_toggled_and_deleted_with_keys() {
     let mut shell = console();
-    press(&mut shell, "ctrl-b");
+    press(&mut shell, ":breakpoints");
     let effects = |command| [Effect::Session(Command::Debug(command))];
     assert_eq!(press(&mut shell, "space"), effects(DebugCommand::Toggle(1)));
     press(&mut shell, "j");
-    assert_eq!(press(&mut shell, "x"), effects(DebugCommand::Delete(2)));
+    assert_eq!(press(&mut shell, "ctrl-d"), effects(DebugCommand::Delete(2)));
     assert!(shell.has_overlay(), "the list stays");
 }
 

@@ -178,7 +178,7 @@ fn the_phase_just_done_and_the_one_after_it_are_in_view() {
 #[test]
 fn folds_and_selection_survive_the_next_cycle() {
     let mut screen = Screen::new(CyclePane::new(), scheduler(Stage::Filtered), 76, 30);
-    screen.act(&[SelectFirst, SelectNext, Fold]);
+    screen.act(&[SelectFirst, SelectNext, ScrollLeft]);
     assert_eq!(screen.subject(), Some(Subject::Phase(Phase::PreFilter)));
     assert!(line_with(&screen.text(), "PreFilter").contains('▸'));
     screen.show(scheduler(Stage::Preempted));
@@ -228,12 +228,12 @@ fn matrix_pane_matches_snapshots() {
 }
 
 #[test]
-fn matrix_follows_the_phase_until_the_user_picks_a_section() {
+fn matrix_follows_the_phase_until_the_user_picks_a_mode() {
     let mut screen = Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 76, 20);
     assert!(screen.text().contains("verdict"));
     screen.show(scheduler(Stage::Selected));
     assert!(screen.text().contains("total"));
-    screen.act(&[NextSection]);
+    screen.act(&[NextMode, NextMode, NextMode]);
     assert!(screen.text().contains("verdict"));
     let mut next_attempt = fixture::trace(Stage::Selected);
     next_attempt.number += 1;
@@ -263,7 +263,7 @@ fn nodes_with_the_same_verdict_are_folded_when_space_is_short() {
     screen.act(&[SelectNext, Open]);
     let text = screen.text();
     assert!(text.contains("▾ 4 more like a-1") && text.contains(" a-2 "), "{text}");
-    screen.act(&[ToggleFold]);
+    screen.act(&[Open]);
     assert!(screen.text().contains("▸ 4 more like a-1"));
     screen.act(&[UnfoldAll]);
     assert!(!screen.text().contains("more like"));
@@ -330,7 +330,7 @@ fn waiting_pane_matches_snapshots() {
 fn nodes_pane_matches_snapshots() {
     check!("nodes_80x24", Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 80, 21));
     let mut folded = Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 76, 12);
-    folded.act(&[SelectNext, Fold, NextSort]);
+    folded.act(&[SelectNext, ScrollLeft, NextSort]);
     check!("nodes_120x36", folded);
     let highlighted =
         Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 64, 34).highlighting(&[], &["b-1"], &[]);
@@ -400,7 +400,7 @@ fn object_details_match_snapshots() {
     let mut pod_page =
         Screen::new(DetailsPane::new(), view, 80, 24).selecting(Subject::Pod(key("db", "pg-2")));
     check!("details_pod", pod_page);
-    pod_page.act(&[PreviousMode]);
+    pod_page.act(&[Yaml]);
     check!("details_pod_yaml", pod_page);
     check!("details_node", details(Subject::Node(Str::from("a-3")), Stage::Filtered, 80, 24));
     let event = fixture::scheduler(Stage::Filtered).events[0].clone();
@@ -455,7 +455,7 @@ fn text_from_the_cluster_cannot_control_the_terminal() {
         let text = screen.text();
         assert!(!text.contains('\u{1b}') && !text.contains('\u{202e}'), "{text}");
         assert!(text.contains("evil"));
-        screen.act(&[PreviousMode]);
+        screen.act(&[Yaml]);
     }
 }
 

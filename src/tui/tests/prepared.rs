@@ -63,9 +63,9 @@ fn frame_shows_the_previous_rows_until_the_new_ones_are_ready() {
 #[test]
 fn keys_typed_before_jobs_finish_act_on_the_requested_rows() {
     let mut shell = console(true);
-    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter y"), [Effect::Copy("default/p-17".to_owned())]);
-    assert_eq!(press(&mut shell, "5 / 2 1 9 enter y"), [Effect::Copy("n-219".to_owned())]);
-    press(&mut shell, "ctrl-p p - 0 9 enter");
+    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter c"), [Effect::Copy("default/p-17".to_owned())]);
+    assert_eq!(press(&mut shell, "5 / 2 1 9 enter c"), [Effect::Copy("n-219".to_owned())]);
+    press(&mut shell, ":find p - 0 9 enter");
     assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "p-09"))));
 }
 
@@ -78,7 +78,7 @@ fn filter_typed_during_a_view_update_applies_to_the_newest_rows() {
 }
 
 const KEYS: [&str; 16] =
-    ["1", "2", "3", "5", "6", "j", "G", "l", "m", "S", "f", "enter", "esc", "/", "ctrl-p", "?"];
+    ["1", "2", "3", "5", "6", "j", "G", "l", "m", ":sort", "h", "enter", "esc", "/", ":find", "?"];
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
@@ -106,10 +106,10 @@ fn pane_that_is_shown_again_does_not_act_on_stale_rows() {
         press(&mut shell, "2 z");
         shell.on_view(Arc::new(VIEWS[3].clone()));
         settled(&mut shell);
-        press(&mut shell, "3 y")
+        press(&mut shell, "3 c")
     });
     assert_eq!(with_jobs, inline);
-    assert_ne!(with_jobs, press(&mut console(true), "3 y"), "another node had the highest score at first");
+    assert_ne!(with_jobs, press(&mut console(true), "3 c"), "another node had the highest score at first");
 }
 
 #[test]
@@ -126,14 +126,14 @@ fn unacknowledged_run_is_shown_as_starting_and_the_same_key_pauses() {
 #[test]
 fn two_keys_without_a_frame_between_them_run_and_pause() {
     let mut shell = console(false);
-    assert_eq!(press(&mut shell, "r"), [Effect::Session(Command::Run(RunCommand::Continue))]);
+    assert_eq!(press(&mut shell, ":run"), [Effect::Session(Command::Run(RunCommand::Continue))]);
     shell.set_awaiting_reply(true);
     assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Pause))]);
 }
 
 #[test]
 fn paging_before_a_redraw_uses_the_new_page_size() {
-    for keys in ["5 pgdn", "5 z pgdn", "3 z } pgdn", "z pgdn", "2 z 5 pgdn", "5 M j"] {
+    for keys in ["5 pgdn", "5 z pgdn", "3 z :unfold pgdn", "z pgdn", "2 z 5 pgdn", "5 m m j"] {
         for has_jobs in [false, true] {
             let (mut slow, mut fast) = (console(has_jobs), console(has_jobs));
             for key in keys.split(' ') {
@@ -153,13 +153,13 @@ fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
         shell.on_view(Arc::new(VIEWS[1].clone()));
         press(&mut shell, setup);
         assert!(!settled(&mut shell).contains("n-219"));
-        for keys in ["ctrl-p n - 2 1 9 enter", "3"] {
+        for keys in [":find n - 2 1 9 enter", "3"] {
             press(&mut shell, keys);
             if is_slow {
                 settled(&mut shell);
             }
         }
-        assert_eq!(press(&mut shell, "y"), [Effect::Copy("n-219".to_owned())], "{setup}, slowly: {is_slow}");
+        assert_eq!(press(&mut shell, "c"), [Effect::Copy("n-219".to_owned())], "{setup}, slowly: {is_slow}");
     }
 }
 
@@ -168,7 +168,7 @@ fn enter_before_the_search_finishes_selects_the_same_result() {
     for typed in ["n - 2", "p - 1", "P - 0 7", "d e f a u l t /", "n 3 1 9", "1 7 $", "n - 1 down down"] {
         let [slow, fast] = [true, false].map(|is_slow| {
             let mut shell = console(true);
-            press(&mut shell, &format!("j ctrl-p {typed}"));
+            press(&mut shell, &format!("j :find {typed}"));
             if is_slow {
                 settled(&mut shell);
             }

@@ -75,15 +75,15 @@ fn assert_has(screen: &str, texts: &[&str]) {
 #[test]
 fn cordon_and_its_taint_are_one_change_and_its_capacity_is_excluded() {
     let mut console = Console::new();
-    assert_has(&console.command("why big"), &["2 are one change away"]);
-    assert_has(&console.command("why big closed"), &["only because it is cordoned"]);
-    assert_has(&console.keys("5 M"), &["largest free: cpu 1 "]);
+    assert_has(&console.command("explain big"), &["2 are one change away"]);
+    assert_has(&console.command("explain big closed"), &["only because it is cordoned"]);
+    assert_has(&console.keys("5 m m"), &["largest free: cpu 1 "]);
 }
 
 #[test]
 fn clicking_a_node_on_a_pod_page_evaluates_the_pair() {
     let mut console = Console::new();
-    let page = console.command("why big");
+    let page = console.command("explain big");
     let y = u16::try_from(page.lines().position(|line| line.starts_with("│ small")).unwrap()).unwrap();
     console.shell.on_mouse(MouseInput::Click, 3, y);
     console.shell.on_mouse(MouseInput::Click, 3, y);
@@ -94,9 +94,9 @@ fn clicking_a_node_on_a_pod_page_evaluates_the_pair() {
 #[test]
 fn scheduling_gates_and_unknown_scheduler_names_are_explained() {
     let mut console = Console::new();
-    assert_has(&console.command("why held"), &["Gated by a.io/b"]);
+    assert_has(&console.command("explain held"), &["Gated by a.io/b"]);
     assert_has(
-        &console.keys("ctrl-p s t r a y enter"),
+        &console.keys(":find s t r a y enter"),
         &["has the schedulerName \"defualt\"", "default-scheduler"],
     );
     console.simulator.edit(&Edit::DeletePod(NamespacedName::new("default", "stray"))).unwrap();
@@ -109,47 +109,26 @@ fn filter_on_a_heading_shows_its_section_and_resets_on_the_next_page() {
     apply(&mut console.simulator, &pod("next", "1", "", ""));
     console.simulator.step_phase();
     apply(&mut console.simulator, &node("late", "1"));
-    console.command("open pod big");
-    assert_has(&console.keys("M"), &["kind: Pod"]);
+    console.command("describe pod big");
+    assert_has(&console.keys("y"), &["kind: Pod"]);
     console.command("internals");
     let found = console.keys("/ f l i g h t enter");
     assert_has(&found, &["in flight", "NodeAdd late"]);
     assert!(!found.contains("snapshot"), "{found}");
-    assert_has(&console.command("open node small"), &["cpu is the scarcest"]);
-}
-
-#[test]
-fn split_keeps_its_first_pane_and_shows_the_focused_one_beside_it() {
-    let mut console = Console::new();
-    assert_has(&console.keys("3 |"), &["╭ matrix of default/tiny", "╭ details"]);
-    assert_has(&console.keys("5 3"), &["╭ matrix", "╭ nodes"]);
-    assert!(!console.keys("esc").contains("╭ nodes"));
-}
-
-#[test]
-fn bookmarks_are_cycled_and_listed_first_in_the_finder() {
-    let mut console = Console::new();
-    assert_has(&console.keys(";"), &["Nothing is marked"]);
-    for line in ["open pod big", "open node small"] {
-        console.command(line);
-        console.keys("v");
-    }
-    assert_has(&console.keys(";"), &["details · pod default/big"]);
-    assert_has(&console.keys(";"), &["details · node small"]);
-    assert_has(&console.keys("; v 7 ctrl-p enter"), &["details · node small"]);
+    assert_has(&console.command("describe node small"), &["cpu is the scarcest"]);
 }
 
 #[test]
 fn settings_can_be_changed_and_user_key_bindings_are_kept() {
     let mut console = Console::new();
-    let files = vec![("keys.toml".to_owned(), "[[global]]\non = 'n'\nrun = 'focus-log'\n".to_owned())];
-    let keymap_source = KeymapSource { preset: String::new(), files };
-    let appearance = Appearance { keymap_source, ..Appearance::new(ColorDepth::TrueColor) };
+    let files = vec![("keys.toml".to_owned(), "[[global]]\non = 'n'\nrun = 'show log'\n".to_owned())];
+    let keymap_source = KeymapSource { files };
+    let appearance =
+        Appearance { keymap: keymap_source.read().unwrap(), ..Appearance::new(ColorDepth::TrueColor) };
     console.shell = Shell::new(Arc::clone(console.shell.view()), appearance);
-    assert_has(&console.command("set keys arrows"), &["f6 cycle", "f1 help"]);
+    assert!(console.command("set ascii on").is_ascii());
     console.keys("n");
     assert_eq!(console.shell.focused(), PaneId::Log);
-    assert!(console.keys("ctrl-p a s c i i space o n enter").is_ascii());
 }
 
 #[test]
@@ -162,7 +141,7 @@ fn conditions_plugins_changes_and_paths_are_completed() {
         ("weight Ima", "weight ImageLocality"),
         ("whatif dr", "whatif drain"),
         ("apply ../../themes/sol", "apply ../../themes/solarized.toml"),
-        ("set keys\u{a0}v", "set keys vim"),
+        ("set mouse\u{a0}of", "set mouse off"),
     ] {
         console.keys(":");
         console.shell.on_paste(typed);
@@ -174,7 +153,7 @@ fn conditions_plugins_changes_and_paths_are_completed() {
 #[test]
 fn abbreviations_and_symbols_are_explained() {
     let mut console = Console::new();
-    assert_has(&console.command("explain IPA"), &["InterPodAffinity: plugin"]);
+    assert_has(&console.command("help IPA"), &["InterPodAffinity: plugin"]);
     assert_has(&console.keys("esc ? ⊘"), &["preemption cannot help"]);
     assert_has(&console.keys("⊘"), &["No matching key, command or term"]);
 }
@@ -183,15 +162,16 @@ fn abbreviations_and_symbols_are_explained() {
 fn a_node_that_the_filter_hides_is_not_cordoned() {
     let mut console = Console::new();
     console.keys("5");
-    assert_eq!(press(&mut console.shell, "/ z z enter c"), []);
-    assert_eq!(press(&mut console.shell, "esc c").len(), 1);
+    assert_eq!(press(&mut console.shell, "/ z z enter :cordon"), []);
+    assert!(!console.shell.has_overlay());
+    assert_eq!(press(&mut console.shell, "esc :cordon y").len(), 1);
 }
 
 #[test]
 fn pinned_details_show_an_explicitly_opened_object() {
     let mut console = Console::new();
-    console.keys("6 w");
-    assert_has(&console.command("open node small"), &["details · node small ─"]);
+    console.keys("6 :follow");
+    assert_has(&console.command("describe node small"), &["details · node small ─"]);
 }
 
 #[test]
@@ -220,10 +200,10 @@ fn shell_with_many_fuzzy_matches() -> Shell {
 #[test]
 fn best_match_is_found_after_thousands_of_fuzzy_matches() {
     for keys in [
-        "ctrl-p w e b enter",
-        "ctrl-p / space w e b enter",
-        "ctrl-p w e b space ! q enter",
-        ": o p e n space p o d space w e b tab enter",
+        ":find w e b enter",
+        ":find / space w e b enter",
+        ":find w e b space ! q enter",
+        ": d e s c r i b e space p o d space w e b tab enter",
     ] {
         let mut shell = shell_with_many_fuzzy_matches();
         press(&mut shell, keys);
@@ -234,12 +214,12 @@ fn best_match_is_found_after_thousands_of_fuzzy_matches() {
 #[test]
 fn truncated_name_lists_report_their_counts() {
     for (keys, expected) in [
-        ("ctrl-p a / w - e", "at least 2000 of"),
-        ("ctrl-p ^ a /", "at least 2000 of"),
-        (": w h y space", "top 200"),
-        ("ctrl-p ^ z /", " 1 of "),
-        ("ctrl-p / space E B $", " 1 of "),
-        ("ctrl-p / W space ! - b -", " 1 of "),
+        (":find a / w - e", "at least 2000 of"),
+        (":find ^ a /", "at least 2000 of"),
+        (": e x p l a i n space", "top 200"),
+        (":find ^ z /", " 1 of "),
+        (":find / space E B $", " 1 of "),
+        (":find / W space ! - b -", " 1 of "),
     ] {
         let mut shell = shell_with_many_fuzzy_matches();
         press(&mut shell, keys);
@@ -263,7 +243,7 @@ fn pod_bound_to_a_missing_node_is_not_reported_as_deleted() {
     apply(&mut console.simulator, &pod("orphan", "1", "", ", nodeName: lost"));
     let scheduler = Arc::new(console.simulator.scheduler().view());
     console.shell.on_view(Arc::new(SessionView { scheduler, ..fixture::session(fixture::empty_view()) }));
-    let screen = console.command("open pod orphan");
+    let screen = console.command("describe pod orphan");
     assert!(screen.contains("It is bound to lost, which does not exist."), "{screen}");
 }
 
@@ -273,7 +253,7 @@ fn completion_ranks_a_pending_pod_above_hundreds_of_bound_pods() {
     let view = sandbox(&(node("small", "2") + &running + &pod("web-z", "1", "", ""))).scheduler().view();
     for typed in ["", "d e f", "w e b", "w b"] {
         let mut shell = shell(fixture::session(view.clone()), Theme::mono(), false);
-        press(&mut shell, &format!("5 : o p e n space p o d space {typed} tab enter"));
+        press(&mut shell, &format!("5 : d e s c r i b e space p o d space {typed} tab enter"));
         assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "web-z"))), "{typed}");
     }
 }

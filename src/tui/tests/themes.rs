@@ -13,7 +13,6 @@ use ratatui::style::{Color, Modifier};
 
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::SessionView;
-use schedscope_tui::keymap::key::parse_chord;
 use schedscope_tui::shell::Shell;
 use schedscope_tui::theme::library::Themes;
 use schedscope_tui::theme::{ColorDepth, MONO, Theme};
@@ -61,18 +60,17 @@ fn cases() -> Vec<Case> {
         case("live cluster", on_live(at(Stage::Filtered), false, ""), "", ""),
         case("armed live cluster", on_live(at(Stage::Filtered), true, ""), "", ""),
         case("agreement", on_live(at(Stage::Filtered), false, ""), "", "9 z"),
-        case("kinds", on_live(at(Stage::Filtered), true, ""), "", "K z"),
+        case("kinds", on_live(at(Stage::Filtered), true, ""), "", ":show_kinds z"),
         case("arming", on_live(at(Stage::Filtered), false, ""), "arm", ""),
         case("confirmation", at(Stage::Filtered), "delete pod shop/search-1", ""),
         case("branches", overlays::view(), "branches", ""),
         case("breakpoints", overlays::view(), "breakpoints", ""),
         case("branch comparison", compared, "", ""),
-        case("split", at(Stage::Filtered), "", "3 |"),
         case("long error", at(Stage::Filtered), "set x", ""),
         case("help", at(Stage::Filtered), "", "?"),
         case("command line", at(Stage::Filtered), "", ":"),
-        case("finder", at(Stage::Filtered), "", "ctrl-p"),
-        case("glossary entry", at(Stage::Filtered), "explain backoffQ", ""),
+        case("finder", at(Stage::Filtered), "", ":find"),
+        case("glossary entry", at(Stage::Filtered), "help backoffQ", ""),
     ]
 }
 
@@ -97,8 +95,8 @@ fn open(case: &Case, theme: Theme) -> Shell {
 }
 
 fn press(shell: &mut Shell, keys: &str) {
-    for key in parse_chord(keys).unwrap() {
-        shell.on_key(key);
+    for key in keys.split(' ') {
+        super::console::press(shell, key);
         draw(shell, SIZES[1]);
     }
 }

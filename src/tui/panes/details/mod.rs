@@ -57,14 +57,6 @@ impl Mode {
             Self::Yaml => Self::Page,
         }
     }
-
-    const fn previous(self, is_pod: bool) -> Self {
-        match self {
-            Self::Yaml if is_pod => Self::Rules,
-            Self::Yaml | Self::Rules => Self::Page,
-            Self::Page => Self::Yaml,
-        }
-    }
 }
 
 /// The details pane.
@@ -205,7 +197,7 @@ impl DetailsPane {
         let sentence = if self.links().is_empty() {
             "This page has no links.".to_owned()
         } else {
-            let key = cx.key_in(Action::NextLink, &[Context::Details]);
+            let key = cx.key_in(Action::ScrollRight, &[Context::Details, Context::List]);
             format!("No link is selected: {key} selects the next one, enter opens it.")
         };
         Outcome::Request(Request::Notice(NoticeLevel::Info, sentence))
@@ -252,14 +244,19 @@ impl Pane for DetailsPane {
             Action::PageUp => self.offset.saturating_sub(page),
             Action::SelectFirst => 0,
             Action::SelectLast => last,
-            Action::NextMode | Action::PreviousMode => {
-                let is_pod = matches!(self.subject(cx), Some(Subject::Pod(_)));
-                let is_next = action == Action::NextMode;
-                self.mode = if is_next { self.mode.next(is_pod) } else { self.mode.previous(is_pod) };
+            Action::NextMode => {
+                self.mode = self.mode.next(matches!(self.subject(cx), Some(Subject::Pod(_))));
                 0
             }
-            Action::NextLink | Action::PreviousLink => {
-                self.move_link(action == Action::NextLink);
+            // For an evaluation, the shell opens the pod first.
+            Action::Describe | Action::Yaml
+                if !matches!(self.subject(cx), None | Some(Subject::Evaluation(..))) =>
+            {
+                self.mode = if action == Action::Yaml { Mode::Yaml } else { Mode::Page };
+                0
+            }
+            Action::ScrollRight | Action::ScrollLeft => {
+                self.move_link(action == Action::ScrollRight);
                 return Outcome::Changed;
             }
             Action::Open if self.link.is_none() => {
@@ -278,7 +275,7 @@ impl Pane for DetailsPane {
             }
             _ => return Outcome::Ignored,
         };
-        if !matches!(action, Action::NextMode | Action::PreviousMode | Action::ToggleFollow) {
+        if !matches!(action, Action::NextMode | Action::ToggleFollow) {
             self.offset = self.offset.min(last);
         }
         Outcome::Changed
@@ -334,6 +331,7 @@ impl Pane for DetailsPane {
 
     fn reveal(&mut self, _subject: &Subject, _cx: &Cx<'_>) -> bool {
         self.pinned = None;
+        self.mode = Mode::Page;
         true
     }
 }

@@ -81,7 +81,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     group(page, pod, view);
     if matches!(location, PodLocation::Unschedulable(_) | PodLocation::Backoff(_) | PodLocation::Active(..)) {
         let key = open_key(cx);
-        let fix = cx.key(Action::FindFix);
+        let fix = cx.key(Action::Fix);
         page.text(format!("{key} runs every plugin on every node; {fix} suggests fixes."), Role::Muted);
     }
     let log = view.pod_logs.get(key).map(AsRef::as_ref);

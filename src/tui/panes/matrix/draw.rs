@@ -38,8 +38,6 @@ pub(super) struct Geometry {
     name_width: u16,
     /// All columns in display order.
     pub(super) order: Vec<usize>,
-    /// Whether the deciding columns come first.
-    pub(super) is_rearranged: bool,
     /// The number of columns scrolled off to the left.
     pub(super) first: usize,
     /// The visible columns as `(column, x, width)`.
@@ -69,8 +67,6 @@ pub(super) struct Drawer<'a> {
     pub(super) stats: &'a CycleStats,
     pub(super) model: &'a Model,
     pub(super) points: Points,
-    /// Whether the deciding columns come first, or `None` to choose automatically.
-    pub(super) deciding_first: Option<bool>,
     pub(super) cx: &'a Cx<'a>,
 }
 
@@ -151,7 +147,7 @@ impl Drawer<'_> {
         };
         let has_tail = available >= for_both || needed + RULE + tail_width <= available;
         let for_columns = if has_tail { available - RULE - tail_width } else { available };
-        let is_rearranged = self.deciding_first.unwrap_or(needed > for_columns + 1);
+        let is_rearranged = needed > for_columns + 1;
         let mut order = match is_rearranged {
             true => self.stats.deciding(self.trace, self.options.kind).to_vec(),
             false => (0..widths.len()).collect(),
@@ -176,7 +172,6 @@ impl Drawer<'_> {
             first_row: area.y + n_head,
             name_width,
             order,
-            is_rearranged,
             first,
             columns,
             hides_left: first > 0,

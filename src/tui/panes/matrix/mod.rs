@@ -89,8 +89,6 @@ struct Settings {
 pub struct MatrixPane {
     settings: Settings,
     points: Points,
-    /// Whether the deciding columns come first. If `None`, they do when not all columns are visible.
-    deciding_first: Option<bool>,
     cursor: Cursor<RowKey>,
     /// The column that the user selected, or `None` for the deciding plugin.
     column: Option<Str>,
@@ -313,13 +311,8 @@ impl MatrixPane {
         self.settings.is_reversed = false;
     }
 
-    /// Returns whether the deciding columns come first.
-    fn puts_deciding_first(&self) -> bool {
-        self.deciding_first.unwrap_or_else(|| self.drawn.as_ref().is_some_and(|drawn| drawn.is_rearranged))
-    }
-
     /// Cycles through verdicts and weighted, normalized and raw scores.
-    fn next_mode(&mut self, trace: &CycleTrace, forward: bool) {
+    fn next_mode(&mut self, trace: &CycleTrace) {
         const MODES: [(CellKind, Points); 4] = [
             (CellKind::Filter, Points::Weighted),
             (CellKind::Score, Points::Weighted),
@@ -331,7 +324,7 @@ impl MatrixPane {
             .iter()
             .position(|(k, points)| *k == kind && (kind == CellKind::Filter || *points == self.points))
             .unwrap_or_default();
-        let to = if forward { at + 1 } else { at + MODES.len() - 1 } % MODES.len();
+        let to = (at + 1) % MODES.len();
         let (kind, points) = MODES[to];
         self.settings.chosen = Some((trace.number, kind));
         self.points = points;
@@ -420,15 +413,7 @@ impl Pane for MatrixPane {
         match action {
             Action::ScrollLeft => self.move_column(&trace, false),
             Action::ScrollRight => self.move_column(&trace, true),
-            Action::NextMode => self.next_mode(&trace, true),
-            Action::PreviousMode => self.next_mode(&trace, false),
-            Action::NextSection | Action::PreviousSection => {
-                let other = match self.kind(&trace) {
-                    CellKind::Filter => CellKind::Score,
-                    CellKind::Score => CellKind::Filter,
-                };
-                self.settings.chosen = Some((trace.number, other));
-            }
+            Action::NextMode => self.next_mode(&trace),
             Action::NextSort => {
                 let next = self.options(&trace).order.next();
                 self.set_order(&trace, next);
@@ -445,11 +430,6 @@ impl Pane for MatrixPane {
                     self.set_order(&trace, order);
                 }
             }
-            Action::ReverseSort => self.settings.is_reversed = !self.settings.is_reversed,
-            Action::DecidingFirst => self.deciding_first = Some(!self.puts_deciding_first()),
-            Action::ToggleFold => self.toggle_class(),
-            Action::Fold if self.is_open_class() != Some(false) => self.toggle_class(),
-            Action::Unfold if self.is_open_class() == Some(false) => self.toggle_class(),
             Action::FoldAll | Action::UnfoldAll => {
                 self.settings.folds = Some(action == Action::FoldAll);
                 self.settings.toggled.clear();
@@ -507,8 +487,7 @@ impl Pane for MatrixPane {
         }
         self.cursor.set_height(usize::from(self.area.height));
         let points = self.points;
-        let drawer =
-            Drawer { trace: &trace, options, stats, model, points, deciding_first: self.deciding_first, cx };
+        let drawer = Drawer { trace: &trace, options, stats, model, points, cx };
         let geometry = drawer.geometry(area, n_head, scroll_target, self.first_column);
         self.first_column = geometry.first;
         drawer.render(area, buf, &geometry, &self.cursor, selected_column);
@@ -612,8 +591,8 @@ fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &
     }
     let why = match options.kind {
         CellKind::Score if options.query.is_on() => {
-            let key = cx.key_in(Action::NextSection, &[Context::List]);
-            return Some(format!("No scored node matches: {key} shows the verdicts of all nodes."));
+            let key = cx.key_in(Action::NextMode, &[Context::Matrix]);
+            return Some(format!("No scored node matches: {key} switches to the verdicts of all nodes."));
         }
         _ if options.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),
         CellKind::Filter if trace.filter.is_none() => explain::no_filter(trace),

@@ -86,7 +86,7 @@ fn live_command(command: LiveCommand) -> Vec<Effect> {
 #[test]
 fn arming_requires_the_context_name_and_disarming_does_not() {
     let mut console = Console::with_view(view(Some(live())));
-    assert_eq!(console.press("A").take_effects(), live_command(LiveCommand::PreflightCheck));
+    assert_eq!(console.command("arm").take_effects(), live_command(LiveCommand::PreflightCheck));
     let screen = console.screen(80, 24);
     for part in ["prod", "https://api/", "ann (reported by the API server)", "ours", "NOT verified"] {
         assert!(screen.contains(part), "{part} is missing:\n{screen}");
@@ -99,7 +99,8 @@ fn arming_requires_the_context_name_and_disarming_does_not() {
     console.type_("prod");
     assert_eq!(console.press("enter").take_effects(), live_command(LiveCommand::Arm));
     let mut armed = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
-    assert_eq!(armed.press("A").take_effects(), live_command(LiveCommand::Disarm));
+    assert!(armed.footer(40).contains(":disarm"));
+    assert_eq!(armed.command("disarm").take_effects(), live_command(LiveCommand::Disarm));
 }
 
 #[test]
@@ -122,9 +123,9 @@ fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
     };
     let pending = LiveView { mode: Mode::Operate, to_confirm: vec![row], ..live() };
     let mut console = Console::with_view(view(Some(pending)));
-    assert!(console.screen(80, 24).contains("1 bind pending, C to confirm: bind shop/a to n1?"));
+    assert!(console.screen(80, 24).contains("1 bind pending, :review-binds to confirm: bind shop/a to n1?"));
     assert!(!console.press("y").take_effects().iter().any(|effect| matches!(effect, Effect::Session(_))));
-    console.press("C");
+    console.command("review-binds");
     assert_eq!(console.shell.focused(), PaneId::Matrix);
     console.screen(80, 24);
     assert_eq!(
@@ -142,11 +143,11 @@ fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
 #[test]
 fn forbidden_kind_shows_the_rbac_rule_and_the_impact() {
     let mut console = Console::with_view(view(Some(live())));
-    console.press("K");
+    console.command("show kinds");
     let screen = console.screen(80, 24);
     assert!(screen.contains("resources: [\"csinodes\"]"), "{screen}");
     assert!(screen.contains("not enforced"), "{screen}");
-    let copied = console.press("y").take_effects();
+    let copied = console.press("c").take_effects();
     assert!(
         matches!(&copied[..], [Effect::Copy(rule)] if rule.starts_with("- apiGroups: [\"storage.k8s.io\"]"))
     );
@@ -167,8 +168,8 @@ fn disagreement_names_the_plugin_and_prediction_shows_would_bind() {
 }
 
 #[test]
-fn live_keys_show_a_notice_without_a_live_cluster() {
+fn live_commands_show_a_notice_without_a_live_cluster() {
     let mut console = Console::with_view(view(None));
-    assert_eq!(console.press("A").take_effects(), []);
+    assert_eq!(console.command("arm").take_effects(), []);
     assert!(console.screen(80, 24).contains("requires a live cluster"));
 }

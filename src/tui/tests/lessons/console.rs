@@ -131,11 +131,11 @@ fn correct_answer_advances_the_session_to_show_the_result() {
 #[test]
 fn keys_switch_list_and_close_lessons() {
     let mut console = Console::open("queues", dark());
-    console.keys("E n");
+    console.keys(": l e s s o n - n e x t enter");
     assert!(console.screen(120, 36).contains(&format!("lesson 2/{}", n_lessons())));
-    console.keys("E p E l");
+    console.keys(": l e s s o n - p r e v i o u s enter : l e s s o n - l i s t enter");
     assert!(console.screen(120, 36).contains(&format!("0 of {} done", n_lessons())));
-    console.keys("esc E z");
+    console.keys("esc : l e s s o n - p a n e l enter");
     let screen = console.screen(120, 36);
     assert!(!screen.contains("lesson 1/"), "{screen}");
 }
@@ -153,15 +153,15 @@ fn drawing_does_not_panic_at_any_size() {
 #[test]
 fn lesson_and_console_keys_work_while_the_lesson_text_is_open() {
     let mut console = Console::open("filter", dark());
-    console.keys("E t");
+    console.keys(": l e s s o n - t e x t enter");
     assert!(console.screen(120, 36).contains("On how many"));
     assert!(console.shell.has_overlay());
     console.keys("Q 1 enter");
     console.screen(120, 36);
-    console.keys("E t E l");
+    console.keys(": l e s s o n - t e x t enter : l e s s o n - l i s t enter");
     let n = n_lessons();
     assert!(console.screen(120, 36).contains(&format!("0 of {n} done")), "the list replaces the text");
-    console.keys("esc E t n");
+    console.keys("esc : l e s s o n - t e x t enter n");
     assert!(!console.shell.has_overlay(), "a step shows the panes");
     assert_eq!(console.session.view().scheduler.counts.cycles, 1);
 }
