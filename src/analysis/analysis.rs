@@ -60,6 +60,12 @@ pub enum AnalysisError {
         /// The node.
         node: Str,
     },
+    /// A what-if query contains this edit of the scheduler's configuration.
+    #[error(
+        "{0}: whatif changes the cluster, not the scheduler. To compare configurations, run: schedscope compare \
+         --configs default,FILE"
+    )]
+    ConfiguresScheduler(String),
     /// The sandbox rejected a copy of the pod.
     #[error(transparent)]
     CreatePod(Box<ApiError>),

@@ -139,7 +139,7 @@ impl AnalysisTarget {
         } else if let Some(location) = &args.rec {
             if args.input.config.is_some() || args.input.profiles.is_set() {
                 bail!(
-                    "--rec: a recording has its own configuration; try another one with `whatif config FILE` or `compare`"
+                    "--rec: a recording has its own configuration; try another one with `schedscope compare --configs FILE`"
                 );
             }
             Self { cluster: load_recording(location, program)?, kubectl: ConnectionFlags::default() }

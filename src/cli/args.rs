@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
 use crate::cli::controllers::ControllerArgs;
 use crate::cli::embedded_config::TrustArgs;
-use crate::cli::profiles::{OmitArgs, ProfileArgs};
+use crate::cli::profiles::ProfileArgs;
 use crate::sandbox::store::object_limit::ObjectLimit;
 use crate::tui::commands::{DurationError, parse_duration};
 
@@ -87,7 +87,7 @@ pub struct SandboxArgs {
 /// Flags that select a scenario or a script.
 #[derive(Clone, Debug, Default, Args)]
 pub struct ScenarioArgs {
-    /// Run a scenario, which defines its own cluster: a TOML or YAML file, or the name of a bundled scenario
+    /// Run a scenario, which defines its own cluster: a TOML or YAML file, or the name of a built-in scenario
     #[arg(long, value_name = "FILE|NAME", conflicts_with = "filenames")]
     pub scenario: Option<String>,
     /// Run a script of commands such as apply, delete, wait and cycle; -f must name one directory with
@@ -290,42 +290,43 @@ pub struct RecordArgs {
     pub redact: bool,
 }
 
-/// Arguments of `schedscope diff`.
+/// Subcommands of `schedscope recording`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum RecordingCommand {
+    /// List the pods that two recordings place differently, and why
+    Diff(DiffArgs),
+    /// Replace the names in a recording with pseudonyms, and verify that no decision changes
+    Redact(RedactArgs),
+    /// Export a recording as asciicast, Markdown or SVG
+    Export(Box<ExportArgs>),
+    /// Convert a kube-scheduler-simulator record or snapshot into a recording
+    Import(Box<ImportArgs>),
+}
+
+/// Arguments of `schedscope recording diff`.
 #[derive(Clone, Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 all pods have the same outcome; 1 some differ; 2 a file cannot be read."
 )]
 pub struct DiffArgs {
-    /// Compare A with a simulation of A under this KubeSchedulerConfiguration
-    #[arg(long, value_name = "FILE", conflicts_with = "b")]
-    pub config: Option<PathBuf>,
-    /// Flags that omit parts of the configuration.
-    #[command(flatten)]
-    pub omit: OmitArgs,
-    /// Feature gates for the --config simulation; defaults to those of A
-    #[arg(long, value_name = "A=true,B=false", default_value = "", requires = "config")]
-    pub feature_gates: String,
-    /// Save the --config simulation as a recording
-    #[arg(long, value_name = "FILE", requires = "config")]
-    pub record: Option<PathBuf>,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table)]
     pub output: OutputFormat,
-    /// First recording
+    /// First recording: a file, or the name of a built-in recording
     #[arg(value_name = "A")]
     pub a: PathBuf,
     /// Second recording
-    #[arg(value_name = "B", required_unless_present = "config")]
-    pub b: Option<PathBuf>,
+    #[arg(value_name = "B")]
+    pub b: PathBuf,
 }
 
-/// Arguments of `schedscope redact`.
+/// Arguments of `schedscope recording redact`.
 #[derive(Clone, Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 written; 1 written up to where the original is truncated; 2 nothing written."
 )]
 pub struct RedactArgs {
-    /// Recording to redact
+    /// Recording file, or the name of a built-in recording
     #[arg(value_name = "IN")]
     pub input: PathBuf,
     /// New file for the redacted recording (.rec, or .rec.zst for compression)
@@ -333,7 +334,7 @@ pub struct RedactArgs {
     pub output: PathBuf,
 }
 
-/// Arguments of `schedscope export`.
+/// Arguments of `schedscope recording export`.
 #[derive(Clone, Debug, Args)]
 #[command(
     group(ArgGroup::new("format").required(true)),
@@ -351,14 +352,17 @@ pub struct ExportArgs {
     /// Export an SVG screenshot of the console
     #[arg(long, group = "format")]
     pub svg: bool,
-    /// Start the asciicast or report at this position
+    /// Export an animated SVG of the console, with one frame per scheduling cycle or marker
+    #[arg(long, group = "format")]
+    pub animated_svg: bool,
+    /// Start the export at this position
     #[arg(long, value_name = "POSITION", default_value = "start", conflicts_with = "svg")]
     pub from: String,
-    /// End the asciicast or report at this position
+    /// End the export at this position
     #[arg(long, value_name = "POSITION", default_value = "end", conflicts_with = "svg")]
     pub to: String,
     /// Take the SVG screenshot at this position
-    #[arg(long, value_name = "POSITION", default_value = "end", conflicts_with_all = ["cast", "markdown"])]
+    #[arg(long, value_name = "POSITION", default_value = "end", conflicts_with_all = ["cast", "markdown", "animated_svg"])]
     pub at: String,
     /// Console size in columns and rows
     #[arg(long, value_name = "COLUMNSxROWS", default_value = "120x36", conflicts_with = "markdown")]
@@ -372,30 +376,30 @@ pub struct ExportArgs {
     /// Press these keys before the first frame, such as "3 z" to show only the matrix
     #[arg(long, value_name = "KEYS", default_value = "", conflicts_with = "markdown")]
     pub keys: String,
-    /// Playback speed of the asciicast, as a multiple of the recorded speed
+    /// Playback speed, as a multiple of the recorded speed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..), conflicts_with_all = ["markdown", "svg"])]
     pub speed: u32,
-    /// Minimum duration of each asciicast frame
+    /// Minimum duration of each frame
     #[arg(long, value_name = "DURATION", default_value = "500ms", conflicts_with_all = ["markdown", "svg"])]
     pub frame_min: String,
-    /// Maximum duration of each asciicast frame
+    /// Maximum duration of each frame
     #[arg(long, value_name = "DURATION", default_value = "2s", conflicts_with_all = ["markdown", "svg"])]
     pub frame_max: String,
     /// Version of the asciicast format
-    #[arg(long, value_name = "2|3", default_value_t = 3, value_parser = clap::value_parser!(u8).range(2..=3), conflicts_with_all = ["markdown", "svg"])]
+    #[arg(long, value_name = "2|3", default_value_t = 3, value_parser = clap::value_parser!(u8).range(2..=3), conflicts_with_all = ["markdown", "svg", "animated_svg"])]
     pub cast_version: u8,
     /// Maximum number of nodes listed individually in the report's tables
-    #[arg(long, value_name = "N", default_value_t = 20, conflicts_with_all = ["cast", "svg"])]
+    #[arg(long, value_name = "N", default_value_t = 20, conflicts_with_all = ["cast", "svg", "animated_svg"])]
     pub nodes: usize,
     /// Write to this new file instead of standard output
     #[arg(short = 'o', long, value_name = "OUT")]
     pub output: Option<PathBuf>,
-    /// Recording to export
-    #[arg(value_name = "FILE")]
+    /// Recording file, or the name of a built-in recording
+    #[arg(value_name = "FILE|NAME")]
     pub file: PathBuf,
 }
 
-/// Arguments of `schedscope import`.
+/// Arguments of `schedscope recording import`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Exit codes: 0 written; 2 the file is invalid, and nothing was written.")]
 pub struct ImportArgs {
@@ -438,7 +442,7 @@ pub struct ReplayArgs {
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table, requires = "check")]
     pub output: OutputFormat,
-    /// Recording file, or the name of a bundled recording; omit to list the bundled recordings
+    /// Recording file, or the name of a built-in recording; omit to list the built-in recordings
     #[arg(value_name = "FILE|NAME")]
     pub file: Option<PathBuf>,
     /// Not supported in a replay; accepted only to print a helpful error
@@ -481,8 +485,6 @@ pub struct ConfigArgs {
 pub enum ConfigCommand {
     /// Print the configuration with defaults applied, and each profile's plugins in execution order
     View(ConfigViewArgs),
-    /// Print the differences from the default configuration
-    Diff(ConfigFileArgs),
     /// Validate a configuration and report all errors; exit with code 2 if there are any
     Validate(ConfigValidateArgs),
 }
@@ -490,17 +492,12 @@ pub enum ConfigCommand {
 /// Arguments of `schedscope config view`.
 #[derive(Clone, Debug, Args)]
 pub struct ConfigViewArgs {
-    /// The configuration file and feature gates.
-    #[command(flatten)]
-    pub file: ConfigFileArgs,
+    /// Print only the settings that differ from the default configuration
+    #[arg(long, conflicts_with = "output")]
+    pub changed: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = ConfigFormat::Table)]
     pub output: ConfigFormat,
-}
-
-/// Arguments that select a configuration.
-#[derive(Clone, Debug, Args)]
-pub struct ConfigFileArgs {
     /// KubeSchedulerConfiguration file, or - for standard input; omit for the default configuration
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,

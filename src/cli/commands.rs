@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::cli::args::{
-    CompletionsArgs, ConfigArgs, ConformanceCommand, ConsoleArgs, DiffArgs, ExportArgs, ImportArgs,
-    InputArgs, LiveArgs, ManArgs, RecordArgs, RedactArgs, ReplayArgs, RunArgs, SandboxArgs,
+    CompletionsArgs, ConfigArgs, ConformanceCommand, ConsoleArgs, InputArgs, LiveArgs, ManArgs, RecordArgs,
+    RecordingCommand, ReplayArgs, RunArgs, SandboxArgs,
 };
 #[cfg(unix)]
 use crate::cli::attach;
@@ -16,8 +16,8 @@ use crate::cli::conformance::command;
 use crate::cli::program::Program;
 use crate::cli::serve_args::{AttachArgs, ServeArgs};
 use crate::cli::{
-    capacity, compare, completions, config, diff, dump, explain, export, fix, generate, import, learn, live,
-    man, pending, redact, replay, run, sandbox, serve, serve_api, whatif,
+    capacity, compare, completions, config, diff, dump, explain, export, fix, generate, help, import, learn,
+    live, man, pending, redact, replaced, replay, run, sandbox, serve, serve_api, whatif,
 };
 use crate::recording::files::{self, DEFAULT_MAX_INPUT_MIB};
 
@@ -31,7 +31,7 @@ const PLUGIN: &str = "kubectl-schedscope";
 #[derive(Debug, Parser)]
 #[command(name = "schedscope", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
 #[command(
-    after_help = "Exit codes: 0 success; 1 some pods are still pending (run); 2 invalid input or usage; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
+    after_help = "Exit codes: 0 success; 1 a negative answer, such as a pod that stays Pending; 2 invalid input or usage; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 struct Cli {
     /// The subcommand, or `None` to open the console on the sample cluster.
@@ -48,50 +48,44 @@ struct Cli {
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Open the console on a paused, simulated cluster loaded from files
+    /// Open the console on a simulated cluster
     Sandbox(SandboxArgs),
-    /// Open the console on a live cluster to watch and predict placements; read-only until armed
+    /// Open the console on a live cluster; read-only until armed
     Live(Box<LiveArgs>),
-    /// Run as a headless scheduler, with leader election, health and metrics endpoints like kube-scheduler
+    /// Run as a headless scheduler, in place of kube-scheduler
     Serve(Box<ServeArgs>),
-    /// Attach the console to a headless scheduler running on this machine
+    /// Attach the console to a headless scheduler on this machine
     Attach(AttachArgs),
-    /// Schedule a cluster from files until it is idle, and print the placement of each pod
+    /// Schedule the pods of a simulated cluster and print their nodes
     Run(RunArgs),
     /// List the Pending pods by workload, each with its cause
     Pending(Box<pending::PendingArgs>),
-    /// Explain, node by node, why a pod is pending or where it was placed, and which single changes would
-    /// help
+    /// Explain why a pod is Pending, or why it is placed on a node
     Explain(Box<explain::ExplainArgs>),
-    /// Find changes that make a pod schedulable, each verified by simulation
+    /// Find changes that make a pod schedulable, verified by simulation
     Fix(Box<fix::FixArgs>),
-    /// Count how many more copies of a pod fit, and show the limiting constraint
+    /// Count how many more replicas of a pod fit, and show the limit
     Capacity(Box<capacity::CapacityArgs>),
-    /// Simulate a change to the cluster, such as a drain, more nodes or another configuration
+    /// Simulate a change to the cluster, such as a drain or a release
     Whatif(Box<whatif::WhatIfArgs>),
-    /// Compare configurations on a cluster, recording or scenario by balance, fragmentation and wait time
+    /// Compare scheduler configurations on the same workload
     Compare(Box<compare::CompareArgs>),
-    /// Save the objects of a live cluster to a file for -f, without secrets
+    /// Save the objects of a live cluster to a file, without secrets
     Dump(Box<dump::DumpArgs>),
-    /// Generate manifests for a cluster of a given size and workload mix
+    /// Generate the manifests of a test cluster
     Generate(generate::GenerateArgs),
-    /// Open the console on a recording, or replay it headless and verify every decision
+    /// Open a recording in the console, or verify it
     Replay(ReplayArgs),
-    /// Compare two recordings: pods placed differently and why, node load, and wait times
-    Diff(DiffArgs),
-    /// Replace the names in a recording with pseudonyms, and verify that no decision changes
-    Redact(RedactArgs),
-    /// Export a recording as asciicast, Markdown or SVG
-    Export(ExportArgs),
-    /// Convert a kube-scheduler-simulator record or snapshot into a recording
-    Import(ImportArgs),
-    /// Learn scheduling in short interactive lessons, with questions that are checked against the scheduler
+    /// Diff, redact, export or import recordings
+    #[command(subcommand)]
+    Recording(RecordingCommand),
+    /// Learn scheduling in short interactive lessons
     Learn(learn::LearnArgs),
-    /// View, diff or validate a KubeSchedulerConfiguration
+    /// View or validate a KubeSchedulerConfiguration
     Config(ConfigArgs),
     /// Print a shell completion script
     Completions(CompletionsArgs),
-    /// Print the manual page of the program or of a subcommand
+    /// Print the manual page of the program or of a command
     Man(ManArgs),
     /// Run conformance comparisons with kube-scheduler
     #[command(subcommand, hide = true)]
@@ -105,7 +99,14 @@ pub(super) fn run<W: Into<OsString> + Clone>(
     program: &Program,
 ) -> anyhow::Result<ExitCode> {
     let mut command = command();
-    let mut matches = command.try_get_matches_from_mut(arguments).unwrap_or_else(|error| error.exit());
+    let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
+    let mut matches = match command.try_get_matches_from_mut(&arguments) {
+        Ok(matches) => matches,
+        Err(error) if error.use_stderr() => {
+            return Err(replaced::find(&arguments).unwrap_or_else(|| error.exit()).into());
+        }
+        Err(help) => help.exit(),
+    };
     let cli =
         Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
     files::set_max_input_mib(cli.max_input_size);
@@ -136,10 +137,10 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         Some(Command::Dump(args)) => dump::run(&args, program)?,
         Some(Command::Generate(args)) => generate::run(&args)?,
         Some(Command::Replay(replay)) => replay::run(&replay, program)?,
-        Some(Command::Diff(diff)) => diff::run(&diff, program)?,
-        Some(Command::Redact(redact)) => redact::run(&redact, program)?,
-        Some(Command::Export(export)) => export::run(&export, program)?,
-        Some(Command::Import(import)) => import::run(&import, program)?,
+        Some(Command::Recording(RecordingCommand::Diff(diff))) => diff::run(&diff, program)?,
+        Some(Command::Recording(RecordingCommand::Redact(redact))) => redact::run(&redact, program)?,
+        Some(Command::Recording(RecordingCommand::Export(export))) => export::run(&export, program)?,
+        Some(Command::Recording(RecordingCommand::Import(import))) => import::run(&import, program)?,
         Some(Command::Config(config)) => config::run(&config, program)?,
         Some(Command::Learn(learn)) => learn::run(&learn, program)?,
         Some(Command::Completions(args)) => completions::run(&args, Cli::command())?,
@@ -151,13 +152,14 @@ pub(super) fn run<W: Into<OsString> + Clone>(
     Ok(ExitCode::from(code))
 }
 
-/// Returns the clap command. Its binary name is `kubectl schedscope` if the program was invoked as a kubectl
-/// plugin.
-fn command() -> clap::Command {
+/// Returns the definition of the command line. Its binary name is `kubectl schedscope` if the program was invoked
+/// as a kubectl plugin.
+pub fn command() -> clap::Command {
     let program = std::env::args_os().next().unwrap_or_default();
     let is_plugin = Path::new(&program)
         .file_stem()
         .is_some_and(|name| name == PLUGIN || name == PLUGIN.replace('-', "_").as_str());
-    let command = Cli::command();
-    if is_plugin { command.bin_name(PLUGIN.replacen('-', " ", 1)) } else { command }
+    let name = if is_plugin { PLUGIN.replacen('-', " ", 1) } else { "schedscope".to_owned() };
+    let command = help::apply(Cli::command(), &name);
+    if is_plugin { command.bin_name(name) } else { command }
 }

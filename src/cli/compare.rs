@@ -1,6 +1,7 @@
 //! `schedscope compare`: runs one cluster, recording or scenario under several configurations.
 
-use std::io::{BufRead, Cursor};
+use std::io::{BufRead, Cursor, Write as _};
+use std::iter::once;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,24 +13,25 @@ use crate::analysis::Analysis as _;
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::warnings::{Answer, Aspect, Outcome, Warnings, cluster_warnings};
 use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
-use crate::analysis::whatif::recorded::recorded_totals;
-use crate::analysis::whatif::{Simulation, Totals};
+use crate::analysis::whatif::recorded::recorded_summary;
+use crate::analysis::whatif::{Placements, RunSummary, Simulation, Totals};
 use crate::api::inventory::Inventory;
 use crate::api::time::human_duration;
-use crate::api::{Duration, Object, ObjectStore};
+use crate::api::{Duration, NamespacedName, Object, ObjectStore};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::args::{InputArgs, RecordArgs};
-use crate::cli::output::{milliseconds, print_notice};
+use crate::cli::output::{milliseconds, print_notice, visible};
 use crate::cli::profiles::{ClusterSchedulers, ConfigSelection, ProfileArgs};
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
 use crate::cli::report::{print_json, print_text};
 use crate::cli::setup::RunMode;
-use crate::cli::tables::{bars, percent, table};
+use crate::cli::tables::{bars, markdown, percent, table};
 use crate::cli::totals::{largest_free_text, totals_document, waits};
 use crate::cli::{exit_code, scenario, setup};
 use crate::config::SchedulerConfig;
-use crate::recording::ReadError;
+use crate::recording::recorder::new_file;
+use crate::recording::{Compression, ReadError};
 use crate::sandbox::Sandbox;
 use crate::sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use crate::sandbox::controllers::{ClusterInput, Controllers};
@@ -38,23 +40,28 @@ use crate::sandbox::store::SandboxApi;
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/compare/v1";
+/// Maximum number of pods that are listed without `-v`.
+const MAX_LISTED_PODS: usize = 10;
 
 /// Arguments of `schedscope compare`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Each configuration schedules the same pods on a copy of the same cluster, with the same seed, until the scheduler is idle. For a recording without a position (@T), the whole session is replayed with each configuration. Wait times are most meaningful for a recording or a scenario: with manifests, all pods exist from the start.\n\n\
+    after_help = "Each configuration schedules the same pods on a copy of the same cluster, with the same seed, until the scheduler is idle. For a recording without a position (@T), the whole session is replayed with each configuration. Wait times are most meaningful for a recording or a scenario: with manifests, all pods exist from the start. -v lists all pods that are placed differently.\n\n\
                   Exit codes: 0 success; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct CompareArgs {
     /// Comma-separated configuration files or presets to compare; `default` selects the default configuration
     #[arg(long, value_name = "FILE,FILE,...", value_delimiter = ',', required = true)]
     pub configs: Vec<PathBuf>,
-    /// Run a scenario instead of a cluster: a file, or the name of a bundled scenario
+    /// Run a scenario instead of a cluster: a file, or the name of a built-in scenario
     #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["filenames", "rec", "live"])]
     pub scenario: Option<String>,
     /// Unbind all pods except DaemonSet pods first, so that they are all rescheduled
     #[arg(long, conflicts_with = "scenario")]
     pub reschedule: bool,
+    /// Save the rerun of a whole recording with one configuration to this new file, for `replay` or `recording diff`
+    #[arg(long, value_name = "FILE", requires = "rec", conflicts_with = "reschedule")]
+    pub record: Option<PathBuf>,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
     pub output: ReportFormat,
@@ -67,18 +74,20 @@ pub struct CompareArgs {
 struct ConfigResult {
     name: String,
     totals: Totals,
+    placements: Placements,
     warnings: Warnings,
 }
 
 impl ConfigResult {
     /// Runs a sandbox until it is idle.
     fn simulate(name: String, sandbox: &Sandbox, cycle_time: Duration) -> anyhow::Result<Self> {
-        let totals = Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
+        let RunSummary { totals, placements } =
+            Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
         let pending =
             sandbox.api().objects().pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal());
         let pods = pending.map(|pod| (Arc::clone(pod), Outcome::Counted)).collect();
         let warnings = Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings();
-        Ok(Self { name, totals, warnings })
+        Ok(Self { name, totals, placements, warnings })
     }
 }
 
@@ -88,6 +97,11 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
         bail!("--config, --preset: specify the configurations with --configs");
     }
     let whole = args.target.rec.as_ref().filter(|location| !args.reschedule && is_whole_recording(location));
+    if args.record.is_some() && (whole.is_none() || args.configs.len() != 1) {
+        bail!(
+            "--record: specify one configuration and a whole recording, as in: --configs FILE --rec RECORDING"
+        );
+    }
     let results = match (&args.scenario, whole) {
         (Some(name), _) => compare_scenario(args, name, program)?,
         (None, Some(file)) => compare_recording(args, Path::new(file), program)?,
@@ -97,7 +111,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     for result in &results {
         warnings.merge(result.warnings.clone());
     }
-    let print = |format| print_text(&render(&results, format), &warnings, format);
+    let print = |format| print_text(&render(&results, format, args.target.input.verbose), &warnings, format);
     match args.output {
         ReportFormat::Text => print(TextFormat::Text)?,
         ReportFormat::Markdown => print(TextFormat::Markdown)?,
@@ -225,28 +239,100 @@ fn compare_recording(
         "" => recorded_gates(&mut || recorded.open()).with_context(context)?,
         list => list.to_owned(),
     };
-    let totals = recorded_totals(&mut || recorded.open(), registry).with_context(context)?;
-    let mut results =
-        vec![ConfigResult { name: "as recorded".to_owned(), totals, warnings: Warnings::default() }];
+    let RunSummary { totals, placements } =
+        recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
+    let mut results = vec![ConfigResult {
+        name: "as recorded".to_owned(),
+        totals,
+        placements,
+        warnings: Warnings::default(),
+    }];
     let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
     for (name, selection) in selections(args, &gates, program)? {
         let (configuration, omissions) = resolve(selection, &schedulers, program)?;
+        for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
+            print_notice(&format!(
+                "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
+            ));
+        }
         let other =
             replay_with_config(&mut || recorded.open(), &configuration, registry).with_context(context)?;
         for note in &other.notes {
             print_notice(&format!("{name}: {note}"));
         }
+        if let Some(path) = &args.record {
+            save(path, &other.recording).with_context(|| format!("--record: {}", path.display()))?;
+        }
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
-        let totals = recorded_totals(&mut open, registry).with_context(|| name.clone())?;
+        let RunSummary { totals, placements } =
+            recorded_summary(&mut open, registry).with_context(|| name.clone())?;
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
-        results.push(ConfigResult { name, totals, warnings });
+        results.push(ConfigResult { name, totals, placements, warnings });
     }
     Ok(results)
 }
 
-fn render(results: &[ConfigResult], format: TextFormat) -> String {
+/// Writes a recording to a new file, compressed if its name calls for that.
+fn save(path: &Path, recording: &[u8]) -> anyhow::Result<()> {
+    let mut file = new_file(path)?;
+    if Compression::from_file_name(&path.to_string_lossy()) == Compression::Zstd {
+        zstd::stream::copy_encode(recording, &mut file, 0)?;
+    } else {
+        file.write_all(recording)?;
+    }
+    Ok(())
+}
+
+/// The pods that all runs have to schedule.
+struct PlacementDiff<'a> {
+    n_pods: usize,
+    /// Those on which the runs disagree, with the node in each run.
+    different: Vec<(&'a NamespacedName, Vec<Option<&'a str>>)>,
+}
+
+impl<'a> PlacementDiff<'a> {
+    fn new(results: &'a [ConfigResult]) -> Self {
+        let nodes = |pod: &NamespacedName| -> Option<Vec<Option<&'a str>>> {
+            results.iter().map(|result| result.placements.get(pod).map(Option::as_deref)).collect()
+        };
+        let pods = results.first().into_iter().flat_map(|first| first.placements.keys());
+        let mut different: Vec<_> = pods.filter_map(|pod| Some((pod, nodes(pod)?))).collect();
+        let n_pods = different.len();
+        different.retain(|(_, nodes)| nodes.iter().any(|node| Some(node) != nodes.first()));
+        // Pods that only some configurations schedule matter most.
+        different.sort_by_key(|(_, nodes)| !nodes.contains(&None));
+        Self { n_pods, different }
+    }
+}
+
+fn render_placements(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> String {
+    let PlacementDiff { n_pods, different } = PlacementDiff::new(results);
+    let noun = if n_pods == 1 { "pod" } else { "pods" };
+    let mut text = format!("\n{} of {n_pods} {noun} placed differently", different.len());
+    if different.is_empty() {
+        return text + ".\n";
+    }
+    text.push_str(". Ties that are broken at random can contribute to this.\n\n");
+    let n_listed = if is_verbose { different.len() } else { MAX_LISTED_PODS };
+    let name = |result: &ConfigResult| match format {
+        TextFormat::Text => visible(&result.name),
+        TextFormat::Markdown => markdown(&result.name),
+    };
+    let names: Vec<String> = results.iter().map(name).collect();
+    let header: Vec<&str> = once("POD").chain(names.iter().map(String::as_str)).collect();
+    let rows = different.iter().take(n_listed).map(|(pod, nodes)| {
+        once(pod.to_string()).chain(nodes.iter().map(|node| node.unwrap_or("<none>").to_owned())).collect()
+    });
+    text.push_str(&table(format, &header, &rows.collect::<Vec<Vec<String>>>(), header.len()));
+    if different.len() > n_listed {
+        text.push_str(&format!("\n{} more not shown (-v lists them).\n", different.len() - n_listed));
+    }
+    text
+}
+
+fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> String {
     let mut header = vec![
         "CONFIGURATION",
         "PLACED",
@@ -294,6 +380,9 @@ fn render(results: &[ConfigResult], format: TextFormat) -> String {
         })
         .collect();
     let mut text = table(format, &header, &rows, 1);
+    if results.len() > 1 {
+        text.push_str(&render_placements(results, format, is_verbose));
+    }
     let mut charts = String::new();
     type Chart = (&'static str, fn(&Totals) -> u64, fn(u64) -> String);
     let kinds: [Chart; 5] = [
@@ -340,5 +429,11 @@ fn document(results: &[ConfigResult]) -> Value {
         }
         entry
     });
-    json!({"schema": SCHEMA, "configurations": configurations.collect::<Vec<_>>()})
+    let different = PlacementDiff::new(results).different;
+    let pods = different.iter().map(|(pod, nodes)| json!({"pod": pod.to_string(), "nodes": nodes}));
+    json!({
+        "schema": SCHEMA,
+        "configurations": configurations.collect::<Vec<_>>(),
+        "placedDifferently": pods.collect::<Vec<_>>(),
+    })
 }

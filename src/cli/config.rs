@@ -1,4 +1,4 @@
-//! `schedscope config view|diff|validate`: interprets a KubeSchedulerConfiguration as kube-scheduler does.
+//! `schedscope config view|validate`: interprets a KubeSchedulerConfiguration as kube-scheduler does.
 
 use std::io::{Write as _, stderr};
 use std::path::Path;
@@ -14,20 +14,17 @@ use crate::config::{SchedulerConfig, view};
 pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
     match &args.command {
         ConfigCommand::View(args) => {
-            let Some(config) = read(args.file.file.as_deref(), &args.file.gates.list, program)? else {
-                return Ok(exit_code::INVALID_INPUT);
-            };
-            print(&match args.output {
-                ConfigFormat::Table => view::table(&config),
-                ConfigFormat::Yaml => view::yaml(&config)?,
-            })?;
-        }
-        ConfigCommand::Diff(args) => {
             let Some(config) = read(args.file.as_deref(), &args.gates.list, program)? else {
                 return Ok(exit_code::INVALID_INPUT);
             };
-            let diff = view::diff(&config);
-            print(if diff.is_empty() { "no differences from the default configuration\n" } else { &diff })?;
+            print(&match args.output {
+                _ if args.changed => match view::diff(&config) {
+                    diff if diff.is_empty() => "no differences from the default configuration\n".to_owned(),
+                    diff => diff,
+                },
+                ConfigFormat::Table => view::table(&config),
+                ConfigFormat::Yaml => view::yaml(&config)?,
+            })?;
         }
         ConfigCommand::Validate(args) => {
             let Some(config) = read(Some(&args.file), &args.gates.list, program)? else {

@@ -1,28 +1,17 @@
-//! `schedscope diff`: compares two recordings, or a recording with its simulation under another
-//! configuration.
+//! `schedscope recording diff`: compares two recordings.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, Cursor, Write as _};
-use std::path::Path;
-use std::sync::Arc;
-
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
-
 use crate::api::time::human_duration;
 use crate::cli::args::{DiffArgs, OutputFormat};
-use crate::cli::embedded_config::TrustArgs;
 use crate::cli::exit_code;
-use crate::cli::output::{milliseconds, print, print_notice};
-use crate::cli::profiles::{ClusterSchedulers, ConfigSelection, ProfileArgs};
+use crate::cli::output::{milliseconds, print};
 use crate::cli::program::Program;
-use crate::recording::recorder::new_file;
+use crate::cli::recording_source::RecordingSource;
 use crate::recording::{
-    Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, ReadError,
-    WaitStats, compare,
+    Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, WaitStats, compare,
 };
 use crate::scheduler::trace::SelectionReason;
 use crate::tui::widgets::text::clean;
@@ -32,65 +21,15 @@ const SCHEMA: &str = "schedscope.dev/diff/v1";
 
 /// Runs the comparison, prints it and returns the exit code.
 pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
-    if args.config.is_none() && (args.record.is_some() || !args.feature_gates.is_empty()) {
-        bail!("--record and --feature-gates require --config");
-    }
-    let registry = &program.registry;
-    let comparison = match (&args.config, &args.b) {
-        (Some(config), _) => with_config(args, config, program)?,
-        (None, Some(b)) => compare(&mut || open(&args.a), &mut || open(b), registry)
-            .with_context(|| format!("comparing {} with {}", args.a.display(), b.display()))?,
-        (None, None) => bail!("specify a second recording, or a configuration with --config"),
-    };
+    let (a, b) = (RecordingSource::find(&args.a)?, RecordingSource::find(&args.b)?);
+    let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
+        .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
     let text = match args.output {
         OutputFormat::Table => table(&comparison),
         OutputFormat::Json => serde_json::to_string(&document(&comparison))? + "\n",
     };
     print(&text)?;
     Ok(if comparison.moved.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
-}
-
-type Source = Box<dyn BufRead>;
-
-fn open(path: &Path) -> Result<Source, ReadError> {
-    let file = File::open(path);
-    let file =
-        file.map_err(|error| std::io::Error::new(error.kind(), format!("{}: {error}", path.display())));
-    Ok(Box::new(BufReader::new(file?)))
-}
-
-/// Compares the recording with its simulation under another configuration.
-fn with_config(args: &DiffArgs, config: &Path, program: &Program) -> anyhow::Result<Comparison> {
-    let registry = &program.registry;
-    let context = || format!("playing {}", args.a.display());
-    let gates = if args.feature_gates.is_empty() {
-        recorded_gates(&mut || open(&args.a)).with_context(context)?
-    } else {
-        args.feature_gates.clone()
-    };
-    let flags = ProfileArgs { omit: args.omit, ..ProfileArgs::default() };
-    // A replay never calls extenders.
-    let trust = TrustArgs { allow_extenders: true };
-    let schedulers = ClusterSchedulers::recorded(&mut || open(&args.a)).with_context(context)?;
-    let configuration = ConfigSelection::read(Some(config), &gates, &flags, trust, program)?
-        .resolve_and_print(&schedulers, program)?;
-    for name in schedulers.names().filter(|name| configuration.profile(name).is_none()) {
-        print_notice(&format!(
-            "{} has no profile for the schedulerName {name:?}: its pods are not evaluated, and have no node in B",
-            config.display()
-        ));
-    }
-    let other = replay_with_config(&mut || open(&args.a), &configuration, registry).with_context(context)?;
-    for note in &other.notes {
-        print_notice(note);
-    }
-    if let Some(path) = &args.record {
-        let mut file = new_file(path).with_context(|| path.display().to_string())?;
-        file.write_all(&other.recording).with_context(|| path.display().to_string())?;
-    }
-    let recording: Arc<[u8]> = other.recording.into();
-    let open_other = || -> Result<Source, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&recording)))) };
-    Ok(compare(&mut || open(&args.a), &mut { open_other }, registry)?)
 }
 
 fn table(comparison: &Comparison) -> String {

@@ -1,7 +1,6 @@
-//! `schedscope export`: exports a recording as asciicast, Markdown or SVG.
+//! `schedscope recording export`: exports a recording as asciicast, Markdown or SVG.
 
-use std::fs::File;
-use std::io::{BufReader, BufWriter, ErrorKind, Write, stdout};
+use std::io::{BufWriter, ErrorKind, Write, stdout};
 
 use anyhow::{Context as _, bail};
 
@@ -9,15 +8,17 @@ use crate::cli::args::ExportArgs;
 use crate::cli::exit_code;
 use crate::cli::output::print_notice;
 use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
 use crate::recording::ReplayError;
 use crate::recording::recorder::new_file;
 use crate::tui::commands::parse_duration;
+use crate::tui::export::animation::{AnimationOptions, animation};
 use crate::tui::export::cast::{CastOptions, CastVersion, cast};
 use crate::tui::export::markdown::{MarkdownOptions, markdown};
 use crate::tui::export::offscreen::RenderOptions;
 use crate::tui::export::playback::{Outline, Position};
 use crate::tui::export::svg::svg;
-use crate::tui::export::{ExportError, Range};
+use crate::tui::export::{ExportError, Pacing, Range};
 use crate::tui::keymap::key::parse_chord;
 use crate::tui::layout::{MIN_HEIGHT, MIN_WIDTH};
 use crate::tui::theme::load::BUILT_IN;
@@ -28,6 +29,7 @@ const SIZE_MAX: u16 = 1000;
 
 /// The export format and its options.
 enum Export {
+    Animation(AnimationOptions),
     Cast(CastOptions),
     Markdown(MarkdownOptions),
     Svg(Position, RenderOptions),
@@ -37,7 +39,8 @@ enum Export {
 pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let export = parse_export(args)?;
     let file = args.file.display();
-    let open = || Ok(BufReader::new(File::open(&args.file)?));
+    let source = RecordingSource::find(&args.file)?;
+    let open = || source.open();
     let outline = match open().and_then(Outline::read) {
         Ok(outline) => outline,
         Err(error) => {
@@ -53,6 +56,9 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let registry = &program.registry;
     let outcome = open().map_err(ReplayError::Read).map_err(ExportError::Replay).and_then(|reader| {
         match &export {
+            Export::Animation(options) => {
+                sink.write_all(animation(&outline, reader, registry, options)?.as_bytes())?;
+            }
             Export::Cast(options) => cast(&outline, reader, registry, options, &mut sink)?,
             Export::Markdown(options) => markdown(&outline, reader, registry, options, &mut sink)?,
             Export::Svg(at, options) => {
@@ -82,9 +88,10 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     print_notice(&format!("{file}: {error}"));
     Ok(match &error {
         ExportError::Replay(error) => exit_code::from_replay(error),
-        ExportError::PositionNotFound { .. } | ExportError::Backwards { .. } | ExportError::Write(_) => {
-            exit_code::INVALID_INPUT
-        }
+        ExportError::PositionNotFound { .. }
+        | ExportError::Backwards { .. }
+        | ExportError::TooManyFrames
+        | ExportError::Write(_) => exit_code::INVALID_INPUT,
     })
 }
 
@@ -96,23 +103,25 @@ fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
     if args.markdown {
         return Ok(Export::Markdown(MarkdownOptions { range: range()?, nodes_max: args.nodes.max(1) }));
     }
-    let picture = picture(args)?;
+    let render = render_options(args)?;
     if args.svg {
-        return Ok(Export::Svg(position("--at", &args.at)?, picture));
+        return Ok(Export::Svg(position("--at", &args.at)?, render));
     }
     let duration =
         |flag: &str, text: &str| parse_duration(text).map_err(|error| anyhow::anyhow!("{flag}: {error}"));
-    Ok(Export::Cast(CastOptions {
-        picture,
-        range: range()?,
-        version: if args.cast_version == 2 { CastVersion::V2 } else { CastVersion::V3 },
+    let pacing = Pacing {
         speed: args.speed,
         frame_min: duration("--frame-min", &args.frame_min)?,
         frame_max: duration("--frame-max", &args.frame_max)?,
-    }))
+    };
+    if args.animated_svg {
+        return Ok(Export::Animation(AnimationOptions { render, range: range()?, pacing }));
+    }
+    let version = if args.cast_version == 2 { CastVersion::V2 } else { CastVersion::V3 };
+    Ok(Export::Cast(CastOptions { render, range: range()?, version, pacing }))
 }
 
-fn picture(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
+fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
     let size = args
         .size
         .split_once('x')

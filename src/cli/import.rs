@@ -1,4 +1,4 @@
-//! `schedscope import`: converts a kube-scheduler-simulator record or snapshot into a recording.
+//! `schedscope recording import`: converts a kube-scheduler-simulator record or snapshot into a recording.
 
 use anyhow::{Context as _, bail};
 use serde_json::Value;

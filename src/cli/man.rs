@@ -8,7 +8,7 @@ use clap::Command;
 use clap_mangen::Man;
 
 use crate::cli::args::ManArgs;
-use crate::cli::exit_code;
+use crate::cli::{exit_code, help};
 
 /// Prints one page or writes all pages, and returns the exit code.
 pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
@@ -16,9 +16,8 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
     if let Some(directory) = &args.out {
         fs::create_dir_all(directory).with_context(|| format!("--out: creating {}", directory.display()))?;
         for command in visible_commands(&program) {
-            let page = Man::new(command.clone());
-            let path = directory.join(page.get_filename());
-            fs::write(&path, text(&page)?).with_context(|| format!("--out: writing {}", path.display()))?;
+            let path = directory.join(Man::new(command.clone()).get_filename());
+            fs::write(&path, text(command)?).with_context(|| format!("--out: writing {}", path.display()))?;
         }
         return Ok(exit_code::OK);
     }
@@ -29,13 +28,18 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         };
         command = found;
     }
-    std::io::stdout().write_all(&text(&Man::new(command.clone()))?)?;
+    std::io::stdout().write_all(&text(command)?)?;
     Ok(exit_code::OK)
 }
 
-fn text(page: &Man) -> anyhow::Result<Vec<u8>> {
+fn text(command: &Command) -> anyhow::Result<Vec<u8>> {
     let mut text = Vec::new();
-    page.render(&mut text)?;
+    Man::new(command.clone()).render(&mut text)?;
+    let path: Vec<&str> = command.get_bin_name().unwrap_or_default().split(' ').skip(1).collect();
+    let examples = help::examples(&path.join(" "), "schedscope");
+    if !examples.is_empty() {
+        write!(text, ".SH EXAMPLES\n.nf\n{}.fi\n", examples.replace('\\', "\\e").replace('-', "\\-"))?;
+    }
     Ok(text)
 }
 

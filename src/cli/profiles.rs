@@ -31,8 +31,6 @@ use crate::config::{
 };
 use crate::recording::files::BaseDirectory;
 use crate::recording::{BranchReader, Open, ReplayError};
-use crate::sandbox::Sandbox;
-use crate::sandbox::edit::Edit;
 
 /// The namespace in which OpenShift stores its scheduler's configuration as `config`, and earlier revisions as
 /// `config-N`.
@@ -66,30 +64,6 @@ pub struct OmitArgs {
     /// Omit the configuration's extenders instead of calling them; results have a warning
     #[arg(long)]
     pub ignore_extenders: bool,
-}
-
-impl OmitArgs {
-    /// Omits the selected parts from the configurations that `edits` load, and records that in the inventory of
-    /// `sandbox`.
-    pub(super) fn apply_to_edits(
-        self,
-        edits: &mut [Edit],
-        sandbox: &mut Sandbox,
-        program: &Program,
-    ) -> anyhow::Result<()> {
-        let flags = ProfileArgs { omit: self, ..ProfileArgs::default() };
-        for edit in edits.iter_mut().filter(|_| flags.is_set()) {
-            let Edit::Configure { source, text } = edit else { continue };
-            let file = Source { name: source.clone(), text: std::mem::take(text) };
-            let imported = import(&file, sandbox.scheduler().gates(), self.ignore_unknown_plugins, program)?;
-            let selection = ConfigSelection::imported(imported, source, &flags);
-            let resolved =
-                selection.resolve(&ClusterSchedulers::default(), sandbox.inventory_mut(), program)?;
-            resolved.notes.iter().map(String::as_str).for_each(print_notice);
-            *text = resolved.config.document.to_document().to_string();
-        }
-        Ok(())
-    }
 }
 
 impl ProfileArgs {

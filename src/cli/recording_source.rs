@@ -9,8 +9,12 @@ use crate::recording::ReadError;
 
 /// The name is neither a file nor a bundled recording.
 #[derive(Debug, thiserror::Error)]
-#[error("{}: no such file or built-in recording", .0.display())]
+#[error("{}: no such file or built-in recording. The built-in recordings are: {}", .0.display(), built_in_names())]
 pub(super) struct RecordingNotFound(PathBuf);
+
+fn built_in_names() -> String {
+    bundled::BUNDLED.iter().map(|recording| recording.name).collect::<Vec<_>>().join(", ")
+}
 
 /// The source of a recording, which can be opened repeatedly.
 #[derive(Clone, Debug)]

@@ -1,7 +1,6 @@
-//! `schedscope redact`: pseudonymizes a recording without changing its decisions.
+//! `schedscope recording redact`: pseudonymizes a recording without changing its decisions.
 
-use std::fs::File;
-use std::io::{BufReader, BufWriter};
+use std::io::BufWriter;
 
 use anyhow::Context as _;
 
@@ -9,13 +8,15 @@ use crate::cli::args::RedactArgs;
 use crate::cli::exit_code;
 use crate::cli::output::{print, print_notice};
 use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
 use crate::recording::recorder::new_file;
 use crate::recording::{Compression, REDACTION_NOTICE, redact};
 
 /// Redacts the recording, prints which information remains and returns the exit code.
 pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
     let (input, output) = (args.input.display(), args.output.display());
-    let mut open = || Ok(BufReader::new(File::open(&args.input)?));
+    let source = RecordingSource::find(&args.input)?;
+    let mut open = || source.open();
     let file = new_file(&args.output).with_context(|| output.to_string())?;
     let mut restart_output = || {
         file.set_len(0)?;

@@ -33,8 +33,7 @@ pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
         print(&list())?;
         return Ok(exit_code::OK);
     };
-    let recorded =
-        RecordingSource::find(file).map_err(|error| anyhow::anyhow!("{error}\n{}", list().trim_end()))?;
+    let recorded = RecordingSource::find(file)?;
     if args.check {
         verify(args, &recorded, program)
     } else {

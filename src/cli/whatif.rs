@@ -75,9 +75,8 @@ fn change_words(args: &WhatIfArgs) -> anyhow::Result<Vec<&str>> {
 /// Runs the what-if simulation, prints the report and returns the exit code.
 pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     let split = change_words(args)?;
-    let mut edits = parse::parse(&split, &|name| Ok(input::read_file(Path::new(name))?.text))?;
+    let edits = parse::parse(&split, &|name| Ok(input::read_file(Path::new(name))?.text))?;
     let mut target = AnalysisTarget::load(&args.target, program)?;
-    args.target.input.profiles.omit.apply_to_edits(&mut edits, target.cluster.fork(), program)?;
 
     let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
     let print = |format| {

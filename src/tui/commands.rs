@@ -133,7 +133,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "run-back-to" "CONDITION" [] "Go back to where a condition was last true" => breakpoints::run_back_to;
     "compare" "[A B]" [] "Compare two branches: pods placed differently, and the deciding plugin"
         => history::compare;
-    "whatif" "drain [NODE] | scale KIND/NAME N | config FILE | ..." [Change]
+    "whatif" "drain [NODE] | scale KIND/NAME N | add FILE | ..." [Change]
         "Simulate a change to the cluster and compare the results" => analysis::what_if;
     "weight" "PLUGIN N" [Plugin Weight] "Change the weight of a Score plugin" => edit::weight;
     "config" "FILE" [File] "Restart the scheduler with another configuration"

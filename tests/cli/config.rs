@@ -25,7 +25,7 @@ fn invalid_config_fails_every_command_before_any_output() {
         &["run", "--config", "nowhere.yaml"],
         &["sandbox", "--config", "broken.yaml"],
         &["config", "view", "broken.yaml"],
-        &["config", "diff", "broken.yaml"],
+        &["config", "view", "--changed", "broken.yaml"],
         &["config", "validate", "broken.yaml"],
         &["config", "validate", "nowhere.yaml"],
         &["run", "--config", "-", "-f", "-"],
@@ -64,7 +64,7 @@ fn control_characters_in_a_config_are_escaped() {
         for args in [
             &["config", "view", file][..],
             &["config", "view", "-o", "yaml", file],
-            &["config", "diff", file],
+            &["config", "view", "--changed", file],
             &["config", "validate", file],
             &["run", "--config", file],
         ] {

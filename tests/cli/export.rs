@@ -1,4 +1,4 @@
-//! `export` and `import` on the command line.
+//! `recording export` and `recording import` on the command line.
 
 use std::fs;
 use std::process::Command;
@@ -17,32 +17,92 @@ fn recorded() -> TestDir {
 #[test]
 fn recording_exports_as_asciicast_markdown_and_svg() {
     let dir = recorded();
-    let asciicast = dir.run(&["export", "a.rec", "--cast"]);
+    let asciicast = dir.run(&["recording", "export", "a.rec", "--cast"]);
     assert_eq!((asciicast.code, &*asciicast.stderr), (0, ""));
     let header: Value = serde_json::from_str(asciicast.stdout.lines().next().unwrap()).unwrap();
     assert_eq!((&header["version"], &header["term"]["cols"]), (&json!(3), &json!(120)));
-    let report = dir.run(&["export", "a.rec", "--markdown", "--from", "1", "--to", "cycle:2"]);
+    let report = dir.run(&["recording", "export", "a.rec", "--markdown", "--from", "1", "--to", "cycle:2"]);
     assert_eq!(report.code, 0, "{report:?}");
     assert!(
         report.stdout.starts_with("# shop.yaml\n") && report.stdout.contains("## Summary: "),
         "{report:?}"
     );
     let done = dir.run(&[
-        "export", "a.rec", "--svg", "--at", "1", "--size", "80x24", "--theme", "light", "-o", "a.svg",
+        "recording",
+        "export",
+        "a.rec",
+        "--svg",
+        "--at",
+        "1",
+        "--size",
+        "80x24",
+        "--theme",
+        "light",
+        "-o",
+        "a.svg",
     ]);
     assert_eq!((done.code, &*done.stdout, &*done.stderr), (0, "", ""));
     let svg = fs::read_to_string(dir.path().join("a.svg")).unwrap();
     assert!(svg.starts_with("<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"738\""));
-    let again = dir.run(&["export", "a.rec", "--svg", "-o", "a.svg"]);
+    let again = dir.run(&["recording", "export", "a.rec", "--svg", "-o", "a.svg"]);
     assert_eq!(again.code, 2, "{again:?}");
     assert_eq!(fs::read_to_string(dir.path().join("a.svg")).unwrap(), svg, "nothing is replaced");
+}
+
+/// Returns the text of each frame of an animated SVG.
+fn frames(svg: &str) -> Vec<String> {
+    let row = |id: &str| svg.split_once(&format!("<g id=\"{id}\">")).unwrap().1.split_once("</g>").unwrap().0;
+    let groups = svg.lines().filter(|line| line.starts_with("<g id=\"f"));
+    groups
+        .map(|group| {
+            group.split("href=\"#").skip(1).map(|rest| row(rest.split('"').next().unwrap())).collect()
+        })
+        .collect()
+}
+
+#[test]
+fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
+    use schedscope::testkit::sandboxes::{node, pod};
+    let pods: String = (1..=3).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
+    let dir = TestDir::with(&[("three.yaml", &(node("n", "4") + &pods))]);
+    dir.run(&["run", "-f", "three.yaml", "--record", "a.rec"]);
+    let export = "recording export a.rec --animated-svg --from 1 --to 3 --frame-min 1s --frame-max 2s";
+    let done = dir.run(&export.split(' ').collect::<Vec<_>>());
+    assert_eq!((done.code, &*done.stderr), (0, ""));
+    let (svg, frames) = (&done.stdout, frames(&done.stdout));
+    assert_eq!(frames.len(), 3);
+    assert!(frames[0] != frames[1] && frames[1] != frames[2]);
+    assert!(frames[0].contains("web-1") && frames[2].contains("web-3"));
+    // The frames last 1s, 1s and 2s.
+    for part in [
+        "@keyframes f0{0%{opacity:0}0.000%{opacity:1}25.000%{opacity:0}}",
+        "@keyframes f1{0%{opacity:0}25.000%{opacity:1}50.000%{opacity:0}}",
+        "@keyframes f2{0%{opacity:0}50.000%{opacity:1}100.000%{opacity:0}}",
+        "#f2{animation:f2 4000ms step-end infinite}",
+        "<g id=\"f0\" opacity=\"1\">",
+        "<g id=\"f1\" opacity=\"0\">",
+        "<g id=\"f2\" opacity=\"0\">",
+    ] {
+        assert!(svg.contains(part), "{part}");
+    }
+    assert!(!svg.contains("<script"));
+}
+
+#[test]
+fn animation_of_too_many_cycles_is_refused() {
+    use schedscope::testkit::sandboxes::{node, pod};
+    let pods: String = (0..301).map(|n| pod(&format!("web-{n}"), "8", "", "")).collect();
+    let dir = TestDir::with(&[("many.yaml", &(node("n", "4") + &pods))]);
+    dir.run(&["run", "-f", "many.yaml", "--record", "a.rec"]);
+    let done = dir.run(&["recording", "export", "a.rec", "--animated-svg", "--size", "80x24"]);
+    assert!(done.code == 2 && done.stdout.is_empty() && done.stderr.contains("--from and --to"), "{done:?}");
 }
 
 #[test]
 fn failed_export_reports_an_error_and_leaves_no_file() {
     let dir = recorded();
     let assert_fails = |args: &[&str], code: i32, words: &str| {
-        let mut all = vec!["export"];
+        let mut all = vec!["recording", "export"];
         all.extend(args);
         all.extend(["-o", "out"]);
         let done = dir.run(&all);
@@ -54,7 +114,7 @@ fn failed_export_reports_an_error_and_leaves_no_file() {
     assert_fails(&["a.rec", "--cast", "--size", "20x5"], 2, "--size: \"20x5\" is not a size such as 120x36");
     assert_fails(&["a.rec", "--svg", "--at", "soon"], 2, "--at: \"soon\" is not a duration");
     assert_fails(&["a.rec", "--svg", "--theme", "pink"], 2, "unknown theme \"pink\"");
-    assert_fails(&["a.rec"], 2, "<--cast|--markdown|--svg>");
+    assert_fails(&["a.rec"], 2, "<--cast|--markdown|--svg|--animated-svg>");
     assert_fails(&["a.rec", "--cast", "--svg"], 2, "cannot be used with");
     assert_fails(&["shop.yaml", "--cast"], 2, "it is not a recording");
     let mut bytes = fs::read(dir.path().join("a.rec")).unwrap();
@@ -69,7 +129,7 @@ fn truncated_recording_is_exported_up_to_the_truncation() {
     let dir = recorded();
     let bytes = fs::read(dir.path().join("a.rec")).unwrap();
     dir.write("cut.rec", &bytes[..bytes.len() - 40]);
-    let done = dir.run(&["export", "cut.rec", "--markdown"]);
+    let done = dir.run(&["recording", "export", "cut.rec", "--markdown"]);
     assert_eq!(done.code, 1, "{done:?}");
     assert!(done.stderr.contains("it is truncated at byte"), "{done:?}");
     assert!(done.stdout.contains("The recording is incomplete: it is truncated"), "{done:?}");
@@ -102,7 +162,7 @@ fn assert_reproducible(command: impl Fn() -> Command) {
         &[("TZ", "America/St_Johns"), ("LANG", "C"), ("LC_ALL", "C"), ("NO_COLOR", "1"), ("TERM", "dumb")],
         &[("TZ", "UTC"), ("COLORTERM", "truecolor"), ("LC_ALL", "ar_EG.UTF-8"), ("COLUMNS", "40")],
     ];
-    let asciicast = dir.run(&["export", "a.rec", "--cast"]).stdout;
+    let asciicast = dir.run(&["recording", "export", "a.rec", "--cast"]).stdout;
     let checked = dir.run(&["replay", "--check", "a.rec"]).stdout;
     for (number, place) in places.iter().enumerate() {
         let run = |args: &[&str]| {
@@ -112,7 +172,7 @@ fn assert_reproducible(command: impl Fn() -> Command) {
             String::from_utf8(done.stdout).unwrap()
         };
         assert_eq!(run(&["replay", "--check", "a.rec"]), checked);
-        assert!(run(&["export", "a.rec", "--cast"]) == asciicast, "{place:?}");
+        assert!(run(&["recording", "export", "a.rec", "--cast"]) == asciicast, "{place:?}");
         let name = format!("{number}.rec");
         run(&["run", "-f", "shop.yaml", "--record", &name]);
         let read = |name: &str| fs::read(dir.path().join(name)).unwrap();
@@ -141,7 +201,7 @@ fn simulator_snapshot_can_be_run_and_imported() {
     assert_eq!(done.code, 0, "{done:?}");
     assert!(done.stdout.contains("shop/web") && done.stdout.contains("1 bound, 0 pending"), "{done:?}");
     assert!(done.stderr.contains("snapshot.json: its schedulerConfig is not read"), "{done:?}");
-    let done = dir.run(&["import", "snapshot.json", "-o", "a.rec"]);
+    let done = dir.run(&["recording", "import", "snapshot.json", "-o", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
     assert!(done.stderr.contains(" inputs to a.rec"), "{done:?}");
     assert_eq!(dir.run(&["replay", "--check", "a.rec"]).code, 0);
@@ -150,7 +210,9 @@ fn simulator_snapshot_can_be_run_and_imported() {
     wrong["nodes"][0]["status"]["allocatable"]["cpu"] = "lots".into();
     wrong["pods"][0]["metadata"]["name"] = Value::Null;
     dir.write("wrong.json", serde_json::to_string_pretty(&wrong).unwrap());
-    for args in [&["run", "-f", "wrong.json"] as &[&str], &["import", "wrong.json", "-o", "wrong.rec"]] {
+    for args in
+        [&["run", "-f", "wrong.json"] as &[&str], &["recording", "import", "wrong.json", "-o", "wrong.rec"]]
+    {
         let done = dir.run(args);
         assert_eq!(done.code, 2, "{done:?}");
         for word in ["wrong.json", "Node n1", "status.allocatable", "lots", "Pod pods[0]", ":30:18"] {
@@ -161,7 +223,7 @@ fn simulator_snapshot_can_be_run_and_imported() {
     let mut wrong = snapshot();
     wrong["schedulerConfig"]["profiles"][0]["plugins"] = json!({"fliter": {}});
     dir.write("config.json", wrong.to_string());
-    let done = dir.run(&["import", "config.json", "-o", "b.rec"]);
+    let done = dir.run(&["recording", "import", "config.json", "-o", "b.rec"]);
     assert_eq!(done.code, 2, "{done:?}");
     assert!(
         done.stderr.contains("config.json: schedulerConfig") && done.stderr.contains("fliter"),
@@ -192,18 +254,18 @@ fn simulator_record_is_imported_with_its_timestamps() {
             json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "one", "namespace": "default"}}),
         );
     let dir = TestDir::with(&[("record.jsonl", &text)]);
-    let done = dir.run(&["import", "record.jsonl", "-o", "a.rec"]);
+    let done = dir.run(&["recording", "import", "record.jsonl", "-o", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
     assert_eq!(dir.run(&["replay", "--check", "a.rec"]).code, 0);
     let recording = fs::read_to_string(dir.path().join("a.rec")).unwrap();
     assert!(recording.contains("\"start\":\"1740986880.957176231\""), "{recording}");
-    let report = dir.run(&["export", "a.rec", "--markdown"]).stdout;
+    let report = dir.run(&["recording", "export", "a.rec", "--markdown"]).stdout;
     assert!(report.contains(": default/one, bound to n1\n"), "{report}");
     assert!(report.contains(": default/two, unschedulable\n"), "{report}");
     let bound = report.lines().find(|line| line.contains("default/two | bound to n1")).expect(&report);
     // The second pod was bound five minutes later, after the first was deleted.
     assert!(bound.contains("| 5m1"), "{bound}");
-    let again = dir.run(&["import", "record.jsonl", "-o", "a.rec"]);
+    let again = dir.run(&["recording", "import", "record.jsonl", "-o", "a.rec"]);
     assert_eq!(again.code, 2, "{again:?}");
     assert_eq!(fs::read_to_string(dir.path().join("a.rec")).unwrap(), recording, "nothing is replaced");
 }

@@ -11,11 +11,48 @@ fn help_lists_commands_and_exit_codes_within_100_columns() {
     for args in [&["--help"][..], &["-h"], &["help"]] {
         let done = run(args);
         assert_eq!((done.code, done.stderr.as_str()), (0, ""));
-        for word in ["sandbox", "run", "Exit codes: 0", "--theme", "--keymap"] {
+        for word in ["sandbox", "run", "Exit codes: 0", "--theme", "--version"] {
             assert!(done.stdout.contains(word), "{args:?}: {word} is not in\n{}", done.stdout);
         }
         let widest = done.stdout.lines().map(|line| line.chars().count()).max().unwrap();
         assert!(widest <= 100, "{widest} columns");
+    }
+}
+
+#[test]
+fn help_lists_every_command_in_exactly_one_group() {
+    let help = run(&["--help"]).stdout;
+    let groups: Vec<&str> =
+        help.split(" Commands:\n").skip(1).map(|rest| rest.split("\n\n").next().unwrap()).collect();
+    assert!(groups.len() > 3 && groups[0].starts_with("  pending "), "{help}");
+    let lines = || groups.iter().flat_map(|group| group.lines());
+    assert!(lines().all(|line| line.len() <= 80), "{help}");
+    let mut listed: Vec<&str> = lines().map(|line| line.split_whitespace().next().unwrap()).collect();
+    let program = schedscope::cli::command();
+    let mut visible: Vec<&str> = program
+        .get_subcommands()
+        .filter(|command| !command.is_hide_set())
+        .map(clap::Command::get_name)
+        .collect();
+    listed.sort_unstable();
+    visible.sort_unstable();
+    assert_eq!(listed, visible);
+}
+
+#[test]
+fn replaced_commands_fail_and_name_their_replacement() {
+    for (old, new) in [
+        ("diff a.rec b.rec", "recording diff"),
+        ("redact a.rec b.rec", "recording redact"),
+        ("export preemption-pdb --svg", "recording export"),
+        ("help export", "recording export"),
+        ("import --help", "recording import"),
+        ("diff a.rec --config=other.yaml", "compare --configs"),
+        ("config diff other.yaml", "config view --changed"),
+    ] {
+        let done = run(&old.split(' ').collect::<Vec<_>>());
+        assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{old}: {done:?}");
+        assert!(done.stderr.contains(&format!("Use: schedscope {new}")), "{old}: {done:?}");
     }
 }
 

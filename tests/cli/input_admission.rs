@@ -116,7 +116,7 @@ fn quota_applies_in_a_recording_and_in_its_redacted_copy() {
     let done =
         dir.run(&["run", "-f", "node.yaml", "-f", "quota.yaml", "-f", "pod.yaml", "--record", "a.rec"]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert_eq!(dir.run(&["redact", "a.rec", "b.rec"]).code, 0);
+    assert_eq!(dir.run(&["recording", "redact", "a.rec", "b.rec"]).code, 0);
     for recording in ["a.rec", "b.rec"] {
         assert_eq!(dir.run(&["replay", "--check", recording]).code, 0, "{recording}");
     }

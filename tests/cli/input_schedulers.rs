@@ -157,14 +157,10 @@ fn unknown_profile_is_an_error_that_lists_the_choices() {
 }
 
 #[test]
-fn whatif_and_compare_take_presets() {
+fn compare_takes_presets() {
     let dir = dir("default-scheduler");
-    let changed = report(&run(&dir, "whatif preset eks-most-allocated -o json"));
-    assert_eq!([&changed["pods"][0]["from"], &changed["pods"][0]["to"]], ["empty", "busy"]);
-    assert_eq!(
-        changed["messages"][0],
-        "scheduler restarted with the preset eks-most-allocated (approximate)"
-    );
+    let changed = report(&run(&dir, "compare --configs default,eks-most-allocated -o json"));
+    assert_eq!(changed["placedDifferently"], json!([{"pod": "shop/web", "nodes": ["empty", "busy"]}]));
     let compared = report(&run(&dir, "compare --configs default,openshift-high-node-utilization -o json"));
     assert_eq!([0, 1].map(|i| compared["configurations"][i]["emptyNodes"].as_u64().unwrap()), [0, 1]);
 }
@@ -173,8 +169,6 @@ fn whatif_and_compare_take_presets() {
 fn gke_pods_keep_their_preset_under_another_configuration() {
     let dir = dir(GKE);
     dir.write("wrapped.json", config_map("kube-system", "scheduler", HEAD).to_string());
-    let changed = report(&run(&dir, "whatif config wrapped.json -o json"));
-    assert_eq!((&changed["after"]["placed"], &changed["pods"]), (&json!(2), &json!([])));
     let compared = report(&run(&dir, "compare --configs wrapped.json -o json"));
     assert_eq!(compared["configurations"][0]["placed"], 2);
 }
@@ -215,8 +209,8 @@ fn omitted_queue_sort_and_bind_plugins_are_replaced_by_the_defaults() {
     let (node, done) = place(&dir, "--config gang.yaml --ignore-unknown-plugins");
     assert_eq!(node, "busy");
     assert!(done.stdout.contains("Coscheduling") && done.stdout.contains("Reservation"), "{done:?}");
-    let done = run(&dir, "whatif config gang.yaml --ignore-unknown-plugins -o json");
-    assert_eq!(report(&done)["pods"][0]["to"], "busy");
+    let done = run(&dir, "compare --configs default,gang.yaml --ignore-unknown-plugins -o json");
+    assert_eq!(report(&done)["placedDifferently"][0]["nodes"][1], "busy");
     assert!(done.stdout.contains("Coscheduling"), "{done:?}");
 }
 
@@ -258,8 +252,12 @@ fn converted_configuration_keeps_the_default_weights_of_its_version() {
     let dir = dir("default-scheduler");
     for (version, weight) in [("v1beta2", 1), ("v1beta3", 3)] {
         dir.write("old.yaml", HEAD.replace("v1", version));
-        let changed = report(&run(&dir, "whatif weight TaintToleration=9 --config old.yaml -o json"));
-        assert_eq!(changed["messages"][0], format!("TaintToleration now has weight 9 (was {weight})"));
+        let args = ["sandbox", "--plain", "--config", "old.yaml", "-f", "cluster.json"];
+        let done = dir.run_with(&args, "weight TaintToleration 9\n");
+        assert!(
+            done.stdout.contains(&format!("TaintToleration now has weight 9 (was {weight})")),
+            "{done:?}"
+        );
     }
 }
 

@@ -89,16 +89,16 @@ fn recording_does_not_affect_the_run_or_overwrite_files() {
 #[test]
 fn redacted_recording_passes_replay_check() {
     let dir = recorded("a.rec");
-    let done = dir.run(&["redact", "a.rec", "b.rec.zst"]);
+    let done = dir.run(&["recording", "redact", "a.rec", "b.rec.zst"]);
     assert_eq!(done.code, 0, "{done:?}");
     assert!(done.stdout.contains("the decisions are unchanged\nwhat remains:\n- "), "{done:?}");
     assert_eq!(dir.run(&["replay", "--check", "b.rec.zst"]).code, 0);
     let at_once = dir.run(&["run", "-f", "shop.yaml", "--record", "c.rec", "--redact"]);
     assert!(at_once.stderr.contains(" inputs to c.rec"), "{at_once:?}");
     assert_eq!(dir.run(&["replay", "--check", "c.rec"]).code, 0);
-    let again = dir.run(&["redact", "a.rec", "c.rec"]);
+    let again = dir.run(&["recording", "redact", "a.rec", "c.rec"]);
     assert_eq!(again.code, 2, "{again:?}");
-    let none = dir.run(&["redact", "shop.yaml", "d.rec"]);
+    let none = dir.run(&["recording", "redact", "shop.yaml", "d.rec"]);
     assert_eq!(none.code, 2, "{none:?}");
     assert!(!dir.path().join("d.rec").exists(), "a failed redaction leaves no file");
 }
@@ -108,15 +108,15 @@ fn diff_compares_two_recordings() {
     let dir = recorded("a.rec");
     let done = dir.run(&["run", "-f", "shop.yaml", "--seed", "99", "--record", "b.rec"]);
     assert!(done.code <= 1);
-    let same = dir.run(&["diff", "a.rec", "a.rec"]);
+    let same = dir.run(&["recording", "diff", "a.rec", "a.rec"]);
     assert_eq!(same.code, 0, "{same:?}");
     assert!(same.stdout.contains("0 pods with a different outcome, "), "{same:?}");
-    let other = dir.run(&["diff", "a.rec", "b.rec", "-o", "json"]);
+    let other = dir.run(&["recording", "diff", "a.rec", "b.rec", "-o", "json"]);
     assert!(other.code <= 1, "{other:?}");
     let report: serde_json::Value = serde_json::from_str(&other.stdout).unwrap();
     assert_eq!(text(&report["schema"]), "schedscope.dev/diff/v1");
     assert_eq!(report["moved"].as_array().unwrap().is_empty(), other.code == 0);
-    assert_eq!(dir.run(&["diff", "a.rec", "shop.yaml"]).code, 2);
+    assert_eq!(dir.run(&["recording", "diff", "a.rec", "shop.yaml"]).code, 2);
 }
 
 const PACKING: &str = "apiVersion: kubescheduler.config.k8s.io/v1
@@ -141,10 +141,20 @@ fn two_nodes() -> String {
 }
 
 #[test]
-fn diff_compares_a_recording_with_another_configuration() {
+fn compare_reruns_a_recording_and_diff_gives_the_reasons() {
     let dir = TestDir::with(&[("two.yaml", &two_nodes()), ("packing.yaml", PACKING)]);
     dir.run(&["run", "-f", "two.yaml", "--record", "a.rec"]);
-    let done = dir.run(&["diff", "--config", "packing.yaml", "a.rec"]);
+    let rerun = dir.run(&["compare", "--configs", "packing.yaml", "--rec", "a.rec", "--record", "b.rec.zst"]);
+    assert_eq!(rerun.code, 0, "{rerun:?}");
+    for line in [
+        "\n3 of 3 pods placed differently.",
+        "POD            as recorded  packing.yaml\ndefault/web-0  big          small\n",
+    ] {
+        assert!(rerun.stdout.contains(line), "{line:?}: {}", rerun.stdout);
+    }
+    let saved = fs::read(dir.path().join("b.rec.zst")).unwrap();
+    assert!(zstd::stream::decode_all(&*saved).is_ok());
+    let done = dir.run(&["recording", "diff", "a.rec", "b.rec.zst"]);
     assert_eq!(done.code, 1, "{done:?}");
     for line in [
         "default/web-0\n  A: big after",
@@ -158,35 +168,53 @@ fn diff_compares_a_recording_with_another_configuration() {
     ] {
         assert!(done.stdout.contains(line), "{line:?}: {}", done.stdout);
     }
-    let json = dir.run(&["diff", "--config", "packing.yaml", "-o", "json", "--record", "b.rec", "a.rec"]);
+    let json = dir.run(&["recording", "diff", "a.rec", "b.rec.zst", "-o", "json"]);
     let document: serde_json::Value = serde_json::from_str(&json.stdout).unwrap();
     assert_eq!(document["schema"], "schedscope.dev/diff/v1");
     assert_eq!(document["moved"][0]["a"]["node"], "big");
     assert!(document["moved"][0]["b"]["why"]["here"]["points"]["NodeResourcesFit"].is_i64());
     assert_eq!(document["nodes"].as_array().map(Vec::len), Some(2));
     assert_eq!(document["waits"]["b"]["pods"], 3);
-    // The saved run is a valid recording, and comparing it with the first gives the same report.
-    let check = dir.run(&["replay", "--check", "b.rec"]);
+    let check = dir.run(&["replay", "--check", "b.rec.zst"]);
     assert_eq!(check.code, 0, "{check:?}");
-    let again = dir.run(&["diff", "a.rec", "b.rec"]);
-    assert_eq!((again.code, again.stdout), (1, done.stdout));
 }
 
 #[test]
-fn diff_with_the_recorded_configuration_finds_no_differences() {
-    let dir = recorded("a.rec");
-    dir.write("own.yaml", b"apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n");
-    let done = dir.run(&["diff", "--config", "own.yaml", "a.rec"]);
-    assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.stdout.contains("0 pods with a different outcome"), "{done:?}");
+fn rerun_with_the_recorded_configuration_places_no_pod_differently() {
+    let dir = TestDir::with(&[("two.yaml", &two_nodes())]);
+    dir.run(&["run", "-f", "two.yaml", "--record", "a.rec"]);
+    let done = dir.run(&["compare", "--configs", "default", "--rec", "a.rec"]);
+    assert!(done.code == 0 && done.stdout.contains("\n0 of 3 pods placed differently.\n"), "{done:?}");
     for wrong in [
-        &["diff", "a.rec"][..],
-        &["diff", "--config", "own.yaml", "a.rec", "a.rec"],
-        &["diff", "--config", "nowhere.yaml", "a.rec"],
-        &["diff", "--record", "c.rec", "a.rec", "a.rec"],
+        "recording diff a.rec",
+        "compare --configs nowhere.yaml --rec a.rec",
+        "compare --configs default --record c.rec",
+        "compare --configs default,default --rec a.rec --record c.rec",
+        "compare --configs default --rec a.rec@50% --record c.rec",
+        "compare --configs default --rec a.rec --record a.rec",
     ] {
-        let done = dir.run(wrong);
-        assert_eq!((done.code, &*done.stdout), (2, ""), "{wrong:?}: {done:?}");
+        let done = dir.run(&wrong.split(' ').collect::<Vec<_>>());
+        assert_eq!((done.code, &*done.stdout), (2, ""), "{wrong}: {done:?}");
+    }
+    assert!(!dir.path().join("c.rec").exists());
+}
+
+#[test]
+fn built_in_recordings_are_accepted_wherever_a_recording_is() {
+    for command in [
+        "replay --check NAME",
+        "recording export NAME --markdown",
+        "recording diff NAME NAME",
+        "recording redact NAME out.rec",
+        "compare --configs default --rec NAME",
+        "pending --rec NAME@100%",
+    ] {
+        let run =
+            |name: &str| TestDir::new().run(&command.replace("NAME", name).split(' ').collect::<Vec<_>>());
+        let done = run("preemption-pdb");
+        assert_eq!(done.code, 0, "{command}: {done:?}");
+        let done = run("preemption");
+        assert!(done.code == 2 && done.stderr.contains("preemption-pdb"), "{command}: {done:?}");
     }
 }
 

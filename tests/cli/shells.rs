@@ -11,12 +11,11 @@ fn run(args: &[&str]) -> RunOutput {
 /// Returns the subcommands listed by `--help`.
 fn subcommands() -> Vec<String> {
     let help = run(&["--help"]).stdout;
-    let listed = help.split("Commands:\n").nth(1).unwrap().split("\n\n").next().unwrap();
-    let names: Vec<String> = listed
-        .lines()
+    let groups = help.split("Commands:\n").skip(1).map(|rest| rest.split("\n\n").next().unwrap());
+    let names: Vec<String> = groups
+        .flat_map(str::lines)
         .filter(|line| line.starts_with("  ") && !line.starts_with("   "))
         .map(|line| line.split_whitespace().next().unwrap().to_owned())
-        .filter(|name| name != "help")
         .collect();
     assert!(names.contains(&"live".to_owned()), "{names:?}");
     names
@@ -68,7 +67,10 @@ fn the_program_and_each_subcommand_have_a_manual_page() {
     written.sort();
     for name in subcommands() {
         let page = run(&["man", &name]);
-        assert!(page.code == 0 && page.stdout.contains(".SH NAME"), "{name}: {page:?}");
+        assert!(
+            page.code == 0 && page.stdout.contains(".SH NAME") && page.stdout.contains(".SH EXAMPLES"),
+            "{name}: {page:?}"
+        );
         assert!(page.stdout.contains(&format!("schedscope\\-{name}")), "{name}: {}", page.stdout);
         let file = format!("schedscope-{name}.1");
         assert!(written.contains(&file), "{file} is not in {written:?}");

@@ -169,17 +169,33 @@ fn whatif_combines_changes_and_rejects_invalid_ones() {
 
 #[test]
 fn whatif_works_at_a_position_in_a_recording() {
-    let done = TestDir::new().run(&[
-        "whatif",
-        "weight",
-        "NodeResourcesFit=5",
-        "--rec",
-        "preemption-pdb@50%",
-        "-o",
-        "json",
-    ]);
+    let done = TestDir::new().run(&["whatif", "cordon", "n-1", "--rec", "preemption-pdb@50%", "-o", "json"]);
     assert!(done.code < 2, "{done:?}");
-    assert_eq!(parsed(&done.stdout)["changes"], json!(["weight NodeResourcesFit=5"]));
+    assert_eq!(parsed(&done.stdout)["changes"], json!(["cordon n-1"]));
+}
+
+#[test]
+fn whatif_refers_to_compare_for_changes_to_the_scheduler() {
+    for change in ["config pack.yaml", "preset eks-most-allocated", "weight NodeResourcesFit=5"] {
+        let done = dir().run(&["whatif", change]);
+        assert!(done.code == 2 && done.stderr.contains("schedscope compare --configs"), "{done:?}");
+    }
+}
+
+#[test]
+fn compare_lists_ten_pods_unless_verbose() {
+    use schedscope::testkit::sandboxes::{node, pod};
+    let pods: String = (0..12).map(|n| pod(&format!("web-{n}"), "100m", "", "")).collect();
+    // The large node is always the least allocated one, and the small node the most allocated one.
+    let dir = TestDir::with(&[("two.yaml", &(node("large", "640") + &node("small", "2") + &pods))]);
+    let args = ["compare", "--configs", "default,openshift-high-node-utilization", "-f", "two.yaml"];
+    let n_listed = |text: &str| text.lines().filter(|line| line.starts_with("default/web-")).count();
+    let short = dir.run(&args).stdout;
+    assert!(
+        short.contains("12 of 12 pods placed differently") && short.contains("2 more not shown"),
+        "{short}"
+    );
+    assert_eq!((n_listed(&short), n_listed(&dir.run(&[&args[..], &["-v"]].concat()).stdout)), (10, 12));
 }
 
 #[test]

@@ -230,7 +230,7 @@ fn config_command_prints_both_documents_and_exits_with_2_on_errors() {
 
     let output = command(&["validate", "-"], HEAD);
     assert_eq!(String::from_utf8_lossy(&output.stdout), "valid: profile default-scheduler\n");
-    let output = command(&["diff"], "");
+    let output = command(&["view", "--changed"], "");
     assert_eq!(String::from_utf8_lossy(&output.stdout), "no differences from the default configuration\n");
 
     let output = command(&["view", "--feature-gates", "Nope=true,SchedulerQueueingHints=false"], "");

@@ -17,7 +17,7 @@ use schedscope::tui::export::markdown::{MarkdownOptions, markdown};
 use schedscope::tui::export::offscreen::RenderOptions;
 use schedscope::tui::export::playback::{Outline, Position};
 use schedscope::tui::export::svg::svg;
-use schedscope::tui::export::{ExportError, Range, ansi};
+use schedscope::tui::export::{ExportError, Pacing, Range, ansi};
 use schedscope::tui::theme::{ColorDepth, Theme};
 
 use super::session::{Session, recorded};
@@ -51,12 +51,10 @@ fn sample_recording() -> Vec<u8> {
 
 fn asciicast(bytes: &[u8], version: CastVersion, range: Range) -> Result<String, ExportError> {
     let options = CastOptions {
-        picture: render_options(),
+        render: render_options(),
         range,
         version,
-        speed: 1,
-        frame_min: Duration::from_millis(500),
-        frame_max: Duration::from_secs(2),
+        pacing: Pacing { speed: 1, frame_min: Duration::from_millis(500), frame_max: Duration::from_secs(2) },
     };
     let outline = Outline::read(bytes).unwrap();
     let mut out = Vec::new();

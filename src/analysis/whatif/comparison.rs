@@ -54,9 +54,8 @@ impl Comparison<'_> {
             let is_victim = victims.contains(uid);
             // A pod that preempts in both runs may select other victims only because of a tie.
             let nominated = self.changed.outcome.nominations.get(&departure.pod.spec.node_name);
-            let is_preempted_anyway = is_victim
-                && !self.edits.iter().any(configures_scheduler)
-                && nominated.is_some_and(|pods| pods.iter().all(|pod| preemptors.contains(pod)));
+            let is_preempted_anyway =
+                is_victim && nominated.is_some_and(|pods| pods.iter().all(|pod| preemptors.contains(pod)));
             let is_gone_anyway = is_preempted_anyway || baseline.departures.contains_key(uid);
             if !is_gone_anyway || !is_victim && self.evicts_from(&departure.pod.spec.node_name) {
                 effects.push(self.departure(departure, is_victim));
@@ -127,7 +126,6 @@ impl Comparison<'_> {
         let baseline: BTreeMap<NamespacedName, Option<Str>> =
             others.iter().map(|pod| (pod.key(), node_of(pod))).collect();
         let take = |count: &mut usize| count.checked_sub(1).map(|rest| *count = rest).is_some();
-        let is_configured = self.edits.iter().any(configures_scheduler);
         let is_restricted =
             self.edits.iter().all(|edit| matches!(edit, Edit::Drain { .. } | Edit::Cordon(_)));
         let offers_nodes = self.offers_nodes();
@@ -135,7 +133,6 @@ impl Comparison<'_> {
         for pod in pods {
             let (from, to) = (baseline.get(&pod.key()), node_of(pod));
             let outcome = match (from, &to) {
-                (Some(Some(from)), Some(to)) if is_configured && from != to => PodOutcome::PlacedElsewhere,
                 (Some(None), Some(_)) if !is_restricted && take(&mut more_bound) => PodOutcome::Scheduled,
                 (None, Some(_)) if !is_restricted && take(&mut more_bound) => PodOutcome::Added,
                 (Some(Some(_)) | None, None) if take(&mut more_pending) => match from {
@@ -211,10 +208,6 @@ impl Comparison<'_> {
     fn message(&self, pod: &Pod) -> Option<String> {
         Some(pod_result(&self.changed.sandbox, &pod.key(), pod.uid()).message).filter(|text| !text.is_empty())
     }
-}
-
-const fn configures_scheduler(edit: &Edit) -> bool {
-    matches!(edit, Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. })
 }
 
 fn node_of(pod: &Pod) -> Option<Str> {

@@ -33,8 +33,6 @@ pub enum PodOutcome {
     Replaced,
     /// The pod is Pending, and is scheduled only with the change.
     Scheduled,
-    /// The pod is Pending, and the changed scheduler configuration selects another node for it.
-    PlacedElsewhere,
     /// The pod is new and is scheduled.
     Added,
     /// The pod is deleted on purpose, or with the node that it belongs to.
@@ -58,7 +56,6 @@ impl PodOutcome {
             Self::Moved => "moved",
             Self::Replaced => "replaced",
             Self::Scheduled => "scheduled",
-            Self::PlacedElsewhere => "placedElsewhere",
             Self::Added => "added",
             Self::Removed => "removed",
         }

@@ -6,12 +6,24 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_api::{Duration, Str};
+use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names;
 
 use crate::explain::{ResourceUse, main_uses, resource_uses, stranded};
+
+/// The node of each pod that was Pending during a run, or `None` if the pod was never bound.
+pub type Placements = BTreeMap<NamespacedName, Option<Str>>;
+
+/// The result of a simulation or a recording.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunSummary {
+    /// The statistics.
+    pub totals: Totals,
+    /// The decisions.
+    pub placements: Placements,
+}
 
 /// Summary statistics of a simulation or a recording.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

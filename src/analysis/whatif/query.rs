@@ -104,6 +104,9 @@ impl Analysis for WhatIfQuery {
 fn validate(start: &Sandbox, edits: &[Edit]) -> Result<DrainPlan, AnalysisError> {
     let (mut trial, mut plan) = (start.clone(), DrainPlan::default());
     for edit in edits {
+        if matches!(edit, Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. }) {
+            return Err(AnalysisError::ConfiguresScheduler(edit.to_string()));
+        }
         if let Edit::Drain { nodes, .. } = edit {
             let failed = |error| AnalysisError::Edit { edit: edit.to_string(), error: Box::new(error) };
             plan.add(&trial, nodes, nodes.resolve(trial.api()).map_err(failed)?);

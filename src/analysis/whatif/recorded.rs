@@ -10,22 +10,26 @@ use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
-use super::measures::{Totals, Waits, measure};
+use super::measures::{Placements, RunSummary, Totals, Waits, measure};
 
-/// Replays a recording to its end, without checking for divergence, and returns its totals.
+/// Replays a recording to its end, without checking for divergence, and returns its totals and placements.
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read or this build cannot create a scheduler from its header.
-pub fn recorded_totals<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<Totals, ReplayError> {
+pub fn recorded_summary<R: BufRead>(
+    open: Open<'_, R>,
+    registry: &Registry,
+) -> Result<RunSummary, ReplayError> {
     let mut branch = BranchReader::open(open)?;
     let mut replay = Replayer::new(branch.header(), registry, false)?;
     let start = branch.header().start;
     let mut last = start;
     let mut waiting: BTreeMap<Uid, Time> = BTreeMap::new();
     let mut waits: Vec<Duration> = Vec::new();
+    let mut placements = Placements::new();
     while let Some((at, input)) = branch.next_input()? {
         last = last.max(at);
-        track_wait(&input, at, &mut waiting, &mut waits);
+        track_pod(&input, at, &mut waiting, &mut waits, &mut placements);
         replay.input(at, input);
     }
     let scheduler = replay.scheduler();
@@ -33,7 +37,7 @@ pub fn recorded_totals<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Re
     let (placed, pending): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.is_assigned());
     let not_evaluated = pending.iter().filter(|pod| !scheduler.has_profile(&pod.spec.scheduler_name)).count();
     let counts = scheduler.counts();
-    Ok(Totals {
+    let totals = Totals {
         placed: placed.len(),
         pending: pending.len() - not_evaluated,
         not_evaluated,
@@ -42,16 +46,27 @@ pub fn recorded_totals<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Re
         waits: Waits::new(waits),
         measures: measure(&scheduler.view().nodes),
         simulated: last - start,
-    })
+    };
+    Ok(RunSummary { totals, placements })
 }
 
-fn track_wait(input: &Input, at: Time, waiting: &mut BTreeMap<Uid, Time>, waits: &mut Vec<Duration>) {
+fn track_pod(
+    input: &Input,
+    at: Time,
+    waiting: &mut BTreeMap<Uid, Time>,
+    waits: &mut Vec<Duration>,
+    placements: &mut Placements,
+) {
     match input {
         Input::Added(Object::Pod(pod)) if !pod.is_assigned() => {
             waiting.insert(pod.metadata.uid.clone(), at);
+            placements.insert(pod.key(), None);
         }
         Input::Updated { new: Object::Pod(pod), .. } if pod.is_assigned() => {
-            waits.extend(waiting.remove(&pod.metadata.uid).map(|since| at - since));
+            if let Some(since) = waiting.remove(&pod.metadata.uid) {
+                waits.push(at - since);
+                placements.insert(pod.key(), Some(pod.spec.node_name.clone()));
+            }
         }
         Input::Deleted(Object::Pod(pod)) => _ = waiting.remove(&pod.metadata.uid),
         _ => {}

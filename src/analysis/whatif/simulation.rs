@@ -12,7 +12,7 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 
-use super::measures::{Totals, Waits, measure};
+use super::measures::{Placements, RunSummary, Totals, Waits, measure};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 
 /// Runs a copy of a sandbox until it is idle or its scenario ends. Progress is the number of scheduling cycles.
@@ -23,10 +23,12 @@ pub struct Simulation {
 }
 
 impl Analysis for Simulation {
-    type Report = Totals;
+    type Report = RunSummary;
 
-    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<Totals, AnalysisError> {
-        Ok(simulate(&mut scratch_copy(base), &[], self.cycle_time, job)?.totals)
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<RunSummary, AnalysisError> {
+        let Outcome { totals, placements, .. } =
+            simulate(&mut scratch_copy(base), &[], self.cycle_time, job)?;
+        Ok(RunSummary { totals, placements })
     }
 }
 
@@ -39,13 +41,15 @@ pub(super) struct Outcome {
     /// Result message of each change.
     pub messages: Vec<String>,
     pub totals: Totals,
+    pub placements: Placements,
 }
 
-/// Collects wait times, nominations and preemption victims from the watch events of a run.
+/// Collects wait times, placements, nominations and preemption victims from the watch events of a run.
 struct Watcher {
     /// Pending pods and the time at which each started to wait.
     waiting: BTreeMap<Uid, Time>,
     waits: Vec<Duration>,
+    placements: Placements,
     nominations: BTreeMap<Str, BTreeSet<NamespacedName>>,
     victims: Vec<Arc<Pod>>,
 }
@@ -54,11 +58,10 @@ impl Watcher {
     fn new(sandbox: &Sandbox) -> Self {
         let now = sandbox.now();
         let pods = sandbox.api().objects().pods.values();
-        let waiting = pods
-            .filter(|pod| !pod.is_assigned() && !pod.is_terminal())
-            .map(|pod| (pod.metadata.uid.clone(), now));
+        let pending: Vec<_> = pods.filter(|pod| !pod.is_assigned() && !pod.is_terminal()).collect();
         Self {
-            waiting: waiting.collect(),
+            waiting: pending.iter().map(|pod| (pod.metadata.uid.clone(), now)).collect(),
+            placements: pending.iter().map(|pod| (pod.key(), None)).collect(),
             waits: Vec::new(),
             nominations: BTreeMap::new(),
             victims: Vec::new(),
@@ -72,12 +75,14 @@ impl Watcher {
             match event {
                 WatchEvent::Added(Object::Pod(pod)) if !pod.is_assigned() => {
                     self.waiting.insert(pod.metadata.uid.clone(), now);
+                    self.placements.insert(pod.key(), None);
                 }
                 WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) } => {
                     if new.is_assigned()
                         && let Some(since) = self.waiting.remove(&new.metadata.uid)
                     {
                         self.waits.push(now - since);
+                        self.placements.insert(new.key(), Some(new.spec.node_name.clone()));
                     }
                     if !new.status.nominated_node_name.is_empty() {
                         let node = new.status.nominated_node_name.clone();
@@ -154,6 +159,7 @@ pub(super) fn simulate(
             measures: measure(&sandbox.scheduler().view().nodes),
             simulated: sandbox.now() - start,
         },
+        placements: watcher.placements,
         victims: watcher.victims,
         nominations: watcher.nominations,
         messages,

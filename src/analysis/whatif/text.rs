@@ -136,7 +136,6 @@ pub fn heading(outcome: PodOutcome, n: usize) -> String {
         PodOutcome::Moved => ("is rescheduled", "are rescheduled"),
         PodOutcome::Replaced => ("is replaced", "are replaced"),
         PodOutcome::Scheduled => ("becomes schedulable", "become schedulable"),
-        PodOutcome::PlacedElsewhere => ("is placed differently", "are placed differently"),
         PodOutcome::Added => ("is added", "are added"),
         PodOutcome::Removed => ("is removed", "are removed"),
     };

@@ -302,7 +302,7 @@ impl fmt::Display for LoadWarning {
                 format!("{file}:{line}: {object}: unknown field {path} is ignored{hint}")
             }
             WarningKind::SimulatorConfiguration => format!(
-                "{file}: its schedulerConfig is not read; `schedscope import` uses it, or pass it with --config"
+                "{file}: its schedulerConfig is not read; `schedscope recording import` uses it, or pass it with --config"
             ),
         };
         f.write_str(&printable_text(&text))

@@ -52,8 +52,8 @@ pub enum ParseError {
     Read(ReadError),
 }
 
-/// The syntax and description of each change.
-pub const FORMS: [(&str, &str); 18] = [
+/// The syntax and description of each change to the cluster.
+pub const FORMS: [(&str, &str); 15] = [
     ("drain NODE...", "cordon nodes and evict their pods, as kubectl drain does"),
     ("drain -l SELECTOR", "drain the nodes that match a label selector"),
     ("drain --zone ZONE", "drain the nodes of a zone"),
@@ -66,13 +66,13 @@ pub const FORMS: [(&str, &str); 18] = [
     ("label NODE KEY=VALUE", "label a node; KEY- removes a label"),
     ("down NODE", "stop a node's kubelet: the node is tainted as unreachable"),
     ("up NODE", "restart a node's kubelet"),
-    ("config FILE", "restart the scheduler with another KubeSchedulerConfiguration"),
-    ("preset NAME", "restart the scheduler with a preset, such as eks-most-allocated"),
-    ("weight PLUGIN=N", "set the weight of a Score plugin"),
     ("scale KIND/[NAMESPACE/]NAME N", "scale a controller's pods; LABEL=VALUE N selects pods by label"),
     ("apply FILE", "create or replace the objects of a manifest"),
     ("delete KIND [NAMESPACE/]NAME", "delete an object, or a workload with its pods"),
 ];
+
+/// The syntax of the changes to the scheduler's configuration, which only scenarios and lessons make.
+const SCHEDULER_FORMS: [&str; 3] = ["config FILE", "preset NAME", "weight PLUGIN=N"];
 
 /// kubectl-style short names of kinds.
 const SHORT_NAMES: [(&str, Kind); 15] = [
@@ -197,7 +197,12 @@ fn parse_one<'w, 't>(
 
 /// Whether a word starts a change.
 pub fn is_verb(word: &str) -> bool {
-    FORMS.iter().any(|(form, _)| form.split(' ').next() == Some(word))
+    forms_of(word).next().is_some()
+}
+
+fn forms_of(verb: &str) -> impl Iterator<Item = &'static str> {
+    let forms = FORMS.iter().map(|(form, _)| *form).chain(SCHEDULER_FORMS);
+    forms.filter(move |form| form.split(' ').next() == Some(verb))
 }
 
 fn labeled(text: String) -> Result<NodeSelection, ParseError> {
@@ -210,8 +215,7 @@ fn labeled(text: String) -> Result<NodeSelection, ParseError> {
 }
 
 fn usage(verb: &str) -> String {
-    let forms = FORMS.iter().map(|(form, _)| *form).filter(|form| form.split(' ').next() == Some(verb));
-    let forms: Vec<&str> = forms.collect();
+    let forms: Vec<&str> = forms_of(verb).collect();
     format!("{verb}: expected {}", forms.join(" or "))
 }
 

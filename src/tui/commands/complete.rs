@@ -101,7 +101,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
         ("whatif", 1, "drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up") => {
             Some(Arg::Node)
         }
-        ("whatif", 1, "add" | "apply" | "config") => Some(Arg::File),
+        ("whatif", 1, "add" | "apply") => Some(Arg::File),
         ("add-pod", 1.., _) => Some(Arg::PodSetting),
         ("add-node", 1.., _) => Some(Arg::NodeSetting),
         _ => info.completions.get(n_previous).copied(),

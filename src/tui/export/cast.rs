@@ -3,9 +3,6 @@
 //! The format is JSON Lines: a header, then events `[time, code, data]`. The time is in seconds: since the
 //! previous event in v3, since the start in v2. Code `o` is output, `m` a marker (players can pause at it or
 //! jump to it), `x` the exit status (v3). Times are whole milliseconds, so no rounding errors accumulate.
-//!
-//! A frame lasts as long as its position in the recording, divided by the speed and clamped to the limits in
-//! the options: simulated cycles are microseconds apart, while backoffs take minutes.
 
 use std::io::{BufRead, Write};
 use std::time::Duration as Elapsed;
@@ -19,7 +16,7 @@ use schedscope_session::{RunState, Speed};
 
 use super::offscreen::{OffscreenConsole, RenderOptions};
 use super::svg::hex;
-use super::{ExportError, Range, ansi, attempts_since, millis, outcome_text, play_range, session_view};
+use super::{ExportError, Pacing, Range, ansi, attempts_since, outcome_text, play_range, session_view};
 use crate::export::playback::{Mark, Outline, PlaybackPoint};
 use crate::theme::color::ANSI16;
 use crate::widgets::text::clean;
@@ -37,17 +34,13 @@ pub enum CastVersion {
 #[derive(Clone, Debug)]
 pub struct CastOptions {
     /// The appearance of the console.
-    pub picture: RenderOptions,
+    pub render: RenderOptions,
     /// The part of the recording to export.
     pub range: Range,
     /// The format version.
     pub version: CastVersion,
-    /// The speedup factor.
-    pub speed: u32,
-    /// Minimum duration of a frame.
-    pub frame_min: Duration,
-    /// Maximum duration of a frame.
-    pub frame_max: Duration,
+    /// The duration of frames.
+    pub pacing: Pacing,
 }
 
 /// Writes a recording as asciicast.
@@ -66,13 +59,8 @@ pub fn cast(
         out,
         at: 0,
         written: 0,
-        picture: None,
-        screen: Buffer::empty(ratatui::layout::Rect::new(
-            0,
-            0,
-            options.picture.columns,
-            options.picture.rows,
-        )),
+        console: None,
+        screen: Buffer::empty(ratatui::layout::Rect::new(0, 0, options.render.columns, options.render.rows)),
         n_notices: 0,
         last_cycle: None,
     };
@@ -92,7 +80,7 @@ struct Asciicast<'a> {
     at: u64,
     /// The time of the last event.
     written: u64,
-    picture: Option<OffscreenConsole>,
+    console: Option<OffscreenConsole>,
     /// The current screen contents.
     screen: Buffer,
     n_notices: u64,
@@ -102,8 +90,8 @@ struct Asciicast<'a> {
 
 impl Asciicast<'_> {
     fn header(&mut self, outline: &Outline) -> Result<(), ExportError> {
-        let picture = &self.options.picture;
-        let (fg, bg) = picture.colors();
+        let render = &self.options.render;
+        let (fg, bg) = render.colors();
         let palette = ANSI16.map(|(_, _, rgb)| hex(rgb)).join(":");
         let theme = json!({"fg": hex(fg), "bg": hex(bg), "palette": palette});
         let timestamp = outline.header.start.as_nanos() / 1_000_000_000;
@@ -111,14 +99,14 @@ impl Asciicast<'_> {
         let header = match self.options.version {
             CastVersion::V3 => json!({
                 "version": 3,
-                "term": {"cols": picture.columns, "rows": picture.rows, "type": "xterm-256color", "theme": theme},
+                "term": {"cols": render.columns, "rows": render.rows, "type": "xterm-256color", "theme": theme},
                 "timestamp": timestamp,
                 "title": title,
             }),
             CastVersion::V2 => json!({
                 "version": 2,
-                "width": picture.columns,
-                "height": picture.rows,
+                "width": render.columns,
+                "height": render.rows,
                 "timestamp": timestamp,
                 "title": title,
                 "env": {"TERM": "xterm-256color"},
@@ -143,7 +131,7 @@ impl Asciicast<'_> {
         let view = session_view(
             point,
             RunState::Running,
-            Speed::Times(self.options.speed.max(1)),
+            Speed::Times(self.options.pacing.speed.max(1)),
             &mut self.n_notices,
         );
         let marks: Vec<String> = point
@@ -168,12 +156,12 @@ impl Asciicast<'_> {
         };
         let newest = view.scheduler.history.back().map_or(0, |line| line.number);
         self.last_cycle = Some(self.last_cycle.unwrap_or(newest).max(newest));
-        match &mut self.picture {
+        match &mut self.console {
             None => {
                 self.event("o", ansi::BEGIN)?;
-                self.picture = Some(OffscreenConsole::new(view, &self.options.picture, false));
+                self.console = Some(OffscreenConsole::new(view, &self.options.render, false));
             }
-            Some(picture) => picture.show(view, Elapsed::from_millis(self.at)),
+            Some(console) => console.show(view, Elapsed::from_millis(self.at)),
         }
         for label in cycles.into_iter().map(|(_, label)| label).chain(marks) {
             self.event("m", &label)?;
@@ -184,8 +172,8 @@ impl Asciicast<'_> {
 
     /// Draws a frame and writes its difference from the previous one.
     fn draw(&mut self) -> Result<(), ExportError> {
-        let Some(picture) = &mut self.picture else { return Ok(()) };
-        let buffer = picture.draw();
+        let Some(console) = &mut self.console else { return Ok(()) };
+        let buffer = console.draw();
         let output = ansi::difference(&self.screen, buffer);
         self.screen.clone_from(buffer);
         if output.is_empty() { Ok(()) } else { self.event("o", &output) }
@@ -193,19 +181,17 @@ impl Asciicast<'_> {
 
     /// Holds the frame for its duration, redrawing when highlights or notices expire.
     fn hold(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
-        let duration_ms = point.next_at.map_or(0, |next| millis(next - point.now()));
-        let least = millis(self.options.frame_min);
-        let most = millis(self.options.frame_max).max(least);
-        let until = self.at + (duration_ms / u64::from(self.options.speed.max(1))).clamp(least, most);
+        let recorded = point.next_at.map_or(Duration::ZERO, |next| next - point.now());
+        let until = self.at + self.options.pacing.frame_millis(recorded);
         loop {
-            let deadline = self.picture.as_ref().and_then(OffscreenConsole::deadline).map(|at| {
+            let deadline = self.console.as_ref().and_then(OffscreenConsole::deadline).map(|at| {
                 // Round the deadline up to a whole millisecond.
                 u64::try_from(at.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
             });
             let Some(deadline) = deadline.filter(|at| *at > self.at && *at < until) else { break };
             self.at = deadline;
-            if let Some(picture) = &mut self.picture {
-                picture.wait(Elapsed::from_millis(deadline));
+            if let Some(console) = &mut self.console {
+                console.wait(Elapsed::from_millis(deadline));
             }
             self.draw()?;
         }

@@ -1,5 +1,5 @@
-//! Exports a recording: the console rendered off-screen as asciicast ([`cast`]) or SVG ([`svg`]), or the
-//! cycle traces as a report ([`markdown`]).
+//! Exports a recording: the console rendered off-screen as asciicast ([`cast`]) or SVG ([`svg`],
+//! [`animation`]), or the cycle traces as a report ([`markdown`]).
 //!
 //! The output depends only on the recording and the options, not on a clock, the environment or a terminal.
 //! The same recording produces the same bytes everywhere.
@@ -15,6 +15,7 @@ use schedscope_session::{RunState, SessionView, Speed};
 
 use crate::export::playback::{Mark, Outline, PlaybackPoint, Position};
 
+pub mod animation;
 pub mod ansi;
 pub mod cast;
 pub mod markdown;
@@ -23,6 +24,9 @@ pub mod playback;
 pub mod svg;
 
 pub use schedscope_recording::ReplayError;
+
+/// Maximum number of frames in an animation.
+const MAX_FRAMES: usize = 300;
 
 /// An error from exporting a recording.
 #[derive(Debug, thiserror::Error)]
@@ -46,6 +50,9 @@ pub enum ExportError {
         /// The end of the range.
         to: Position,
     },
+    /// The range is too long for an animation.
+    #[error("an animation has at most {MAX_FRAMES} frames: select a part with --from and --to")]
+    TooManyFrames,
     /// Writing the output failed.
     #[error("writing: {0}")]
     Write(#[from] std::io::Error),
@@ -63,6 +70,26 @@ pub struct Range {
 impl Default for Range {
     fn default() -> Self {
         Self { from: Position::Start, to: Position::End }
+    }
+}
+
+/// How long frames are shown. Limits are needed because simulated cycles are microseconds apart, while backoffs
+/// take minutes.
+#[derive(Clone, Copy, Debug)]
+pub struct Pacing {
+    /// The speedup factor.
+    pub speed: u32,
+    /// Minimum duration of a frame.
+    pub frame_min: Duration,
+    /// Maximum duration of a frame.
+    pub frame_max: Duration,
+}
+
+impl Pacing {
+    /// Returns the duration in milliseconds of a frame that lasted for `recorded`.
+    fn frame_millis(self, recorded: Duration) -> u64 {
+        let least = millis(self.frame_min);
+        (millis(recorded) / u64::from(self.speed.max(1))).clamp(least, millis(self.frame_max).max(least))
     }
 }
 

@@ -53,59 +53,63 @@ pub fn svg(
             there: "it ends earlier".to_owned(),
         });
     };
-    let mut picture = OffscreenConsole::new(view, options, true);
-    Ok(draw(picture.draw(), options, &format!("{} at {at}", clean(&outline.header.source))))
+    let mut console = OffscreenConsole::new(view, options, true);
+    Ok(draw(console.draw(), options, &format!("{} at {at}", clean(&outline.header.source))))
 }
 
 /// Renders a buffer as SVG.
 pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
-    let (columns, rows) = (u32::from(buffer.area.width), u32::from(buffer.area.height));
-    let (width, height) = (columns * CELL.0 + 2 * MARGIN, rows * CELL.1 + 2 * MARGIN);
-    let (fg, bg) = options.colors();
-    let mut out = String::new();
-    // Writing to a String cannot fail.
-    let _ = writeln!(
-        out,
+    let mut out = header((buffer.area.width, buffer.area.height), options, title);
+    for y in 0..buffer.area.height {
+        out.push_str(&row(buffer, y, options));
+    }
+    out + "</svg>\n"
+}
+
+/// Returns the start of an image of this many columns and rows, up to its background.
+pub(super) fn header((columns, rows): (u16, u16), options: &RenderOptions, title: &str) -> String {
+    let (width, height) = (u32::from(columns) * CELL.0 + 2 * MARGIN, u32::from(rows) * CELL.1 + 2 * MARGIN);
+    format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" \
          viewBox=\"0 0 {width} {height}\" font-family=\"'DejaVu Sans Mono', 'Cascadia Mono', Menlo, Consolas, \
          monospace\" font-size=\"{FONT_SIZE}\">\n<title>{}</title>\n\
-         <rect width=\"{width}\" height=\"{height}\" fill=\"{}\"/>",
+         <rect width=\"{width}\" height=\"{height}\" fill=\"{}\"/>\n",
         escape(title),
-        hex(bg)
-    );
+        hex(options.colors().1)
+    )
+}
+
+/// Returns the elements that draw row `y`: the backgrounds, then the text.
+pub(super) fn row(buffer: &Buffer, y: u16, options: &RenderOptions) -> String {
+    let top = MARGIN + u32::from(y) * CELL.1;
+    let (fg, bg) = options.colors();
     let (mut backgrounds, mut texts) = (String::new(), String::new());
-    for y in 0..buffer.area.height {
-        let runs = runs(buffer, y);
-        for run in runs {
-            let (run_fg, run_bg) = run.colors(fg, bg);
-            let (x, top) = (MARGIN + run.x * CELL.0, MARGIN + u32::from(y) * CELL.1);
-            let length = run.columns * CELL.0;
-            if run_bg != bg {
-                let _ = writeln!(
-                    backgrounds,
-                    "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>",
-                    CELL.1,
-                    hex(run_bg)
-                );
-            }
-            if run.text.trim().is_empty() && !run.modifier.contains(Modifier::UNDERLINED) {
-                continue;
-            }
+    for run in runs(buffer, y) {
+        let (run_fg, run_bg) = run.colors(fg, bg);
+        let (x, length) = (MARGIN + run.x * CELL.0, run.columns * CELL.0);
+        if run_bg != bg {
+            // Writing to a String cannot fail.
             let _ = writeln!(
-                texts,
-                "<text x=\"{x}\" y=\"{}\" textLength=\"{length}\" lengthAdjust=\"spacingAndGlyphs\" \
-                 xml:space=\"preserve\" fill=\"{}\"{}>{}</text>",
-                top + BASELINE,
-                hex(run_fg),
-                run.attributes(),
-                escape(&run.text)
+                backgrounds,
+                "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>",
+                CELL.1,
+                hex(run_bg)
             );
         }
+        if run.text.trim().is_empty() && !run.modifier.contains(Modifier::UNDERLINED) {
+            continue;
+        }
+        let _ = writeln!(
+            texts,
+            "<text x=\"{x}\" y=\"{}\" textLength=\"{length}\" lengthAdjust=\"spacingAndGlyphs\" \
+             xml:space=\"preserve\" fill=\"{}\"{}>{}</text>",
+            top + BASELINE,
+            hex(run_fg),
+            run.attributes(),
+            escape(&run.text)
+        );
     }
-    out.push_str(&backgrounds);
-    out.push_str(&texts);
-    out.push_str("</svg>\n");
-    out
+    backgrounds + &texts
 }
 
 /// Adjacent cells with the same style.

@@ -48,7 +48,6 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         PodOutcome::StillPending => ("still pending", Role::StatusPending),
         PodOutcome::Moved => ("moves", Role::Text),
         PodOutcome::Replaced => ("replaced", Role::Text),
-        PodOutcome::PlacedElsewhere => ("other node", Role::Text),
         PodOutcome::Scheduled => ("scheduled", Role::StatusSuccess),
         PodOutcome::Added => ("new", Role::StatusSuccess),
         PodOutcome::Removed => ("removed", Role::Muted),

@@ -116,7 +116,7 @@ fn an_embedded_extender_is_called_only_with_the_flag() {
         &["run", "--scenario", "received/inline.yaml"][..],
         &["run", "--scenario", "received/file.yaml"],
         &["compare", "--configs", "default,default", "--scenario", "received/file.yaml"],
-        &["import", "snapshot.json", "-o", "a.rec"],
+        &["recording", "import", "snapshot.json", "-o", "a.rec"],
     ] {
         assert_rejected(&dir.run(args), &[&address.to_string(), "--allow-extenders"]);
         assert_eq!(requests.try_iter().count(), 0, "{args:?}");

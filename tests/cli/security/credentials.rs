@@ -50,12 +50,12 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         format!("whatif cordon n1 {input} -o json"),
         "config view config.json".to_owned(),
         "config view -o yaml config.json".to_owned(),
-        "config diff config.json".to_owned(),
+        "config view --changed config.json".to_owned(),
         "replay --check run.rec".to_owned(),
-        "redact run.rec redacted.rec".to_owned(),
-        "export run.rec --markdown -o report.md".to_owned(),
-        "export run.rec --cast -o run.cast".to_owned(),
-        "diff run.rec console.rec".to_owned(),
+        "recording redact run.rec redacted.rec".to_owned(),
+        "recording export run.rec --markdown -o report.md".to_owned(),
+        "recording export run.rec --cast -o run.cast".to_owned(),
+        "recording diff run.rec console.rec".to_owned(),
     ] {
         let done = dir.run_with(&command.split(' ').collect::<Vec<_>>(), console);
         assert!(done.code < 2, "{command}: {done:?}");

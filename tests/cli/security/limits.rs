@@ -123,7 +123,7 @@ fn an_endless_file_is_rejected_by_every_reader() {
         "run --device-drivers /dev/zero",
         "explain --pod /dev/zero",
         "whatif add /dev/zero",
-        "import /dev/zero -o a.rec",
+        "recording import /dev/zero -o a.rec",
         "learn --check /dev/zero",
         "config validate /dev/zero",
     ] {

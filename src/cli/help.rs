@@ -1,0 +1,176 @@
+//! The layout of `--help`, which follows kubectl: commands in groups, and examples before the flags.
+
+use clap::Command;
+use clap::builder::styling::Style;
+
+/// The top-level commands by group, in the order of the help.
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Troubleshooting Commands", &["pending", "explain", "fix", "dump"]),
+    ("Planning Commands", &["whatif", "capacity", "compare"]),
+    ("Console Commands", &["sandbox", "live", "learn"]),
+    ("Simulation Commands", &["run", "generate"]),
+    ("Recording Commands", &["replay", "recording"]),
+    ("Scheduler Commands", &["serve", "attach", "config"]),
+    ("Other Commands", &["completions", "man"]),
+];
+
+/// A comment and the arguments that it describes.
+type Example = (&'static str, &'static str);
+
+/// The examples of each command. The tests of the documentation run them.
+#[rustfmt::skip]
+const EXAMPLES: &[(&str, &[Example])] = &[
+    ("", &[
+        ("Open the console on the sample cluster", ""),
+        ("Open the console on a dump of your cluster", "sandbox -f cluster.tar.gz"),
+        ("List the Pending pods of the current kubeconfig context", "pending --live"),
+    ]),
+    ("pending", &[
+        ("List the Pending pods of the current kubeconfig context", "pending --live"),
+        ("List those of one namespace in a dump", "pending -n search -f cluster.tar.gz"),
+        ("Print changes until interrupted", "pending --live --watch"),
+    ]),
+    ("explain", &[
+        ("Explain why the pods of a workload are Pending", "explain sts/indexer -n search --live"),
+        ("Explain why a pod is not placed on node-3", "explain web-5 -n shop --against node-3 -f cluster.yaml"),
+        ("Check a manifest before you apply it", "explain --pod pod.yaml -f cluster.yaml"),
+    ]),
+    ("fix", &[
+        ("Print the kubectl commands that make a workload schedulable", "fix sts/indexer -n search --live"),
+        ("Print up to five fixes for a pod in a dump", "fix indexer-0 -n search --max 5 -f cluster.yaml"),
+    ]),
+    ("dump", &[
+        ("Save the cluster of the current kubeconfig context", "dump -o today.tar.gz"),
+        ("Replace names with pseudonyms, to share the dump", "dump --redact -o shared.tar.gz"),
+    ]),
+    ("whatif", &[
+        ("Check whether a node can be drained", "whatif drain node-1 --live"),
+        ("Drain a node and add two others", "whatif drain node-1 add 2 like node-2 -f cluster.yaml"),
+        ("Check whether a release rolls out", "whatif add release.yaml -n shop -f cluster.yaml"),
+    ]),
+    ("capacity", &[
+        ("Count how many more replicas of a Deployment fit", "capacity deploy/web -n shop --live"),
+        ("Count the replicas of a manifest that fit with preemption", "capacity --pod pod.yaml --preempt -f cluster.yaml"),
+    ]),
+    ("compare", &[
+        ("Schedule all pods again with each configuration", "compare --configs default,packing.yaml --reschedule -f cluster.yaml"),
+        ("Compare the default with a preset on the sample cluster", "compare --configs default,eks-most-allocated"),
+        ("Rerun a recording with another configuration", "compare --configs packing.yaml --rec session.rec"),
+    ]),
+    ("sandbox", &[
+        ("Step through the scheduling of a dump", "sandbox -f cluster.tar.gz"),
+        ("Open a built-in scenario", "sandbox --scenario rush-hour"),
+        ("Let kubectl connect to the sandbox", "sandbox --serve-api --kubeconfig-out sandbox.kubeconfig"),
+    ]),
+    ("live", &[
+        ("Watch the current kubeconfig context without writing to it", "live"),
+        ("Print each decision of the cluster with its prediction", "live -o json"),
+    ]),
+    ("learn", &[
+        ("Start or continue the course", "learn"),
+        ("List the lessons", "learn --list"),
+    ]),
+    ("run", &[
+        ("Schedule the Pending pods of a dump", "run -f cluster.yaml"),
+        ("Use another configuration, and record the run", "run -f cluster.yaml --config packing.yaml --record packing.rec"),
+    ]),
+    ("generate", &[
+        ("Write a cluster of 50 nodes to a directory", "generate --nodes 50 --pods 400 -o generated"),
+        ("Print a small cluster with GPU workloads", "generate --nodes 10 --pods 40 --mix web=3,gpu"),
+    ]),
+    ("replay", &[
+        ("List the built-in recordings", "replay"),
+        ("Open a built-in recording", "replay preemption-pdb"),
+        ("Verify every decision of a recording", "replay --check session.rec"),
+    ]),
+    ("recording", &[
+        ("Write a report of a built-in recording", "recording export preemption-pdb --markdown"),
+        ("Prepare a recording for a bug report", "recording redact session.rec shared.rec.zst"),
+    ]),
+    ("recording diff", &[
+        ("Rerun a recording with another configuration", "compare --configs packing.yaml --rec session.rec --record packing.rec"),
+        ("Show why each pod is placed differently", "recording diff session.rec packing.rec"),
+    ]),
+    ("recording redact", &[
+        ("Prepare a recording for a bug report", "recording redact session.rec shared.rec.zst"),
+    ]),
+    ("recording export", &[
+        ("Write a report of the first three cycles", "recording export preemption-pdb --markdown --to 3"),
+        ("Take a screenshot after the first cycle", "recording export session.rec --svg --at 1 -o cycle.svg"),
+        ("Make an animation for a web page", "recording export gang-permit --animated-svg -o gang.svg"),
+    ]),
+    ("recording import", &[
+        ("Convert a snapshot", "recording import snapshot.json -o snapshot.rec"),
+    ]),
+    ("serve", &[
+        ("Run with kube-scheduler's flags", "serve --config scheduler.yaml --kubeconfig scheduler.conf"),
+        ("Allow consoles on this machine to attach", "serve --config scheduler.yaml --console-socket"),
+    ]),
+    ("attach", &[
+        ("View a scheduler that was started with --console-socket", "attach"),
+        ("View it and take control", "attach --operate"),
+    ]),
+    ("config", &[
+        ("Print the default configuration", "config view"),
+        ("Check a configuration", "config validate scheduler.yaml"),
+    ]),
+    ("config view", &[
+        ("Print a configuration with all defaults", "config view -o yaml scheduler.yaml"),
+        ("Print only what it changes", "config view --changed scheduler.yaml"),
+    ]),
+    ("config validate", &[
+        ("Print all errors with their line and column", "config validate scheduler.yaml"),
+    ]),
+    ("completions", &[
+        ("Write the completion script for bash", "completions bash > schedscope.bash"),
+    ]),
+    ("man", &[
+        ("Print the page of a command", "man explain"),
+        ("Write all pages to a directory", "man --out man1"),
+    ]),
+];
+
+/// Adds the groups and the examples to the help. `program` is the name by which the program is invoked.
+pub(super) fn apply(root: Command, program: &str) -> Command {
+    let (heading, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
+    let mut template = "{about}\n\n".to_owned();
+    for (title, names) in GROUPS {
+        template.push_str(&format!("{heading}{title}:{heading:#}\n"));
+        for command in names.iter().filter_map(|name| root.find_subcommand(name)) {
+            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            template.push_str(&format!("  {literal}{:13}{literal:#}{about}\n", command.get_name()));
+        }
+        template.push('\n');
+    }
+    template.push_str(&format!(
+        "{heading}Examples:{heading:#}\n{}\n{{usage-heading}} {{usage}}\n\n\
+         Use \"{program} COMMAND --help\" for the examples and flags of a command.\n\
+         Use \"{program} sandbox --help\" for the flags of the console, such as --theme.\n\
+         Use \"{program} --version\" to print the version.{{after-help}}",
+        examples("", program)
+    ));
+    root.help_template(template).mut_subcommands(|command| with_examples(command, "", program, heading))
+}
+
+fn with_examples(command: Command, parent: &str, program: &str, heading: Style) -> Command {
+    let path = format!("{parent} {}", command.get_name());
+    let examples = examples(path.trim_start(), program);
+    if examples.is_empty() {
+        return command;
+    }
+    command
+        .help_template(format!(
+            "{{about}}\n\n{heading}Examples:{heading:#}\n{examples}\n\
+             {{usage-heading}} {{usage}}\n\n{{all-args}}{{after-help}}"
+        ))
+        .mut_subcommands(|command| with_examples(command, &path, program, heading))
+}
+
+/// Returns the indented examples of the command at `path`, such as `config view`.
+pub(super) fn examples(path: &str, program: &str) -> String {
+    let examples = EXAMPLES.iter().filter(|(name, _)| *name == path).flat_map(|(_, examples)| *examples);
+    let examples = examples.map(|(comment, arguments)| {
+        format!("  # {comment}\n  {}\n", format!("{program} {arguments}").trim_end())
+    });
+    examples.collect::<Vec<_>>().join("\n")
+}
