@@ -7,6 +7,8 @@ mod cli;
 mod cluster;
 mod config;
 mod conformance;
+#[cfg(unix)]
+mod docs;
 mod measure;
 mod recordings;
 mod servers;

@@ -6,6 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::{TestDir, shop};
+use crate::support::svg::frames;
 
 fn recorded() -> TestDir {
     let dir = TestDir::with(&[("shop.yaml", &shop())]);
@@ -47,17 +48,6 @@ fn recording_exports_as_asciicast_markdown_and_svg() {
     let again = dir.run(&["recording", "export", "a.rec", "--svg", "-o", "a.svg"]);
     assert_eq!(again.code, 2, "{again:?}");
     assert_eq!(fs::read_to_string(dir.path().join("a.svg")).unwrap(), svg, "nothing is replaced");
-}
-
-/// Returns the text of each frame of an animated SVG.
-fn frames(svg: &str) -> Vec<String> {
-    let row = |id: &str| svg.split_once(&format!("<g id=\"{id}\">")).unwrap().1.split_once("</g>").unwrap().0;
-    let groups = svg.lines().filter(|line| line.starts_with("<g id=\"f"));
-    groups
-        .map(|group| {
-            group.split("href=\"#").skip(1).map(|rest| row(rest.split('"').next().unwrap())).collect()
-        })
-        .collect()
 }
 
 #[test]

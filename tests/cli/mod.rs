@@ -5,7 +5,6 @@ mod config;
 mod dump;
 mod explain;
 mod export;
-mod gallery;
 mod help;
 mod input;
 mod input_admission;
@@ -19,8 +18,6 @@ mod invalid_input;
 mod learn;
 mod output;
 mod pending;
-#[cfg(unix)]
-mod readme;
 mod recording;
 mod remedies;
 mod security;

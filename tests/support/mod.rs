@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 pub mod hostile;
 #[cfg(unix)]
 pub mod pty;
+pub mod svg;
 #[expect(dead_code, reason = "only the tests of the console use `assert_subquadratic`")]
 pub mod timing;
 pub mod wait;

@@ -1,0 +1,216 @@
+//! Runs documented shell commands in a directory with the files that they name, against a served sandbox.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context as _, bail, ensure};
+use clap::ArgMatches;
+use tempfile::TempDir;
+
+use super::page::{Example, Page};
+use super::{files_in, root};
+use crate::support::pty::{PtyCommand, Terminal, program};
+use crate::support::wait::wait_for;
+
+/// Programs of other projects. A command that uses only these is not run.
+const EXTERNAL: &[&str] = &["cargo", "dist", "docker", "export", "kube-scheduler", "kubectl"];
+/// Standard programs that are run.
+const STANDARD: &[&str] = &["cat", "mkdir", "printf", "rm", "tee"];
+
+/// Scripts on `PATH`. Exit codes are logged, because a pipeline hides them.
+const SCRIPTS: [(&str, &str); 4] = [
+    ("schedscope", r#""$PROGRAM" "$@"; code=$?; echo $code >> "$CODES"; exit $code"#),
+    ("kubectl", r#"case "$1" in get) cat "$FILES/dump.yaml";; kustomize) cat "$FILES/release.yaml";; esac"#),
+    ("helm", r#"cat "$FILES/release.yaml""#),
+    ("jq", "cat"),
+];
+
+/// The input files of the examples, and the cluster that their kubeconfig refers to.
+pub struct Fixtures {
+    directory: TempDir,
+    server: Child,
+}
+
+impl Fixtures {
+    pub fn start() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let [bin, files, kubeconfig] = ["bin", "files", "kubeconfig"].map(|name| directory.path().join(name));
+        fs::create_dir(&bin).unwrap();
+        for (name, script) in SCRIPTS {
+            fs::write(bin.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
+            fs::set_permissions(bin.join(name), fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        fs::create_dir(&files).unwrap();
+        for path in files_in(&root().join("tests/docs/files")) {
+            fs::copy(&path, files.join(path.file_name().unwrap())).unwrap();
+        }
+        for (from, to) in [("shop", "dump"), ("broken", "broken"), ("scheduler", "scheduler")] {
+            let from = root().join(format!("tests/cli/dumps/{from}.yaml"));
+            fs::copy(from, files.join(format!("{to}.yaml"))).unwrap();
+        }
+        let command = |arguments: &str| {
+            let mut command = Command::new(program());
+            command.args(arguments.split(' ')).current_dir(&files).env("KUBECONFIG", &kubeconfig);
+            command.stdin(Stdio::null()).stdout(Stdio::null());
+            command
+        };
+        let serve =
+            "sandbox -f cluster.yaml --serve-api --no-console --no-scheduler --kubeconfig-out ../kubeconfig";
+        let server = command(serve).stderr(Stdio::null()).spawn().unwrap();
+        let mut fixtures = Self { directory, server };
+        wait_for("the kubeconfig", || {
+            assert_eq!(fixtures.server.try_wait().unwrap(), None, "schedscope {serve}");
+            fs::metadata(&kubeconfig).is_ok_and(|file| file.len() > 0)
+        });
+        for arguments in ["dump -o cluster.tar.gz", "run -f cluster.yaml --record session.rec"] {
+            let done = command(arguments).output().unwrap();
+            assert!(matches!(done.status.code(), Some(0 | 1)), "{arguments}: {done:?}");
+        }
+        fixtures
+    }
+}
+
+impl Drop for Fixtures {
+    fn drop(&mut self) {
+        let _ = self.server.kill();
+        let _ = self.server.wait();
+    }
+}
+
+/// The working directory of one page.
+pub struct Shell<'a> {
+    fixtures: &'a Fixtures,
+    directory: TempDir,
+}
+
+impl<'a> Shell<'a> {
+    /// Creates a directory with the page's own files and the fixtures that it does not write itself.
+    pub fn new(fixtures: &'a Fixtures, page: &Page) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        for path in files_in(&fixtures.directory.path().join("files")) {
+            let name = path.file_name().unwrap().to_str().unwrap();
+            let writes = |example: &Example| {
+                ["-o", "--record", ">"].iter().any(|flag| example.command.contains(&format!("{flag} {name}")))
+            };
+            if !page.examples.iter().any(writes) {
+                fs::copy(&path, directory.path().join(name)).unwrap();
+            }
+        }
+        for (name, text) in &page.files {
+            fs::write(directory.path().join(name), text).unwrap();
+        }
+        Self { fixtures, directory }
+    }
+
+    pub fn directory(&self) -> &Path {
+        self.directory.path()
+    }
+
+    /// Checks an example. Returns the printed lines if it documents any.
+    pub fn run(&self, example: &Example) -> anyhow::Result<Option<Vec<String>>> {
+        if let Some(reason) = reason_not_to_run(&example.command)? {
+            ensure!(example.output.is_empty(), "its output cannot be checked, because it {reason}");
+            #[expect(clippy::print_stdout, reason = "--nocapture lists the commands that are not run")]
+            {
+                println!("not run, because it {reason}: {}", example.command);
+            }
+            return Ok(None);
+        }
+        let codes = self.directory().join(".codes");
+        fs::write(&codes, "")?;
+        let script = self.script(&example.command, &codes);
+        let printed = if example.output.is_empty() {
+            run_in_terminal(&script)
+        } else {
+            let done = Command::new("sh").args(["-c", &format!("exec 2>&1\n{script}")]).output()?;
+            String::from_utf8(done.stdout)?
+        };
+        // Exit code 1 is a negative answer, such as a pod that stays Pending.
+        let allowed: &[&str] = if example.output.is_empty() { &["0", "1"] } else { &["0", "1", "2", "3"] };
+        let codes = fs::read_to_string(&codes)?;
+        ensure!(
+            codes.lines().all(|code| allowed.contains(&code)),
+            "exit codes {codes:?}\n{}",
+            printed.trim_end()
+        );
+        let lines = printed.lines().map(|line| line.trim_end().to_owned());
+        Ok((!example.output.is_empty()).then(|| lines.collect()))
+    }
+
+    fn script(&self, command: &str, codes: &Path) -> String {
+        let (fixtures, directory) = (self.fixtures.directory.path().display(), self.directory().display());
+        format!(
+            "cd '{directory}'\n\
+             export PATH='{fixtures}/bin':\"$PATH\" FILES='{fixtures}/files' KUBECONFIG='{fixtures}/kubeconfig'\n\
+             export PROGRAM='{}' CODES='{}' SCHEDSCOPE_SETTINGS=/nonexistent XDG_STATE_HOME='{directory}/.state'\n\
+             unset SCHEDSCOPE_THEME COLUMNS\n{command}\n",
+            program().display(),
+            codes.display()
+        )
+    }
+}
+
+/// Runs a script, quits the console if it opens, and returns the final screen.
+fn run_in_terminal(script: &str) -> String {
+    let mut terminal = PtyCommand::with_program(Path::new("sh"), &["-c", script]).start();
+    let is_console = |terminal: &Terminal| terminal.screen().alternate_screen();
+    terminal
+        .wait_until("a console or an exit", || is_console(&terminal) || terminal.text().contains("<exit "));
+    if is_console(&terminal) {
+        terminal.wait_console();
+        terminal.send("q");
+    }
+    terminal.wait_exit();
+    terminal.text()
+}
+
+/// Parses a command, and returns why it cannot be run in a test, if that is so.
+fn reason_not_to_run(command: &str) -> anyhow::Result<Option<&'static str>> {
+    let words = shlex::split(command).context("invalid quoting")?;
+    let (mut is_external, mut reason) = (true, None);
+    for part in words.split(|word| ["|", "&", "&&"].contains(&word.as_str())).filter(|part| !part.is_empty())
+    {
+        let variables = part.iter().take_while(|word| word.contains('=')).count();
+        let end = part.iter().position(|word| word == ">").unwrap_or(part.len());
+        let name = part[variables].as_str();
+        if name == "schedscope" {
+            let matches = schedscope::cli::command().try_get_matches_from(&part[variables..end]);
+            match matches {
+                Ok(matches) => reason = reason.or_else(|| obstacle(&matches)),
+                Err(error) if error.use_stderr() => return Err(error.into()),
+                Err(_help_or_version) => {}
+            }
+        } else if ![EXTERNAL, STANDARD, &SCRIPTS.map(|(name, _)| name)].concat().contains(&name) {
+            bail!("unknown program {name}: list it in {}", file!());
+        }
+        // The stub of kubectl provides the dumps that later commands read.
+        is_external &= EXTERNAL.contains(&name) && !(name == "kubectl" && end < part.len());
+    }
+    Ok(reason.or(is_external.then_some("is not a schedscope command")))
+}
+
+fn obstacle(matches: &ArgMatches) -> Option<&'static str> {
+    let (name, arguments) = matches.subcommand()?;
+    let has = |id: &str| {
+        arguments.ids().any(|other| other == id)
+            && arguments.value_source(id) == Some(clap::parser::ValueSource::CommandLine)
+    };
+    if matches!(name, "serve" | "attach") || has("operate") {
+        Some("requires a control plane")
+    } else if has("context") {
+        Some("requires another kubeconfig context")
+    } else if has("watch") || has("no_console") || name == "live" && has("output") {
+        Some("runs until it is interrupted")
+    } else if arguments
+        .try_get_one::<std::net::SocketAddr>("serve_api")
+        .ok()
+        .flatten()
+        .is_some_and(|at| at.port() > 0)
+    {
+        Some("requires a fixed port")
+    } else {
+        None
+    }
+}
