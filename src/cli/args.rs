@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
-use crate::cli::controllers::ControllerArgs;
+use crate::cli::controllers::{ControllerArgs, Sample};
 use crate::cli::embedded_config::TrustArgs;
 use crate::cli::profiles::ProfileArgs;
 use crate::sandbox::store::object_limit::ObjectLimit;
@@ -62,6 +62,11 @@ pub struct ObjectLimitArgs {
 impl InputArgs {
     /// The default random seed.
     pub const SEED: u64 = 1;
+
+    /// Returns whether the arguments select the default sample cluster.
+    pub(super) fn is_static_sample(&self) -> bool {
+        self.filenames.is_empty() && self.controllers.sample.unwrap_or_default() == Sample::Static
+    }
 }
 
 /// Arguments of `schedscope sandbox`.

@@ -29,6 +29,7 @@ use crate::sandbox::Sandbox;
 use crate::sandbox::controllers::Controllers;
 use crate::sandbox::controllers::device_drivers::DeviceDrivers;
 use crate::sandbox::controllers::manager::{ControllerKind, ControllerSettings};
+use crate::sandbox::sample;
 use crate::sandbox::store::SandboxApi;
 use crate::scheduler::SchedulerOptions;
 use crate::session::{LoadMessages, RecordingControl};
@@ -122,7 +123,11 @@ pub(super) fn build_prepared(
     start: Time,
     prepare: impl FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]),
 ) -> anyhow::Result<Setup> {
-    let configuration = read_configuration(args, program)?;
+    let mut with_gates = args.clone();
+    if args.is_static_sample() {
+        with_gates.gates.list = sample::feature_gates(&args.gates.list);
+    }
+    let configuration = read_configuration(&with_gates, program)?;
     let (input, name) = if args.filenames.is_empty() {
         let mut sample = LoadedInput::from_sources(vec![args.controllers.source()])?;
         // A sample has running pods like a dump, but is complete by definition.

@@ -1,9 +1,10 @@
 //! The sample cluster that is loaded if no input is given.
 //!
-//! It uses no volumes, pod affinity or topology spread constraints. `sample.yaml` documents the outcome of
-//! each pending pod, which matches kube-scheduler v1.36.3.
+//! Its first cycle scores several nodes, and its first ten show an unschedulable pod, a preemption, a pod in
+//! backoffQ and pods waiting at Permit. `sample.yaml` documents the outcome of each pending pod.
 
 use schedscope_api::manifest::Source;
+use schedscope_scheduler::config::Gate;
 
 /// The embedded manifest of the sample cluster.
 pub const TEXT: &str = include_str!("sample.yaml");
@@ -11,6 +12,19 @@ pub const TEXT: &str = include_str!("sample.yaml");
 /// The embedded manifest of a small cluster with simulated controllers: workloads of every kind, a
 /// PodDisruptionBudget and a node group.
 pub const WORKLOADS_TEXT: &str = include_str!("sample_workloads.yaml");
+
+/// The feature gates that the sample's gang requires.
+const GANG_GATES: [Gate; 2] = [Gate::GenericWorkload, Gate::GangScheduling];
+
+/// Adds the feature gates of the sample cluster to a `--feature-gates` list, unless the list sets one of them.
+pub fn feature_gates(list: &str) -> String {
+    let mut names = list.split(',').map(|entry| entry.split('=').next().unwrap_or_default().trim());
+    if names.any(|name| name == "AllAlpha" || GANG_GATES.iter().any(|gate| gate.as_str() == name)) {
+        return list.to_owned();
+    }
+    let enabled = GANG_GATES.map(|gate| format!("{gate}=true")).join(",");
+    if list.is_empty() { enabled } else { format!("{enabled},{list}") }
+}
 
 /// Returns the sample with simulated controllers as a manifest source.
 pub fn workloads_source() -> Source {
@@ -86,7 +100,7 @@ mod tests {
     fn priorities_come_from_the_classes() {
         let api = sample_api();
         let priority = |namespace, name| pod(&api, namespace, name).spec.priority.unwrap();
-        assert_eq!(priority("kube-system", "log-agent-b-4"), 2_000_001_000);
+        assert_eq!(priority("kube-system", "kube-proxy-b-4"), 2_000_001_000);
         assert_eq!(priority("shop", "web-5"), 1000);
         assert_eq!(priority("batch", "import-1"), 10);
         assert_eq!(pod(&api, "ml", "urgent-1").spec.preemption_policy.as_deref(), Some("Never"));
@@ -105,6 +119,13 @@ mod tests {
         let (one, other) = (node(&api, "b-1"), node(&api, "b-2"));
         assert_eq!((one.status, one.spec), (other.status, other.spec));
         assert_eq!(load("b-1"), load("b-2"));
+    }
+
+    #[test]
+    fn gates_of_the_user_take_precedence() {
+        assert_eq!(feature_gates(""), "GenericWorkload=true,GangScheduling=true");
+        assert_eq!(feature_gates("A=false"), "GenericWorkload=true,GangScheduling=true,A=false");
+        assert_eq!(feature_gates("A=true, GenericWorkload=false"), "A=true, GenericWorkload=false");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 # The sample cluster: 12 nodes in 3 zones, 43 running pods, and 15 pending pods that show every outcome.
 # It is an ordinary manifest for `schedscope sandbox -f`. The comment on a pending pod describes the result of scheduling
 # it alone; "In a full run" describes the result when the whole queue is scheduled in priority order.
+# With -f, add --feature-gates=GenericWorkload=true,GangScheduling=true, or the pods of the gang are scheduled one by one.
 apiVersion: v1
 kind: List
 items:
@@ -12,7 +13,8 @@ items:
 - {apiVersion: v1, kind: Namespace, metadata: {name: monitoring}}
 - {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 
-# ---- PriorityClasses, highest first: the platform, the shop's critical path, the default, batch jobs.
+# ---- PriorityClasses, highest first.
+- {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: frontend}, value: 200000}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: platform}, value: 100000}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: critical}, value: 10000}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: patient}, value: 5000, preemptionPolicy: Never}
@@ -592,6 +594,7 @@ items:
      ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: search-84c7, uid: replicaset-search-84c7, controller: true}]}
   spec:
     nodeName: b-4
+    priorityClassName: frontend
     containers:
     - {name: search, image: "registry.example.com/shop/search:2.4.1", resources: {requests: {cpu: 1, memory: 2Gi}}}
   status: {phase: Running, startTime: "2025-12-30T08:00:00Z"}
@@ -602,6 +605,7 @@ items:
      ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: search-84c7, uid: replicaset-search-84c7, controller: true}]}
   spec:
     nodeName: c-1
+    priorityClassName: frontend
     containers:
     - {name: search, image: "registry.example.com/shop/search:2.4.1", resources: {requests: {cpu: 1, memory: 2Gi}}}
   status: {phase: Running, startTime: "2025-12-30T08:00:00Z"}
@@ -661,7 +665,7 @@ items:
   spec:
     nodeName: a-3
     priorityClassName: batch
-    terminationGracePeriodSeconds: 3
+    terminationGracePeriodSeconds: 0
     containers:
     - {name: nightly, image: "registry.example.com/batch/nightly:1.0.0", resources: {requests: {cpu: 1500m, memory: 2Gi}}}
   status: {phase: Running, startTime: "2025-12-31T23:01:00Z"}
@@ -726,47 +730,7 @@ items:
     - {name: notebook, image: "registry.example.com/ml/notebook:1.0.0", resources: {requests: {cpu: 2, memory: 8Gi}}}
   status: {phase: Running, startTime: "2025-12-30T08:00:00Z"}
 
-# ---- Pending pods
-
-# Schedulable: targets only b-4, like a DaemonSet pod, and tolerates the cordon.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: log-agent-b-4, namespace: kube-system, labels: {app: log-agent},
-     ownerReferences: [{apiVersion: apps/v1, kind: DaemonSet, name: log-agent, uid: daemonset-log-agent, controller: true}]}
-  spec:
-    priorityClassName: system-node-critical
-    affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
-      {matchFields: [{key: metadata.name, operator: In, values: [b-4]}]}]}}}
-    tolerations: [{operator: Exists}]
-    containers:
-    - {name: log-agent, image: "registry.example.com/kube-system/log-agent:1.0.0", resources: {requests: {cpu: 100m, memory: 128Mi}}}
-
-# Preempts: in zone eu-1a, it fits on a-2 without import-1 or on a-3 without nightly-1. import-1 has a lower priority,
-# but its budget allows no disruption, so nightly-1 is evicted. In a full run: bound to a-3 after 3 seconds.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: checkout-3, namespace: shop, labels: {app: checkout},
-     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: checkout-7b44, uid: replicaset-checkout-7b44, controller: true}]}
-  spec:
-    priorityClassName: critical
-    affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
-      {matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [eu-1a]}]}]}}}
-    containers:
-    - {name: checkout, image: "registry.example.com/shop/checkout:1.0.0", resources: {requests: {cpu: 2500m, memory: 2Gi}}}
-
-# Requires preemption, but its PriorityClass has preemptionPolicy Never.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: urgent-1, namespace: ml, labels: {app: urgent},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: urgent-1, uid: job-urgent-1, controller: true}]}
-  spec:
-    priorityClassName: patient
-    nodeSelector: {topology.kubernetes.io/zone: eu-1b}
-    containers:
-    - {name: urgent, image: "registry.example.com/ml/urgent:1.0.0", resources: {requests: {cpu: 3500m, memory: 4Gi}}}
+# ---- Pending pods, in the order in which they are scheduled
 
 # Schedulable, with a clear winner: c-2 has the preferred disk and the image.
 - apiVersion: v1
@@ -775,114 +739,25 @@ items:
     {name: search-3, namespace: shop, labels: {app: search},
      ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: search-84c7, uid: replicaset-search-84c7, controller: true}]}
   spec:
+    priorityClassName: frontend
     affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [
       {weight: 50, preference: {matchExpressions: [{key: disk, operator: In, values: [ssd]}]}}]}}
     containers:
     - {name: search, image: "registry.example.com/shop/search:2.4.1", resources: {requests: {cpu: 500m, memory: 1Gi}}}
 
-# Schedulable, with a tie: b-1 and b-2 have the same total score.
+# Schedulable: targets only b-4, like a DaemonSet pod, and tolerates the cordon.
 - apiVersion: v1
   kind: Pod
   metadata:
-    {name: cart-4, namespace: shop, labels: {app: cart},
-     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: cart-58bd, uid: replicaset-cart-58bd, controller: true}]}
+    {name: log-agent-b-4, namespace: kube-system, labels: {app: log-agent},
+     ownerReferences: [{apiVersion: apps/v1, kind: DaemonSet, name: log-agent, uid: daemonset-log-agent, controller: true}]}
   spec:
-    nodeSelector: {example.com/pool: twins}
-    containers:
-    - {name: cart, image: "registry.example.com/shop/cart:1.0.0", resources: {requests: {cpu: 500m, memory: 512Mi}}}
-
-# Schedulable on seven nodes. In a full run: bound to b-1 or b-2, whichever was not selected for cart-4.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: web-5, namespace: shop, labels: {app: web},
-     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-6c9f, uid: replicaset-web-6c9f, controller: true}]}
-  spec:
-    containers:
-    - {name: web, image: "registry.example.com/shop/web:5.12.0", resources: {requests: {cpu: 500m, memory: 512Mi}}}
-
-# Schedulable, with a low priority.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: nightly-4, namespace: batch, labels: {app: nightly},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: nightly, uid: job-nightly, controller: true}]}
-  spec:
-    priorityClassName: batch
-    terminationGracePeriodSeconds: 3
-    containers:
-    - {name: nightly, image: "registry.example.com/batch/nightly:1.0.0", resources: {requests: {cpu: 250m, memory: 512Mi}}}
-
-# Schedulable on one node: b-3, the other database node, has insufficient memory.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: redis-1, namespace: db, labels: {app: redis},
-     ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: redis, uid: statefulset-redis, controller: true}]}
-  spec:
-    priorityClassName: critical
-    nodeSelector: {dedicated: db}
-    tolerations: [{key: dedicated, value: db, effect: NoSchedule}]
-    containers:
-    - {name: redis, image: "registry.example.com/db/redis:1.0.0", resources: {requests: {cpu: 2, memory: 24Gi}}}
-
-# Schedulable on the only node with GPUs.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: train-1, namespace: ml, labels: {app: train},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train-1, uid: job-train-1, controller: true}]}
-  spec:
-    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
-    containers:
-    - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 4, memory: 16Gi, example.com/gpu: "2"}, limits: {example.com/gpu: "2"}}}
-
-# Schedulable alone. In a full run: train-1 is scheduled first, which leaves only one GPU.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: train-2, namespace: ml, labels: {app: train},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train-2, uid: job-train-2, controller: true}]}
-  spec:
-    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
-    containers:
-    - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 4, memory: 8Gi, example.com/gpu: "2"}, limits: {example.com/gpu: "2"}}}
-
-# Schedulable only after a pod is removed. In a full run: fits on c-1 when report-1 is removed after 20 seconds.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: report-2, namespace: batch, labels: {app: report},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: report-2, uid: job-report-2, controller: true}]}
-  spec:
-    priorityClassName: batch
-    nodeSelector: {topology.kubernetes.io/zone: eu-1c}
-    containers:
-    - {name: report, image: "registry.example.com/batch/report:1.0.0", resources: {requests: {cpu: 3, memory: 4Gi}}}
-
-# Gated: not tried until its scheduling gate is removed.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: release-1, namespace: batch, labels: {app: release},
-     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: release-1, uid: job-release-1, controller: true}]}
-  spec:
-    priorityClassName: batch
-    schedulingGates: [{name: example.com/approval}]
-    containers:
-    - {name: release, image: "registry.example.com/batch/release:1.0.0", resources: {requests: {cpu: 500m, memory: 256Mi}}}
-
-# Unschedulable for four reasons: nodes are cordoned, tainted, in another zone, or have insufficient cpu.
-- apiVersion: v1
-  kind: Pod
-  metadata:
-    {name: legacy-1, namespace: shop, labels: {app: legacy},
-     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: legacy-1a2b, uid: replicaset-legacy-1a2b, controller: true}]}
-  spec:
+    priorityClassName: platform
     affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
-      {matchExpressions: [{key: topology.kubernetes.io/zone, operator: NotIn, values: [eu-1a]}]}]}}}
+      {matchFields: [{key: metadata.name, operator: In, values: [b-4]}]}]}}}
+    tolerations: [{operator: Exists}]
     containers:
-    - {name: legacy, image: "registry.example.com/shop/legacy:1.0.0", resources: {requests: {cpu: 6, memory: 4Gi}}}
+    - {name: log-agent, image: "registry.example.com/kube-system/log-agent:1.0.0", resources: {requests: {cpu: 100m, memory: 128Mi}}}
 
 # Unschedulable: node-exporter-1 already uses the host port on c-2.
 - apiVersion: v1
@@ -908,3 +783,139 @@ items:
     tolerations: [{key: dedicated, value: db, effect: NoSchedule}]
     containers:
     - {name: postgres, image: "registry.example.com/db/postgres:1.0.0", resources: {requests: {cpu: 4, memory: 32Gi}}}
+
+# Schedulable on one node: b-3, the other database node, has insufficient memory.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: redis-1, namespace: db, labels: {app: redis},
+     ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: redis, uid: statefulset-redis, controller: true}]}
+  spec:
+    priorityClassName: critical
+    nodeSelector: {dedicated: db}
+    tolerations: [{key: dedicated, value: db, effect: NoSchedule}]
+    containers:
+    - {name: redis, image: "registry.example.com/db/redis:1.0.0", resources: {requests: {cpu: 2, memory: 24Gi}}}
+
+# Preempts: in zone eu-1a, it fits on a-2 without import-1 or on a-3 without nightly-1. import-1 has a lower priority,
+# but its budget allows no disruption, so nightly-1 is evicted. It has no grace period, so its deletion moves
+# checkout-3 to backoffQ at once. In a full run: bound to a-3.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: checkout-3, namespace: shop, labels: {app: checkout},
+     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: checkout-7b44, uid: replicaset-checkout-7b44, controller: true}]}
+  spec:
+    priorityClassName: critical
+    affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
+      {matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [eu-1a]}]}]}}}
+    containers:
+    - {name: checkout, image: "registry.example.com/shop/checkout:1.0.0", resources: {requests: {cpu: 2500m, memory: 2Gi}}}
+
+# A gang, schedulable on the only node with GPUs. The first two pods wait at Permit until the third is reserved.
+- apiVersion: scheduling.k8s.io/v1alpha2
+  kind: PodGroup
+  metadata: {name: train, namespace: ml}
+  spec: {schedulingPolicy: {gang: {minCount: 3}}}
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: train-1, namespace: ml, labels: {app: train},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train, uid: job-train, controller: true}]}
+  spec:
+    priorityClassName: patient
+    schedulingGroup: {podGroupName: train}
+    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
+    containers:
+    - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 1, memory: 4Gi, example.com/gpu: "1"}, limits: {example.com/gpu: "1"}}}
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: train-2, namespace: ml, labels: {app: train},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train, uid: job-train, controller: true}]}
+  spec:
+    priorityClassName: patient
+    schedulingGroup: {podGroupName: train}
+    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
+    containers:
+    - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 1, memory: 4Gi, example.com/gpu: "1"}, limits: {example.com/gpu: "1"}}}
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: train-3, namespace: ml, labels: {app: train},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train, uid: job-train, controller: true}]}
+  spec:
+    priorityClassName: patient
+    schedulingGroup: {podGroupName: train}
+    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
+    containers:
+    - {name: train, image: "registry.example.com/ml/train:1.0.0", resources: {requests: {cpu: 1, memory: 4Gi, example.com/gpu: "1"}, limits: {example.com/gpu: "1"}}}
+
+# Requires preemption, but its PriorityClass has preemptionPolicy Never.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: urgent-1, namespace: ml, labels: {app: urgent},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: urgent-1, uid: job-urgent-1, controller: true}]}
+  spec:
+    priorityClassName: patient
+    nodeSelector: {topology.kubernetes.io/zone: eu-1b}
+    containers:
+    - {name: urgent, image: "registry.example.com/ml/urgent:1.0.0", resources: {requests: {cpu: 3500m, memory: 4Gi}}}
+
+# Schedulable alone. In a full run: the gang train is scheduled first, which leaves no GPU.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: tune-1, namespace: ml, labels: {app: tune},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: tune-1, uid: job-tune-1, controller: true}]}
+  spec:
+    tolerations: [{key: example.com/gpu, operator: Exists, effect: NoSchedule}]
+    containers:
+    - {name: tune, image: "registry.example.com/ml/tune:1.0.0", resources: {requests: {cpu: 4, memory: 8Gi, example.com/gpu: "2"}, limits: {example.com/gpu: "2"}}}
+
+# Unschedulable for four reasons: nodes are cordoned, tainted, in another zone, or have insufficient cpu.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: legacy-1, namespace: shop, labels: {app: legacy},
+     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: legacy-1a2b, uid: replicaset-legacy-1a2b, controller: true}]}
+  spec:
+    affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
+      {matchExpressions: [{key: topology.kubernetes.io/zone, operator: NotIn, values: [eu-1a]}]}]}}}
+    containers:
+    - {name: legacy, image: "registry.example.com/shop/legacy:1.0.0", resources: {requests: {cpu: 6, memory: 4Gi}}}
+
+# Schedulable on seven nodes, with a tie: b-1 and b-2 have the same total score.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: web-5, namespace: shop, labels: {app: web},
+     ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-6c9f, uid: replicaset-web-6c9f, controller: true}]}
+  spec:
+    containers:
+    - {name: web, image: "registry.example.com/shop/web:5.12.0", resources: {requests: {cpu: 500m, memory: 512Mi}}}
+
+# Schedulable only after a pod is removed. In a full run: fits on c-1 when report-1 is removed after 20 seconds.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: report-2, namespace: batch, labels: {app: report},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: report-2, uid: job-report-2, controller: true}]}
+  spec:
+    priorityClassName: batch
+    nodeSelector: {topology.kubernetes.io/zone: eu-1c}
+    containers:
+    - {name: report, image: "registry.example.com/batch/report:1.0.0", resources: {requests: {cpu: 3, memory: 4Gi}}}
+
+# Gated: not tried until its scheduling gate is removed.
+- apiVersion: v1
+  kind: Pod
+  metadata:
+    {name: release-1, namespace: batch, labels: {app: release},
+     ownerReferences: [{apiVersion: batch/v1, kind: Job, name: release-1, uid: job-release-1, controller: true}]}
+  spec:
+    priorityClassName: batch
+    schedulingGates: [{name: example.com/approval}]
+    containers:
+    - {name: release, image: "registry.example.com/batch/release:1.0.0", resources: {requests: {cpu: 500m, memory: 256Mi}}}

@@ -33,11 +33,11 @@ fn commands_print_lines_without_escape_sequences() {
     assert!(printed.starts_with("sample, paused, time 0ms: cycle 0, 0 bound"), "{printed}");
     let attempts: Vec<&str> = printed.lines().filter(|line| line.starts_with("Cycle ")).collect();
     assert_eq!(attempts.len(), 4, "{printed}");
-    assert!(attempts[0].starts_with("Cycle 1, kube-system/log-agent-b-4: bound to b-4"), "{printed}");
-    assert!(attempts[1].starts_with("Cycle 2, monitoring/node-exporter-2: "), "{printed}");
+    assert!(attempts[0].starts_with("Cycle 1, shop/search-3: bound to c-2"), "{printed}");
+    assert!(attempts[1].starts_with("Cycle 2, kube-system/log-agent-b-4: "), "{printed}");
     assert!(attempts[2].starts_with("Cycle 1, "), "one step back: {printed}");
     assert_eq!(attempts[3], attempts[1], "the same again: {printed}");
-    assert!(printed.contains("cycle 2, 1 bound, "), "{printed}");
+    assert!(printed.contains("cycle 2, 2 bound, "), "{printed}");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn script_waits_for_run_to_and_for_a_search_in_a_recording() {
 fn interactive_plain_mode_prompts_and_exits_on_a_signal() {
     let mut terminal = PtyCommand::new(&["sandbox", "--plain"]).env("TERM", "dumb").start();
     terminal.wait_text("Type help for the commands");
-    terminal.send("cycle\r").wait_text("Cycle 1, kube-system/log-agent-b-4");
+    terminal.send("cycle\r").wait_text("Cycle 1, shop/search-3");
     terminal.signal("TERM");
     assert_eq!(terminal.wait_exit(), 143);
 }
@@ -116,6 +116,7 @@ fn interactive_plain_mode_prompts_and_exits_on_a_signal() {
 fn output_is_suitable_for_screen_readers() {
     let lines = [
         "watch chosen",
+        "cycle",
         "cycle",
         "cycle",
         "show queues",

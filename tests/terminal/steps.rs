@@ -74,8 +74,8 @@ fn a_name_is_copied_through_the_terminal() {
     let mut terminal = console();
     terminal.send("c").wait_until_copied();
     let copied = &terminal.requests().copied;
-    // kube-system/log-agent-b-4 is the first in the queue.
-    assert_eq!(copied, &["a3ViZS1zeXN0ZW0vbG9nLWFnZW50LWItNA=="]);
+    // shop/search-3 is the first in the queue.
+    assert_eq!(copied, &["c2hvcC9zZWFyY2gtMw=="]);
 }
 
 #[test]

@@ -98,10 +98,11 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
     let seed = table.get("seed").and_then(|field| field.number()).unwrap_or(1);
     let lasts = table.get("lasts").and_then(|field| field.duration());
     let attempt = table.get("attempt").and_then(|field| field.duration()).unwrap_or(DEFAULT_CYCLE_TIME);
-    let feature_gates = text("featureGates").unwrap_or_default();
+    let mut feature_gates = text("featureGates").unwrap_or_default();
     let config = table.get("config").and_then(|field| config(&field, sources));
     let manifests = table.require("cluster", "files, objects, generate or sample");
-    let manifests = manifests.map(|field| cluster(&field, seed, sources)).unwrap_or_default();
+    let manifests =
+        manifests.map(|field| cluster(&field, seed, &mut feature_gates, sources)).unwrap_or_default();
     let controllers = table.get("controllers").and_then(|field| controllers(&field));
     let steps = table.get("steps").map(|field| steps::read(&field, sources)).unwrap_or_default();
     let end_of_steps = steps.last().map_or(Duration::ZERO, |step| step.at);
@@ -139,11 +140,18 @@ fn read_file(field: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opt
     (sources.file)(name).map_err(|error| field.report(error)).ok()
 }
 
-fn cluster(field: &Field<'_>, seed: u64, sources: ExternalSources<'_>) -> Vec<Source> {
+/// Reads the initial cluster, and adds the gates that it requires to `feature_gates`.
+fn cluster(
+    field: &Field<'_>,
+    seed: u64,
+    feature_gates: &mut String,
+    sources: ExternalSources<'_>,
+) -> Vec<Source> {
     let Some(table) = field.table() else { return Vec::new() };
     let mut manifests = Vec::new();
     if table.get("sample").and_then(|field| field.flag()).unwrap_or(false) {
         manifests.push(sample::source());
+        *feature_gates = sample::feature_gates(feature_gates);
     }
     for file in table.get("files").map(|field| field.one_or_more()).unwrap_or_default() {
         if let Some(name) = file.text()
