@@ -26,6 +26,7 @@ pub(super) fn options(args: &ConsoleArgs) -> anyhow::Result<TuiOptions> {
         has_mouse: files.has_mouse,
         source: Some(Arc::new(files)),
         is_plain: args.plain,
+        has_welcome: false,
         log: LogRing::default(),
     })
 }

@@ -65,6 +65,8 @@ pub struct TuiOptions {
     pub has_mouse: bool,
     /// Whether to use line-based input and output instead of a full screen.
     pub is_plain: bool,
+    /// Whether to start with the introduction to the sample cluster.
+    pub has_welcome: bool,
     /// The source of the program's own log lines.
     pub log: LogRing,
 }
@@ -77,6 +79,7 @@ impl TuiOptions {
             source: None,
             has_mouse: true,
             is_plain: false,
+            has_welcome: false,
             log: LogRing::default(),
         }
     }
@@ -113,6 +116,9 @@ pub fn run_with(
         tracing::warn!(target: "settings", "{warning}");
     }
     let mut shell = Shell::new(session.view(), options.appearance);
+    if options.has_welcome {
+        shell.show_welcome();
+    }
     if let Some(course) = course {
         shell.open_course(course);
     }

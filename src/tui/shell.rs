@@ -51,6 +51,7 @@ mod actions;
 mod appearance;
 mod buffer_text;
 mod draw;
+mod following;
 mod history;
 mod lesson;
 mod live;
@@ -58,8 +59,10 @@ mod model;
 mod mouse;
 mod overlay_stack;
 mod watches;
+mod welcome;
 mod workspace;
 
+use following::Following;
 use history::Direction;
 use lesson::{LessonOutcome, LessonPanel};
 use model::Model;
@@ -146,6 +149,11 @@ impl Shell {
         self.lesson = Some(LessonPanel::new(course));
     }
 
+    /// Shows the introduction to the sample cluster until the first key press or click.
+    pub const fn show_welcome(&mut self) {
+        self.model.has_welcome = true;
+    }
+
     /// Draws a frame. `buf` is the whole screen.
     pub fn draw(&mut self, buf: &mut Buffer) {
         self.model.poll_changes();
@@ -175,6 +183,9 @@ impl Shell {
     pub fn on_view(&mut self, view: Arc<SessionView>) {
         let old = self.model.replace_view(view);
         self.overlays.on_view(&old, &self.model.view);
+        if model::is_step(&old, &self.model.view) {
+            self.workspace.following.on_step(self.workspace.selected.as_ref());
+        }
         self.workspace.follow_selection(&self.model);
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
             self.workspace.show_breakpoint_hit(&self.model);
@@ -275,7 +286,7 @@ impl Shell {
 
     /// Sets the current selection.
     pub fn select(&mut self, subject: Subject) {
-        self.workspace.selected = Some(subject);
+        self.workspace.select(subject);
     }
 
     /// Returns whether an overlay is open.
@@ -286,6 +297,7 @@ impl Shell {
     /// Handles a key press.
     pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
         self.model.dismiss_notice();
+        self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
         let contexts = self.overlays.contexts().map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
             (Some(Target::Action(action)), _) => self.dispatch(action),
@@ -340,6 +352,7 @@ impl Shell {
     }
 
     fn click(&mut self, position: Position) {
+        self.model.has_welcome = false;
         let tab = self.screen.tab_at(position);
         if tab.is_none() {
             self.drag = BorderDrag::start(position, &self.screen.places);
@@ -454,7 +467,7 @@ impl Shell {
 
     fn apply_pane_outcome(&mut self, outcome: Outcome) {
         if outcome != Outcome::Ignored {
-            self.workspace.follow_selection(&self.model);
+            self.workspace.follow_user(&self.model);
         }
         let Outcome::Request(request) = outcome else { return };
         match request {
@@ -572,7 +585,10 @@ impl Shell {
             Action::FocusNext => self.workspace.cycle_focus(Direction::Forward, &self.model),
             Action::FocusPrevious => self.workspace.cycle_focus(Direction::Back, &self.model),
             // If the pane does not handle `Open`, show the selection in the details pane.
-            Action::Open if self.selected().is_some() => self.go_to_pane(PaneId::Details),
+            Action::Open if self.selected().is_some() => {
+                self.workspace.following = Following::Choice;
+                self.go_to_pane(PaneId::Details);
+            }
             Action::Back => self.back(),
             Action::Zoom => self.workspace.arrangement.is_zoomed ^= true,
 
@@ -610,6 +626,7 @@ impl Shell {
             self.jump_back();
         } else {
             self.workspace.arrangement.halves = None;
+            self.workspace.following = Following::Cycle;
         }
     }
 

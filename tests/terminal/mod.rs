@@ -15,5 +15,6 @@ mod settings;
 mod sizes;
 mod speed;
 mod steps;
+mod stories;
 mod suspend;
 mod workflows;

@@ -50,13 +50,24 @@ pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
         CycleOutcome::Unschedulable { message, nominated_node } => {
             let cause = why_unschedulable(trace).unwrap_or_else(|| message.clone());
             match nominated_node {
-                Some(node) => format!("nominated to {node}; {cause}"),
+                Some(node) => format!("nominated to {node}{}; {cause}", preempted(trace)),
                 None => cause,
             }
         }
         CycleOutcome::Error { message } => format!("failed, will be retried: {message}"),
         CycleOutcome::Skipped { reason } => format!("skipped: {reason}"),
     }
+}
+
+/// Names the victims of the cycle's preemption: `, preempting batch/train-3`. Empty if there are none.
+fn preempted(trace: &CycleTrace) -> String {
+    let evidence = trace.post_filter.as_ref().and_then(|result| result.evidence.as_ref());
+    let selected = evidence.and_then(|evidence| {
+        evidence.candidates.iter().find(|it| evidence.selected.as_ref() == Some(&it.node_name))
+    });
+    let victims = selected.into_iter().flat_map(|candidate| &candidate.victims.pods);
+    let names: Vec<String> = victims.map(|victim| victim.pod.key().to_string()).collect();
+    if names.is_empty() { String::new() } else { format!(", preempting {}", listed(&names, N_VICTIMS_NAMED)) }
 }
 
 fn progress_text(trace: &CycleTrace) -> String {

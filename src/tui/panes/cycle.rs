@@ -1,9 +1,11 @@
-//! The cycle pane: the current or last scheduling cycle as a tree of extension points and plugins.
+//! The cycle pane: the pipeline of the current or last scheduling cycle, its result so far, and a tree of its
+//! extension points and plugins.
 //!
 //! It shows only what the trace contains: a phase that has not run has no verdict, and the next phase is
 //! marked. If the cycle is part of a pod group's cycle, the group is shown above it.
 
 mod group;
+mod pipeline;
 mod preemption;
 mod tally;
 
@@ -50,6 +52,21 @@ const MIN_WIDTH: u16 = 10;
 /// Minimum number of skipped plugins that are folded into one row.
 const FOLD_THRESHOLD: usize = 3;
 
+/// Maximum number of preemption candidates that are all unfolded. Otherwise only the selected one is.
+const N_CANDIDATES_UNFOLDED: usize = 3;
+/// The phases with plugin rows, in the order in which they are folded to fit the pane.
+const FOLD_ORDER: [Phase; 9] = [
+    Phase::PreScore,
+    Phase::Reserve,
+    Phase::PreBind,
+    Phase::Bind,
+    Phase::Permit,
+    Phase::PreFilter,
+    Phase::Score,
+    Phase::Filter,
+    Phase::PostFilter,
+];
+
 /// Identifies a row of the tree.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum RowId {
@@ -78,8 +95,8 @@ pub struct CyclePane {
     tree: TreeState<RowId>,
     /// Where the tree was last drawn.
     area: Rect,
-    /// The cycle number and phase that were last drawn.
-    last_drawn: Option<(u64, Phase)>,
+    /// The cycle number, phase and height that were last drawn.
+    last_drawn: Option<(u64, Phase, u16)>,
     /// The group cycle number and placement index that were last unfolded.
     unfolded: Option<(u64, usize)>,
 }
@@ -123,6 +140,37 @@ impl CyclePane {
             self.tree.open(id(index));
         }
         self.unfolded = newest;
+    }
+
+    /// Unfolds the victims of a preemption and the rows of `main`. Unless the user has selected a row, also unfolds
+    /// as many other phases as fit.
+    fn fold_to_fit(&mut self, main: Phase, tally: &Tally, cx: &Cx<'_>) {
+        let trace = &*tally.trace;
+        let nominated = trace.post_filter.as_ref().and_then(|result| result.nominated_node.as_ref());
+        let candidates = candidates(trace);
+        for Candidate { node_name, .. } in candidates {
+            if candidates.len() <= N_CANDIDATES_UNFOLDED || Some(node_name) == nominated {
+                self.tree.open(vec![RowId::Phase(Phase::PostFilter), RowId::Candidate(node_name.clone())]);
+            }
+        }
+        if !self.tree.selected().is_empty() || self.find.is_on() {
+            return;
+        }
+        for phase in FOLD_ORDER {
+            self.tree.open(vec![RowId::Phase(phase)]);
+        }
+        let items = self.items(tally, cx);
+        for phase in FOLD_ORDER.into_iter().filter(|phase| *phase != main) {
+            // The rows of PreScore repeat those of Score.
+            if phase == Phase::PreScore || self.tree.flatten(&items).len() > usize::from(self.area.height) {
+                self.tree.close(&[RowId::Phase(phase)]);
+            }
+        }
+    }
+
+    fn items(&self, tally: &Tally, cx: &Cx<'_>) -> Vec<Item> {
+        let width = usize::from(self.area.width);
+        TreeDrawer { trace: &tally.trace, tally, tree: &self.tree, find: &self.find, width, cx }.items()
     }
 
     fn subject(&self, trace: &CycleTrace) -> Option<Subject> {
@@ -247,7 +295,8 @@ impl Pane for CyclePane {
         let area = area.intersection(buf.area);
         let Some(trace) = &cx.view.scheduler.cycle else {
             self.tally = Prepared::default();
-            frame::empty(area, buf, &no_cycle_message(cx), cx);
+            let rest = render_pipeline(area, buf, None, cx);
+            frame::empty(rest, buf, &no_cycle_message(cx), cx);
             return;
         };
         let tally = self.tally.update(&(), cx.job_request(Freshness::Any), |_| {
@@ -260,22 +309,26 @@ impl Pane for CyclePane {
         if area.width < MIN_WIDTH || area.height == 0 {
             return;
         }
-        let header = u16::from(area.height > 3);
-        if header > 0 {
-            render_verdict(Rect { height: 1, ..area }, buf, tally, cx);
-        }
+        let mut rest = render_pipeline(area, buf, Some(trace), cx);
+        render_verdict(take_line(&mut rest), buf, tally, cx);
         // Keep the group's status visible regardless of the scroll position.
-        let group = group_of(trace, cx).filter(|_| area.height > 5);
-        if let Some(group) = group {
-            group::render_status(Rect { y: area.y + 1, height: 1, ..area }, buf, group, cx);
+        if let Some(group) = group_of(trace, cx).filter(|_| rest.height > 1) {
+            group::render_status(take_line(&mut rest), buf, group, cx);
         }
-        let header = header + u16::from(group.is_some());
-        let (y, height) = (area.y + header, area.height - header);
-        self.area = Rect { x: area.x + 1, y, width: area.width - 2, height };
+        self.area = Rect { x: rest.x + 1, width: rest.width - 2, ..rest };
+        if rest.is_empty() {
+            return;
+        }
         self.unfold_new_placement(trace, cx);
-        let width = usize::from(self.area.width);
-        let drawer = TreeDrawer { trace, tally, tree: &self.tree, find: &self.find, width, cx };
-        let items = drawer.items();
+        let position = Some((trace.number, trace.phase, rest.height));
+        let has_moved = std::mem::replace(&mut self.last_drawn, position) != position;
+        // The last phases of a bound pod say nothing about why it is on its node.
+        let main =
+            if matches!(trace.outcome, CycleOutcome::Bound { .. }) { Phase::Select } else { trace.phase };
+        if has_moved {
+            self.fold_to_fit(main, tally, cx);
+        }
+        let items = self.items(tally, cx);
         if items.is_empty() && self.find.is_on() {
             frame::empty(
                 self.area,
@@ -293,12 +346,11 @@ impl Pane for CyclePane {
             .node_closed_symbol(&closed)
             .node_no_children_symbol("  ")
             .highlight_style(selection(cx));
-        if self.last_drawn != Some((trace.number, trace.phase)) {
-            self.last_drawn = Some((trace.number, trace.phase));
+        if has_moved {
             // The widget only scrolls to rows that it has rendered, so render them off-screen first.
             let offscreen = Rect { width: 1, ..self.area };
             StatefulWidget::render(tree.clone(), offscreen, &mut Buffer::empty(offscreen), &mut self.tree);
-            show_phase(&mut self.tree, &items, trace.phase, usize::from(height));
+            show_phase(&mut self.tree, &items, main, usize::from(rest.height));
         }
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
         let n_rows = self.tree.flatten(&items).len();
@@ -355,7 +407,8 @@ impl Pane for CyclePane {
     }
 
     fn selected(&self, cx: &Cx<'_>) -> Option<Subject> {
-        self.subject(cx.view.scheduler.cycle.as_ref()?)
+        let trace = cx.view.scheduler.cycle.as_ref()?;
+        Some(self.subject(trace).unwrap_or_else(|| Subject::Pod(trace.pod_key())))
     }
 }
 
@@ -379,7 +432,24 @@ pub(super) fn step_hint(cx: &Cx<'_>) -> String {
     format!("No scheduling attempts yet. Press {phase} for one phase, {cycle} for a whole cycle.")
 }
 
-/// Draws the header: the verdict so far on the left and the next phase on the right.
+/// Removes the first line from `area` and returns it.
+fn take_line(area: &mut Rect) -> Rect {
+    let line = Rect { height: area.height.min(1), ..*area };
+    *area = Rect { y: area.y + line.height, height: area.height - line.height, ..*area };
+    line
+}
+
+/// Draws the pipeline on the first line, unless there is only one. Returns the rest of the area.
+fn render_pipeline(mut area: Rect, buf: &mut Buffer, trace: Option<&CycleTrace>, cx: &Cx<'_>) -> Rect {
+    if area.height > 1 {
+        let Rect { x, y, width, .. } = take_line(&mut area);
+        let width = width.saturating_sub(2);
+        text::put_line(buf, x + 1, y, width, &pipeline::line(trace, usize::from(width), cx), cx.glyphs);
+    }
+    area
+}
+
+/// Draws the verdict so far and, if it fits, the next phase on the right.
 fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
     let trace = &tally.trace;
     let role = match log::outcome_role(&trace.outcome) {
@@ -392,7 +462,7 @@ fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
     };
     let mut available = area.width.saturating_sub(2);
     let next_width = u16::try_from(text::width(&next)).unwrap_or(u16::MAX);
-    if !next.is_empty() && next_width + 20 <= available {
+    if !next.is_empty() && usize::from(next_width) + text::width(&tally.verdict) < usize::from(available) {
         let x = area.right() - 1 - next_width;
         cx.put(buf, x, area.y, next_width, &next, Role::Accent);
         available -= next_width + 1;
@@ -428,28 +498,6 @@ fn candidates(trace: &CycleTrace) -> &[Candidate] {
     evidence.map_or(&[], |evidence| &evidence.candidates)
 }
 
-/// Returns the phases that this cycle goes through, as far as known.
-fn phases(trace: &CycleTrace) -> Vec<Phase> {
-    let has_failed = trace.post_filter.is_some()
-        || trace.next == Some(Phase::PostFilter)
-        || trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() == 0);
-    let is_cut_short = trace.next.is_none() && !matches!(trace.outcome, CycleOutcome::Bound { .. });
-    Phase::ALL
-        .into_iter()
-        .filter(|phase| match phase {
-            Phase::Pop | Phase::PreFilter | Phase::Filter => true,
-            Phase::PostFilter => has_failed,
-            Phase::WaitOnPermit => {
-                trace.phase == Phase::WaitOnPermit
-                    || trace.next == Some(Phase::WaitOnPermit)
-                    || trace.permit.iter().flatten().any(|verdict| verdict.status.is_wait())
-            }
-            _ => !has_failed,
-        })
-        .filter(|phase| !is_cut_short || *phase <= trace.phase)
-        .collect()
-}
-
 /// Builds the rows.
 struct TreeDrawer<'a> {
     trace: &'a CycleTrace,
@@ -469,7 +517,7 @@ impl TreeDrawer<'_> {
 
     fn items(&self) -> Vec<Item> {
         let group = group_of(self.trace, self.cx).and_then(|group| group::group_row(self, group));
-        let phases = phases(self.trace).into_iter().filter_map(|phase| self.phase(phase));
+        let phases = pipeline::phases(self.trace).into_iter().filter_map(|phase| self.phase(phase));
         group.into_iter().chain(phases).collect()
     }
 
@@ -577,7 +625,7 @@ impl TreeDrawer<'_> {
             Phase::Reserve => summarize_verdicts(trace.reserve.as_deref()?),
             Phase::Permit => summarize_verdicts(trace.permit.as_deref()?),
             Phase::WaitOnPermit => match &trace.outcome {
-                CycleOutcome::Waiting { .. } => Some((String::from("held"), Role::StatusWait)),
+                CycleOutcome::Waiting { .. } => Some((String::from("waiting"), Role::StatusWait)),
                 _ => Some((String::from("allowed"), Role::StatusSuccess)),
             },
             Phase::PreBind => summarize_verdicts(trace.pre_bind.as_deref()?),
@@ -731,7 +779,7 @@ fn summarize_verdicts(verdicts: &[PluginVerdict]) -> Option<(String, Role)> {
         None if verdicts.is_empty() => (String::from("no plugins"), Role::Muted),
         None => (String::from("done"), Role::Text),
         Some(verdict) if verdict.status.is_wait() => {
-            (format!("{} holds the pod", verdict.plugin), Role::StatusWait)
+            (format!("{} returned Wait", verdict.plugin), Role::StatusWait)
         }
         Some(verdict) => (format!("{} failed", verdict.plugin), Role::StatusError),
     })

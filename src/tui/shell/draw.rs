@@ -10,7 +10,7 @@ use super::model::Model;
 use super::mouse::ScreenMap;
 use super::overlay_stack::OverlayStack;
 use super::workspace::Workspace;
-use super::{live, watches};
+use super::{live, watches, welcome};
 use crate::footer::Footer;
 use crate::layout::{Arrangement, Layout, MIN_HEIGHT, MIN_WIDTH, Place, SHARED};
 use crate::panes::PaneId;
@@ -42,6 +42,9 @@ pub(super) fn draw(
     let warning = input::headline(view).filter(|_| main.height > MIN_HEIGHT);
     let n_warnings = u16::from(warning.is_some());
     let main = Rect { y: main.y + n_warnings, height: main.height - n_warnings, ..main };
+    let has_welcome = model.has_welcome && main.height >= MIN_HEIGHT + welcome::HEIGHT;
+    let n_welcome = if has_welcome { welcome::HEIGHT } else { 0 };
+    let main = Rect { y: main.y + n_welcome, height: main.height - n_welcome, ..main };
     let n_watches = watches::height(main, view);
     let banners = live::banners(view, &appearance.keymap);
     let n_banners =
@@ -55,6 +58,12 @@ pub(super) fn draw(
         watches::draw(Rect { height: n_watches, ..footer }, buf, view, appearance);
         let banner_area = Rect { y: footer.y + n_watches, height: n_banners, ..footer };
         live::draw_banners(banner_area, buf, &banners, appearance);
+        let status = Rect { y: status.y - n_welcome, ..status };
+        welcome::draw(
+            Rect { y: status.y + 1, height: n_welcome, ..status },
+            buf,
+            &model.pane_cx(None, &[], false),
+        );
         if let Some(warning) = &warning {
             chrome::input_warning(status, buf, warning, &model.chrome_cx());
         }

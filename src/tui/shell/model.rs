@@ -38,6 +38,8 @@ pub(super) struct Model {
     pub(super) job_queue: Option<Jobs>,
     /// Whether a pending result will change the screen.
     pub(super) is_redraw_pending: bool,
+    /// Whether the introduction to the sample cluster is shown.
+    pub(super) has_welcome: bool,
     /// The changes of the last step, which are highlighted.
     changes: Changes,
     pending_changes: Option<Receiver<Changes>>,
@@ -68,6 +70,7 @@ impl Model {
             job_progress: None,
             job_queue: None,
             is_redraw_pending: false,
+            has_welcome: false,
             changes: Changes::default(),
             pending_changes: None,
             notice,
@@ -173,6 +176,14 @@ impl Model {
             requested_state: self.run_request.state.filter(|_| self.is_redraw_pending),
         }
     }
+}
+
+/// Returns whether a session that is not running has moved to another cycle or phase.
+pub(super) fn is_step(old: &SessionView, new: &SessionView) -> bool {
+    let position = |view: &SessionView| {
+        view.scheduler.cycle.as_ref().map(|trace| (trace.number, trace.phase, trace.uid().clone()))
+    };
+    new.run_state == RunState::Paused && position(old) != position(new)
 }
 
 /// Returns the notice of `new` unless `old` already had it.

@@ -8,6 +8,7 @@ use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::trace::Phase;
 
 use super::buffer_text;
+use super::following::Following;
 use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
 use crate::action::Context;
@@ -19,6 +20,7 @@ use crate::widgets::text::clean;
 pub(super) struct Workspace {
     pub(super) arrangement: Arrangement,
     pub(super) selected: Option<Subject>,
+    pub(super) following: Following,
     /// The panes of the last frame.
     pub(super) visible: Vec<PaneId>,
     pub(super) n_details_opened: u64,
@@ -32,6 +34,7 @@ impl Workspace {
         let mut workspace = Self {
             arrangement: Arrangement::START,
             selected: None,
+            following: Following::default(),
             visible: Vec::new(),
             n_details_opened: 0,
             panes,
@@ -57,8 +60,16 @@ impl Workspace {
         model: &Model,
         f: impl FnOnce(&mut dyn Pane, &Cx<'_>) -> T,
     ) -> T {
-        let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
+        let cycle = self.followed_cycle(id, model);
+        let cx =
+            model.pane_cx(cycle.as_ref().or(self.selected.as_ref()), &self.visible, id == self.focused());
         f(self.panes[id.index()].as_mut(), &cx)
+    }
+
+    /// Returns the cycle that a pane shows instead of the selection.
+    fn followed_cycle(&self, id: PaneId, model: &Model) -> Option<Subject> {
+        let trace = model.view.scheduler.cycle.as_ref()?;
+        (id == PaneId::Details && self.following.is_cycle()).then(|| Subject::Attempt(trace.number))
     }
 
     pub(super) fn with_overlay_cx<T>(&self, model: &Model, f: impl FnOnce(&OverlayCx<'_>) -> T) -> T {
@@ -94,8 +105,27 @@ impl Workspace {
     /// Adopts the focused pane's selection as the console's selection.
     pub(super) fn follow_selection(&mut self, model: &Model) {
         if let Some(subject) = self.selection_of_focused_pane(model) {
+            self.following.on_selection(&subject);
             self.selected = Some(subject);
+        } else if self.followed_cycle(self.focused(), model).is_some() {
+            // Commands apply to what the focused pane shows.
+            self.selected = model.view.scheduler.cycle.as_ref().map(|trace| Subject::Pod(trace.pod_key()));
         }
+    }
+
+    /// Adopts the focused pane's selection after the user has acted in it. If it has moved, the details show it.
+    pub(super) fn follow_user(&mut self, model: &Model) {
+        let before = self.selected.clone();
+        self.follow_selection(model);
+        if self.selected != before {
+            self.following = Following::Choice;
+        }
+    }
+
+    /// Selects a subject, which the details then show.
+    pub(super) fn select(&mut self, subject: Subject) {
+        self.selected = Some(subject);
+        self.following = Following::Choice;
     }
 
     /// Returns whether the selection is stale because the focused pane's filter hides it.
@@ -121,12 +151,20 @@ impl Workspace {
         let index = self.focused().index();
         self.panes[index].set_filter(filter.as_deref());
         self.filters[index] = filter;
-        self.follow_selection(model);
+        if self.focused() != PaneId::Details {
+            self.following = Following::Focus;
+        }
+        self.follow_user(model);
     }
 
     fn focus(&mut self, id: PaneId, model: &Model) {
         if id != self.focused() {
             self.arrangement.focus_on(id);
+            match (id, self.selection_of_focused_pane(model)) {
+                (PaneId::Cycle, Some(Subject::Pod(_))) => self.following = Following::Cycle,
+                (PaneId::Details, _) => {}
+                _ => self.following = Following::Focus,
+            }
             self.follow_selection(model);
         }
     }
@@ -164,6 +202,9 @@ impl Workspace {
         self.focus(target.pane, model);
         if let Some(subject) = &target.selected {
             self.reveal(target.pane, subject, model);
+            if target.pane == PaneId::Details {
+                self.following = Following::Choice;
+            }
             self.selected = Some(subject.clone());
         }
         self.follow_selection(model);
@@ -183,6 +224,7 @@ impl Workspace {
 
     pub(super) fn open_details(&mut self, subject: Subject, model: &Model) {
         self.n_details_opened += 1;
+        self.following = Following::Choice;
         self.reveal(PaneId::Details, &subject, model);
         if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
             self.jumps.record(self.location());
@@ -214,6 +256,7 @@ impl Workspace {
             is_revealed = self.reveal(id, &subject, model);
         }
         if is_revealed {
+            self.following = Following::Focus;
             self.go_to_pane(id, model);
             self.follow_selection(model);
         }
@@ -241,7 +284,11 @@ impl Workspace {
         model: &Model,
     ) -> (Vec<String>, bool) {
         let mut buf = Buffer::empty(area);
-        let cx = Cx { jobs: None, ..model.pane_cx(self.selected.as_ref(), &self.visible, true) };
+        let cycle = self.followed_cycle(id, model);
+        let cx = Cx {
+            jobs: None,
+            ..model.pane_cx(cycle.as_ref().or(self.selected.as_ref()), &self.visible, true)
+        };
         let pane = &mut self.panes[id.index()];
         pane.set_filter(filter);
         pane.render(area, &mut buf, &cx);

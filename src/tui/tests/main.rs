@@ -19,6 +19,7 @@ mod panes;
 mod prepared;
 mod sandbox_pages;
 mod scheduling_features;
+mod stepping;
 mod terminal_output;
 mod themes;
 mod timeline;

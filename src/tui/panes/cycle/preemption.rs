@@ -19,20 +19,15 @@ const N_CANDIDATES: usize = 30;
 
 pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
     let Some(post_filter) = &drawer.trace.post_filter else { return Vec::new() };
-    let mut items = drawer.verdicts(Phase::PostFilter, &post_filter.verdicts);
-    let Some(evidence) = &post_filter.evidence else { return items };
-    let found = evidence
-        .candidates
-        .iter()
-        .filter(|candidate| drawer.find.matches([&*candidate.node_name, "PostFilter"]));
-    let mut n_more = 0;
-    for (at, candidate) in found.enumerate() {
-        if at < N_CANDIDATES || evidence.selected.as_ref() == Some(&candidate.node_name) {
-            items.extend(candidate_row(drawer, evidence, candidate));
-        } else {
-            n_more += 1;
-        }
-    }
+    let plugins = drawer.verdicts(Phase::PostFilter, &post_filter.verdicts);
+    let Some(evidence) = &post_filter.evidence else { return plugins };
+    // The selected candidate comes first, so that its victims are visible in a short pane.
+    let (selected, others): (Vec<_>, Vec<_>) = (evidence.candidates.iter())
+        .filter(|candidate| drawer.find.matches([&*candidate.node_name, "PostFilter"]))
+        .partition(|candidate| evidence.selected.as_ref() == Some(&candidate.node_name));
+    let n_more = others.len().saturating_sub(N_CANDIDATES);
+    let shown = selected.into_iter().chain(others.into_iter().take(N_CANDIDATES));
+    let mut items: Vec<Item> = shown.filter_map(|it| candidate_row(drawer, evidence, it)).collect();
     if n_more > 0 {
         let message = format!("  {n_more} more candidates: {} to search", drawer.cx.key(Action::StartFilter));
         items.push(TreeItem::new_leaf(
@@ -47,6 +42,7 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
         ];
         items.push(TreeItem::new_leaf(RowId::Note(Phase::PostFilter), drawer.line(spans, 1, false)));
     }
+    items.extend(plugins);
     items
 }
 
@@ -66,7 +62,7 @@ fn candidate_row(
         note.push_str(&format!(", prio up to {}", names::priority(highest)));
     }
     if victims.num_pdb_violations > 0 {
-        note.push_str(&format!(", {} violating PDBs", victims.num_pdb_violations));
+        note.push_str(&format!(", {} violating a PDB", victims.num_pdb_violations));
     }
     let spans = vec![
         Span::styled(format!("{sign} "), style),

@@ -1,16 +1,15 @@
-//! Details pages for a scheduling cycle: matrix cells, plugins, phases and past cycles.
+//! Details pages for the parts of a scheduling cycle: matrix cells, plugins and phases.
 
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::{NodeOutcome, ResultPhase};
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
-use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
-use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, Phase};
+use schedscope_scheduler::framework::{Code, CycleState};
+use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase};
 
 use super::page::Page;
 use super::{blocked_pods, devices, preemption};
-use crate::panes::log::outcome_text;
 use crate::panes::{CellKind, Cx, predicted};
 use crate::theme::{Role, code_role};
 
@@ -18,6 +17,9 @@ use crate::theme::{Role, code_role};
 const N_NODES_NAMED: usize = 8;
 /// Maximum number of node scores listed.
 const N_SCORES: usize = 50;
+
+/// Maximum number of lines per plugin on a page that shows the whole CycleState.
+const N_STATE_LINES: usize = 40;
 
 const NO_ATTEMPT: &str = "No scheduling attempts yet.";
 
@@ -36,18 +38,11 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         CellKind::Score => ResultPhase::Score,
     };
     let explanation = explain::plugin_result(trace, point, node, plugin);
-    let mut title = vec![
-        (node.to_string(), Role::Strong),
-        (format!(" {} ", cx.glyphs.times), Role::Muted),
-        (plugin.to_string(), Role::Strong),
-    ];
-    if let Some(code) = explanation.code {
-        title.push((String::from("  "), Role::Text));
-        title.push(code_parts(code, cx));
-    }
-    page.title(title);
     let label = explanation.text();
     page.text(label.as_str(), Role::Text);
+    if let Some(code) = explanation.code {
+        page.item_in("status", code.to_string(), code_role(code));
+    }
     if !explanation.arithmetic.is_empty() {
         page.heading("calculation");
         for line in explanation.arithmetic {
@@ -73,6 +68,31 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
             page.used(used);
         }
     }
+    let state = match kind {
+        CellKind::Filter => &trace.filter_state,
+        CellKind::Score => &trace.cycle_state,
+    };
+    cycle_state(page, state, Some(plugin));
+}
+
+/// Adds the CycleState entries of one plugin in full, or the start of each plugin's entries.
+pub(super) fn cycle_state(page: &mut Page, state: &CycleState, plugin: Option<&str>) {
+    let mut entries = state.entries().filter(|(owner, _)| plugin.is_none_or(|it| it == *owner)).peekable();
+    if entries.peek().is_some() {
+        page.heading("CycleState in this cycle");
+    }
+    for (owner, contents) in entries {
+        if plugin.is_some() {
+            page.code(&contents);
+            continue;
+        }
+        page.text(owner, Role::Strong);
+        contents.lines().take(N_STATE_LINES).for_each(|line| page.code(line));
+        if let Some(n @ 1..) = contents.lines().count().checked_sub(N_STATE_LINES) {
+            let more = explain::counted(n, "more line");
+            page.text(format!("{more}: select {owner} in the cycle pane."), Role::Muted);
+        }
+    }
 }
 
 /// Adds what would have to change for the node to be selected, omitting the line `label`. Adds nothing for the
@@ -91,19 +111,13 @@ pub(super) fn node_outcome(page: &mut Page, trace: &CycleTrace, node: &str, labe
 
 pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
     let Some(trace) = &cx.view.scheduler.cycle else {
-        page.title(vec![(plugin.to_string(), Role::Strong)]);
         page.text(NO_ATTEMPT, Role::Muted);
         blocked_pods::plugin(page, plugin, cx);
         return;
     };
     let verdict = verdicts(trace, phase).iter().find(|verdict| *verdict.plugin == **plugin);
-    let mut title = vec![(plugin.to_string(), Role::Strong), (format!(" at {phase}"), Role::Muted)];
     if let Some(verdict) = verdict {
-        title.push((String::from("  "), Role::Text));
-        title.push(code_parts(verdict.status.code(), cx));
-    }
-    page.title(title);
-    if let Some(verdict) = verdict {
+        page.title(vec![code_parts(verdict.status.code(), cx)]);
         plugin_verdict(page, verdict, phase);
     }
     match phase {
@@ -112,13 +126,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
         Phase::PostFilter => post_filter(page, trace, cx),
         _ => {}
     }
-    let mut entries = trace.cycle_state.entries().filter(|(owner, _)| **owner == **plugin).peekable();
-    if entries.peek().is_some() {
-        page.heading("CycleState in this cycle");
-        for (_, contents) in entries {
-            page.code(&contents);
-        }
-    }
+    cycle_state(page, &trace.cycle_state, Some(plugin));
     blocked_pods::plugin(page, plugin, cx);
 }
 
@@ -222,19 +230,18 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
 }
 
 pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
-    page.title(vec![(phase.to_string(), Role::Strong)]);
-    page.text(phase_description(phase), Role::Muted);
-    let Some(trace) = &cx.view.scheduler.cycle else {
-        page.text(NO_ATTEMPT, Role::Muted);
-        return;
-    };
-    if phase > trace.phase {
-        page.text("This cycle has not reached this phase.", Role::Text);
-        return;
+    match &cx.view.scheduler.cycle {
+        None => page.text(NO_ATTEMPT, Role::Muted),
+        Some(trace) if phase > trace.phase => page.text("This cycle has not reached this phase.", Role::Text),
+        Some(trace) => phase_outcome(page, trace, phase, cx),
     }
+    page.heading(format!("about {phase}"));
+    page.text(phase_description(phase), Role::Muted);
+}
+
+fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
     match phase {
         Phase::Pop => {
-            page.heading("this cycle");
             page.item("pod", trace.pod_key().to_string());
             page.item("from", trace.popped_from.as_str());
             page.item("after", human_duration(trace.queued_for));
@@ -246,42 +253,57 @@ pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
                 explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)),
                 Role::Text,
             );
-            if let Some(filter) = &trace.filter {
-                page.heading("rejected by");
-                for (plugin, n, reason) in filter.rejections() {
-                    page.item(plugin, format!("{}: {reason}", explain::counted(n, "node")));
-                }
-            }
+            rejections(page, trace);
         }
         Phase::PostFilter => post_filter(page, trace, cx),
         Phase::Score => page.text(explain::leader(trace), Role::Text),
         Phase::Select => {
             page.text(explain::selection(trace).unwrap_or_default(), Role::Winner);
-            let margins = explain::margins(trace);
-            if !margins.is_empty() {
-                page.heading("score margin by plugin");
-                for (plugin, margin) in margins {
-                    page.item(plugin, format!("{margin:+}"));
-                }
-            }
+            margins(page, trace);
         }
         _ => {}
     }
-    let results = verdicts(trace, phase);
-    if !results.is_empty() {
+    if !verdicts(trace, phase).is_empty() {
         page.heading("results");
-        for verdict in results {
-            let code = verdict.status.code();
-            let label = match verdict.status.message() {
-                message if message.is_empty() => code.to_string(),
-                message => format!("{code}: {message}"),
-            };
-            page.item_in(verdict.plugin, label, code_role(code));
-        }
+        results(page, trace, phase);
     }
 }
 
-const fn phase_description(phase: Phase) -> &'static str {
+/// Adds the Filter plugins that rejected nodes, if any.
+pub(super) fn rejections(page: &mut Page, trace: &CycleTrace) {
+    let rejections = trace.filter.as_ref().map(FilterTrace::rejections).unwrap_or_default();
+    if !rejections.is_empty() {
+        page.heading("rejected by");
+    }
+    for (plugin, n, reason) in rejections {
+        page.item(plugin, format!("{}: {}", explain::counted(n, "node"), explain::short_reason(&reason)));
+    }
+}
+
+/// Adds the score differences between the selected node and the runner-up, if any.
+pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
+    let margins = explain::margins(trace);
+    if !margins.is_empty() {
+        page.heading("score margin by plugin");
+    }
+    for (plugin, margin) in margins {
+        page.item(plugin, format!("{margin:+}"));
+    }
+}
+
+/// Adds the status that each plugin returned in a phase.
+pub(super) fn results(page: &mut Page, trace: &CycleTrace, phase: Phase) {
+    for verdict in verdicts(trace, phase) {
+        let code = verdict.status.code();
+        let label = match verdict.status.message() {
+            message if message.is_empty() => code.to_string(),
+            message => format!("{code}: {message}"),
+        };
+        page.item_in(verdict.plugin, label, code_role(code));
+    }
+}
+
+pub(super) const fn phase_description(phase: Phase) -> &'static str {
     match phase {
         Phase::Pop => "The pod is popped from the queue, and the node snapshot is updated.",
         Phase::PreFilter => {
@@ -299,36 +321,6 @@ const fn phase_description(phase: Phase) -> &'static str {
         Phase::PreBind => "Plugins do the work required before binding, such as provisioning volumes.",
         Phase::Bind => "The binding is written to the API.",
         Phase::PostBind => "Plugins are notified that the pod is bound.",
-    }
-}
-
-pub(super) fn past(page: &mut Page, number: u64, cx: &Cx<'_>) {
-    let view = &cx.view.scheduler;
-    let Some(line) = view.history.iter().find(|line| line.number == number) else {
-        page.text("This cycle is no longer in the history: only the most recent are kept.", Role::Muted);
-        return;
-    };
-    page.title(vec![(format!("cycle {number}  "), Role::Muted), (line.pod.to_string(), Role::Strong)]);
-    page.text(outcome_text(&line.outcome, predicted::cycle_decision(line.number, cx)), Role::Text);
-    page.heading("cycle");
-    page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
-    let candidate = view.pod_logs.get(&line.pod).and_then(|log| explain::attempt_and_previous(log, number));
-    if let Some((attempt, before)) = candidate {
-        let description = explain::describe_attempt(attempt, before);
-        page.item("attempt", attempt.attempt.to_string());
-        page.item("trigger", description.trigger);
-        page.item("nodes", description.verdicts);
-        if let Some(before) = before {
-            page.heading(format!("changes since cycle {}", before.number));
-            for difference in description.differences {
-                let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
-                page.text(difference.text, role);
-            }
-        }
-    }
-    let is_current = view.cycle.as_ref().is_some_and(|cycle| cycle.number == number);
-    if is_current {
-        page.text("See the cycle and matrix panes for details.", Role::Muted);
     }
 }
 

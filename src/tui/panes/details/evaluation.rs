@@ -69,11 +69,11 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
             Inspect::Pair(pod.clone(), node.clone())
         }
     };
-    page.title(title);
     let object = cx.view.scheduler.pods.get(pod);
     if let Some(pod) = object.filter(|_| node.is_none()) {
         input::cause(page, pod, cx);
     }
+    page.title(title);
     let inspected = inspection(&query, cx);
     staleness_notice(page, inspected, cx);
     if let Some(pod) = object {

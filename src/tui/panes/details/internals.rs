@@ -19,7 +19,6 @@ const N_LISTED: usize = 20;
 const N_STATE_LINES: usize = 6;
 
 pub(super) fn internals(page: &mut Page, cx: &Cx<'_>) {
-    page.title(vec![(String::from("internals"), Role::Strong)]);
     let inspected = inspection(&Inspect::Internals, cx);
     staleness_notice(page, inspected, cx);
     let Some(InspectResult::Internals(internals)) = inspected.map(|inspected| &inspected.result) else {

@@ -1,9 +1,11 @@
 //! The details pane, which describes the selected object or result.
 //!
-//! The pane follows the console's selection unless it is pinned.
+//! The shell passes it the selection, or the cycle being stepped. The frame's title names the subject, so a page
+//! starts with its answer.
 
 mod attempt;
 mod blocked_pods;
+mod cycle;
 mod devices;
 mod evaluation;
 mod input;
@@ -347,7 +349,11 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         Subject::Evaluation(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
             Some(subject.clone())
         }
-        Subject::Plugin { .. } | Subject::Phase(_) | Subject::Attempt(_) | Subject::Event(_) => None,
+        Subject::Attempt(number) => {
+            let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
+            Some(Subject::Evaluation(cycle.pod_key(), None))
+        }
+        Subject::Plugin { .. } | Subject::Phase(_) | Subject::Event(_) => None,
     }
 }
 
@@ -364,7 +370,7 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Cell { node, plugin, kind } => attempt::cell(&mut page, node, plugin, *kind, cx),
         Subject::Plugin { plugin, phase } => attempt::plugin(&mut page, plugin, *phase, cx),
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
-        Subject::Attempt(number) => attempt::past(&mut page, *number, cx),
+        Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
         Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
         Subject::Internals => internals::internals(&mut page, cx),
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),

@@ -24,7 +24,6 @@ fn find_node<'v>(view: &'v View, name: &str) -> Option<&'v NodeInfo> {
 
 pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    page.title(vec![(String::from("node "), Role::Muted), (name.to_owned(), Role::Strong)]);
     let (Some(info), Some(summary)) = (find_node(view, name), explain::node_summary(view, name)) else {
         page.text("Node not found.", Role::Muted);
         return;

@@ -29,7 +29,6 @@ const N_MEMBERS: usize = 20;
 
 pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    page.title(vec![(String::from("pod "), Role::Muted), (key.to_string(), Role::Strong)]);
     let has_cause = view.pods.get(key).is_some_and(|pod| input::cause(page, pod, cx));
     if let Some(pod) = view.foreign_pods.get(key) {
         let reason = NotEvaluated(&pod.spec.scheduler_name);
@@ -95,6 +94,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         registered_events(page, view, row);
     }
     page.heading("pod");
+    page.item("name", key.to_string());
     let class = match pod.spec.priority_class_name.as_str() {
         "" => String::new(),
         class => format!(" ({class})"),
@@ -276,7 +276,7 @@ fn histogram(page: &mut Page, attempt: &Attempt) {
 }
 
 /// Adds the pod's group: its quorum and which members are waiting or blocking.
-fn group(page: &mut Page, pod: &Pod, view: &View) {
+pub(super) fn group(page: &mut Page, pod: &Pod, view: &View) {
     let Some(gang) = explain::gang(view, pod) else { return };
     page.heading("pod group");
     page.text(explain::gang_headline(&gang), Role::Text);

@@ -67,6 +67,8 @@ pub(super) struct Drawer<'a> {
     pub(super) stats: &'a CycleStats,
     pub(super) model: &'a Model,
     pub(super) points: Points,
+    /// A key hint that ends the summary line.
+    pub(super) hint: Option<&'a str>,
     pub(super) cx: &'a Cx<'a>,
 }
 
@@ -261,7 +263,7 @@ impl Drawer<'_> {
         };
         let heading = self.style(Role::Heading);
         let glyphs = self.cx.glyphs;
-        text::put(buf, area.x + GUTTER, y, geometry.name_width, "node", heading, glyphs);
+        text::put(buf, area.x + GUTTER, y, geometry.name_width, "NODE", heading, glyphs);
         for (column, x, width) in &geometry.columns {
             let style = if Some(*column) == selected { self.style(Role::Accent) } else { heading };
             let header = geometry.headers.get(*column).map_or("", String::as_str);
@@ -282,9 +284,9 @@ impl Drawer<'_> {
         self.rule(y, buf, geometry);
         if let Some((x, width)) = geometry.tail {
             let title = match self.options.kind {
-                CellKind::Filter => "verdict",
-                CellKind::Score if width < TOTALS => "total",
-                CellKind::Score => "total behind",
+                CellKind::Filter => "VERDICT",
+                CellKind::Score if width < TOTALS => "TOTAL",
+                CellKind::Score => "TOTAL BEHIND",
             };
             let end = text::put(buf, x, y, width, title, heading, glyphs);
             if let n @ 1.. = geometry.n_columns() - geometry.order.len() {
@@ -465,6 +467,7 @@ impl Drawer<'_> {
                 let role = if n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
                 let verb = if n_feasible == 1 { "fits" } else { "fit" };
                 let counts = format!("{n_feasible} of {} {verb}", filter.verdicts.len());
+                spans.push(Span::styled("Filter: ", self.style(Role::Label)));
                 spans.push(Span::styled(counts, self.style(role)));
                 spans.extend(unevaluated);
                 for (plugin, n) in &self.stats.rejections {
@@ -475,6 +478,7 @@ impl Drawer<'_> {
             }
             CellKind::Score => {
                 let role = if self.trace.selection.is_some() { Role::Winner } else { Role::Strong };
+                spans.push(Span::styled("Score: ", self.style(Role::Label)));
                 spans.push(text::span(&self.stats.choice, self.style(role)));
                 spans.extend(unevaluated);
                 for (plugin, margin) in &self.stats.margins {
@@ -484,6 +488,7 @@ impl Drawer<'_> {
                 }
             }
         }
+        spans.extend(self.hint.map(|hint| text::span(format!("{dot}{hint}"), muted)));
         Line::from(spans)
     }
 }

@@ -1,7 +1,8 @@
 //! The matrix pane: nodes by Filter plugins, or nodes by Score plugins.
 //!
 //! A Filter row ends at the first plugin that rejected the node, and nodes with the same result are folded
-//! into one row. In the Score view, the columns are scores and the rows are sorted by total.
+//! into one row. In the Score view, the columns are scores and the rows are sorted by total; the nodes that Filter
+//! rejected follow in a second matrix, so that one view explains the whole cycle.
 
 mod classes;
 mod draw;
@@ -36,6 +37,11 @@ use stats::CycleStats;
 
 /// The plugin whose cell is selected when no plugin was decisive.
 const FIT: &str = "NodeResourcesFit";
+
+/// The lines above the rows of a matrix: its summary and its headings.
+const N_HEAD: u16 = 2;
+/// Minimum height of a matrix that shares the pane: the head and two rows.
+const SHARED_HEIGHT_MIN: u16 = N_HEAD + 2;
 
 /// Which form of a score is shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -96,6 +102,8 @@ pub struct MatrixPane {
     first_column: usize,
     area: Rect,
     drawn: Option<Geometry>,
+    /// Where the rows of the rejected nodes were drawn below the scores.
+    rejected_area: Rect,
     cache: Prepared<Settings, Cache>,
     pending_selection: Option<PendingSelection>,
 }
@@ -117,10 +125,12 @@ struct Cache {
     model: Model,
     /// The row index of each node that has its own row.
     rows_of_nodes: FxHashMap<Str, usize>,
+    /// In the Score view, the Filter matrix of the nodes that were not scored.
+    rejected: Option<(ViewOptions, Model)>,
 }
 
 impl Cache {
-    fn new(trace: Arc<CycleTrace>, options: ViewOptions, before: Option<&Self>) -> Self {
+    fn new(trace: Arc<CycleTrace>, options: ViewOptions, height: u16, before: Option<&Self>) -> Self {
         let stats = match before {
             Some(before) if Arc::ptr_eq(&before.trace, &trace) => Arc::clone(&before.stats),
             _ => Arc::new(CycleStats::new(&trace, before.map(|cache| (&*cache.trace, &*cache.stats)))),
@@ -131,7 +141,20 @@ impl Cache {
             MatrixRow::Node(node) => Some((node_name(&trace, options.kind, *node), at)),
             MatrixRow::Class { .. } => None,
         });
-        Self { rows_of_nodes: rows.collect(), trace, options, stats, model }
+        let rejected = (options.kind == CellKind::Score && trace.score.is_some()).then(|| {
+            stats.precompute(&trace, CellKind::Filter);
+            let options = ViewOptions {
+                kind: CellKind::Filter,
+                order: Order::Visit,
+                is_reversed: false,
+                folds: trace.nodes().len() > usize::from(height),
+                toggled: BTreeSet::new(),
+                query: options.query.clone(),
+            };
+            let model = Model::new(&trace, &options, &stats).only_rejected(&trace);
+            (options, model)
+        });
+        Self { rows_of_nodes: rows.collect(), trace, options, stats, model, rejected }
     }
 
     fn row_of(&self, key: &RowKey) -> Option<usize> {
@@ -219,8 +242,8 @@ impl MatrixPane {
         let options = self.options(trace);
         // The cache key is `settings`, not `options`: a newer cycle can change the view options without any user input.
         let cache = self.cache.update(&self.settings, cx.job_request(freshness), |before| {
-            let trace = Arc::clone(trace);
-            move || Cache::new(trace, options, before.as_deref())
+            let (trace, height) = (Arc::clone(trace), self.settings.height);
+            move || Cache::new(trace, options, height, before.as_deref())
         })?;
         // A cursor on the first row stays there, whichever node is first now.
         let is_on_top = self.cursor.index() == Some(0);
@@ -311,11 +334,11 @@ impl MatrixPane {
         self.settings.is_reversed = false;
     }
 
-    /// Cycles through verdicts and weighted, normalized and raw scores.
+    /// Cycles through weighted scores, verdicts, and normalized and raw scores.
     fn next_mode(&mut self, trace: &CycleTrace) {
         const MODES: [(CellKind, Points); 4] = [
-            (CellKind::Filter, Points::Weighted),
             (CellKind::Score, Points::Weighted),
+            (CellKind::Filter, Points::Weighted),
             (CellKind::Score, Points::Normalized),
             (CellKind::Score, Points::Raw),
         ];
@@ -358,6 +381,43 @@ impl MatrixPane {
             MatrixRow::Class { is_open, .. } => Some(*is_open),
             MatrixRow::Node(_) => None,
         }
+    }
+
+    /// Draws the Filter matrix of the rejected nodes below the scores, or only its summary in a short pane. Returns
+    /// the area that remains for the scores.
+    fn render_rejected(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) -> Rect {
+        let Some(Cache { trace, stats, model: scores, rejected: Some((options, model)), .. }) =
+            self.cache.get().map(Arc::as_ref)
+        else {
+            return area;
+        };
+        let needed =
+            |model: &Model| u16::try_from(model.rows.len()).unwrap_or(u16::MAX).saturating_add(N_HEAD);
+        let height = match area.height {
+            ..=SHARED_HEIGHT_MIN => return area,
+            total if total < 2 * SHARED_HEIGHT_MIN || model.rows.is_empty() => 1,
+            total => needed(model).min((total / 2).max(total.saturating_sub(needed(scores)))),
+        };
+        let for_scores = (area.height - height).min(needed(scores).saturating_add(1));
+        let section = Rect { y: area.y + for_scores, height, ..area };
+        let hint =
+            format!("{} shows all nodes", cx.key_in(Action::NextMode, &[Context::Matrix, Context::List]));
+        let (points, hint) = (self.points, Some(hint.as_str()));
+        let drawer = Drawer { trace, options, stats, model, points, hint, cx };
+        drawer.render(section, buf, &drawer.geometry(section, N_HEAD, None, 0), &Cursor::default(), None);
+        self.rejected_area = Rect { y: section.y + N_HEAD, height: height.saturating_sub(N_HEAD), ..section };
+        Rect { height: for_scores, ..area }
+    }
+
+    /// Shows a rejected node, given by its row below the scores, in the Filter view.
+    fn open_rejected(&mut self, row: usize, cx: &Cx<'_>) -> Option<()> {
+        let Cache { trace, rejected, .. } = &**self.cache.get()?;
+        let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) =
+            *rejected.as_ref()?.1.rows.get(row)?;
+        let node = node_name(trace, CellKind::Filter, index);
+        self.settings.chosen = Some((trace.number, CellKind::Filter));
+        self.pending_selection = Some(PendingSelection { node, unfolded: None });
+        self.sync(Freshness::SameQuery, cx).map(drop)
     }
 
     fn subject(&self) -> Option<Subject> {
@@ -449,7 +509,7 @@ impl Pane for MatrixPane {
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let area = area.intersection(buf.area);
-        self.drawn = None;
+        (self.drawn, self.rejected_area) = (None, Rect::ZERO);
         if area.is_empty() {
             return;
         }
@@ -464,7 +524,7 @@ impl Pane for MatrixPane {
             cx.put(buf, area.x + 1, area.y, area.width - 1, &line, Role::Error);
             area = Rect { y: area.y + 1, height: area.height - 1, ..area };
         }
-        let n_head = if area.height > 4 { 2 } else { 1 };
+        let n_head = if area.height >= SHARED_HEIGHT_MIN { N_HEAD } else { 1 };
         self.area =
             Rect { y: area.y + n_head.min(area.height), height: area.height.saturating_sub(n_head), ..area };
         self.settings.height = self.area.height;
@@ -475,6 +535,8 @@ impl Pane for MatrixPane {
             frame::empty(area, buf, &step_hint(cx), cx);
             return;
         };
+        let area = self.render_rejected(area, buf, cx);
+        self.area.height = area.height.saturating_sub(n_head);
         let selected_column = self.selected_column(&trace).filter(|(_, is_marked)| *is_marked);
         let selected_column = selected_column.map(|(column, _)| column);
         // Scroll only to a user-selected column. Following each row's deciding column would make the matrix
@@ -487,7 +549,7 @@ impl Pane for MatrixPane {
         }
         self.cursor.set_height(usize::from(self.area.height));
         let points = self.points;
-        let drawer = Drawer { trace: &trace, options, stats, model, points, cx };
+        let drawer = Drawer { trace: &trace, options, stats, model, points, hint: None, cx };
         let geometry = drawer.geometry(area, n_head, scroll_target, self.first_column);
         self.first_column = geometry.first;
         drawer.render(area, buf, &geometry, &self.cursor, selected_column);
@@ -496,8 +558,8 @@ impl Pane for MatrixPane {
 
     fn accessible_text(&self) -> Option<Vec<String>> {
         let cache = self.cache.get().filter(|cache| !cache.model.rows.is_empty())?;
-        let Cache { trace, options, stats, model, .. } = &**cache;
-        let label = |index: usize| match options.kind {
+        let Cache { trace, options, stats, model, rejected, .. } = &**cache;
+        let label = |kind: CellKind, index: usize| match kind {
             CellKind::Filter => Some(match trace.filter.as_ref()?.verdicts.get(index)? {
                 NodeVerdict::Rejected(status) => {
                     format!("{} by {}: {}", status.code(), status.plugin(), status.message())
@@ -512,13 +574,14 @@ impl Pane for MatrixPane {
                 Some(format!("total {}{}", scores.totals.get(index)?, points.collect::<String>()))
             }
         };
-        let rows = model.rows.iter().map(|row| match *row {
+        let sections =
+            [(options, model)].into_iter().chain(rejected.iter().map(|(options, model)| (options, model)));
+        let rows = sections.flat_map(|(options, model)| model.rows.iter().map(|row| (options.kind, row)));
+        let rows = rows.map(|(kind, row)| match *row {
             MatrixRow::Node(index) => {
-                format!("{}: {}", node_name(trace, options.kind, index), label(index).unwrap_or_default())
+                format!("{}: {}", node_name(trace, kind, index), label(kind, index).unwrap_or_default())
             }
-            MatrixRow::Class { index, n, .. } => {
-                format!("{n} more like {}", node_name(trace, options.kind, index))
-            }
+            MatrixRow::Class { index, n, .. } => format!("{n} more like {}", node_name(trace, kind, index)),
         });
         let head = if options.kind == CellKind::Score {
             stats.choice.clone()
@@ -528,7 +591,11 @@ impl Pane for MatrixPane {
         Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())
     }
 
-    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+    fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
+        if self.rejected_area.contains(position) {
+            let row = usize::from(position.y - self.rejected_area.y);
+            return Outcome::changed_if(self.open_rejected(row, cx).is_some());
+        }
         let (Some(geometry), Some(cache)) = (&self.drawn, self.cache.get()) else {
             return Outcome::Ignored;
         };
@@ -590,10 +657,7 @@ fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &
         return None;
     }
     let why = match options.kind {
-        CellKind::Score if options.query.is_on() => {
-            let key = cx.key_in(Action::NextMode, &[Context::Matrix]);
-            return Some(format!("No scored node matches: {key} switches to the verdicts of all nodes."));
-        }
+        CellKind::Score if options.query.is_on() => return Some(String::from("No scored node matches.")),
         _ if options.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),
         CellKind::Filter if trace.filter.is_none() => explain::no_filter(trace),
         CellKind::Score if trace.score.is_none() => explain::no_scores(trace),

@@ -105,6 +105,16 @@ impl Model {
         }
     }
 
+    /// Keeps only the rows of a Filter matrix whose nodes were rejected or excluded.
+    pub(super) fn only_rejected(mut self, trace: &CycleTrace) -> Self {
+        self.rows.retain(|row| {
+            let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = row;
+            let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(*index));
+            matches!(verdict, Some(NodeVerdict::Rejected(_) | NodeVerdict::Excluded))
+        });
+        self
+    }
+
     fn of_verdicts(trace: &CycleTrace, options: &ViewOptions, stats: &CycleStats) -> Self {
         let nodes = trace.nodes();
         let Some(filter) = &trace.filter else { return Self::default() };

@@ -1,0 +1,79 @@
+//! The details page for a whole scheduling cycle: the current one in full, an earlier one as a summary.
+
+use schedscope_analysis::explain;
+use schedscope_api::NamespacedName;
+use schedscope_api::time::human_duration;
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+use schedscope_scheduler::view::View;
+
+use super::page::Page;
+use super::{attempt, input, pod, preemption};
+use crate::panes::log::{outcome_role, outcome_text};
+use crate::panes::{Cx, names, predicted};
+use crate::theme::Role;
+
+pub(super) fn cycle(page: &mut Page, number: u64, cx: &Cx<'_>) {
+    let view = &cx.view.scheduler;
+    if let Some(trace) = view.cycle.as_ref().filter(|trace| trace.number == number) {
+        return current(page, trace, cx);
+    }
+    let Some(line) = view.history.iter().find(|line| line.number == number) else {
+        page.text("This cycle is no longer in the history: only the most recent are kept.", Role::Muted);
+        return;
+    };
+    let outcome = outcome_text(&line.outcome, predicted::cycle_decision(number, cx));
+    page.text(format!("{}: {outcome}", line.pod), outcome_role(&line.outcome));
+    page.item("started", format!("{} ago", human_duration(view.now.saturating_since(line.started))));
+    attempt_of(page, &line.pod, number, view);
+}
+
+fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
+    let (view, key) = (&cx.view.scheduler, trace.pod_key());
+    let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
+    let verdict = cx.view.input.pod_warnings.reword(&verdict);
+    page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
+    if let Some(pod) = view.pods.get(&key) {
+        if matches!(trace.outcome, CycleOutcome::Unschedulable { nominated_node: None, .. }) {
+            input::cause(page, pod, cx);
+        }
+        input::warnings(page, pod, cx);
+    }
+    if !trace.outcome.is_final() {
+        page.heading(trace.phase.as_str());
+        page.text(attempt::phase_description(trace.phase), Role::Muted);
+        attempt::results(page, trace, trace.phase);
+    }
+    pod::group(page, &trace.pod_info.pod, view);
+    let evidence = trace.post_filter.as_ref().and_then(|result| result.evidence.as_ref());
+    if let Some(evidence) = evidence.filter(|evidence| evidence.selected.is_some()) {
+        page.heading("preemption");
+        preemption::preemption(page, evidence, cx);
+    }
+    attempt::margins(page, trace);
+    attempt::rejections(page, trace);
+    page.heading("pod");
+    page.item("priority", names::priority(trace.pod_info.pod.priority()));
+    page.item("requests", explain::requests(&trace.pod_info).join(", "));
+    for rule in explain::rules(&trace.pod_info.pod) {
+        page.item(rule.kind, rule.text);
+    }
+    attempt_of(page, &key, trace.number, view);
+    attempt::cycle_state(page, &trace.cycle_state, None);
+}
+
+/// Adds what triggered a finished cycle, and how it differs from the pod's previous one.
+fn attempt_of(page: &mut Page, pod: &NamespacedName, number: u64, view: &View) {
+    let found = view.pod_logs.get(pod).and_then(|log| explain::attempt_and_previous(log, number));
+    let Some((attempt, before)) = found else { return };
+    let description = explain::describe_attempt(attempt, before);
+    page.item("attempt", attempt.attempt.to_string());
+    page.item("trigger", description.trigger);
+    page.item("nodes", description.verdicts);
+    if let Some(before) = before {
+        page.heading(format!("changes since cycle {}", before.number));
+        for difference in description.differences {
+            let role = if difference.is_now_feasible { Role::Winner } else { Role::Accent };
+            page.text(difference.text, role);
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Tests of what the console shows after a step, with a real scheduler on the sample cluster.
+
+use std::sync::Arc;
+
+use schedscope_api::NamespacedName;
+use schedscope_sandbox::testkit::Rig;
+use schedscope_sandbox::{Sandbox, sample};
+use schedscope_session::{RunState, SessionView};
+use schedscope_tui::action::Action;
+use schedscope_tui::panes::cycle::CyclePane;
+use schedscope_tui::panes::matrix::MatrixPane;
+use schedscope_tui::panes::{CellKind, Subject};
+use schedscope_tui::shell::{Effect, Shell};
+
+use super::console::{dark_shell, press, screen};
+use super::fixture;
+use super::harness::Screen;
+
+const LARGE: (u16, u16) = (200, 60);
+
+/// Returns the sample cluster after a number of cycles.
+fn sample_after(n_cycles: usize) -> Sandbox {
+    let config = "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration}";
+    let mut sandbox =
+        Rig::with_gates([], config, &sample::feature_gates("")).apply(sample::TEXT).sandbox().clone();
+    for _ in 0..n_cycles {
+        assert!(sandbox.step_cycle());
+    }
+    sandbox
+}
+
+struct Console {
+    sandbox: Sandbox,
+    shell: Shell,
+}
+
+impl Console {
+    fn new() -> Self {
+        let sandbox = sample_after(0);
+        let mut shell = dark_shell(fixture::session(sandbox.scheduler().view()));
+        screen(&mut shell, LARGE);
+        Self { sandbox, shell }
+    }
+
+    fn step(&mut self, run_state: RunState) -> String {
+        assert!(self.sandbox.step_cycle());
+        let view = SessionView { run_state, ..fixture::session(self.sandbox.scheduler().view()) };
+        self.shell.on_view(Arc::new(view));
+        screen(&mut self.shell, LARGE)
+    }
+
+    fn next_cycle(&mut self) -> String {
+        self.step(RunState::Paused)
+    }
+
+    fn keys(&mut self, keys: &str) -> String {
+        press(&mut self.shell, keys);
+        screen(&mut self.shell, LARGE)
+    }
+}
+
+#[track_caller]
+fn assert_has(screen: &str, texts: &[&str]) {
+    for text in texts {
+        assert!(screen.contains(text), "no {text:?} in\n{screen}");
+    }
+}
+
+/// Returns a line of a pane's contents.
+fn line(screen: &mut Screen, index: usize) -> String {
+    screen.text().lines().nth(index + 1).unwrap().trim_matches(['│', '|', ' ']).to_owned()
+}
+
+#[test]
+fn first_ten_cycles_of_the_sample_show_every_queue_a_preemption_and_permit() {
+    let views: Vec<_> = (1..=10).map(|n| sample_after(n).scheduler().view()).collect();
+    let first = views[0].cycle.as_ref().unwrap();
+    assert!(!first.filter.as_ref().unwrap().rejections().is_empty());
+    assert!(first.selection.as_ref().unwrap().runner_up.is_some());
+    assert!(views.iter().all(|view| view.cycle.as_ref().unwrap().number <= 10));
+    assert!(views.iter().any(|view| view.unschedulable_pods.iter().any(|row| row.gated_by.is_none())));
+    assert!(views.iter().any(|view| view.backoff_q.iter().any(|row| row.nominated_node.is_some())));
+    assert!(views.iter().any(|view| view.waiting_pods.len() == 2));
+}
+
+#[test]
+fn pipeline_marks_each_phase_without_color_at_every_width() {
+    let mut sandbox = sample_after(0);
+    for phase in ["Pop", "PreFilter", "Filter", "PreScore", "Score", "Select", "Assume", "Reserve", "Permit"]
+    {
+        sandbox.step_phase();
+        for width in 24..=130 {
+            let mut screen = Screen::new(CyclePane::new(), sandbox.scheduler().view(), width, 4).ascii();
+            let pipeline = line(&mut screen, 0);
+            assert!(pipeline.contains(&format!("[{phase}]")), "{width} columns: {pipeline}");
+            assert!(
+                pipeline.ends_with("PostBind") || pipeline.ends_with(" ~"),
+                "{width} columns: {pipeline}"
+            );
+        }
+    }
+}
+
+#[test]
+fn pipeline_omits_arrows_and_then_distant_phases() {
+    let mut sandbox = sample_after(0);
+    for _ in 0..5 {
+        sandbox.step_phase();
+    }
+    let pipeline = |width| line(&mut Screen::new(CyclePane::new(), sandbox.scheduler().view(), width, 8), 0);
+    assert_eq!(pipeline(80), "PreFilter Filter PreScore [Score] Reserve Permit PreBind Bind PostBind");
+    assert_eq!(pipeline(40), "… PreScore [Score] Reserve Permit …");
+    assert!(pipeline(120).starts_with("Pop › PreFilter › Filter › PreScore › [Score] › Select › "));
+}
+
+#[test]
+fn pipeline_of_an_unschedulable_pod_ends_with_post_filter() {
+    let mut screen = Screen::new(CyclePane::new(), sample_after(3).scheduler().view(), 80, 8);
+    assert_eq!(line(&mut screen, 0), "PreFilter Filter [PostFilter]");
+    assert!(line(&mut screen, 1).starts_with("none of 12 nodes fits"));
+}
+
+#[test]
+fn victims_are_visible_in_a_short_pane() {
+    let mut screen = Screen::new(CyclePane::new(), sample_after(6).scheduler().view(), 80, 7);
+    assert!(line(&mut screen, 1).starts_with("nominated to a-3, preempting batch/nightly-1"));
+    assert_has(&screen.text(), &["★ a-3", "batch/nightly-1  prio 100"]);
+}
+
+#[test]
+fn scores_and_rejected_nodes_share_the_matrix() {
+    let mut screen = Screen::new(MatrixPane::new(), sample_after(1).scheduler().view(), 80, 10);
+    assert!(line(&mut screen, 0).starts_with("Score: c-2 wins"));
+    assert_has(&screen.text(), &["★ c-2", "Filter: 7 of 12 fit", "untolerated taint"]);
+    screen.act(&[Action::NextMode]);
+    assert!(line(&mut screen, 0).starts_with("Filter: 7 of 12 fit"));
+}
+
+#[test]
+fn clicking_a_rejected_node_selects_its_verdict() {
+    let mut screen = Screen::new(MatrixPane::new(), sample_after(1).scheduler().view(), 100, 24);
+    let y = screen.text().lines().position(|line| line.contains(" b-4 ")).unwrap();
+    screen.click(4, u16::try_from(y).unwrap());
+    let cell =
+        Subject::Cell { node: "b-4".into(), plugin: "NodeUnschedulable".into(), kind: CellKind::Filter };
+    assert_eq!(screen.subject(), Some(cell));
+}
+
+#[test]
+fn details_follow_the_cycle() {
+    let mut console = Console::new();
+    assert_has(&console.next_cycle(), &["details · cycle 1", "shop/search-3: bound to c-2"]);
+    // The cursor of the queues stays on the unschedulable pod of cycle 3.
+    for number in 2..=5 {
+        assert_has(&console.next_cycle(), &[&format!("details · cycle {number}")]);
+    }
+}
+
+#[test]
+fn details_keep_what_the_user_selected_until_esc() {
+    let mut console = Console::new();
+    console.next_cycle();
+    assert_has(&console.keys("j j j"), &["details · pod db/redis-1"]);
+    assert_has(&console.next_cycle(), &["details · pod db/redis-1"]);
+    assert_has(&console.keys("esc"), &["details · cycle 2"]);
+}
+
+#[test]
+fn details_return_to_the_cycle_when_the_selected_pod_leaves_the_queues() {
+    let mut console = Console::new();
+    console.keys("j");
+    assert_has(&console.next_cycle(), &["details · pod kube-system/log-agent-b-4"]);
+    assert_has(&console.next_cycle(), &["details · cycle 2"]);
+}
+
+#[test]
+fn running_does_not_take_the_details_from_the_focused_pane() {
+    assert_has(&Console::new().step(RunState::Running), &["details · pod "]);
+}
+
+#[test]
+fn commands_in_the_cycle_and_details_panes_apply_to_the_pod_of_the_cycle() {
+    for key in ["2", "6"] {
+        let mut console = Console::new();
+        console.next_cycle();
+        assert_has(&console.keys(key), &["details · cycle 1"]);
+        assert_eq!(console.shell.selected(), Some(&Subject::Pod(NamespacedName::new("shop", "search-3"))));
+    }
+}
+
+#[test]
+fn first_key_dismisses_the_welcome_and_still_acts() {
+    let mut shell = Console::new().shell;
+    shell.show_welcome();
+    let first = screen(&mut shell, (80, 24));
+    let welcome: Vec<&str> = first.lines().skip(1).take(5).collect();
+    assert!(welcome[0].contains("Welcome") && welcome[4].contains("schedscope learn"), "{first}");
+    assert!(welcome.iter().all(|line| line.ends_with('.')), "{first}");
+    assert_has(&first, &["Press n to", "shop/search-3"]);
+    assert!(matches!(press(&mut shell, "n").as_slice(), [Effect::Session(_)]));
+    assert!(!screen(&mut shell, (80, 24)).contains("Welcome"));
+}
