@@ -80,7 +80,7 @@ fn first_ten_cycles_of_the_sample_show_every_queue_a_preemption_and_permit() {
     assert!(views.iter().all(|view| view.cycle.as_ref().unwrap().number <= 10));
     assert!(views.iter().any(|view| view.unschedulable_pods.iter().any(|row| row.gated_by.is_none())));
     assert!(views.iter().any(|view| view.backoff_q.iter().any(|row| row.nominated_node.is_some())));
-    assert!(views.iter().any(|view| view.waiting_pods.len() == 2));
+    assert!(views.iter().any(|view| view.waiting.len() == 2));
 }
 
 #[test]
